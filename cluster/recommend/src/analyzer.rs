@@ -20,13 +20,19 @@ const BEATS: usize = 4;
 const STRENGTH_MIN: f32 = 0.12;
 /// Added to the variance of the flux, so that the ripple of a steady tone is no beat.
 const RIPPLE: f32 = 4.0;
+/// The range of tempos that are tried, in beats per minute.
+const BPM_MIN: u8 = 60;
+const BPM_MAX: u8 = 200;
+const USUAL_BPM: f32 = 125.0;
 
 /// Collects the start of a song, and measures its [`Sound`].
 #[derive(Debug)]
 pub struct Analyzer {
-    /// Of all channels together.
+    /// The input's rate, for all channels together.
     samples_per_sec: usize,
+    /// Grows by `RATE_HZ` with each input sample. An output sample is due at `samples_per_sec`.
     phase: usize,
+    /// The sum and the number of the input samples since the last output sample.
     sum: f32,
     summed: u32,
     mono: Vec<f32>,
@@ -45,13 +51,18 @@ impl Analyzer {
             if self.is_full() {
                 return;
             }
+
             self.sum += if sample.is_finite() { sample.clamp(-1.0, 1.0) } else { 0.0 };
-            (self.summed, self.phase) = (self.summed + 1, self.phase + RATE_HZ);
+            self.summed += 1;
+            self.phase += RATE_HZ;
+
             if self.phase >= self.samples_per_sec {
-                let (mean, count) =
-                    (self.sum / self.summed as f32, self.phase / self.samples_per_sec);
+                let mean = self.sum / self.summed as f32;
+                let count = self.phase / self.samples_per_sec;
                 self.mono.extend(std::iter::repeat_n(mean, count));
-                (self.sum, self.summed, self.phase) = (0.0, 0, self.phase % self.samples_per_sec);
+                self.sum = 0.0;
+                self.summed = 0;
+                self.phase %= self.samples_per_sec;
             }
         }
     }
@@ -63,15 +74,20 @@ impl Analyzer {
 
     /// `None`: the song is silent, or shorter than a second.
     pub fn finish(self) -> Option<Sound> {
-        let power = self.mono.iter().map(|it| it * it).sum::<f32>() / self.mono.len() as f32;
+        let power =
+            self.mono.iter().map(|sample| sample * sample).sum::<f32>() / self.mono.len() as f32;
         if self.mono.len() < RATE_HZ || power < SILENCE {
             return None;
         }
+
         let (spectrum, flux) = spectrum_and_flux(&self.mono, power.sqrt().recip());
         let audible = &spectrum[BAND_EDGES[0]..];
-        let (total, bins) = (audible.iter().sum::<f32>(), audible.len() as f32);
+        let total = audible.iter().sum::<f32>();
+        let bins = audible.len() as f32;
+        // How far a share of the power is below the whole, in thirds of a decibel.
         let below = |share: f32| (-30.0 * share.log10()).min(150.0);
-        let flatness = audible.iter().map(|it| below(it * bins / total)).sum::<f32>() / bins;
+        let flatness = audible.iter().map(|power| below(power * bins / total)).sum::<f32>() / bins;
+
         let (bpm, strength) = tempo(&flux);
         let mut bytes = [bpm, (strength * 100.0) as u8, flatness as u8, 0, 0, 0, 0, 0];
         for (byte, band) in bytes[3..].iter_mut().zip(BAND_EDGES.windows(2)) {
@@ -86,12 +102,16 @@ fn spectrum_and_flux(mono: &[f32], gain: f32) -> (Vec<f32>, Vec<f32>) {
     let mut fft = jam_fft::PowerOfTwo::new(WINDOW);
     let hann = |at| gain * (0.5 - 0.5 * (TAU * at as f32 / WINDOW as f32).cos());
     let window: Vec<_> = (0..WINDOW).map(hann).collect();
+
     let mut input = Vec::new();
-    let (mut spectrum, mut levels, mut flux) = (vec![0.0; BINS], [f32::MAX; BINS], Vec::new());
+    let mut spectrum = vec![0.0; BINS];
+    let mut levels = [f32::MAX; BINS];
+    let mut flux = Vec::new();
     for frame in mono.windows(WINDOW).step_by(HOP) {
         input.clear();
         input.extend(frame.iter().zip(&window).map(|(sample, weight)| sample * weight));
         let output = fft.spectrum(&input);
+
         let mut rise = 0.0;
         for ((bin, sum), level) in output.iter().zip(&mut spectrum).zip(&mut levels) {
             let now = bin.norm_sqr().sqrt().ln_1p();
@@ -112,17 +132,22 @@ fn tempo(flux: &[f32]) -> (u8, f32) {
     let lags = 0..BEATS * RATE_HZ / HOP + 2;
     let products: Vec<f32> =
         lags.map(|lag| onsets.iter().skip(lag).zip(&onsets).map(|(a, b)| a * b).sum()).collect();
+
     let correlation = |lag: f32| {
-        let (before, after) = (products[lag as usize], products[lag as usize + 1]);
+        let before = products[lag as usize];
+        let after = products[lag as usize + 1];
         (before + (after - before) * lag.fract()) / (products[0] + RIPPLE * onsets.len() as f32)
     };
     let strength = |bpm: u8| {
         let lags = (1..=BEATS).map(|beats| beats as f32 * HOPS_PER_MINUTE / f32::from(bpm));
         lags.map(correlation).sum::<f32>() / BEATS as f32
     };
+
     // Half a tempo correlates as well as the tempo, so usual ones are preferred.
     let likelihood =
-        |bpm: u8| strength(bpm) * (-0.5 * (f32::from(bpm) / 125.0).log2().powi(2)).exp();
-    let best = (60..=200).max_by(|a, b| likelihood(*a).total_cmp(&likelihood(*b)));
-    best.map(|bpm| (bpm, strength(bpm))).filter(|it| it.1 >= STRENGTH_MIN).unwrap_or_default()
+        |bpm: u8| strength(bpm) * (-0.5 * (f32::from(bpm) / USUAL_BPM).log2().powi(2)).exp();
+    let best = (BPM_MIN..=BPM_MAX).max_by(|a, b| likelihood(*a).total_cmp(&likelihood(*b)));
+    best.map(|bpm| (bpm, strength(bpm)))
+        .filter(|(_, strength)| *strength >= STRENGTH_MIN)
+        .unwrap_or_default()
 }

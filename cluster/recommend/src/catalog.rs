@@ -63,6 +63,7 @@ impl Tags {
         let mut keys: Vec<_> = songs.iter().flat_map(of).copied().filter(|key| *key != 0).collect();
         keys.sort_unstable();
         keys.dedup();
+
         let index = |key: &u64| keys.binary_search(key).ok().map(|index| index as u32);
         let of_song =
             Rows::new(songs.iter().map(|song| of(song).iter().filter_map(index).collect()));
@@ -73,10 +74,15 @@ impl Tags {
     pub fn affinities(&self, songs: &[(usize, f32)]) -> Vec<f32> {
         let mut sums = vec![0.0; self.keys.len()];
         for &(song, weight) in songs {
-            self.of_song.row(song).for_each(|tag| sums[tag] += weight);
+            for tag in self.of_song.row(song) {
+                sums[tag] += weight;
+            }
         }
+
         let highest = sums.iter().copied().fold(f32::MIN_POSITIVE, f32::max);
-        sums.iter_mut().for_each(|sum| *sum /= highest);
+        for sum in &mut sums {
+            *sum /= highest;
+        }
         sums
     }
 

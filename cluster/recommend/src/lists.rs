@@ -7,7 +7,7 @@
 use crate::rows::Rows;
 
 const NEIGHBOURS_MAX: usize = 1000;
-/// Entries of all neighbours. This bounds the time of a query.
+/// The most entries of all neighbours together. This bounds the time of a query.
 const ENTRIES_MAX: usize = 200_000;
 /// Rounds of coordinate descent.
 const SWEEPS: usize = 4;
@@ -27,12 +27,20 @@ pub(crate) struct Lists {
     sizes: Vec<f32>,
 }
 
+/// What a list has in common with a query.
+#[derive(Clone, Copy, Default)]
+struct Overlap {
+    items: usize,
+    /// The sum of those items' weights in the query, each times its rarity.
+    weight: f32,
+}
+
 impl Lists {
     pub fn new(items: Rows, width: usize) -> Self {
         let by_item = items.transposed(width);
         let rarity = |item| (COMMON / (COMMON + by_item.row(item).len() as f32)).sqrt();
         let rarity: Vec<_> = (0..width).map(rarity).collect();
-        let sizes = (0..items.count()).map(|list| items.row(list).map(|it| rarity[it]).sum());
+        let sizes = (0..items.count()).map(|list| items.row(list).map(|item| rarity[item]).sum());
         Self { sizes: sizes.collect(), items, by_item, rarity }
     }
 
@@ -45,41 +53,57 @@ impl Lists {
     /// with those.
     pub fn predict(&self, query: &[f32]) -> Vec<f32> {
         let neighbours = self.neighbours(query);
-        let (mut weights, mut predicted) = (vec![0.0; neighbours.len()], vec![0.0; query.len()]);
+        let mut weights = vec![0.0; neighbours.len()];
+        let mut predicted = vec![0.0; query.len()];
         for _ in 0..SWEEPS {
             for (&list, weight) in neighbours.iter().zip(&mut weights) {
-                let errors =
-                    self.items.row(list).map(|it| self.rarity[it] * (query[it] - predicted[it]));
+                let errors = self
+                    .items
+                    .row(list)
+                    .map(|item| self.rarity[item] * (query[item] - predicted[item]));
                 let step = (errors.sum::<f32>() - RIDGE * *weight) / (self.sizes[list] + RIDGE);
                 *weight += step;
-                self.items.row(list).for_each(|item| predicted[item] += step);
+                for item in self.items.row(list) {
+                    predicted[item] += step;
+                }
             }
         }
+
         let confidence = neighbours.len() as f32 / (neighbours.len() as f32 + HALF_NEIGHBOURS);
-        predicted.iter_mut().for_each(|it| *it *= confidence);
+        for prediction in &mut predicted {
+            *prediction *= confidence;
+        }
         predicted
     }
 
-    /// By cosine similarity. Lists that the query contains, such as the person's own, have nothing
-    /// to add.
+    /// The lists most like the query, by cosine similarity. Lists that the query contains, such as
+    /// the person's own, have nothing to add.
     fn neighbours(&self, query: &[f32]) -> Vec<usize> {
-        let mut overlaps = vec![(0, 0.0); self.sizes.len()];
+        let mut overlaps = vec![Overlap::default(); self.sizes.len()];
         for (item, weight) in query.iter().enumerate().filter(|(_, weight)| **weight > 0.0) {
             for list in self.by_item.row(item) {
-                overlaps[list].0 += 1;
-                overlaps[list].1 += weight * self.rarity[item];
+                overlaps[list].items += 1;
+                overlaps[list].weight += weight * self.rarity[item];
             }
         }
+
         let mut nearest: Vec<_> = (overlaps.iter().enumerate())
-            .filter(|(list, (shared, _))| (1..self.items.row(*list).len()).contains(shared))
-            .map(|(list, (_, overlap))| (overlap / self.sizes[list].sqrt(), list))
+            .filter(|(list, overlap)| (1..self.items.row(*list).len()).contains(&overlap.items))
+            .map(|(list, overlap)| (overlap.weight / self.sizes[list].sqrt(), list))
             .collect();
-        nearest.sort_unstable_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)));
+        nearest.sort_unstable_by(|(similarity_a, list_a), (similarity_b, list_b)| {
+            similarity_b.total_cmp(similarity_a).then(list_a.cmp(list_b))
+        });
+
+        let mut neighbours = Vec::new();
         let mut entries = 0;
-        let fits = |list: &usize| {
-            entries += self.items.row(*list).len();
-            entries <= ENTRIES_MAX
-        };
-        nearest.into_iter().map(|(_, list)| list).take(NEIGHBOURS_MAX).take_while(fits).collect()
+        for (_, list) in nearest.into_iter().take(NEIGHBOURS_MAX) {
+            entries += self.items.row(list).len();
+            if entries > ENTRIES_MAX {
+                break;
+            }
+            neighbours.push(list);
+        }
+        neighbours
     }
 }

@@ -9,8 +9,8 @@ use crate::taste::Taste;
 const DAILY_MIXES_MIN: usize = 3;
 /// The replicated state stores no more.
 const DAILY_MIXES_MAX: usize = 6;
-/// A catalog gets one more daily mix for so many songs, which leaves each mix enough to change from
-/// day to day.
+/// A catalog gets one more daily mix for each this many songs, which leaves each mix enough to
+/// change from day to day.
 const SONGS_PER_FURTHER_MIX: usize = 1_000;
 const SONGS: usize = 30;
 /// Exceeded only if a mix would be short otherwise.
@@ -33,43 +33,52 @@ impl Model {
     /// is empty. There are up to three, and up to six in a large catalog. Without genres there is
     /// one mix.
     pub fn daily_mixes(&self, taste: &Taste, random: u64, allowed: Allowed) -> Vec<Mix> {
-        let (ids, genres) = (&self.catalog.ids, &self.catalog.genres);
+        let ids = &self.catalog.ids;
+        let genres = &self.catalog.genres;
         let favoured = taste.favoured(&self.catalog);
         let profile = self.profile(&favoured);
         let mut scores = profile.scores(taste);
         self.vary(&mut scores, random);
+
         let affinities = match favoured.is_empty() {
             true => genres.affinities(&scores.iter().copied().enumerate().collect::<Vec<_>>()),
             false => profile.genres.clone(),
         };
-        let (ranked, mut mixes) =
-            (best_first(&scores, |_| 0).collect::<Vec<_>>(), Vec::<Mix>::new());
+        let ranked: Vec<_> = best_first(&scores, |_| 0).collect();
+
+        let mut mixes = Vec::<Mix>::new();
         let wanted = DAILY_MIXES_MAX.min(DAILY_MIXES_MIN + ids.len() / SONGS_PER_FURTHER_MIX);
         for genre in best_first(&affinities, |_| 0).take(GENRES_TRIED_MAX) {
             if mixes.len() == wanted || affinities[genre] == 0.0 {
                 break;
             }
+
             let is_new = |id| mixes.iter().flat_map(|mix| &mix.songs).all(|pick| pick.song != id);
             let songs = ranked.iter().copied().filter(|song| {
-                genres.of_song.row(*song).any(|it| it == genre) && is_new(ids[*song])
+                genres.of_song.row(*song).any(|other| other == genre) && is_new(ids[*song])
             });
             let songs = self.compose(&profile, songs, allowed);
             if songs.len() >= GENRE_SONGS_MIN {
                 mixes.push(Mix { genre: Some(genres.keys[genre]), songs });
             }
         }
+
         if mixes.is_empty() {
             let songs = self.compose(&profile, ranked.into_iter(), allowed);
-            mixes.extend((!songs.is_empty()).then_some(Mix { genre: None, songs }));
+            if !songs.is_empty() {
+                mixes.push(Mix { genre: None, songs });
+            }
         }
         mixes
     }
 
     /// Up to 30 songs that suit a taste, and that it has neither played nor skipped.
     pub fn weekly_mix(&self, taste: &Taste, random: u64, allowed: Allowed) -> Vec<Pick> {
-        let (ids, profile) = (&self.catalog.ids, self.profile(&taste.favoured(&self.catalog)));
+        let ids = &self.catalog.ids;
+        let profile = self.profile(&taste.favoured(&self.catalog));
         let mut scores = profile.scores(taste);
         self.vary(&mut scores, random);
+
         // Liked and listed songs are no discoveries, so they come last.
         let ranked = best_first(&scores, |song| u32::from(taste.contains(ids[song])));
         self.compose(&profile, ranked.filter(|song| !taste.has_heard(ids[*song])), allowed)
@@ -82,19 +91,27 @@ impl Model {
         ranked: impl Iterator<Item = usize>,
         allowed: Allowed,
     ) -> Vec<Pick> {
-        let (mut counts, mut songs, mut within_limit) = (BTreeMap::new(), Vec::new(), 0);
+        let mut counts = BTreeMap::new();
+        let mut songs = Vec::new();
+        let mut within_limit = 0;
         for song in ranked {
             let artist = self.catalog.artists.of_song.row(song).next();
+            // How many songs of this artist were taken before.
             let turn = artist.and_then(|artist| counts.get(&artist).copied()).unwrap_or(0);
             if turn < SONGS && allowed(self.catalog.ids[song]) {
-                counts.extend(artist.map(|artist| (artist, turn + 1)));
+                if let Some(artist) = artist {
+                    counts.insert(artist, turn + 1);
+                }
                 songs.push((turn, song));
-                within_limit += usize::from(turn < SONGS_PER_ARTIST);
+                if turn < SONGS_PER_ARTIST {
+                    within_limit += 1;
+                }
             }
             if within_limit == SONGS {
                 break;
             }
         }
+
         songs.sort_by_key(|(turn, _)| *turn);
         songs.iter().take(SONGS).map(|(_, song)| profile.explain(*song)).collect()
     }

@@ -9,7 +9,7 @@ use crate::rows::Rows;
 use crate::sound::Sound;
 use crate::taste::Taste;
 
-/// The weight of tags and popularity on the first day.
+/// The weight of tags and popularity while there are no tastes.
 const PRIOR: f32 = 0.1;
 /// With this many tastes, that weight is halved.
 const HALF_TASTES: f32 = 100.0;
@@ -25,8 +25,9 @@ const SAME_ALBUM: f32 = 0.01;
 const ERA_YEARS: f32 = 8.0;
 /// Years and sounds are compared with this many songs of the taste.
 const EXAMPLES_MAX: usize = 4;
-/// Closeness in year or sound when either side is unknown, and from where it is a reason.
+/// The closeness in year or sound when either side is unknown.
 const NEUTRAL: f32 = 0.5;
+/// Above this closeness, the year or the sound counts as a reason for a pick.
 const CLOSE: f32 = 0.7;
 /// A smaller prediction may be a rounding error.
 const PREDICTION_MIN: f32 = 1e-4;
@@ -40,7 +41,7 @@ pub type Allowed<'a> = &'a dyn Fn(u32) -> bool;
 pub struct Pick {
     /// Its id.
     pub song: u32,
-    /// Why.
+    /// Why it was recommended.
     pub reason: Reason,
 }
 
@@ -59,9 +60,9 @@ pub enum Reason {
     Sound,
     /// Its year.
     Era,
-    /// Nothing, but several tastes have it.
+    /// Nothing connects it, but several tastes have it.
     Popular,
-    /// Nothing.
+    /// Nothing connects it.
     Variety,
 }
 
@@ -100,27 +101,35 @@ impl Model {
         let songs = Rows::new(tastes.iter().map(indexes).filter(|songs| !songs.is_empty()));
         let credits = &catalog.artists.of_song;
         let artists = Rows::new((0..songs.count()).map(|list| {
-            songs.row(list).flat_map(|song| credits.row(song)).map(|it| it as u32).collect()
+            songs.row(list).flat_map(|song| credits.row(song)).map(|artist| artist as u32).collect()
         }));
+
         let weight = PRIOR * HALF_TASTES / (HALF_TASTES + songs.count() as f32);
         let songs = Lists::new(songs, catalog.ids.len());
         let artists = Lists::new(artists, catalog.artists.keys.len());
-        let (listeners, fans) = (songs.counts(), artists.counts());
+
+        let listeners = songs.counts();
+        let fans = artists.counts();
         let most = listeners.iter().chain(&fans).copied().fold(0.0, f32::max);
         let priors = listeners.iter().enumerate().map(|(song, own)| {
             let mean = (own + credits.highest(song, &fans)) / 2.0;
             weight * (BASE_LISTENERS + mean) / (BASE_LISTENERS + most)
         });
         let base_affinity = OTHER_GENRE * BASE_LISTENERS / (BASE_LISTENERS + most);
+
         Self { priors: priors.collect(), base_affinity, catalog, songs, artists, listeners }
     }
 
     pub(crate) fn profile(&self, favoured: &[(usize, f32)]) -> Profile<'_> {
         let catalog = &self.catalog;
         let mut heaviest = favoured.to_vec();
-        heaviest.sort_by(|a, b| b.1.total_cmp(&a.1));
+        heaviest.sort_by(|(_, a), (_, b)| b.total_cmp(a));
+        let heaviest_weight = heaviest.first().map_or(1.0, |(_, weight)| *weight);
         let mut query = vec![0.0; catalog.ids.len()];
-        favoured.iter().for_each(|(song, weight)| query[*song] = weight / heaviest[0].1);
+        for (song, weight) in favoured {
+            query[*song] = weight / heaviest_weight;
+        }
+
         let artists = catalog.artists.affinities(favoured);
         let years = heaviest.iter().map(|(song, _)| catalog.years[*song]).filter(|year| *year != 0);
         let sounds = heaviest.iter().filter_map(|(song, _)| catalog.sounds[*song]);
@@ -138,19 +147,23 @@ impl Model {
 }
 
 impl Profile<'_> {
-    /// One for each song, never negative, with the skips of `taste` counted against it.
+    /// A score for each song, never negative, with the skips of `taste` counted against it.
     pub fn scores(&self, taste: &Taste) -> Vec<f32> {
         let catalog = &self.model.catalog;
         let mut scores: Vec<_> = (0..catalog.ids.len()).map(|song| self.score(song)).collect();
-        taste.penalties(catalog).for_each(|(song, factor)| scores[song] *= factor);
+        for (song, factor) in taste.penalties(catalog) {
+            scores[song] *= factor;
+        }
         scores
     }
 
+    /// A song with the first reason that applies to it.
     pub fn explain(&self, song: usize) -> Pick {
         let catalog = &self.model.catalog;
-        let (predicted, affinity) =
-            (self.predicted(song), catalog.genres.of_song.highest(song, &self.genres));
+        let predicted = self.predicted(song);
+        let affinity = catalog.genres.of_song.highest(song, &self.genres);
         let is_predicted = predicted > PREDICTION_MIN.max(affinity * self.model.priors[song]);
+
         let reasons = [
             catalog.artists.shared(song, &self.artists).map(Reason::Artist),
             catalog.albums.shared(song, &self.albums).map(|_| Reason::Album),
@@ -183,7 +196,11 @@ impl Profile<'_> {
 
     fn era(&self, song: usize) -> f32 {
         let year = self.model.catalog.years[song];
-        let gap = self.years.iter().map(|other| other.abs_diff(year)).min().filter(|_| year != 0);
+        if year == 0 {
+            return NEUTRAL;
+        }
+
+        let gap = self.years.iter().map(|other| other.abs_diff(year)).min();
         gap.map_or(NEUTRAL, |gap| ERA_YEARS / (ERA_YEARS + gap as f32))
     }
 

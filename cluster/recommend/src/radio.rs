@@ -14,6 +14,8 @@ const RECENT_MAX: usize = 1000;
 /// times.
 const DISCOVERY: f32 = 0.33;
 const FAMILIAR: f32 = 0.1;
+/// The song in focus gains this many times the weight of the whole taste.
+const FOCUS_FACTOR: f32 = 3.0;
 /// Draws up to `u32::MAX` belong to songs.
 const FOCUS_DRAW: u64 = 1 << 32;
 const DISCOVERY_DRAW: u64 = FOCUS_DRAW + 1;
@@ -34,19 +36,26 @@ impl Model {
         let mut favoured = taste.favoured(catalog);
         focus(&mut favoured, uniform(random, FOCUS_DRAW));
         let profile = self.profile(&favoured);
+
         let mut scores = profile.scores(taste);
         self.vary(&mut scores, random);
         if uniform(random, DISCOVERY_DRAW) < DISCOVERY {
-            favoured.iter().for_each(|(song, _)| scores[*song] *= FAMILIAR);
+            for (song, _) in &favoured {
+                scores[*song] *= FAMILIAR;
+            }
         }
-        let (mut tiers, artist_ages) =
-            (repeat_tiers(catalog, recent), artist_ages(catalog, recent));
+
+        // Tiers order songs by how recently they were played, and then by how recently their artist
+        // was.
+        let mut tiers = repeat_tiers(catalog, recent);
+        let artist_ages = artist_ages(catalog, recent);
         for (song, (score, tier)) in scores.iter_mut().zip(&mut tiers).enumerate() {
             let ages = catalog.artists.of_song.row(song).map(|artist| artist_ages[artist]);
             let age = ages.min().unwrap_or(ARTIST_FADE);
             *score *= (1 + age) as f32;
             *tier = *tier * (ARTIST_GAP + 1) + ARTIST_GAP.saturating_sub(age);
         }
+
         let song =
             best_first(&scores, |song| tiers[song]).find(|song| allowed(catalog.ids[*song]))?;
         Some(profile.explain(song))
@@ -61,7 +70,7 @@ fn focus(favoured: &mut [(usize, f32)], draw: f32) {
     for (_, weight) in favoured {
         left -= *weight;
         if left < 0.0 {
-            *weight += 3.0 * total;
+            *weight += FOCUS_FACTOR * total;
             return;
         }
     }
@@ -72,8 +81,16 @@ fn focus(favoured: &mut [(usize, f32)], draw: f32) {
 fn repeat_tiers(catalog: &Catalog, recent: &[u32]) -> Vec<u32> {
     let mut tiers = vec![0; catalog.ids.len()];
     let songs = recent.iter().rev().take(RECENT_MAX).filter_map(|id| catalog.index(*id));
-    let distinct: Vec<_> =
-        songs.filter(|song| std::mem::replace(&mut tiers[*song], 1) == 0).collect();
+
+    // The most recent song comes first. Until the tiers are assigned, 1 marks a song as seen.
+    let mut distinct = Vec::new();
+    for song in songs {
+        if tiers[song] == 0 {
+            tiers[song] = 1;
+            distinct.push(song);
+        }
+    }
+
     for (position, song) in distinct.iter().rev().enumerate() {
         tiers[*song] = (position + 1).max(distinct.len() / 3) as u32;
     }
@@ -84,8 +101,10 @@ fn repeat_tiers(catalog: &Catalog, recent: &[u32]) -> Vec<u32> {
 fn artist_ages(catalog: &Catalog, recent: &[u32]) -> Vec<u32> {
     let mut ages = vec![ARTIST_FADE; catalog.artists.keys.len()];
     for (age, id) in (0..ARTIST_FADE).zip(recent.iter().rev()) {
-        let artists = catalog.index(*id).into_iter().flat_map(|it| catalog.artists.of_song.row(it));
-        artists.for_each(|artist| ages[artist] = ages[artist].min(age));
+        let Some(song) = catalog.index(*id) else { continue };
+        for artist in catalog.artists.of_song.row(song) {
+            ages[artist] = ages[artist].min(age);
+        }
     }
     ages
 }

@@ -8,7 +8,8 @@ pub(crate) struct Rows {
 
 impl Rows {
     pub fn new(rows: impl Iterator<Item = Vec<u32>>) -> Self {
-        let (mut starts, mut columns) = (vec![0], Vec::new());
+        let mut starts = vec![0];
+        let mut columns = Vec::new();
         for mut row in rows {
             row.sort_unstable();
             row.dedup();
@@ -36,7 +37,9 @@ impl Rows {
     pub fn transposed(&self, width: usize) -> Self {
         let mut columns = vec![Vec::new(); width];
         for row in 0..self.count() {
-            self.row(row).for_each(|column| columns[column].push(row as u32));
+            for column in self.row(row) {
+                columns[column].push(row as u32);
+            }
         }
         Self::new(columns.into_iter())
     }

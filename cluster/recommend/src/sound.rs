@@ -2,7 +2,7 @@
 
 /// Sounds this far apart, summed over their bytes, are half as close.
 const HALF_DISTANCE: f32 = 100.0;
-/// One beat per minute, in that distance.
+/// The distance that one beat per minute counts as.
 const TEMPO_WEIGHT: u32 = 2;
 /// Beyond this, and between a song with a beat and one without, tempos are simply different.
 const TEMPO_GAP_MAX: u8 = 30;
@@ -31,7 +31,7 @@ impl Sound {
         (self.0[0] != 0).then_some(self.0[0])
     }
 
-    /// To the nearest of others, from 0 to 1.
+    /// How close it is to the nearest of `others`, from 0 to 1.
     #[inline]
     pub(crate) fn closeness(self, others: &[Self]) -> Option<f32> {
         let distances = others.iter().map(|other| {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::catalog::Catalog;
 
-/// In plays.
+/// The weights of the signals, in plays.
 const LIKE: f32 = 4.0;
 const LISTED: f32 = 1.0;
 const SKIP: f32 = 2.0;
@@ -23,13 +23,18 @@ struct Signals {
 
 impl Signals {
     fn in_favour(self) -> f32 {
-        self.plays as f32 + LIKE * f32::from(self.is_liked) + LISTED * f32::from(self.is_listed)
+        let like = if self.is_liked { LIKE } else { 0.0 };
+        self.plays as f32 + like + self.listed_weight()
+    }
+
+    fn listed_weight(self) -> f32 {
+        if self.is_listed { LISTED } else { 0.0 }
     }
 
     /// A skipped seed is still a seed. The square root keeps a song on repeat from becoming the
     /// whole taste.
     fn weight(self) -> f32 {
-        (self.in_favour() - SKIP * self.skips as f32).max(LISTED * f32::from(self.is_listed)).sqrt()
+        (self.in_favour() - SKIP * self.skips as f32).max(self.listed_weight()).sqrt()
     }
 }
 
@@ -37,7 +42,9 @@ impl Taste {
     /// Seeds, or the songs of a playlist.
     pub fn of(songs: impl IntoIterator<Item = u32>) -> Self {
         let mut taste = Self::default();
-        songs.into_iter().for_each(|song| taste.list(song));
+        for song in songs {
+            taste.list(song);
+        }
         taste
     }
 
@@ -78,15 +85,17 @@ impl Taste {
 
     /// The favoured songs with their weights, by index.
     pub(crate) fn favoured(&self, catalog: &Catalog) -> Vec<(usize, f32)> {
-        let songs = self.0.iter().filter_map(|(id, it)| Some((catalog.index(*id)?, it.weight())));
+        let songs =
+            self.0.iter().filter_map(|(id, signals)| Some((catalog.index(*id)?, signals.weight())));
         songs.filter(|(_, weight)| *weight > 0.0).collect()
     }
 
     /// The skipped songs, each with a factor for its score: 1/27 after one skip of a song that was
     /// never played.
     pub(crate) fn penalties(&self, catalog: &Catalog) -> impl Iterator<Item = (usize, f32)> {
-        self.0.iter().filter(|(_, it)| it.skips > 0).filter_map(|(id, it)| {
-            let kept = (1.0 + it.in_favour()) / (1.0 + it.in_favour() + SKIP * it.skips as f32);
+        self.0.iter().filter(|(_, signals)| signals.skips > 0).filter_map(|(id, signals)| {
+            let in_favour = 1.0 + signals.in_favour();
+            let kept = in_favour / (in_favour + SKIP * signals.skips as f32);
             Some((catalog.index(*id)?, kept * kept * kept))
         })
     }

@@ -60,7 +60,8 @@ fn year_and_sound_order_songs_with_equal_tags() {
     let dated = [(100, 1970), (110, 2020), (120, 0), (130, 1972)];
     let dated = dated.map(|(id, year)| Song { year, ..song(id) });
     let heard = [(100, Some(60)), (110, Some(140)), (120, None), (130, Some(62))];
-    let heard = heard.map(|(id, it)| Song { sound: it.map(|it| Sound([it; 8])), ..song(id) });
+    let heard =
+        heard.map(|(id, byte)| Song { sound: byte.map(|byte| Sound([byte; 8])), ..song(id) });
     for songs in [dated, heard] {
         let similar = model_of(songs, &[]).similar_songs(&Taste::of([100]), 9, ALL);
         assert_eq!(ids(&similar), [130, 120, 110]);
@@ -87,7 +88,7 @@ fn a_radio_covers_the_smaller_part_of_a_taste() {
 }
 
 #[test]
-fn a_tiny_library_repeats_late() {
+fn a_radio_in_a_tiny_library_delays_repeats() {
     let played = radio(&model_of((100..106).map(song), &[]), &Taste::default(), 40);
     assert!(played.windows(5).all(|run| distinct(run.to_vec()) == 5), "{played:?}");
     assert_eq!(radio(&model_of([song(100)], &[]), &Taste::default(), 2), [100, 100]);
@@ -95,9 +96,12 @@ fn a_tiny_library_repeats_late() {
 
 #[test]
 fn skipped_songs_are_not_picked_again() {
-    let (model, mut taste) = (model(&[]), Taste::of([234]));
+    let model = model(&[]);
+    let mut taste = Taste::of([234]);
     let skipped = radio(&model, &taste, 20);
-    skipped.iter().chain(&[234]).for_each(|song| taste.skip(*song, 1));
+    for song in skipped.iter().chain(&[234]) {
+        taste.skip(*song, 1);
+    }
     assert!(radio(&model, &taste, 20).iter().all(|id| !skipped.contains(id) && id / 100 == 2));
 }
 
@@ -114,9 +118,12 @@ fn a_large_catalog_gets_up_to_six_daily_mixes() {
 #[test]
 fn mixes_follow_the_taste_and_change_with_the_period() {
     let mut taste = Taste::default();
-    (300..330).for_each(|song| taste.play(song, 2));
+    for song in 300..330 {
+        taste.play(song, 2);
+    }
     taste.like(150);
     let model = model(std::slice::from_ref(&taste));
+
     let daily = model.daily_mixes(&taste, 1, ALL);
     let shapes: Vec<_> = daily.iter().map(|mix| (mix.genre, mix.songs.len())).collect();
     assert_eq!(shapes, [(Some(3), 30), (Some(1), 30)]);
@@ -144,13 +151,16 @@ proptest! {
             tastes[who].play(song, plays);
             tastes[who].skip(song, skips / 4);
         }
-        let (taste, allowed) = (&tastes[0], &|id: u32| id & 1 == 0);
+
+        let taste = &tastes[0];
+        let allowed = &|id: u32| id & 1 == 0;
         let results = |model: Model| {
             let mut all = model.similar_songs(taste, 10, allowed);
             all.extend(model.weekly_mix(taste, random, allowed));
             all.extend(model.daily_mixes(taste, random, allowed).into_iter().flat_map(|it| it.songs));
             (all, model.pick(taste, &recent, random, allowed))
         };
+
         let (all, next) = results(model_of(songs.iter().copied().map(song), &tastes));
         prop_assert_eq!(next.is_some(), songs.iter().any(|id| allowed(*id)));
         prop_assert!(all.iter().chain(&next).all(|it| allowed(it.song) && songs.contains(&it.song)));
@@ -158,12 +168,15 @@ proptest! {
     }
 }
 
-/// Of twelve seconds of a signal, which is a function of time.
+/// Analyses twelve seconds of a signal, which is a function of time.
 fn analyse(rate_hz: u32, channels: usize, signal: impl Fn(f64) -> f64) -> Option<Sound> {
     let mono = (0..12 * rate_hz).map(|at| signal(f64::from(at) / f64::from(rate_hz)) as f32);
     let samples: Vec<_> = mono.flat_map(|sample| std::iter::repeat_n(sample, channels)).collect();
+
     let mut analyzer = Analyzer::new(rate_hz, channels);
-    samples.chunks(999).for_each(|piece| analyzer.push(piece));
+    for piece in samples.chunks(999) {
+        analyzer.push(piece);
+    }
     analyzer.finish()
 }
 
@@ -195,6 +208,7 @@ fn timbre_ignores_volume_and_tells_sounds_apart() {
     let loud = analyse(44_100, 2, |secs| drums(120, secs)).expect("sound");
     let quiet = analyse(48_000, 1, |secs| 0.05 * drums(120, secs)).expect("sound");
     assert!(loud.closeness(&[quiet]) > Some(0.85), "{loud:?} {quiet:?}");
+
     for steady in [analyse(44_100, 1, noise), analyse(44_100, 1, |secs| tone(330.0, secs))] {
         let steady = steady.expect("sound");
         assert!(
@@ -202,6 +216,7 @@ fn timbre_ignores_volume_and_tells_sounds_apart() {
             "{steady:?}"
         );
     }
+
     assert_eq!(Sound::from_bytes(&loud.to_bytes()), Some(loud));
 }
 

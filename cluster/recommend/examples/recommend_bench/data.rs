@@ -15,10 +15,19 @@ pub struct Data {
 
 #[derive(Default)]
 pub struct Person {
+    /// The artists that the methods learn from.
     pub train: Vec<u32>,
-    /// Not ranked.
+    /// The artists that are left out of the rankings.
     pub known: Vec<u32>,
+    /// The artists that the methods should predict.
     pub wanted: Vec<u32>,
+}
+
+/// One line of a data file.
+struct Row<T> {
+    person: u64,
+    artist: u64,
+    value: T,
 }
 
 /// With `is_tuning`, the validation pairs are wanted, and the test pairs are not used.
@@ -26,13 +35,15 @@ pub fn read(folder: &Path, is_tuning: bool) -> Result<Data, String> {
     let inner = folder.join("hetrec2011-lastfm-2k");
     let folder = if inner.is_dir() { &inner } else { folder };
     let pairs = rows::<String>(&folder.join("split.tsv"))?;
-    let mut artists: Vec<_> = pairs.iter().map(|(_, artist, _)| scramble(*artist)).collect();
+
+    let mut artists: Vec<_> = pairs.iter().map(|row| scramble(row.artist)).collect();
     artists.sort_unstable();
     artists.dedup();
+
     let mut people = BTreeMap::<u64, Person>::new();
-    for (person, artist, part) in pairs {
+    for Row { person, artist, value: part } in pairs {
         let person = people.entry(scramble(person)).or_default();
-        let artist = artists.partition_point(|it| *it < scramble(artist)) as u32;
+        let artist = artists.partition_point(|other| *other < scramble(artist)) as u32;
         match (part.as_str(), is_tuning) {
             ("train", _) => {
                 person.train.push(artist);
@@ -49,21 +60,24 @@ pub fn read(folder: &Path, is_tuning: bool) -> Result<Data, String> {
     if people.values().all(|person| person.wanted.is_empty()) {
         return Err("split.tsv has no pairs to predict".to_owned());
     }
+
     let mut tags = vec![BTreeMap::<u64, u32>::new(); artists.len()];
-    for (_, artist, tag) in rows(&folder.join("user_taggedartists.dat"))? {
+    for Row { artist, value: tag, .. } in rows(&folder.join("user_taggedartists.dat"))? {
         if let Ok(artist) = artists.binary_search(&scramble(artist)) {
             *tags[artist].entry(tag).or_default() += 1;
         }
     }
-    let genres =
-        tags.iter().map(|tags| tags.iter().min_by_key(|it| Reverse(it.1)).map_or(0, |it| *it.0));
+    let genres = tags.iter().map(|tags| {
+        tags.iter().min_by_key(|(_, count)| Reverse(**count)).map_or(0, |(tag, _)| *tag)
+    });
     Ok(Data { people: people.into_values().collect(), genres: genres.collect() })
 }
 
 /// 500 people who each listen to three of 40 scenes of 100 artists. Four scenes share a genre.
 pub fn generate() -> Data {
     let person = |id: u64| {
-        let (mut artists, draw) = (Vec::new(), |number| scramble(id * 1000 + number));
+        let mut artists = Vec::new();
+        let draw = |number| scramble(id * 1000 + number);
         for pick in 3..60 {
             // Squared, so that some artists are popular.
             let rank = (draw(pick) % 100).pow(2) / 100;
@@ -72,32 +86,35 @@ pub fn generate() -> Data {
                 artists.push(artist);
             }
         }
+
         let wanted = artists.split_off(artists.len() * 9 / 10);
         Person { train: artists.clone(), known: artists, wanted }
     };
+
     Data {
         people: (1..=500).map(person).collect(),
-        genres: (0..4000).map(|it| 1 + it / 400).collect(),
+        genres: (0..4000).map(|artist| 1 + artist / 400).collect(),
     }
 }
 
-/// One to one.
+/// Mixes the bits of a number. Different numbers give different results.
 pub fn scramble(number: u64) -> u64 {
     (0..3).fold(number, |bits, _| bits.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(32))
 }
 
-fn rows<T: std::str::FromStr>(path: &Path) -> Result<Vec<(u64, u64, T)>, String> {
+fn rows<T: std::str::FromStr>(path: &Path) -> Result<Vec<Row<T>>, String> {
     let name = path.display();
     let text =
         std::fs::read_to_string(path).map_err(|error| format!("can't read {name}: {error}"))?;
     let row = |line: &str| {
         let mut fields = line.split_whitespace();
-        Some((
-            fields.next()?.parse().ok()?,
-            fields.next()?.parse().ok()?,
-            fields.next()?.parse().ok()?,
-        ))
+        Some(Row {
+            person: fields.next()?.parse().ok()?,
+            artist: fields.next()?.parse().ok()?,
+            value: fields.next()?.parse().ok()?,
+        })
     };
+
     let lines = text.lines().zip(1..).skip(1).filter(|(line, _)| !line.trim().is_empty());
     lines
         .map(|(line, at)| {

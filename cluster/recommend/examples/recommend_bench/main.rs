@@ -8,9 +8,11 @@ mod speed;
 
 use std::process::ExitCode;
 
+const EXIT_USAGE: u8 = 2;
+
 fn main() -> ExitCode {
     let (flags, folders): (Vec<_>, Vec<_>) =
-        std::env::args().skip(1).partition(|it| it == "--valid");
+        std::env::args().skip(1).partition(|argument| argument == "--valid");
     let data = match &folders[..] {
         [] => {
             println!(
@@ -22,9 +24,10 @@ fn main() -> ExitCode {
         [folder] => data::read(folder.as_ref(), !flags.is_empty()),
         _ => {
             eprintln!("usage: scripts/bench recommend [DIR] [--valid]");
-            return ExitCode::from(2);
+            return ExitCode::from(EXIT_USAGE);
         }
     };
+
     match data {
         Ok(data) => {
             recall::report(&data);

@@ -20,6 +20,7 @@ pub fn report(data: &Data) {
     };
     let catalog = Arc::new(Catalog::new((0..).zip(&data.genres).map(song).collect()));
     let results = GROUP_SIZES.map(|size| measure(data, &catalog, size));
+
     println!("| Method | Recall@10 | Recall@20 | @20 in groups of 100 | of 20 | of 5 |");
     println!("| --- | --- | --- | --- | --- | --- |");
     for (method, name) in baselines::NAMES.into_iter().chain(["Jam"]).enumerate() {
@@ -28,21 +29,28 @@ pub fn report(data: &Data) {
     }
 }
 
-/// By method and cutoff.
+/// The mean recall, by method and cutoff.
 fn measure(data: &Data, catalog: &Arc<Catalog>, group_size: usize) -> [[f64; 2]; 4] {
-    let (mut sums, mut people) = ([[0.0; 2]; 4], 0.0);
+    let mut sums = [[0.0; 2]; 4];
+    let mut people = 0.0;
     for group in data.people.chunks(group_size) {
-        let tastes: Vec<_> = group.iter().map(|it| Taste::of(it.train.iter().copied())).collect();
+        let tastes: Vec<_> =
+            group.iter().map(|person| Taste::of(person.train.iter().copied())).collect();
         let model = Model::new(catalog.clone(), &tastes);
-        for (person, taste) in group.iter().zip(&tastes).filter(|it| !it.0.wanted.is_empty()) {
+
+        for (person, taste) in
+            group.iter().zip(&tastes).filter(|(person, _)| !person.wanted.is_empty())
+        {
             let picks = model.similar_songs(taste, CUTOFFS[1], &|id| !person.known.contains(&id));
             let scores = baselines::scores(group, person, &data.genres);
             let others =
-                scores.iter().map(|it| baselines::best(it, &scores[0], person, CUTOFFS[1]));
+                scores.iter().map(|method| baselines::best(method, &scores[0], person, CUTOFFS[1]));
             let rankings = others.chain([picks.iter().map(|pick| pick.song).collect()]);
+
             for (ranking, sums) in rankings.zip(&mut sums) {
                 for (cutoff, sum) in CUTOFFS.into_iter().zip(sums) {
-                    let hits = ranking.iter().take(cutoff).filter(|it| person.wanted.contains(it));
+                    let hits =
+                        ranking.iter().take(cutoff).filter(|artist| person.wanted.contains(artist));
                     *sum += hits.count() as f64 / person.wanted.len() as f64;
                 }
             }

@@ -13,17 +13,20 @@ const PLAYS_EACH: u64 = 3000;
 const PICKS: usize = 200;
 
 pub fn report() {
-    let (songs, tastes): (_, Vec<_>) =
-        ((0..SONGS).map(song).collect(), (0..PEOPLE).map(taste).collect());
+    let songs = (0..SONGS).map(song).collect();
+    let tastes: Vec<_> = (0..PEOPLE).map(taste).collect();
     let began = Instant::now();
     let model = Model::new(Arc::new(Catalog::new(songs)), &tastes);
     let built = began.elapsed();
-    let (mut recent, mut times) = (Vec::new(), Vec::new());
+
+    let mut recent = Vec::new();
+    let mut times = Vec::new();
     for (random, taste) in (0..).zip(tastes.iter().cycle().take(PICKS)) {
         let began = Instant::now();
         recent.push(model.pick(taste, &recent, random, &|_| true).expect("a song").song);
         times.push(began.elapsed());
     }
+
     times.sort();
     let [median, p95] = [50, 95].map(|percent| times[PICKS * percent / 100]);
     println!(
@@ -34,7 +37,8 @@ pub fn report() {
 }
 
 fn song(id: u64) -> Song {
-    let (artist, album) = (scramble(1 + id / 20), scramble(1 + id / 10));
+    let artist = scramble(1 + id / 20);
+    let album = scramble(1 + id / 10);
     Song {
         id: id as u32,
         artists: vec![artist],
