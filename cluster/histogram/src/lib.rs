@@ -2,17 +2,20 @@
 //!
 //! That crate computes tables for sixteen resolutions when the first histogram is made: 26 MB that
 //! stay resident, more than all the rest of a node. Without its feature `runtime-stats`, openraft
-//! only counts the sizes of replicated batches, and shows them nowhere. So this one counts by
-//! powers of two, and has what openraft names of that crate, charts but for the drawing. If
-//! openraft comes to name more, it no longer compiles, and nothing goes wrong unseen.
+//! only counts the sizes of replicated batches, and shows them nowhere. So this crate counts by
+//! powers of two, and has only the items that openraft uses. Its charts print quantiles and draw
+//! nothing. If a later openraft uses more items, the build fails, so no gap goes unnoticed.
 
 use std::fmt;
 use std::marker::PhantomData;
 
+/// One bucket for each number of significant bits, from 0 to 64.
+const BUCKETS: usize = 65;
+
 /// How many values there were of each size: bucket `n` counts those of `n` significant bits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Histogram<T = ()> {
-    buckets: [u64; 65],
+    buckets: [u64; BUCKETS],
     slots: PhantomData<T>,
 }
 
@@ -23,9 +26,9 @@ impl<T> Default for Histogram<T> {
 }
 
 impl<T> Histogram<T> {
-    /// One that has counted nothing.
+    /// An empty histogram.
     pub const fn new() -> Self {
-        Self { buckets: [0; 65], slots: PhantomData }
+        Self { buckets: [0; BUCKETS], slots: PhantomData }
     }
 
     /// Counts a value.
@@ -38,7 +41,8 @@ impl<T> Histogram<T> {
         self.buckets[(u64::BITS - value.leading_zeros()) as usize] += count;
     }
 
-    /// A value that so large a part of all values does not exceed: the highest of its bucket.
+    /// A value that the fraction `part` of all values does not exceed: the upper bound of the
+    /// quantile's bucket.
     fn quantile(&self, part: f64) -> u64 {
         let wanted = (self.total() as f64 * part).ceil() as u64;
         let mut counted = 0;
@@ -46,6 +50,7 @@ impl<T> Histogram<T> {
             counted += count;
             counted >= wanted
         });
+
         match reached.unwrap_or(0) as u32 {
             0 => 0,
             bits => u64::MAX >> (u64::BITS - bits),
@@ -69,18 +74,18 @@ impl<T> Histogram<T> {
     }
 }
 
-/// What of a histogram is shown.
+/// The summary of a histogram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PercentileStats {
-    /// Values counted.
+    /// The number of values.
     pub samples: u64,
-    /// Half of them are not above it.
+    /// The median.
     pub p50: u64,
-    /// 90 %.
+    /// The 90th percentile.
     pub p90: u64,
-    /// 99 %.
+    /// The 99th percentile.
     pub p99: u64,
-    /// 99.9 %.
+    /// The 99.9th percentile.
     pub p99_9: u64,
 }
 
@@ -91,12 +96,12 @@ impl fmt::Display for PercentileStats {
     }
 }
 
-/// Histograms under each other, by their quantiles.
+/// Named histograms, shown as one line of quantiles each.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AsciiChart(Vec<(String, PercentileStats)>);
 
 impl AsciiChart {
-    /// One without a histogram.
+    /// An empty chart.
     pub const fn new() -> Self {
         Self(Vec::new())
     }
@@ -111,7 +116,10 @@ impl AsciiChart {
 
 impl fmt::Display for AsciiChart {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|(name, stats)| writeln!(out, "{name}: {stats}"))
+        for (name, stats) in &self.0 {
+            writeln!(out, "{name}: {stats}")?;
+        }
+        Ok(())
     }
 }
 
