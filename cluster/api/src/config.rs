@@ -307,7 +307,7 @@ impl Args {
                 keep_entries: self.keep_entries,
                 ..Timing::default()
             },
-            // A level above what this build knows would stop it, and every node of its release.
+            // A level that this build does not know would stop every node of its release.
             level_max: self.level_max.map_or(FeatureLevel::CURRENT, |level| {
                 FeatureLevel(level).min(FeatureLevel::CURRENT)
             }),

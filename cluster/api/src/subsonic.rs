@@ -1,5 +1,5 @@
-//! The OpenSubsonic API at `/rest`. It translates requests into calls of the library's and the
-//! rooms' own services, which check the rights, and their state into the protocol's elements.
+//! The OpenSubsonic API at `/rest`. It translates requests into calls to the node's own services,
+//! which check the rights, and translates the state into the protocol's elements.
 
 mod browse;
 mod call;

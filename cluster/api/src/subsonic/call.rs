@@ -29,13 +29,13 @@ use super::view::View;
 use crate::services::relay::RelayService;
 use crate::services::rooms::RoomsService;
 
-/// Answers that are built at one time. This bounds their memory, and the CPU time that they take
-/// from the music.
+/// How many answers may be built at one time. This bounds their memory, and the CPU time that they
+/// take from the music.
 const BUILT_AT_ONCE: usize = 3;
 
 pub(super) type Reply = Result<Response, Failure>;
 
-/// What `/rest` is a layer over.
+/// The node's services that `/rest` calls.
 pub struct Services {
     pub app_passwords: Arc<AppPasswords>,
     pub catalog: Arc<CatalogService>,
@@ -49,17 +49,19 @@ pub struct Services {
     pub rooms: RoomsService,
 }
 
-/// What all requests share.
+/// The state that all requests share.
 pub(super) struct Shared {
     pub services: Services,
     pub remotes: Remotes,
     indexes: Arc<Indexes>,
+    /// Has one permit for each answer that may be built at one time.
     builders: Arc<Semaphore>,
 }
 
+/// An authenticated request.
 pub(super) struct Call {
     pub shared: Opaque<Shared>,
-    pub who: Requester,
+    pub requester: Requester,
     pub parameters: Arc<Parameters>,
     pub format: Format,
 }
@@ -80,24 +82,29 @@ impl Call {
         &self.services().queueing.changes
     }
 
-    /// The login has waited for all acknowledged changes, so this node's state has them.
+    /// Takes a snapshot of this node's state. It has all acknowledged changes, because the login
+    /// has waited for them.
     pub fn view(&self) -> View {
-        let (changes, indexes) = (self.changes(), self.shared.indexes.clone());
-        let now = (changes.clock.now(), changes.people.now_unix());
+        let changes = self.changes();
+        let now = changes.clock.now();
+        let now_unix = changes.people.now_unix();
+
         View::new(
             changes.group.read(Shard::clone),
             self.services().catalog.smart.clone(),
-            &self.who,
+            &self.requester,
             self.parameters.clone(),
-            indexes,
+            self.shared.indexes.clone(),
             now,
+            now_unix,
         )
     }
 
-    /// Works on the state, off the threads that serve clients.
+    /// Runs `work` on a snapshot of the state, off the threads that serve clients.
     pub async fn compute<T: Send + 'static>(&self, work: Work<T>) -> Result<T, Failure> {
         let permit = self.shared.builders.clone().acquire_owned().await;
         let mut view = self.view();
+
         let computed = self.changes().compute(move || {
             let _permit = permit;
             view.narrow_to_folder()?;
@@ -106,31 +113,37 @@ impl Call {
         computed.await?
     }
 
-    /// Builds and writes an answer there.
+    /// Builds an answer and serializes it, both through [`Self::compute`].
     pub async fn show(&self, build: Work<Element>) -> Reply {
         let format = self.format;
-        self.compute(Box::new(move |view: &View| Ok(respond(format, Ok(build(view)?))))).await
+        let build_response = move |view: &View| -> Reply {
+            let content = build(view)?;
+            Ok(respond(format, Ok(content)))
+        };
+        self.compute(Box::new(build_response)).await
     }
 
-    /// A short answer.
+    /// Responds with an answer that is short enough to serialize on this thread.
     pub fn answer(&self, content: Element) -> Reply {
         Ok(respond(self.format, Ok(content)))
     }
 
+    /// Responds with an empty answer, which reports success.
     pub fn done(&self) -> Reply {
         self.answer(Element::new())
     }
 
-    /// A request to one of the node's services, with the caller's rights.
+    /// Builds a request to one of the node's services, with the caller's rights.
     pub fn request<T>(&self, message: T) -> tonic::Request<T> {
         let mut request = tonic::Request::new(message);
-        request.extensions_mut().insert(self.who.clone());
+        request.extensions_mut().insert(self.requester.clone());
         request
     }
 
-    /// For a change that can be repeated safely.
+    /// Identifies the caller in a log entry. It has no request id, so the change must be safe to
+    /// repeat.
     pub fn caller(&self) -> Result<Caller, ApiError> {
-        self.changes().caller(&self.who, "", "")
+        self.changes().caller(&self.requester, "", "")
     }
 
     /// All values of a parameter.
@@ -141,13 +154,16 @@ impl Call {
     /// The song that the parameter `id` names, if the caller may use it.
     pub fn item(&self) -> Result<ItemId, Failure> {
         let view = self.view();
-        Ok(view.item(self.parameters.required("id")?)?.id)
+        let id = self.parameters.required("id")?;
+        Ok(view.item(id)?.id)
     }
 }
 
-/// Boxed, so that the code which runs it is compiled once for all methods.
+/// A computation on the state. It is boxed, so that the code which runs it is compiled once for all
+/// methods.
 pub(super) type Work<T> = Box<dyn FnOnce(&View) -> Result<T, Failure> + Send>;
 
+/// Builds the HTTP response for an answer or an error. Both have the status 200.
 pub(super) fn respond(format: Format, answer: Result<Element, Error>) -> Response {
     let headers = [
         (header::CONTENT_TYPE, format.media_type()),
@@ -157,7 +173,7 @@ pub(super) fn respond(format: Format, answer: Result<Element, Error>) -> Respons
     (headers, format.write(answer)).into_response()
 }
 
-/// Makes a change safe for the node to propose again.
+/// Draws a random request id, which makes a change safe for the node to propose again.
 pub(super) fn request_id() -> String {
     hex::encode(rand::random::<[u8; 16]>())
 }

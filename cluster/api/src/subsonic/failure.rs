@@ -1,4 +1,4 @@
-//! The node's errors as the protocol's.
+//! Converts the node's errors to those of the Subsonic protocol.
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::command::Rejection;
@@ -9,6 +9,7 @@ use tonic::Status;
 /// The content of an answer.
 pub(super) type Answer = Result<Element, Failure>;
 
+/// A protocol error. It is a type of this crate, so that `?` can convert the node's errors to it.
 pub(super) struct Failure(pub Error);
 
 impl Failure {
@@ -16,7 +17,7 @@ impl Failure {
         Self(Error::new(code, message))
     }
 
-    /// Does not tell whether the thing exists.
+    /// The error for something that is missing or hidden. The message does not reveal which.
     pub fn not_found(what: &str) -> Self {
         Self::new(Code::NotFound, format!("there is no such {what} that you may see"))
     }

@@ -1,5 +1,5 @@
-//! The library in the shapes that apps browse. Each shape is built when it is first asked for, and
-//! kept until the catalog changes, so a page costs the same at any offset.
+//! Indexes of the library for browsing. Each is built when it is first needed, and kept until the
+//! catalog changes, so a page costs the same at any offset.
 
 pub(super) mod folders;
 pub(super) mod tags;
@@ -16,43 +16,59 @@ use self::tags::Tags;
 /// People with different rights, and requests for different music folders, need an index each.
 const INDEXES_MAX: usize = 8;
 
-/// What the viewers of one scope see.
+/// The indexes of the songs that the viewers of one scope see.
 #[derive(Default)]
 pub(super) struct Index {
-    /// By id, so that songs which a scan adds during a sync shift no page.
+    /// Sorted by id, so that songs which a scan adds during an app's sync shift no page.
     pub songs: OnceLock<Vec<ItemId>>,
     pub tags: OnceLock<Tags>,
     pub folders: OnceLock<Folders>,
 }
 
+/// A cache of the indexes of the most recently used scopes.
 #[derive(Default)]
 pub(super) struct Indexes(Mutex<Cached>);
 
 #[derive(Default)]
 struct Cached {
+    /// The library at the time of the last lookup.
     library: Library,
-    /// The one that was used last comes first.
-    by_scope: VecDeque<(Scope, Arc<Index>)>,
+    /// The most recently used one comes first.
+    by_scope: VecDeque<ScopedIndex>,
+}
+
+struct ScopedIndex {
+    scope: Scope,
+    index: Arc<Index>,
 }
 
 impl Indexes {
+    /// Returns the index for a scope. It is a new, empty one if none is cached or the library's
+    /// lists have changed.
     pub fn of(&self, library: &Library, scope: &Scope) -> Arc<Index> {
         let cached = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if library.revision() != cached.library.revision() {
-            // Which encoding of a song is the best depends on what is online.
-            let online = |it: &Library| it.sources().map(|it| it.1.is_online).collect::<Vec<_>>();
-            if online(library) != online(&cached.library)
-                || library.changed_since(&cached.library).any(|(old, new)| changes_lists(old, new))
-            {
+            if have_lists_changed(&cached.library, library) {
                 cached.by_scope.clear();
             }
             cached.library = library.clone();
         }
-        let known = cached.by_scope.iter().position(|(known, _)| known == scope);
-        let index =
-            known.and_then(|at| cached.by_scope.remove(at)).map(|it| it.1).unwrap_or_default();
-        cached.by_scope.push_front((scope.clone(), index.clone()));
+
+        let position = cached.by_scope.iter().position(|entry| entry.scope == *scope);
+        let known = position.and_then(|position| cached.by_scope.remove(position));
+        let index = known.map(|entry| entry.index).unwrap_or_default();
+
+        cached.by_scope.push_front(ScopedIndex { scope: scope.clone(), index: index.clone() });
         cached.by_scope.truncate(INDEXES_MAX);
         index
     }
+}
+
+fn have_lists_changed(previous: &Library, current: &Library) -> bool {
+    // Which encoding of a song is the best depends on which sources are online.
+    let online = |library: &Library| {
+        library.sources().map(|(_, source)| source.is_online).collect::<Vec<_>>()
+    };
+    online(current) != online(previous)
+        || current.changed_since(previous).any(|(old, new)| changes_lists(old, new))
 }

@@ -10,7 +10,7 @@ use jam_proto::ids::{EntryId, RoomCode, SessionId, TrackId};
 use jam_proto::library::Selection;
 use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::playing::{Playing, Sound};
-use jam_proto::room::Sounding;
+use jam_proto::room::{Room, Sounding};
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{SpeakersChange, speakers_change};
@@ -20,58 +20,54 @@ use jam_subsonic::{Code, Element, Error};
 
 use super::call::{Call, Reply, request_id};
 use super::failure::Failure;
-use super::remote::Remote;
+use super::remote::{Remote, Session};
 use super::view::View;
 use super::{elements, rooms};
 
-type Done = Result<(), Failure>;
+/// The volume of a speaker that corresponds to a gain of 1.
+const FULL_VOLUME: f64 = 100.0;
+/// The `currentIndex` while no entry of the list is current.
+const NO_INDEX: i64 = -1;
+/// The deadline of a request that selects the node's default.
+const DEFAULT_DEADLINE_MS: u32 = 0;
 
+/// One request's access to a room, and to the state of the app that controls it.
 struct Jukebox<'a> {
     call: &'a Call,
     code: RoomCode,
     remote: &'a mut Remote,
 }
 
-/// A room once all of its events are in effect.
-struct Now {
+/// The state of a room once all of its events are in effect.
+struct Playback {
     sounding: Sounding,
     /// Whether an entry of the list is playing. Apps can show no other sound.
     is_playing_entry: bool,
-    /// The current entry first.
+    /// The current entry comes first.
     queue: Vec<Entry>,
     history: Vec<Entry>,
 }
 
+/// A song that a request names.
+struct RequestedSong {
+    id: String,
+    /// The entry that already has this song. Without one, the song has to be queued.
+    entry: Option<Entry>,
+}
+
 pub(super) async fn control(call: &Call) -> Reply {
     let action = call.parameters.required("action")?;
-    let mut remote = call.shared.remotes.of(&call.who).lock_owned().await;
-    let code = current_room(&call.view(), remote.chosen())?;
-    remote.choose(&code);
+    let mut remote = call.shared.remotes.of(&call.requester).lock_owned().await;
+    let code = current_room(&call.view(), remote.chosen_room())?;
+    remote.choose_room(&code);
+
     let mut jukebox = Jukebox { call, code, remote: &mut remote };
-    let now = jukebox.now()?;
-    jukebox.remote.follow(now.queue.clone());
-    let entry = now.current();
-    match action {
-        "get" | "status" => {}
-        "start" => jukebox.send(Command::Play { entry }).await?,
-        "stop" => jukebox.send(Command::Pause { entry }).await?,
-        "clear" => jukebox.send(Command::Clear).await?,
-        "shuffle" => jukebox.send(Command::Shuffle { seed: rand::random() }).await?,
-        "skip" => jukebox.skip(&now).await?,
-        "add" => jukebox.add().await?,
-        "set" => jukebox.set(&now).await?,
-        "remove" => jukebox.remove(&now).await?,
-        "setGain" => jukebox.set_gain().await?,
-        _ => {
-            let known =
-                "get, status, set, start, stop, skip, add, clear, remove, shuffle or setGain";
-            return Err(Error::invalid("action", known).into());
-        }
-    }
+    jukebox.perform(action).await?;
     let status = jukebox.status(action)?;
     if action != "get" {
         return call.answer(status.named("jukeboxStatus"));
     }
+
     let list = remote.list.clone();
     let playlist = move |view: &View| {
         let entries = list.iter().map(|entry| elements::queued(view, entry)).collect();
@@ -80,46 +76,86 @@ pub(super) async fn control(call: &Call) -> Reply {
     call.show(Box::new(playlist)).await
 }
 
-/// Where the person listens, or else the room that this app has just used, or else the last active
-/// room of which they are a member.
+/// Selects the room to control: the one in which the caller listens, or else the one that this app
+/// has just used, or else the last active one of which the caller is a member.
 fn current_room(view: &View, chosen: Option<&RoomCode>) -> Result<RoomCode, Failure> {
-    let (speakers, person) = (rooms::speakers(view), view.author());
-    let heard =
-        speakers.iter().max_by_key(|(it, room)| (it.sounds, Some(room.code()) == chosen, it.at_ms));
-    let room =
-        heard.map(|(_, room)| *room).or_else(|| rooms::find(view, chosen?).ok()).or_else(|| {
-            let shown = view.state.rooms_shown_to(person.id()).map(|(_, room)| room);
-            let own = shown.filter(|room| {
-                room.owner() == Some(&person) || room.member_role(&person).is_some()
-            });
-            own.max_by_key(|room| room.last_effective())
-        });
+    let players = rooms::players(view);
+    let best_player = players.iter().max_by_key(|player| {
+        let is_in_chosen_room = Some(player.room.code()) == chosen;
+        (player.speaker.sounds, is_in_chosen_room, player.speaker.at_ms)
+    });
+
+    let room = best_player
+        .map(|player| player.room)
+        // The chosen room is skipped if it is gone, or the caller may no longer enter it.
+        .or_else(|| rooms::find(view, chosen?).ok())
+        .or_else(|| last_active_room(view));
     let message =
         "you are in no room; join or create one in Jam, or add a song to a room's playlist";
     room.map(|room| room.code().clone()).ok_or_else(|| Failure::new(Code::NotFound, message))
 }
 
-impl Now {
+/// The last active room of those that the caller owns or is a member of.
+fn last_active_room(view: &View) -> Option<&Room> {
+    let person = view.author();
+    let shown = view.state.rooms_shown_to(person.id()).map(|(_, room)| room);
+    let own =
+        shown.filter(|room| room.owner() == Some(&person) || room.member_role(&person).is_some());
+    own.max_by_key(|room| room.last_effective())
+}
+
+impl Playback {
     fn current(&self) -> Option<EntryId> {
         self.sounding.entry.as_ref().map(|entry| entry.id)
     }
 
+    /// The position of an entry in the queue, where 0 is the current entry.
     fn position_of(&self, id: EntryId) -> Option<usize> {
         self.queue.iter().position(|entry| entry.id == id)
+    }
+
+    /// Whether an entry has been played and has left the queue.
+    fn has_played(&self, id: EntryId) -> bool {
+        self.history.iter().any(|played| played.id == id) && self.position_of(id).is_none()
     }
 }
 
 impl Jukebox<'_> {
-    fn now(&self) -> Result<Now, Failure> {
+    async fn perform(&mut self, action: &str) -> Result<(), Failure> {
+        let playback = self.playback()?;
+        self.remote.update_list(playback.queue.clone());
+
+        let entry = playback.current();
+        match action {
+            "get" | "status" => Ok(()),
+            "start" => self.send(Command::Play { entry }).await,
+            "stop" => self.send(Command::Pause { entry }).await,
+            "clear" => self.send(Command::Clear).await,
+            "shuffle" => self.send(Command::Shuffle { seed: rand::random() }).await,
+            "skip" => self.skip(&playback).await,
+            "add" => self.add().await,
+            "set" => self.set(&playback).await,
+            "remove" => self.remove(&playback).await,
+            "setGain" => self.set_gain().await,
+            _ => {
+                let known =
+                    "get, status, set, start, stop, skip, add, clear, remove, shuffle or setGain";
+                Err(Error::invalid("action", known).into())
+            }
+        }
+    }
+
+    fn playback(&self) -> Result<Playback, Failure> {
         let view = self.call.view();
         let room = rooms::find(&view, &self.code)?;
         let time = view.now.max(room.last_effective());
+
         let playing = Playing::at(room, time);
         let is_playing_entry = match playing.sound {
             Sound::Entry(_) => playing.is_playing,
             Sound::Nothing | Sound::Live(_) => false,
         };
-        Ok(Now {
+        Ok(Playback {
             sounding: playing.queue,
             is_playing_entry,
             queue: room.queue_at(time),
@@ -127,31 +163,33 @@ impl Jukebox<'_> {
         })
     }
 
+    /// Brings the app's list up to date after `action`, and describes the player.
     fn status(&mut self, action: &str) -> Result<Element, Failure> {
-        let now = self.now()?;
-        let is_played = |entry: &Entry| {
-            now.history.iter().any(|played| played.id == entry.id)
-                && now.position_of(entry.id).is_none()
-        };
+        let playback = self.playback()?;
+        let current = playback.current();
         match action {
             "clear" => self.remote.list.clear(),
-            "get" | "shuffle" => self.remote.list.retain(is_played),
+            // The entries that are still queued are appended again, in the queue's order.
+            "get" | "shuffle" => self.remote.list.retain(|entry| playback.has_played(entry.id)),
             _ => {}
         }
-        let current = now.current();
-        self.remote.follow(now.queue);
+        self.remote.update_list(playback.queue);
+
         let index = self.remote.list.iter().position(|entry| Some(entry.id) == current);
-        let gain = self.speakers().first().map_or(1.0, |it| f64::from(it.volume) / 100.0);
-        // Apps read `gain`, and the OpenAPI description requires `volume`.
+        let speakers = self.speakers();
+        let gain = speakers.first().map_or(1.0, |speaker| f64::from(speaker.volume) / FULL_VOLUME);
+        // Apps read `gain`. The OpenAPI description requires `volume`, as an integer from 0 to 1.
+        let volume: u64 = if gain > 0.0 { 1 } else { 0 };
+
         Ok(Element::new()
-            .number("currentIndex", index.map_or(-1, |index| index as i64))
-            .flag("playing", now.is_playing_entry)
+            .number("currentIndex", index.map_or(NO_INDEX, |index| index as i64))
+            .flag("playing", playback.is_playing_entry)
             .decimal("gain", gain)
-            // The OpenAPI description requires this, as an integer from 0 to 1.
-            .number("volume", u64::from(gain > 0.0))
-            .number("position", now.sounding.position.as_secs_f64() as u64))
+            .number("volume", volume)
+            .number("position", playback.sounding.position.as_secs_f64() as u64))
     }
 
+    /// The parameter `index`, which must be a position in the app's list.
     fn index(&self) -> Result<usize, Error> {
         let index: usize =
             self.call.parameters.number("index")?.ok_or_else(|| Error::missing("index"))?;
@@ -161,56 +199,64 @@ impl Jukebox<'_> {
         Ok(index)
     }
 
-    async fn skip(&mut self, now: &Now) -> Done {
-        let (index, offset) =
-            (self.index()?, self.call.parameters.decimal("offset")?.unwrap_or(0.0));
+    /// Plays the entry at `index`, from `offset` seconds.
+    async fn skip(&mut self, playback: &Playback) -> Result<(), Failure> {
+        let index = self.index()?;
+        let offset_secs = self.call.parameters.decimal("offset")?.unwrap_or(0.0);
         let target = self.remote.list[index].clone();
-        let position = Flicks::from_millis((offset.min(SONG_SECS_MAX as f64) * 1000.0) as i64);
+        let position = Flicks::from_millis((offset_secs.min(SONG_SECS_MAX as f64) * 1000.0) as i64);
         if position >= target.length() {
             return Err(Rejection::PastEnd { length: target.length() }.into());
         }
-        match (now.position_of(target.id), now.current()) {
+
+        let was_played_last = playback.history.last().is_some_and(|last| last.id == target.id);
+        match (playback.position_of(target.id), playback.current()) {
             (Some(0), _) => {}
             (Some(1), Some(entry)) => self.send(Command::Skip { entry }).await?,
             (Some(_), _) => self.send(Command::Jump { entry: target.id }).await?,
-            (None, entry) if now.history.last().is_some_and(|last| last.id == target.id) => {
-                self.send(Command::Back { entry }).await?;
-            }
+            (None, entry) if was_played_last => self.send(Command::Back { entry }).await?,
             (None, _) => {
-                let again =
-                    self.enqueue(&Selection::Track(target.track).to_string(), "now").await?;
-                self.remote.list[index] = again;
+                // The entry has left the queue, so its song is queued again.
+                let song = Selection::Track(target.track).to_string();
+                let new_entry = self.enqueue(&song, "now").await?;
+                self.remote.list[index] = new_entry;
             }
         }
+
         let entry = self.remote.list[index].id;
-        if offset > 0.0 || now.current() == Some(entry) {
+        if offset_secs > 0.0 || playback.current() == Some(entry) {
             self.send(Command::Seek { entry, position }).await?;
         }
-        if !now.sounding.playing {
+        if !playback.sounding.playing {
             self.send(Command::Play { entry: Some(entry) }).await?;
         }
         Ok(())
     }
 
-    async fn add(&mut self) -> Done {
+    /// Appends songs to the queue.
+    async fn add(&mut self) -> Result<(), Failure> {
         self.call.parameters.required("id")?;
         let songs = self.match_songs(&[])?;
-        self.enqueue_new(songs).await.map(drop)
+        self.enqueue_new(songs).await?;
+        Ok(())
     }
 
-    /// Apps send their whole list after each change. It replaces only what this app queued, and
-    /// never the song that plays.
-    async fn set(&mut self, now: &Now) -> Done {
+    /// Replaces the list. Apps send their whole list after each change, so this removes only
+    /// entries that this app queued, and never the song that is playing.
+    async fn set(&mut self, playback: &Playback) -> Result<(), Failure> {
         // Once the queue has run out, the same list means to play it again.
-        let songs = self.match_songs(if now.queue.is_empty() { &[] } else { &self.remote.list })?;
+        let known: &[Entry] = if playback.queue.is_empty() { &[] } else { &self.remote.list };
+        let songs = self.match_songs(known)?;
+
         let kept: BTreeSet<EntryId> =
-            songs.iter().filter_map(|it| Some(it.1.as_ref()?.id)).collect();
-        let playing = if now.is_playing_entry { now.current() } else { None };
-        for entry in self.remote.own.clone().into_iter().rev() {
+            songs.iter().filter_map(|song| Some(song.entry.as_ref()?.id)).collect();
+        let playing = if playback.is_playing_entry { playback.current() } else { None };
+        for entry in self.remote.own_entries.clone().into_iter().rev() {
             if !kept.contains(&entry) && Some(entry) != playing {
                 self.send(Command::Remove { entry }).await?;
             }
         }
+
         self.remote.list = self.enqueue_new(songs).await?;
         for command in self.moves()? {
             self.send(command).await?;
@@ -218,12 +264,13 @@ impl Jukebox<'_> {
         Ok(())
     }
 
-    /// What puts the app's own waiting entries into the order of its list.
+    /// Returns the commands that put the app's own waiting entries into the order of its list.
     fn moves(&self) -> Result<Vec<Command>, Failure> {
-        let queue = self.now()?.queue;
+        let queue = self.playback()?.queue;
         let waiting = queue.iter().skip(1).map(|entry| entry.id);
         let mut waiting: VecDeque<EntryId> =
-            waiting.filter(|id| self.remote.own.contains(id)).collect();
+            waiting.filter(|id| self.remote.own_entries.contains(id)).collect();
+
         let mut moves = Vec::new();
         for entry in &self.remote.list {
             let Some(at) = waiting.iter().position(|id| *id == entry.id) else { continue };
@@ -235,114 +282,140 @@ impl Jukebox<'_> {
         Ok(moves)
     }
 
-    /// The ids of the request, each with the first unused one of these entries that has its song.
-    fn match_songs(&self, known: &[Entry]) -> Result<Vec<(String, Option<Entry>)>, Failure> {
-        let (view, mut unused) = (self.call.view(), BTreeMap::<TrackId, VecDeque<&Entry>>::new());
+    /// Pairs each song of the request with the first entry in `known` that has it and is not taken
+    /// yet.
+    fn match_songs(&self, known: &[Entry]) -> Result<Vec<RequestedSong>, Failure> {
+        let view = self.call.view();
+        let mut unused = BTreeMap::<TrackId, VecDeque<&Entry>>::new();
         for entry in known {
             unused.entry(entry.track).or_default().push_back(entry);
         }
+
         let mut songs = Vec::new();
         for id in self.call.ids("id") {
-            let entry = view.track_of(&id)?.and_then(|track| unused.get_mut(&track)?.pop_front());
-            songs.push((id, entry.cloned()));
+            let track = view.track_of(&id)?;
+            let entry = track.and_then(|track| unused.get_mut(&track)?.pop_front());
+            songs.push(RequestedSong { id, entry: entry.cloned() });
         }
-        rooms::expect_few(songs.iter().filter(|song| song.1.is_none()).count())?;
+
+        let new_songs = songs.iter().filter(|song| song.entry.is_none()).count();
+        rooms::check_song_count(new_songs)?;
         Ok(songs)
     }
 
-    /// Returns an entry for each song.
-    async fn enqueue_new(
-        &mut self,
-        songs: Vec<(String, Option<Entry>)>,
-    ) -> Result<Vec<Entry>, Failure> {
+    /// Queues the songs that have no entry yet, and returns the entries of all songs.
+    async fn enqueue_new(&mut self, songs: Vec<RequestedSong>) -> Result<Vec<Entry>, Failure> {
         let mut entries = Vec::new();
-        for (id, known) in songs {
-            let entry = match known {
-                Some(entry) => Ok(entry),
-                None => self.enqueue(&id, "end").await,
+        for song in songs {
+            let entry = match song.entry {
+                Some(entry) => entry,
+                None => {
+                    let queued = self.enqueue(&song.id, "end").await;
+                    queued.map_err(|failure| rooms::with_progress(failure, entries.len()))?
+                }
             };
-            let done = entries.len();
-            entries.push(entry.map_err(|failure| rooms::partly_done(failure, done))?);
+            entries.push(entry);
         }
         Ok(entries)
     }
 
+    /// Queues one song, and remembers its entry as this app's.
     async fn enqueue(&mut self, id: &str, when: &str) -> Result<Entry, Failure> {
         let entry = rooms::enqueue(self.call, &self.code, id, when, request_id()).await?;
-        self.remote.own.insert(entry);
+        self.remote.own_entries.insert(entry);
+
         let view = self.call.view();
-        Ok(rooms::find(&view, &self.code)?.entry(entry).ok_or(Rejection::EntryUnknown(entry))?)
+        let room = rooms::find(&view, &self.code)?;
+        Ok(room.entry(entry).ok_or(Rejection::EntryUnknown(entry))?)
     }
 
-    async fn remove(&mut self, now: &Now) -> Done {
+    /// Removes the entry at `index` from the app's list, and from the queue if it is still there.
+    async fn remove(&mut self, playback: &Playback) -> Result<(), Failure> {
         let index = self.index()?;
         let entry = self.remote.list[index].id;
-        if now.position_of(entry).is_some() {
+        if playback.position_of(entry).is_some() {
             self.send(Command::Remove { entry }).await?;
         }
         self.remote.list.remove(index);
         Ok(())
     }
 
-    /// The caller's players that sound in the room.
+    /// The caller's speakers that play this room.
     fn speakers(&self) -> Vec<Speaker> {
         let view = self.call.view();
-        let all = rooms::speakers(&view).into_iter();
-        all.filter(|(it, room)| it.sounds && *room.code() == self.code)
-            .map(|it| it.0.clone())
+        rooms::players(&view)
+            .into_iter()
+            .filter(|player| player.speaker.sounds && *player.room.code() == self.code)
+            .map(|player| player.speaker.clone())
             .collect()
     }
 
-    /// A room has no volume, so this sets that of the caller's own players.
-    async fn set_gain(&self) -> Done {
+    /// Sets the volume of the caller's own speakers, because a room has no volume.
+    async fn set_gain(&self) -> Result<(), Failure> {
         let gain = self.call.parameters.decimal("gain")?.ok_or_else(|| Error::missing("gain"))?;
         if gain > 1.0 {
             return Err(Error::invalid("gain", "between 0 and 1").into());
         }
-        let (speakers, volume) = (self.speakers(), Some((gain * 100.0).round() as u32));
+
+        let speakers = self.speakers();
         if speakers.is_empty() {
             let message =
                 "each listener has their own volume, and none of your devices plays this room";
             return Err(Failure::new(Code::Generic, message));
         }
+
+        let volume = Some((gain * FULL_VOLUME).round() as u32);
         for speaker in speakers {
             let adjust = AdjustSpeakerRequest { speaker: speaker.id, volume, ..Default::default() };
-            let (caller, kind) =
-                (Some(self.call.caller()?), Some(speakers_change::Kind::Adjust(adjust)));
-            self.call
-                .changes()
-                .commit(Op::Speakers(Box::new(SpeakersChange { caller, kind, is_bridged: false })))
-                .await?;
+            let change = SpeakersChange {
+                caller: Some(self.call.caller()?),
+                kind: Some(speakers_change::Kind::Adjust(adjust)),
+                is_bridged: false,
+            };
+            self.call.changes().commit(Op::Speakers(Box::new(change))).await?;
         }
         Ok(())
     }
 
     /// Sends a command as any client does, and returns when this node has applied it.
-    async fn send(&mut self, command: Command) -> Done {
-        let (call, rooms) = (self.call, &self.call.services().rooms);
+    async fn send(&mut self, command: Command) -> Result<(), Failure> {
+        let call = self.call;
         loop {
-            let (session, number) = match self.remote.session {
-                Some((session, last)) => (session, last + 1),
-                None => {
-                    let session = SessionId(rand::random());
-                    let open =
-                        OpenSessionRequest { session: session.to_wire(), ..Default::default() };
-                    rooms.open_session(call.request(open)).await?;
-                    (session, 1)
-                }
-            };
-            self.remote.session = Some((session, number));
-            let sent =
+            let Session { id: session, last_number: number } = self.advance_session().await?;
+            let room_command =
                 RoomCommand { session, number, room: self.code.clone(), command: command.clone() };
-            let reply = rooms.submit(call.request(sent.to_request(0))).await?.into_inner();
-            match reply.rejection.as_ref().map(Rejection::from_wire) {
-                Some(it) if it.code() == ErrorCode::SessionExpired && number > 1 => {
-                    self.remote.session = None
-                }
-                Some(rejection) => return Err(rejection.into()),
-                None => break,
+            let request = call.request(room_command.to_request(DEFAULT_DEADLINE_MS));
+            let reply = call.services().rooms.submit(request).await?.into_inner();
+
+            let Some(rejection) = reply.rejection.as_ref().map(Rejection::from_wire) else { break };
+            let is_old_session = number > Session::FIRST_NUMBER;
+            if rejection.code() == ErrorCode::SessionExpired && is_old_session {
+                // Try again in a new session.
+                self.remote.session = None;
+            } else {
+                return Err(rejection.into());
             }
         }
-        Ok(call.changes().people.catch_up().await.map_err(|_| ApiError::Unknown)?)
+
+        // If this node can't catch up, the app is told that the change is unconfirmed.
+        call.changes().people.catch_up().await.map_err(|_| ApiError::Unknown)?;
+        Ok(())
+    }
+
+    /// Takes the next command number of the app's session, and opens a session if it has none.
+    async fn advance_session(&mut self) -> Result<Session, Failure> {
+        let call = self.call;
+        let session = match self.remote.session {
+            Some(session) => Session { last_number: session.last_number + 1, ..session },
+            None => {
+                let id = SessionId(rand::random());
+                let open = OpenSessionRequest { session: id.to_wire(), ..Default::default() };
+                call.services().rooms.open_session(call.request(open)).await?;
+                Session { id, last_number: Session::FIRST_NUMBER }
+            }
+        };
+
+        self.remote.session = Some(session);
+        Ok(session)
     }
 }

@@ -7,98 +7,136 @@ use jam_subsonic::{Element, Error};
 
 use super::elements::{self, Style, year};
 use super::failure::{Answer, Failure};
-use super::index::tags::{Album, album_id, named};
+use super::index::tags::{Album, album_id, find_by_name};
 use super::view::View;
 
-/// Both are the protocol's.
+/// The default and the maximum size of a list, as the protocol defines them.
 const SIZE_DEFAULT: usize = 10;
 pub(super) const SIZE_MAX: usize = 500;
+const TOP_SONGS_DEFAULT: usize = 50;
 
+/// Lists one page of the albums, in the order that the parameter `type` selects.
 pub(super) fn albums(view: &View, style: Style) -> Answer {
-    let (tags, asked, size) = (view.tags(), &view.parameters, size(view, "size")?);
-    let keys = match asked.required("type")? {
+    let tags = view.tags();
+    let parameters = &view.parameters;
+    let size = page_size(view, "size")?;
+
+    let keys = match parameters.required("type")? {
         "alphabeticalByName" => tags.albums_by_name.clone(),
         "alphabeticalByArtist" => tags.albums_by_artist.clone(),
         "newest" => tags.albums_by_age.iter().rev().copied().collect(),
         "random" => shuffled(tags.albums_by_age.clone()).collect(),
-        // Albums that only have a star follow the rated ones.
-        "highest" => ranked(view, &|it| {
-            let (rating, is_starred) =
-                (view.rating(album_id(it.key)), view.stars().contains_key(&album_id(it.key)));
-            (rating > 0 || is_starred).then_some(rating.into())
-        }),
-        "starred" => ranked(view, &|it| view.stars().get(&album_id(it.key)).copied()),
-        "recent" => ranked(view, &|it| view.played(&it.songs()).last_unix),
-        "frequent" => ranked(view, &|it| {
-            Some(view.played(&it.songs()).count as i64).filter(|count| *count > 0)
-        }),
-        "byGenre" => {
-            let genre = named(&tags.genres, asked.required("genre")?);
-            ranked(view, &|it| genre?.albums.contains(&it.key).then_some(0))
-        }
-        "byYear" => {
-            let from: i64 = asked.number("fromYear")?.ok_or_else(|| Error::missing("fromYear"))?;
-            let to: i64 = asked.number("toYear")?.ok_or_else(|| Error::missing("toYear"))?;
-            ranked(view, &|it| {
-                let year = i64::from(year(&it.row.date));
-                (from.min(to)..=from.max(to)).contains(&year).then_some(if from > to {
-                    year
-                } else {
-                    -year
-                })
-            })
-        }
+        "highest" => albums_by_rating(view),
+        "starred" => ranked(view, &|album| view.stars().get(&album_id(album.key)).copied()),
+        "recent" => ranked(view, &|album| view.played(&album.songs()).last_unix),
+        "frequent" => albums_by_play_count(view),
+        "byGenre" => albums_of_genre(view, parameters.required("genre")?),
+        "byYear" => albums_by_year(view)?,
         _ => {
             let known = "random, newest, highest, frequent, recent, starred, alphabeticalByName, alphabeticalByArtist, byYear or byGenre";
             return Err(Error::invalid("type", known).into());
         }
     };
-    let albums =
-        elements::albums(view, page(&keys, asked.number("offset")?.unwrap_or(0), size), style);
+
+    let offset = parameters.number("offset")?.unwrap_or(0);
+    let albums = elements::albums(view, page(&keys, offset, size), style);
     Ok(Element::new().list("album", albums).named(style.pick("albumList", "albumList2")))
 }
 
+/// The rated albums, followed by those that only have a star.
+fn albums_by_rating(view: &View) -> Vec<u64> {
+    ranked(view, &|album| {
+        let rating = view.rating(album_id(album.key));
+        let is_starred = view.stars().contains_key(&album_id(album.key));
+        (rating > 0 || is_starred).then_some(i64::from(rating))
+    })
+}
+
+/// The albums that the caller has played, the most often played first.
+fn albums_by_play_count(view: &View) -> Vec<u64> {
+    ranked(view, &|album| {
+        let count = view.played(&album.songs()).count as i64;
+        (count > 0).then_some(count)
+    })
+}
+
+/// The albums of a genre, sorted by name.
+fn albums_of_genre(view: &View, name: &str) -> Vec<u64> {
+    let tags = view.tags();
+    let Some(genre) = find_by_name(&tags.genres, name) else { return Vec::new() };
+    tags.albums_by_name.iter().copied().filter(|key| genre.albums.contains(key)).collect()
+}
+
+/// The albums from `fromYear` to `toYear`. The newest come first if `fromYear` is the later one.
+fn albums_by_year(view: &View) -> Result<Vec<u64>, Failure> {
+    let from: i64 =
+        view.parameters.number("fromYear")?.ok_or_else(|| Error::missing("fromYear"))?;
+    let to: i64 = view.parameters.number("toYear")?.ok_or_else(|| Error::missing("toYear"))?;
+    let years = from.min(to)..=from.max(to);
+
+    Ok(ranked(view, &|album| {
+        let year = i64::from(year(&album.row.date));
+        let rank = if from > to { year } else { -year };
+        years.contains(&year).then_some(rank)
+    }))
+}
+
+/// Draws random songs, without audiobooks and other spoken items.
 pub(super) fn random_songs(view: &View) -> Answer {
-    let (asked, library) = (&view.parameters, view.state.library());
-    let years =
-        asked.number("fromYear")?.unwrap_or(0)..=asked.number("toYear")?.unwrap_or(u32::MAX);
-    let all = asked.get("genre").map_or_else(|| view.all_songs(), |name| of_genre(view, name));
+    let parameters = &view.parameters;
+    let from_year: u32 = parameters.number("fromYear")?.unwrap_or(0);
+    let to_year: u32 = parameters.number("toYear")?.unwrap_or(u32::MAX);
+    let candidates = match parameters.get("genre") {
+        Some(name) => songs_of_genre(view, name),
+        None => view.all_songs(),
+    };
+    let size = page_size(view, "size")?;
+
+    let library = view.state.library();
+    let years = from_year..=to_year;
     let fits = |id: &ItemId| {
         !library.is_spoken(*id)
-            && library.item(*id).is_some_and(|it| years.contains(&year(&it.details().date)))
+            && library.item(*id).is_some_and(|item| years.contains(&year(&item.details().date)))
     };
-    let songs: Vec<_> = shuffled(all.to_vec()).filter(fits).take(size(view, "size")?).collect();
+    let songs: Vec<_> = shuffled(candidates.to_vec()).filter(fits).take(size).collect();
     Ok(song_list(view, &songs, "randomSongs"))
 }
 
 pub(super) fn songs_by_genre(view: &View) -> Answer {
-    let all = of_genre(view, view.parameters.required("genre")?);
-    let songs = page(all, view.parameters.number("offset")?.unwrap_or(0), size(view, "count")?);
-    Ok(song_list(view, songs, "songsByGenre"))
+    let songs = songs_of_genre(view, view.parameters.required("genre")?);
+    let offset = view.parameters.number("offset")?.unwrap_or(0);
+    let size = page_size(view, "count")?;
+    Ok(song_list(view, page(songs, offset, size), "songsByGenre"))
 }
 
-/// The songs of an artist that the caller has played most. Other people's plays are private.
+/// Lists the songs of an artist that the caller has played most. Other people's plays are private.
 pub(super) fn top_songs(view: &View) -> Answer {
     let artist = match view.parameters.get("id") {
         Some(id) => view.artist(id),
-        None => named(&view.tags().artists, view.parameters.required("artist")?),
+        None => find_by_name(&view.tags().artists, view.parameters.required("artist")?),
     };
-    let mut songs = artist.map(|it| it.songs.clone()).unwrap_or_default();
+
+    let mut songs = artist.map(|artist| artist.songs.clone()).unwrap_or_default();
     songs.retain(|id| view.played(&[*id]).count > 0);
     songs.sort_by_key(|id| Reverse(view.played(&[*id]).count));
-    songs.truncate(SIZE_MAX.min(view.parameters.number("count")?.unwrap_or(50)));
+
+    let count: usize = view.parameters.number("count")?.unwrap_or(TOP_SONGS_DEFAULT);
+    songs.truncate(count.min(SIZE_MAX));
     Ok(song_list(view, &songs, "topSongs"))
 }
 
+/// Lists the artists, albums and songs that the caller has starred.
 pub(super) fn starred(view: &View, style: Style) -> Answer {
     let mut groups: Vec<_> = view.stars().iter().collect();
-    groups.sort_by_key(|(_, unix)| Reverse(**unix));
+    groups.sort_by_key(|(_, starred_unix)| Reverse(**starred_unix));
     let keys = |kind: GroupKind| -> Vec<u64> {
         groups.iter().filter(|(group, _)| group.kind == kind).map(|(group, _)| group.key).collect()
     };
+
     let likes = view.state.playlists().likes_of(&view.user);
     let songs: Vec<_> =
-        likes.iter().flat_map(|it| it.entries.iter()).map(|entry| entry.item).collect();
+        likes.iter().flat_map(|list| list.entries.iter()).map(|entry| entry.item).collect();
+
     Ok(Element::new()
         .list("artist", elements::artists(view, &keys(GroupKind::Artist), style))
         .list("album", elements::albums(view, &keys(GroupKind::Album), style))
@@ -110,32 +148,38 @@ pub(super) fn song_list(view: &View, songs: &[ItemId], name: &'static str) -> El
     Element::new().list("song", elements::songs(view, songs)).named(name)
 }
 
+/// Up to `size` elements from `offset`. It is empty past the end.
 pub(super) fn page<T>(all: &[T], offset: usize, size: usize) -> &[T] {
     let rest = all.get(offset..).unwrap_or_default();
     rest.get(..size).unwrap_or(rest)
 }
 
-fn size(view: &View, name: &str) -> Result<usize, Failure> {
-    Ok(SIZE_MAX.min(view.parameters.number(name)?.unwrap_or(SIZE_DEFAULT)))
+/// Reads the size of a page from the parameter `name`.
+fn page_size(view: &View, name: &str) -> Result<usize, Failure> {
+    let size: usize = view.parameters.number(name)?.unwrap_or(SIZE_DEFAULT);
+    Ok(size.min(SIZE_MAX))
 }
 
-fn of_genre<'a>(view: &'a View, name: &str) -> &'a [ItemId] {
-    named(&view.tags().genres, name).map(|genre| genre.songs.as_slice()).unwrap_or_default()
+fn songs_of_genre<'a>(view: &'a View, name: &str) -> &'a [ItemId] {
+    find_by_name(&view.tags().genres, name).map(|genre| genre.songs.as_slice()).unwrap_or_default()
 }
 
-/// The albums that have a rank, the highest first, and then by name.
+/// The keys of the albums that have a rank, the highest first. Albums of equal rank are sorted by
+/// name.
 fn ranked(view: &View, rank: &dyn Fn(&Album) -> Option<i64>) -> Vec<u64> {
-    let all = view.tags().albums_by_name.iter();
-    let mut all: Vec<_> =
-        all.filter_map(|key| Some((rank(&view.tags().albums[key])?, *key))).collect();
-    all.sort_by_key(|(rank, _)| Reverse(*rank));
-    all.into_iter().map(|(_, key)| key).collect()
+    let tags = view.tags();
+    let keys = tags.albums_by_name.iter();
+    let mut with_rank: Vec<_> =
+        keys.filter_map(|key| Some((rank(&tags.albums[key])?, *key))).collect();
+
+    with_rank.sort_by_key(|(rank, _)| Reverse(*rank));
+    with_rank.into_iter().map(|(_, key)| key).collect()
 }
 
-/// Draws only as many as are taken.
-fn shuffled<T>(mut all: Vec<T>) -> impl Iterator<Item = T> {
+/// Yields the elements in random order. It draws only as many as are taken.
+fn shuffled<T>(mut remaining: Vec<T>) -> impl Iterator<Item = T> {
     std::iter::from_fn(move || {
-        let at = rand::random::<u64>().checked_rem(all.len() as u64)?;
-        Some(all.swap_remove(at as usize))
+        let at = rand::random::<u64>().checked_rem(remaining.len() as u64)?;
+        Some(remaining.swap_remove(at as usize))
     })
 }

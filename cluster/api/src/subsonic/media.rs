@@ -1,4 +1,4 @@
-//! Sound, covers and lyrics. None of them copies a song into the cluster.
+//! Audio, covers and lyrics. None of these methods copies a song into the cluster.
 
 use axum::response::IntoResponse;
 use http::header;
@@ -16,41 +16,49 @@ use super::search::find;
 use super::view::View;
 use crate::services::relay::{Format, Wanted};
 
-/// Versions of a song that are tried for lyrics.
+/// How many versions of a song are tried for lyrics.
 const LYRICS_CANDIDATES: usize = 10;
 
+/// Sends a song, in the format and at the bitrate that the parameters ask for.
 pub(super) async fn stream(call: &Call, head: &Parts) -> Reply {
-    let (item, asked) = (call.item()?, &call.parameters);
-    let format = asked.get("format").unwrap_or_default().to_ascii_lowercase();
+    let item = call.item()?;
+    let parameters = &call.parameters;
+
+    let format = parameters.get("format").unwrap_or_default().to_ascii_lowercase();
     let wanted = match format.as_str() {
         "raw" => Wanted::default(),
         format => Wanted {
-            max_kbps: asked.number("maxBitRate")?.unwrap_or(0),
+            max_kbps: parameters.number("maxBitRate")?.unwrap_or(0),
             format: match format {
                 "opus" => Format::Opus,
                 "mp3" => Format::Mp3,
                 "aac" | "m4a" => Format::OriginalOrMp3,
                 _ => Format::Any,
             },
-            start_secs: asked.decimal("timeOffset")?.unwrap_or(0.0) as u32,
+            start_secs: parameters.decimal("timeOffset")?.unwrap_or(0.0) as u32,
             is_attachment: false,
         },
     };
-    Ok(call.services().relay.respond(&call.who, item, wanted, head).await?)
+
+    Ok(call.services().relay.respond(&call.requester, item, wanted, head).await?)
 }
 
 pub(super) async fn download(call: &Call, head: &Parts) -> Reply {
-    let (item, wanted) = (call.item()?, Wanted { is_attachment: true, ..Wanted::default() });
-    Ok(call.services().relay.respond(&call.who, item, wanted, head).await?)
+    let item = call.item()?;
+    let wanted = Wanted { is_attachment: true, ..Wanted::default() };
+    Ok(call.services().relay.respond(&call.requester, item, wanted, head).await?)
 }
 
+/// Sends a cover, or an artist's picture.
 pub(super) async fn cover(call: &Call) -> Reply {
     let size = call.parameters.decimal("size")?.unwrap_or(0.0) as u32;
+    let id = call.parameters.required("id")?;
     let request =
         |cover: String| call.request(CoverRequest { cover, size, ..CoverRequest::default() });
     let sources = &call.services().sources;
-    let id = call.parameters.required("id")?;
-    let is_artist = Group::parse(id).is_some_and(|it| it.kind == GroupKind::Artist);
+
+    // If an artist's picture can't be had for any reason, the cover of an album stands in for it.
+    let is_artist = Group::parse(id).is_some_and(|group| group.kind == GroupKind::Artist);
     let picture = if is_artist { sources.cover(request(id.to_owned())).await.ok() } else { None };
     let found = match picture {
         Some(picture) => picture,
@@ -59,6 +67,7 @@ pub(super) async fn cover(call: &Call) -> Reply {
             sources.cover(request(cover)).await?
         }
     };
+
     let CoverReply { media_type, data } = found.into_inner();
     let headers = [
         (header::CONTENT_TYPE, media_type.as_str()),
@@ -68,40 +77,56 @@ pub(super) async fn cover(call: &Call) -> Reply {
     Ok((headers, data).into_response())
 }
 
-/// Some apps send the id of an album instead of its `coverArt`. An artist without a picture has the
-/// cover of one of their albums.
+/// Resolves the parameter `id` to the id of a cover. Some apps send the id of an album instead of
+/// its `coverArt`. An artist without a picture has the cover of one of their albums.
 fn cover_of(view: &View) -> Result<String, Failure> {
     let id = view.parameters.required("id")?;
     if let Some(Selection::Playlist(id)) = Selection::parse(id) {
-        let list =
-            view.filled(view.state.playlists().playlist_for(view.state.view(), &view.user, id)?);
+        let list = view.state.playlists().playlist_for(view.state.view(), &view.user, id)?;
+        let list = view.filled(list);
         return Ok(rows::playlist(&view.state, &view.viewer, &list).cover);
     }
-    let album = view.album(id).map(|album| album.row.cover.clone());
-    Ok(album.or_else(|| Some(cover_id(view.artist(id)?.cover))).unwrap_or_else(|| id.to_owned()))
+
+    if let Some(album) = view.album(id) {
+        return Ok(album.row.cover.clone());
+    }
+    if let Some(artist) = view.artist(id) {
+        return Ok(cover_id(artist.cover));
+    }
+    Ok(id.to_owned())
 }
 
 pub(super) async fn lyrics_by_id(call: &Call) -> Reply {
-    let SongLyrics { synced, lines } = lyrics(call, call.parameters.required("id")?).await?;
+    let id = call.parameters.required("id")?;
+    let SongLyrics { synced, lines } = lyrics(call, id).await?;
+
     let lines = lines.into_iter().map(|line| {
         let text = Element::new().text("value", line.text);
         if synced { text.number("start", line.start_ms) } else { text }
     });
     let lines: Vec<Element> = lines.collect();
-    let found = (!lines.is_empty())
-        .then(|| Element::new().text("lang", "und").flag("synced", synced).list("line", lines));
-    call.answer(Element::new().list("structuredLyrics", Vec::from_iter(found)).named("lyricsList"))
+
+    let mut versions = Vec::new();
+    if !lines.is_empty() {
+        // `und` is the ISO 639 code for an undetermined language.
+        let version = Element::new().text("lang", "und").flag("synced", synced);
+        versions.push(version.list("line", lines));
+    }
+    call.answer(Element::new().list("structuredLyrics", versions).named("lyricsList"))
 }
 
+/// Searches for a song by artist and title, and sends the lyrics of the first version that has any.
 pub(super) async fn lyrics_by_name(call: &Call) -> Reply {
     let artist = call.parameters.get("artist").unwrap_or_default();
     let title = call.parameters.get("title").unwrap_or_default();
-    let [songs] =
-        find(call, &format!("{artist} {title}"), [("song", 0..LYRICS_CANDIDATES)]).await?;
+    let words = format!("{artist} {title}");
+    let [songs] = find(call, &words, [("song", 0..LYRICS_CANDIDATES)]).await?;
+
     for song in songs {
         if fold(&song.title) != fold(title) || !fold(&song.artist).contains(&fold(artist)) {
             continue;
         }
+
         let lines = lyrics(call, &song.id).await?.lines;
         if !lines.is_empty() {
             let text = lines.into_iter().map(|line| line.text).collect::<Vec<_>>().join("\n");
@@ -109,6 +134,7 @@ pub(super) async fn lyrics_by_name(call: &Call) -> Reply {
             return call.answer(found.text("value", text).named("lyrics"));
         }
     }
+
     call.answer(Element::new().text("value", "").named("lyrics"))
 }
 

@@ -1,4 +1,4 @@
-//! What apps store about a person: stars, ratings, plays, the saved queue and bookmarks.
+//! A person's own data that apps store: stars, ratings, plays, the saved queue and bookmarks.
 
 use jam_features::changes::operation;
 use jam_features::downloads;
@@ -20,9 +20,15 @@ use super::view::View;
 
 /// October 2002. ListenBrainz rejects earlier plays.
 const EARLIEST_PLAY_UNIX: u64 = 1_033_430_400;
-/// As seconds this is in the year 2286, and as milliseconds in 1970.
+/// A time up to this value is taken as seconds. As seconds it is in the year 2286, and as
+/// milliseconds in 1970.
 const TIME_IN_SECS_MAX: u64 = 10_000_000_000;
+/// The time of a play that stands for "now".
+const PLAYED_NOW: i64 = 0;
+/// Holds the position of an unknown song in a queue, until [`only_usable`] removes it.
+const NO_ITEM: u32 = 0;
 
+/// Stars songs, albums and artists, or removes their stars.
 pub(super) async fn star(call: &Call, undo: bool) -> Reply {
     let ids = call.compute(Box::new(starred_ids)).await?;
     let like = LikeRequest { ids, undo, ..LikeRequest::default() };
@@ -38,6 +44,7 @@ fn starred_ids(view: &View) -> Result<Vec<String>, Failure> {
     ids.into_iter().map(|id| subject_id(view, id)).collect()
 }
 
+/// Resolves an id to the library's id of something that can be starred or rated.
 fn subject_id(view: &View, id: &str) -> Result<String, Failure> {
     let id = view.library_id(id);
     match Selection::parse(&id) {
@@ -48,18 +55,23 @@ fn subject_id(view: &View, id: &str) -> Result<String, Failure> {
 
 pub(super) async fn rate(call: &Call) -> Reply {
     let rating = call.parameters.number("rating")?.ok_or_else(|| Error::missing("rating"))?;
-    let rated = |view: &View| subject_id(view, view.parameters.required("id")?);
-    let rate =
-        RateRequest { id: call.compute(Box::new(rated)).await?, rating, ..RateRequest::default() };
+    let resolve_id = |view: &View| subject_id(view, view.parameters.required("id")?);
+    let id = call.compute(Box::new(resolve_id)).await?;
+
+    let rate = RateRequest { id, rating, ..RateRequest::default() };
     call.services().playlists.rate(call.request(rate)).await?;
     call.done()
 }
 
+/// Records plays. With `submission=false` the song has only begun, so it is announced as now
+/// playing instead.
 pub(super) async fn scrobble(call: &Call) -> Reply {
     let view = call.view();
-    let (plays, person) = (reported_plays(&view)?, view.author());
-    // Without a submission, the song has only begun.
-    if call.parameters.flag("submission")? != Some(false) {
+    let plays = reported_plays(&view)?;
+    let person = view.author();
+
+    let is_submission = call.parameters.flag("submission")?.unwrap_or(true);
+    if is_submission {
         let caller = call.caller()?;
         downloads::scrobble(call.changes(), caller, &person, plays).await?;
     } else if let Some(id) = person.id()
@@ -71,52 +83,58 @@ pub(super) async fn scrobble(call: &Call) -> Reply {
     call.done()
 }
 
-/// One deleted song does not hold back the other plays that an app collected offline.
+/// Reads the plays of a request. Unknown songs are skipped, so that one deleted song does not hold
+/// back the other plays that an app collected offline.
 fn reported_plays(view: &View) -> Result<Vec<ReportedPlay>, Failure> {
-    let (first, times_ms) =
-        (view.parameters.required("id")?, view.parameters.numbers::<u64>("time")?);
-    let play = |(at, id): (usize, &str)| {
-        let at_unix = times_ms.get(at).copied().map_or(0, played_unix);
-        Some(ReportedPlay {
-            id: view.item(id).ok()?.id.to_string(),
-            at_unix,
-            ..ReportedPlay::default()
-        })
-    };
-    let plays: Vec<_> =
-        view.parameters.all("id").into_iter().enumerate().filter_map(play).collect();
+    let first_id = view.parameters.required("id")?;
+    let times = view.parameters.numbers::<u64>("time")?;
+
+    let mut plays = Vec::new();
+    for (index, id) in view.parameters.all("id").into_iter().enumerate() {
+        let Ok(item) = view.item(id) else { continue };
+        let at_unix = times.get(index).copied().map_or(PLAYED_NOW, played_unix);
+        plays.push(ReportedPlay { id: item.id.to_string(), at_unix, ..ReportedPlay::default() });
+    }
+
     if plays.is_empty() {
-        view.item(first)?;
+        // No song is known, so this fails with the first one's error.
+        view.item(first_id)?;
     }
     Ok(plays)
 }
 
-/// Some apps send seconds instead of milliseconds. An impossible time gives 0, which stands for
-/// now.
+/// Converts the time of a play to seconds. Some apps send seconds instead of milliseconds. An
+/// impossible time counts as now.
 fn played_unix(time: u64) -> i64 {
     let secs = if time <= TIME_IN_SECS_MAX { time } else { time / 1000 };
-    if secs < EARLIEST_PLAY_UNIX { 0 } else { secs as i64 }
+    if secs < EARLIEST_PLAY_UNIX { PLAYED_NOW } else { secs as i64 }
 }
 
+/// Saves an app's play queue. With `is_by_index`, the request names the current song by its index,
+/// and otherwise by its id.
 pub(super) async fn save_queue(call: &Call, is_by_index: bool) -> Reply {
-    let kind = playlist_change::Kind::SavePlayQueue(queue_to_save(&call.view(), is_by_index)?);
+    let queue = queue_to_save(&call.view(), is_by_index)?;
     let change = PlaylistChange {
         caller: Some(call.caller()?),
-        kind: Some(kind),
+        kind: Some(playlist_change::Kind::SavePlayQueue(queue)),
         ..PlaylistChange::default()
     };
+
     call.changes().commit(Op::Playlists(Box::new(change))).await?;
     call.done()
 }
 
 fn queue_to_save(view: &View, is_by_index: bool) -> Result<SavedPlayQueue, Failure> {
-    let (asked, ids) = (&view.parameters, view.parameters.all("id"));
+    let parameters = &view.parameters;
+    let ids = parameters.all("id");
     if ids.len() > BATCH_MAX {
         return Err(Rejection::batch_too_large().into());
     }
-    let current = match is_by_index {
-        true => asked.number::<usize>("currentIndex")?,
-        false => asked.get("current").and_then(|current| ids.iter().position(|id| *id == current)),
+
+    let current = if is_by_index {
+        parameters.number::<usize>("currentIndex")?
+    } else {
+        parameters.get("current").and_then(|current| ids.iter().position(|id| *id == current))
     };
     if current.is_some_and(|current| current >= ids.len().max(1)) {
         return Err(Failure::new(
@@ -124,11 +142,12 @@ fn queue_to_save(view: &View, is_by_index: bool) -> Result<SavedPlayQueue, Failu
             "`currentIndex` must be the index of one of the songs",
         ));
     }
+
     let queue = SavedPlayQueue {
-        items: ids.iter().map(|id| view.item(id).map_or(0, |item| item.id.0)).collect(),
+        items: ids.iter().map(|id| view.item(id).map_or(NO_ITEM, |item| item.id.0)).collect(),
         current: current.unwrap_or(0) as u32,
-        position_ms: asked.decimal("position")?.unwrap_or(0.0) as u32,
-        app: device_label(asked.get("c").unwrap_or("app")),
+        position_ms: parameters.decimal("position")?.unwrap_or(0.0) as u32,
+        app: device_label(parameters.get("c").unwrap_or("app")),
         changed_unix: view.now_unix,
     };
     let queue = only_usable(view, queue);
@@ -138,24 +157,27 @@ fn queue_to_save(view: &View, is_by_index: bool) -> Result<SavedPlayQueue, Failu
     Ok(queue)
 }
 
-/// If the current song is gone, the next one is current, from its start.
+/// Removes the songs that the caller may not use. If the current song is among them, the next one
+/// becomes current, from its start.
 fn only_usable(view: &View, mut queue: SavedPlayQueue) -> SavedPlayQueue {
     let is_usable = |id: &u32| view.usable(ItemId(*id)).is_some();
     if !queue.items.get(queue.current as usize).is_some_and(is_usable) {
         queue.position_ms = 0;
     }
-    let before = queue.items.iter().copied().take(queue.current as usize).filter(is_usable).count();
+
+    let before_current = queue.items.iter().copied().take(queue.current as usize);
+    let usable_before = before_current.filter(is_usable).count();
     queue.items.retain(is_usable);
-    queue.current = before.min(queue.items.len().saturating_sub(1)) as u32;
+    queue.current = usable_before.min(queue.items.len().saturating_sub(1)) as u32;
     queue
 }
 
+/// Describes the saved play queue. `is_by_index` is as for [`save_queue`].
 pub(super) fn queue(view: &View, is_by_index: bool) -> Answer {
-    let saved = only_usable(
-        view,
-        view.state.playlists().play_queue_of(&view.user).cloned().unwrap_or_default(),
-    );
+    let saved = view.state.playlists().play_queue_of(&view.user).cloned().unwrap_or_default();
+    let saved = only_usable(view, saved);
     let songs: Vec<_> = saved.items.iter().copied().map(ItemId).collect();
+
     let queue = match songs.get(saved.current as usize).and_then(|id| view.usable(*id)) {
         None => Element::new(),
         Some(_) if is_by_index => Element::new().number("currentIndex", saved.current),
@@ -170,33 +192,42 @@ pub(super) fn queue(view: &View, is_by_index: bool) -> Answer {
         .named(if is_by_index { "playQueueByIndex" } else { "playQueue" }))
 }
 
+/// Saves the caller's position in a song, or deletes it if `clear` is set.
 pub(super) async fn set_bookmark(call: &Call, clear: bool) -> Reply {
-    let (item, asked) = (call.item()?.0, &call.parameters);
-    let position = asked.decimal("position")?.or(clear.then_some(0.0));
-    let set = SetPosition {
-        item,
-        position_ms: position.ok_or_else(|| Error::missing("position"))? as u32,
-        comment: (!clear).then(|| asked.get("comment").unwrap_or_default().to_owned()),
-        clear,
-        now_unix: call.changes().people.now_unix(),
+    let ItemId(item) = call.item()?;
+    let position_ms = match call.parameters.decimal("position")? {
+        Some(position) => position as u32,
+        None if clear => 0,
+        None => return Err(Error::missing("position").into()),
     };
+    let comment = if clear {
+        None
+    } else {
+        Some(call.parameters.get("comment").unwrap_or_default().to_owned())
+    };
+
+    let now_unix = call.changes().people.now_unix();
+    let set = SetPosition { item, position_ms, comment, clear, now_unix };
     let change = operation(Some(call.caller()?), library_change::Kind::SetPosition(set));
     call.changes().commit(change).await?;
     call.done()
 }
 
+/// Lists the caller's saved positions in songs that they have not finished.
 pub(super) fn bookmarks(view: &View) -> Answer {
     let person = view.author();
-    let unfinished = view.state.library().positions().of(&person).filter(|it| !it.finished);
-    let all = unfinished.filter_map(|it| {
+    let unfinished =
+        view.state.library().positions().of(&person).filter(|position| !position.finished);
+
+    let bookmarks = unfinished.filter_map(|position| {
+        let song = elements::song(view, view.usable(ItemId(position.item))?);
         let bookmark = Element::new()
-            .number("position", it.position_ms)
+            .number("position", position.position_ms)
             .text("username", view.name())
-            .text("comment", &it.comment)
-            .time("created", Some(it.created_unix))
-            .time("changed", Some(it.changed_unix));
-        let song = elements::song(view, view.usable(ItemId(it.item))?);
-        Some(bookmark.child("entry", song.number("bookmarkPosition", it.position_ms)))
+            .text("comment", &position.comment)
+            .time("created", Some(position.created_unix))
+            .time("changed", Some(position.changed_unix));
+        Some(bookmark.child("entry", song.number("bookmarkPosition", position.position_ms)))
     });
-    Ok(Element::new().list("bookmark", all.collect()).named("bookmarks"))
+    Ok(Element::new().list("bookmark", bookmarks.collect()).named("bookmarks"))
 }

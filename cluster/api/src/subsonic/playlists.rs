@@ -1,5 +1,5 @@
-//! Playlists. The protocol names entries by position, among those that the caller sees; all others
-//! stay untouched.
+//! Playlists. The protocol names entries by their position among those that the caller sees.
+//! Entries that the caller can't see stay untouched.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -22,16 +22,27 @@ use super::{elements, rooms, system};
 #[derive(Default)]
 struct Edit {
     settings: wire::ChangePlaylistRequest,
+    /// The ids of the songs to append.
     add: Vec<String>,
+    /// The ids of the entries to remove.
     remove: Vec<u32>,
     /// All entries, if their order changes. `None` stands for the next of the added ones.
     order: Vec<Option<u32>>,
 }
 
+/// An entry of a playlist that the caller sees.
+struct VisibleEntry {
+    id: u32,
+    song: ItemId,
+}
+
+/// Lists the caller's rooms, and then their playlists by name.
 pub(super) fn list(view: &View) -> Answer {
     system::expect_own_name(view)?;
+
     let mut lists = view.state.playlists().playlists_listed_for(view.state.view(), &view.user);
     lists.sort_by_cached_key(|list| fold(&list.name));
+
     let mut all = rooms::list(view);
     all.extend(lists.into_iter().map(|list| describe(view, &view.listed_playlist(list))));
     Ok(Element::new().list("playlist", all).named("playlists"))
@@ -41,12 +52,13 @@ pub(super) fn show(view: &View, id: &str) -> Answer {
     if let Some(code) = rooms::code_of(id) {
         return rooms::show(view, &code);
     }
+
     let list = &view.filled(find(view, id)?);
     let songs: Vec<_> = list.entries.iter().map(|entry| entry.item).collect();
     Ok(describe(view, list).list("entry", elements::songs(view, &songs)).named("playlist"))
 }
 
-/// With a `playlistId`, this rewrites that playlist.
+/// Creates a playlist. With a `playlistId`, it replaces the songs of that playlist instead.
 pub(super) async fn create(call: &Call) -> Reply {
     let mut id = call.parameters.get("playlistId").unwrap_or_default().to_owned();
     if let Some(code) = rooms::code_of(&id) {
@@ -61,6 +73,7 @@ pub(super) async fn create(call: &Call) -> Reply {
     } else {
         edit(call, &id, plan_rewrite).await?;
     }
+
     call.show(Box::new(move |view: &View| show(view, &id))).await
 }
 
@@ -81,6 +94,7 @@ pub(super) async fn delete(call: &Call) -> Reply {
             "this playlist is a room; its owner can close it with `jam close`",
         ));
     }
+
     let playlist = find(&call.view(), id)?.id.to_string();
     let delete =
         wire::DeletePlaylistRequest { playlist, request: request_id(), ..Default::default() };
@@ -88,22 +102,26 @@ pub(super) async fn delete(call: &Call) -> Reply {
     call.done()
 }
 
-/// Adds before it removes, so that a failure in between loses no song.
+/// Applies the edit that `plan` computes. It adds before it removes, so that a failure in between
+/// loses no song.
 async fn edit(
     call: &Call,
     id: &str,
     plan: fn(&View) -> Result<Edit, Failure>,
 ) -> Result<(), Failure> {
-    let _one_at_a_time = call.shared.remotes.of(&call.who).lock_owned().await;
+    let _one_at_a_time = call.shared.remotes.of(&call.requester).lock_owned().await;
     let Edit { mut settings, add, remove, order } = call.compute(Box::new(plan)).await?;
     if remove.len() > BATCH_MAX {
         return Err(Rejection::batch_too_large().into());
     }
-    let (service, mut first_added) = (&call.services().playlists, 0);
+
+    let service = &call.services().playlists;
     if settings != wire::ChangePlaylistRequest::default() {
         settings.playlist = id.into();
         service.change(call.request(settings)).await?;
     }
+
+    let mut first_added = 0;
     if !add.is_empty() {
         let add = wire::AddToPlaylistRequest {
             playlist: id.into(),
@@ -113,6 +131,7 @@ async fn edit(
         };
         first_added = service.add(call.request(add)).await?.into_inner().first_entry;
     }
+
     if !remove.is_empty() {
         let remove = wire::RemoveFromPlaylistRequest {
             playlist: id.into(),
@@ -121,7 +140,9 @@ async fn edit(
         };
         service.remove(call.request(remove)).await?;
     }
+
     if !order.is_empty() {
+        // The added entries have consecutive ids.
         let mut added = first_added..;
         let entries =
             order.into_iter().filter_map(|entry| entry.or_else(|| added.next())).collect();
@@ -132,13 +153,15 @@ async fn edit(
     Ok(())
 }
 
+/// Plans `updatePlaylist`, which appends songs and removes entries by position.
 fn plan_update(view: &View) -> Result<Edit, Failure> {
-    let list = &view.filled(find(view, view.parameters.required("playlistId")?)?);
-    let (seen, indexes) =
-        (seen(view, list), view.parameters.numbers::<usize>("songIndexToRemove")?);
-    let remove: Option<Vec<u32>> = indexes.iter().map(|at| Some(seen.get(*at)?.0)).collect();
+    let list = requested_playlist(view)?;
+    let visible = visible_entries(view, &list);
+    let indexes = view.parameters.numbers::<usize>("songIndexToRemove")?;
+    let remove: Option<Vec<u32>> = indexes.iter().map(|at| Some(visible.get(*at)?.id)).collect();
+
     Ok(Edit {
-        settings: changed_settings(view, list)?,
+        settings: changed_settings(view, &list)?,
         add: song_ids(view, "songIdToAdd")?,
         remove: remove.ok_or_else(|| {
             Error::invalid("songIndexToRemove", "a position in the playlist; reload it")
@@ -147,49 +170,80 @@ fn plan_update(view: &View) -> Result<Edit, Failure> {
     })
 }
 
-/// Songs that stay keep their entries, and so who added them and when.
+/// Plans the replacement of all songs. Songs that stay keep their entries, which record who added
+/// them and when.
 fn plan_rewrite(view: &View) -> Result<Edit, Failure> {
-    let list = &view.filled(find(view, view.parameters.required("playlistId")?)?);
-    let mut edit = Edit { settings: changed_settings(view, list)?, ..Edit::default() };
-    let (seen, mut unused) = (seen(view, list), BTreeMap::<ItemId, VecDeque<usize>>::new());
-    for (at, (_, item)) in seen.iter().enumerate() {
-        unused.entry(*item).or_default().push_back(at);
+    /// The old position of a song that is added. It is past all others, because songs are appended.
+    const APPENDED: usize = usize::MAX;
+
+    let list = requested_playlist(view)?;
+    let mut edit = Edit { settings: changed_settings(view, &list)?, ..Edit::default() };
+
+    let visible = visible_entries(view, &list);
+    let mut unused = BTreeMap::<ItemId, VecDeque<usize>>::new();
+    for (position, entry) in visible.iter().enumerate() {
+        unused.entry(entry.song).or_default().push_back(position);
     }
-    let mut positions = Vec::new();
+
+    let mut old_positions = Vec::new();
     for id in song_ids(view, "songId")? {
+        // A track without a usable item matches no entry, so it is added.
         let kept = view.item(&id).ok().and_then(|item| unused.get_mut(&item.id)?.pop_front());
-        positions.push(kept.unwrap_or(usize::MAX));
-        edit.add.extend(kept.is_none().then_some(id));
+        match kept {
+            Some(position) => old_positions.push(position),
+            None => {
+                old_positions.push(APPENDED);
+                edit.add.push(id);
+            }
+        }
     }
-    edit.remove = unused.values().flatten().map(|at| seen[*at].0).collect();
-    if !positions.is_sorted() {
-        edit.order = positions.iter().map(|at| Some(seen.get(*at)?.0)).collect();
+
+    edit.remove = unused.values().flatten().map(|at| visible[*at].id).collect();
+    if !old_positions.is_sorted() {
+        edit.order = old_positions.iter().map(|at| Some(visible.get(*at)?.id)).collect();
     }
     Ok(edit)
 }
 
-/// Apps send the unchanged settings with each edit. Those must not need the owner's rights, nor end
-/// sharing by link.
+/// The playlist that the parameter `playlistId` names, with its songs.
+fn requested_playlist(view: &View) -> Result<Arc<Playlist>, Failure> {
+    let id = view.parameters.required("playlistId")?;
+    Ok(view.filled(find(view, id)?))
+}
+
+/// Returns the settings that the request changes. Apps send the unchanged settings with each edit,
+/// and that must neither need the owner's rights nor end sharing by link.
 fn changed_settings(view: &View, list: &Playlist) -> Result<wire::ChangePlaylistRequest, Failure> {
-    let (asked, is_public) = (&view.parameters, list.visibility == Visibility::Public);
-    let other = if is_public { Visibility::Private } else { Visibility::Public };
+    let parameters = &view.parameters;
+    let name = parameters.get("name").filter(|name| *name != list.name);
+    let description = parameters.raw("comment").filter(|text| *text != list.description);
+
+    let is_public = list.visibility == Visibility::Public;
+    let visibility = match parameters.flag("public")? {
+        Some(true) if !is_public => Some(Visibility::Public),
+        Some(false) if is_public => Some(Visibility::Private),
+        _ => None,
+    };
+
     Ok(wire::ChangePlaylistRequest {
-        name: asked.get("name").filter(|name| *name != list.name).map(str::to_owned),
-        description: asked
-            .raw("comment")
-            .filter(|text| *text != list.description)
-            .map(str::to_owned),
-        visibility: (asked.flag("public")? == Some(!is_public)).then(|| other.as_str().to_owned()),
+        name: name.map(str::to_owned),
+        description: description.map(str::to_owned),
+        visibility: visibility.map(|visibility| visibility.as_str().to_owned()),
         ..Default::default()
     })
 }
 
+/// The values of the parameter `name`, each of which must be the id of a song.
 fn song_ids(view: &View, name: &str) -> Result<Vec<String>, Failure> {
     let ids = view.parameters.all(name);
     if ids.len() > BATCH_MAX {
         return Err(Rejection::batch_too_large().into());
     }
-    ids.into_iter().map(|id| view.track_of(id).map(|_| id.to_owned())).collect()
+
+    for id in &ids {
+        view.track_of(id)?;
+    }
+    Ok(ids.into_iter().map(str::to_owned).collect())
 }
 
 fn find<'a>(view: &'a View, id: &str) -> Result<&'a Arc<Playlist>, Failure> {
@@ -201,17 +255,21 @@ fn find<'a>(view: &'a View, id: &str) -> Result<&'a Arc<Playlist>, Failure> {
     }
 }
 
-/// The entries that the caller sees, with their songs.
-fn seen(view: &View, list: &Playlist) -> Vec<(u32, ItemId)> {
-    list.entries.iter().filter_map(|entry| Some((entry.id, view.usable(entry.item)?.id))).collect()
+fn visible_entries(view: &View, list: &Playlist) -> Vec<VisibleEntry> {
+    list.entries
+        .iter()
+        .filter_map(|entry| Some(VisibleEntry { id: entry.id, song: view.usable(entry.item)?.id }))
+        .collect()
 }
 
+/// Describes a playlist, without its songs.
 fn describe(view: &View, list: &Playlist) -> Element {
     let row = rows::playlist(&view.state, &view.viewer, list);
     let is_smart = list.rules.is_some();
     // Apps reload a playlist when this is newer than their copy, and the songs of a smart one may
     // change at any time.
     let changed_unix = if is_smart { view.now_unix } else { list.changed_unix };
+
     Element::new()
         .text("id", row.id)
         .text("name", row.title)
@@ -219,7 +277,7 @@ fn describe(view: &View, list: &Playlist) -> Element {
         .text("owner", row.artist)
         .flag("public", list.visibility == Visibility::Public)
         .flag("readonly", is_smart || !list.has_member(&view.user))
-        .number("songCount", seen(view, list).len())
+        .number("songCount", visible_entries(view, list).len())
         .number("duration", elements::seconds(row.length_ms))
         .time("created", Some(list.created_unix))
         .time("changed", Some(changed_unix))

@@ -18,17 +18,26 @@ use super::failure::{Answer, Failure};
 use super::view::View;
 
 const ID_PREFIX: &str = "room-";
-/// Songs that one request queues. Each is copied to the nodes before the answer.
+/// How many songs one request may queue. Each is copied to the nodes before the answer.
 const ADDED_MAX: usize = 500;
 
+/// One of the caller's running players.
+pub(super) struct Player<'a> {
+    pub speaker: &'a Speaker,
+    pub room: &'a Room,
+}
+
+/// The code of the room that a playlist id stands for, or `None` if it is no room's id.
 pub(super) fn code_of(id: &str) -> Option<RoomCode> {
     RoomCode::parse(id.strip_prefix(ID_PREFIX)?).ok()
 }
 
-/// A room that the caller may enter.
+/// Finds a room that the caller may enter.
 pub(super) fn find<'a>(view: &'a View, code: &RoomCode) -> Result<&'a Room, Failure> {
-    let room = view.state.room(code).filter(|_| view.state.may_enter(view.user.id(), code).is_ok());
-    room.map(|room| &**room).ok_or_else(|| Failure::not_found("room"))
+    match view.state.room(code) {
+        Some(room) if view.state.may_enter(view.user.id(), code).is_ok() => Ok(room),
+        _ => Err(Failure::not_found("room")),
+    }
 }
 
 /// The queue once all events are in effect, the current entry first.
@@ -36,20 +45,28 @@ pub(super) fn queue_of(view: &View, room: &Room) -> Vec<Entry> {
     room.queue_at(view.now.max(room.last_effective()))
 }
 
-/// The caller's running players, with their rooms.
-pub(super) fn speakers(view: &View) -> Vec<(&Speaker, &Room)> {
+/// The caller's running players that are in a room which the caller may enter.
+pub(super) fn players(view: &View) -> Vec<Player<'_>> {
     let account = view.user.id().and_then(|id| view.state.speakers().of(id));
-    let all = account.into_iter().flat_map(|account| &account.speakers);
-    all.filter_map(|it| Some((it, find(view, &RoomCode::parse(&it.room).ok()?).ok()?))).collect()
+    let speakers = account.into_iter().flat_map(|account| &account.speakers);
+    let players = speakers.filter_map(|speaker| {
+        let code = RoomCode::parse(&speaker.room).ok()?;
+        let room = find(view, &code).ok()?;
+        Some(Player { speaker, room })
+    });
+    players.collect()
 }
 
-/// Those that `jam rooms` shows, and those in which the caller listens.
+/// Describes the rooms that `jam rooms` shows and those in which the caller listens, sorted by
+/// name.
 pub(super) fn list(view: &View) -> Vec<Element> {
     let shown = view.state.rooms_shown_to(view.user.id()).map(|(_, room)| room);
-    let all = shown.chain(speakers(view).into_iter().map(|(_, room)| room));
-    let all: BTreeMap<_, &Room> =
-        all.map(|room| ((fold(room.name()), room.code()), room)).collect();
-    all.values().map(|room| describe(view, room, &queue_of(view, room))).collect()
+    let rooms = shown.chain(players(view).into_iter().map(|player| player.room));
+    // The map also removes duplicates.
+    let by_name: BTreeMap<_, &Room> =
+        rooms.map(|room| ((fold(room.name()), room.code()), room)).collect();
+
+    by_name.values().map(|room| describe(view, room, &queue_of(view, room))).collect()
 }
 
 pub(super) fn show(view: &View, code: &RoomCode) -> Answer {
@@ -59,9 +76,14 @@ pub(super) fn show(view: &View, code: &RoomCode) -> Answer {
     Ok(describe(view, room, &queue).list("entry", entries).named("playlist"))
 }
 
+/// Handles `updatePlaylist` for a room. It adds songs, and refuses a request that would only rename
+/// the room or remove some of its songs.
 pub(super) async fn update(call: &Call, code: &RoomCode) -> Result<(), Failure> {
-    let (view, ids) = (call.view(), call.ids("songIdToAdd"));
-    let (room, removed) = (find(&view, code)?, call.parameters.all("songIndexToRemove").len());
+    let view = call.view();
+    let ids = call.ids("songIdToAdd");
+    let room = find(&view, code)?;
+    let removed = call.parameters.all("songIndexToRemove").len();
+
     // Removing everything is the first half of a rewrite. An error would keep the app from sending
     // the second.
     let removes_some = (1..queue_of(&view, room).len()).contains(&removed);
@@ -71,21 +93,25 @@ pub(super) async fn update(call: &Call, code: &RoomCode) -> Result<(), Failure> 
             "this playlist is a room, and apps can only add songs to it; make other changes in Jam";
         return Err(Failure::new(Code::Forbidden, message));
     }
+
     add(call, code, ids, removed > 0).await
 }
 
+/// Queues those of the songs that the room does not have. With `is_rewrite`, they are meant as the
+/// whole list.
 pub(super) async fn add(
     call: &Call,
     code: &RoomCode,
     ids: Vec<String>,
     is_rewrite: bool,
 ) -> Result<(), Failure> {
-    let mut remote = call.shared.remotes.of(&call.who).lock_owned().await;
+    let mut remote = call.shared.remotes.of(&call.requester).lock_owned().await;
     let view = call.view();
     let room = find(&view, code)?;
-    let new = new_songs(&view, room, ids, is_rewrite)?;
-    remote.choose(code);
-    for (done, id) in new.iter().enumerate() {
+    let new_ids = new_songs(&view, room, ids, is_rewrite)?;
+    remote.choose_room(code);
+
+    for (done, id) in new_ids.iter().enumerate() {
         // A retry at another node may overlap with this request. It has queued the song by now, or
         // proposes it under the same id.
         let view = call.view();
@@ -93,15 +119,17 @@ pub(super) async fn add(
         if new_songs(&view, room, vec![id.clone()], false)?.is_empty() {
             continue;
         }
+
         let request = blake3::hash(format!("{code} {} {id}", room.revision().0).as_bytes());
         let queued = enqueue(call, code, id, "end", request.to_string()).await;
-        queued.map_err(|failure| partly_done(failure, done))?;
+        queued.map_err(|failure| with_progress(failure, done))?;
     }
     Ok(())
 }
 
-/// Those that are not queued. A rewrite also leaves out what the room has played, which an old copy
-/// of the list still has.
+/// Returns those of `ids` that are not queued, each once. A rewrite also leaves out the songs that
+/// the room has played, which an old copy of the list still has. A request that names a queued song
+/// counts as a rewrite.
 fn new_songs(
     view: &View,
     room: &Room,
@@ -110,23 +138,35 @@ fn new_songs(
 ) -> Result<Vec<String>, Failure> {
     let tracks: Vec<Option<TrackId>> =
         ids.iter().map(|id| view.track_of(id)).collect::<Result<_, _>>()?;
+
     let mut known: BTreeSet<TrackId> =
         queue_of(view, room).iter().map(|entry| entry.track).collect();
     if is_rewrite || tracks.iter().flatten().any(|track| known.contains(track)) {
-        known.extend(
-            room.history_at(view.now.max(room.last_effective())).iter().map(|entry| entry.track),
-        );
+        let history = room.history_at(view.now.max(room.last_effective()));
+        known.extend(history.iter().map(|entry| entry.track));
     }
-    let mut seen = BTreeSet::new();
-    let new = ids.into_iter().zip(tracks).filter(|(id, track)| {
-        seen.insert(id.clone()) && track.is_none_or(|track| known.insert(track))
-    });
-    let new: Vec<String> = new.map(|(id, _)| id).collect();
-    expect_few(new.len())?;
-    Ok(new)
+
+    let mut seen_ids = BTreeSet::new();
+    let mut new_ids = Vec::new();
+    for (id, track) in ids.into_iter().zip(tracks) {
+        if !seen_ids.insert(id.clone()) {
+            continue;
+        }
+        // A song without a copy has no track yet, so it is in no queue.
+        if let Some(track) = track
+            && !known.insert(track)
+        {
+            continue;
+        }
+        new_ids.push(id);
+    }
+
+    check_song_count(new_ids.len())?;
+    Ok(new_ids)
 }
 
-pub(super) fn expect_few(songs: usize) -> Result<(), Failure> {
+/// Refuses a request that would queue too many songs.
+pub(super) fn check_song_count(songs: usize) -> Result<(), Failure> {
     if songs > ADDED_MAX {
         return Err(Failure::new(
             Code::Generic,
@@ -136,7 +176,7 @@ pub(super) fn expect_few(songs: usize) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Queues one song under the room's rules.
+/// Queues one song under the room's rules. `request` is the id that makes a retry safe.
 pub(super) async fn enqueue(
     call: &Call,
     room: &RoomCode,
@@ -144,12 +184,19 @@ pub(super) async fn enqueue(
     when: &str,
     request: String,
 ) -> Result<EntryId, Failure> {
-    let (room, id, when) = (room.to_string(), id.to_owned(), when.to_owned());
-    let asked = QueueRequest { room, id, when, request, ..QueueRequest::default() };
-    Ok(EntryId(call.services().queueing.queue(&call.who, asked).await?.entry))
+    let queue_request = QueueRequest {
+        room: room.to_string(),
+        id: id.to_owned(),
+        when: when.to_owned(),
+        request,
+        ..QueueRequest::default()
+    };
+    let reply = call.services().queueing.queue(&call.requester, queue_request).await?;
+    Ok(EntryId(reply.entry))
 }
 
-pub(super) fn partly_done(mut failure: Failure, done: usize) -> Failure {
+/// Adds to an error how many songs were queued before it.
+pub(super) fn with_progress(mut failure: Failure, done: usize) -> Failure {
     if done > 0 {
         failure.0.message =
             format!("queued {done} of the songs, then stopped: {}", failure.0.message);
@@ -161,8 +208,9 @@ fn title(room: &Room) -> String {
     format!("Jam: {}", room.name())
 }
 
-/// Apps offer to add only to the user's own playlists, and reload one only when it has changed. A
-/// queue changes as it plays.
+/// Describes a room as a playlist. Apps offer to add only to the user's own playlists, so the
+/// caller is its owner. They reload a playlist only when it has changed, and a queue changes as it
+/// plays, so it has always just changed.
 fn describe(view: &View, room: &Room, queue: &[Entry]) -> Element {
     let seconds: f64 = queue.iter().map(|entry| entry.length().as_secs_f64()).sum();
     Element::new()

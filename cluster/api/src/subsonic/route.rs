@@ -1,4 +1,4 @@
-//! Reads a request, logs it in, and finds its method.
+//! Reads a request, authenticates it, and dispatches it to its method.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,7 +29,7 @@ use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
 use crate::services::admission::PendingAdmission;
 
-/// The body comes before the login, so anybody can send one.
+/// The body is read before the login is checked, so anybody can send one.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub fn router(services: Services) -> HttpRoutes<()> {
@@ -42,8 +42,11 @@ pub fn router(services: Services) -> HttpRoutes<()> {
 }
 
 async fn serve(shared: Opaque<Shared>, request: Request) -> Response {
-    let ((head, body), mut parameters) = (request.into_parts(), Parameters::default());
-    let read = read(&head, body, &mut parameters).await;
+    let (head, body) = request.into_parts();
+    let mut parameters = Parameters::default();
+    let read = read_parameters(&head, body, &mut parameters).await;
+
+    // If the requested format is itself invalid, the error is written in the default format.
     let format = parameters.format().unwrap_or_default();
     let reply = match read {
         Ok(()) => answer(shared, &head, parameters).await,
@@ -52,8 +55,14 @@ async fn serve(shared: Opaque<Shared>, request: Request) -> Response {
     reply.unwrap_or_else(|failure| respond(format, Err(failure.0)))
 }
 
-async fn read(head: &Parts, body: Body, parameters: &mut Parameters) -> Result<(), Failure> {
+/// Adds the parameters from the query, and from the form in the body of a POST request.
+async fn read_parameters(
+    head: &Parts,
+    body: Body,
+    parameters: &mut Parameters,
+) -> Result<(), Failure> {
     parameters.read(head.uri.query().unwrap_or_default().as_bytes())?;
+
     if head.method == Method::POST {
         let Ok(Ok(form)) = timeout(BODY_TIMEOUT, to_bytes(body, REQUEST_BYTES_MAX)).await else {
             let message = format!(
@@ -70,15 +79,18 @@ async fn read(head: &Parts, body: Body, parameters: &mut Parameters) -> Result<(
 
 async fn answer(shared: Opaque<Shared>, head: &Parts, parameters: Parameters) -> Reply {
     let name = head.uri.path().strip_prefix("/rest").unwrap_or_default().trim_matches('/');
-    let (name, format) = (name.strip_suffix(".view").unwrap_or(name), parameters.format()?);
-    // Apps ask for these to learn how they can log in.
+    let name = name.strip_suffix(".view").unwrap_or(name);
+    let format = parameters.format()?;
+    // This method needs no login, because apps call it to learn how they can log in.
     if name == "getOpenSubsonicExtensions" {
         return Ok(respond(format, Ok(system::extensions())));
     }
-    let who = log_in(&shared, head, &parameters).await?;
-    let call = Call { shared, who, parameters: Arc::new(parameters), format };
+
+    let requester = log_in(&shared, head, &parameters).await?;
+    let call = Call { shared, requester, parameters: Arc::new(parameters), format };
+
     let unknown = || Failure::new(Code::NotFound, "Jam does not offer this method");
-    let running = start(name, &call, head).ok_or_else(unknown)?;
+    let running = dispatch(name, &call, head).ok_or_else(unknown)?;
     running.await
 }
 
@@ -87,7 +99,7 @@ async fn log_in(
     head: &Parts,
     parameters: &Parameters,
 ) -> Result<Requester, Failure> {
-    let (given, code) = match parameters.login()? {
+    let (credentials, code_if_wrong) = match parameters.login()? {
         Login::ApiKey(key) => (Credentials::ApiKey(key.into()), Code::WrongApiKey),
         Login::Password(user, password) => (
             Credentials::Password { user: user.into(), password: password.into() },
@@ -105,17 +117,19 @@ async fn log_in(
         Some(admission) => admission.admit(people, principal),
         None => Ok(()),
     };
-    match shared.services.app_passwords.authenticate(&given, from, admit).await {
-        Ok(who) => Ok(who),
+
+    match shared.services.app_passwords.authenticate(&credentials, from, admit).await {
+        Ok(requester) => Ok(requester),
         Err(ApiError::Denied(Denial::WrongPassword)) => Err(Failure::new(
-            code,
+            code_if_wrong,
             "wrong user name or app password; the account's password does not work here, so run `jam app-password create NAME`",
         )),
         Err(error) => Err(error.into()),
     }
 }
 
-fn start<'a>(name: &str, call: &'a Call, head: &'a Parts) -> Option<BoxFuture<'a, Reply>> {
+/// Returns the future that runs the method `name`, or `None` if there is no such method.
+fn dispatch<'a>(name: &str, call: &'a Call, head: &'a Parts) -> Option<BoxFuture<'a, Reply>> {
     Some(match name {
         "search2" => search::search(call, Folders).boxed(),
         "search3" => search::search(call, Tags).boxed(),
@@ -148,7 +162,7 @@ fn start<'a>(name: &str, call: &'a Call, head: &'a Parts) -> Option<BoxFuture<'a
     })
 }
 
-/// The methods that need nothing but the state.
+/// Looks up a method that only reads the state.
 fn reader(name: &str) -> Option<fn(&View) -> Answer> {
     let reader: fn(&View) -> Answer = match name {
         "ping" => system::ping,
@@ -177,10 +191,10 @@ fn reader(name: &str) -> Option<fn(&View) -> Answer> {
         "getPlayQueueByIndex" => |view| personal::queue(view, true),
         "getBookmarks" => personal::bookmarks,
         // Apps show an error in place of a tab whose list is refused.
-        "getPodcasts" => |_| system::none("podcasts", "channel"),
-        "getNewestPodcasts" => |_| system::none("newestPodcasts", "episode"),
-        "getShares" => |_| system::none("shares", "share"),
-        "getNowPlaying" => |_| system::none("nowPlaying", "entry"),
+        "getPodcasts" => |_| system::empty_list("podcasts", "channel"),
+        "getNewestPodcasts" => |_| system::empty_list("newestPodcasts", "episode"),
+        "getShares" => |_| system::empty_list("shares", "share"),
+        "getNowPlaying" => |_| system::empty_list("nowPlaying", "entry"),
         _ => return None,
     };
     Some(reader)

@@ -8,29 +8,32 @@ use super::call::{Call, Reply};
 use super::failure::Failure;
 
 pub(super) async fn list(call: &Call) -> Reply {
-    let asked = wire::ListStationsRequest::default();
-    let list = call.services().stations.list(call.request(asked)).await?.into_inner();
-    let all = list.stations.into_iter().map(|station| {
+    let request = wire::ListStationsRequest::default();
+    let list = call.services().stations.list(call.request(request)).await?.into_inner();
+
+    let stations = list.stations.into_iter().map(|station| {
         Element::new()
             .text("id", station.id)
             .text("name", station.name)
             .text("streamUrl", station.url)
             .text_if_any("homePageUrl", station.homepage)
     });
-    let all = Element::new().list("internetRadioStation", all.collect());
-    call.answer(all.named("internetRadioStations"))
+
+    let stations = Element::new().list("internetRadioStation", stations.collect());
+    call.answer(stations.named("internetRadioStations"))
 }
 
 pub(super) async fn create(call: &Call) -> Reply {
     let name = call.parameters.required("name")?.trim();
-    let asked = wire::SaveStationRequest {
+    let request = wire::SaveStationRequest {
         url: call.parameters.required("streamUrl")?.to_owned(),
         name: name.to_owned(),
         homepage: homepage(call),
         ..wire::SaveStationRequest::default()
     };
-    let reply = call.services().stations.save(call.request(asked)).await?.into_inner();
-    // An app that repeats its request gets the same answer.
+
+    let reply = call.services().stations.save(call.request(request)).await?.into_inner();
+    // Saving the same station again succeeds, so that an app can repeat its request.
     match reply.station.filter(|station| !reply.is_new && station.name != name) {
         Some(other) => {
             let why = format!("this address is saved as {} already; edit that station", other.name);
@@ -41,7 +44,7 @@ pub(super) async fn create(call: &Call) -> Reply {
 }
 
 pub(super) async fn update(call: &Call) -> Reply {
-    let asked = wire::EditStationRequest {
+    let request = wire::EditStationRequest {
         id: call.parameters.required("id")?.to_owned(),
         name: call.parameters.get("name").map(str::to_owned),
         url: call.parameters.get("streamUrl").map(str::to_owned),
@@ -49,14 +52,15 @@ pub(super) async fn update(call: &Call) -> Reply {
         homepage: Some(homepage(call)),
         ..wire::EditStationRequest::default()
     };
-    call.services().stations.edit(call.request(asked)).await?;
+
+    call.services().stations.edit(call.request(request)).await?;
     call.done()
 }
 
 pub(super) async fn delete(call: &Call) -> Reply {
     let id = call.parameters.required("id")?.to_owned();
-    let asked = wire::RemoveStationRequest { id, ..wire::RemoveStationRequest::default() };
-    call.services().stations.remove(call.request(asked)).await?;
+    let request = wire::RemoveStationRequest { id, ..wire::RemoveStationRequest::default() };
+    call.services().stations.remove(call.request(request)).await?;
     call.done()
 }
 

@@ -1,4 +1,4 @@
-//! What apps ask about the server and the user.
+//! The methods that describe the server and the user.
 
 use jam_people::names;
 use jam_proto::wire::v1::{LibraryStatusRequest, ScanRequest};
@@ -10,7 +10,7 @@ use super::view::View;
 
 const EXTENSIONS: [&str; 5] =
     ["apiKeyAuthentication", "formPost", "indexBasedQueue", "songLyrics", "transcodeOffset"];
-/// `commentRole` includes ratings.
+/// The roles that every user has. `commentRole` includes ratings.
 const GRANTED: [&str; 6] = [
     "scrobblingEnabled",
     "downloadRole",
@@ -19,6 +19,7 @@ const GRANTED: [&str; 6] = [
     "jukeboxRole",
     "commentRole",
 ];
+/// The roles that no user has.
 const NOT_OFFERED: [&str; 6] = [
     "settingsRole",
     "uploadRole",
@@ -37,8 +38,8 @@ pub(super) fn ping(_: &View) -> Answer {
     Ok(Element::new())
 }
 
-/// The list of something that Jam does not offer to apps.
-pub(super) fn none(list: &'static str, member: &'static str) -> Answer {
+/// An empty list, for something that Jam does not offer to apps.
+pub(super) fn empty_list(list: &'static str, member: &'static str) -> Answer {
     Ok(Element::new().list(member, Vec::new()).named(list))
 }
 
@@ -53,12 +54,17 @@ pub(super) fn token_info(view: &View) -> Answer {
 
 pub(super) fn user(view: &View) -> Answer {
     expect_own_name(view)?;
-    let user = Element::new().text("username", view.name()).flag("adminRole", view.operates);
-    let user = GRANTED.into_iter().fold(user, |user, role| user.flag(role, true));
-    let user = NOT_OFFERED.into_iter().fold(user, |user, role| user.flag(role, false));
-    Ok(user
-        .numbers("folder", view.music_folders().iter().map(|it| i64::from(it.0)).collect())
-        .named("user"))
+
+    let mut user = Element::new().text("username", view.name()).flag("adminRole", view.is_operator);
+    for role in GRANTED {
+        user = user.flag(role, true);
+    }
+    for role in NOT_OFFERED {
+        user = user.flag(role, false);
+    }
+
+    let folders = view.music_folders().iter().map(|folder| i64::from(folder.id)).collect();
+    Ok(user.numbers("folder", folders).named("user"))
 }
 
 /// Refuses a `username` other than the caller's.
@@ -71,12 +77,15 @@ pub(super) fn expect_own_name(view: &View) -> Result<(), Failure> {
     }
 }
 
+/// Reports the status of the library's scan, after starting one if `starts` is set.
 pub(super) async fn scan(call: &Call, starts: bool) -> Reply {
     let sources = &call.services().sources;
-    let status = match starts {
-        true => sources.scan(call.request(ScanRequest::default())).await?.into_inner(),
-        false => sources.status(call.request(LibraryStatusRequest::default())).await?.into_inner(),
+    let status = if starts {
+        sources.scan(call.request(ScanRequest::default())).await?.into_inner()
+    } else {
+        sources.status(call.request(LibraryStatusRequest::default())).await?.into_inner()
     };
+
     call.answer(
         Element::new()
             .flag("scanning", status.scanning)

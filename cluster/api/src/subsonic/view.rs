@@ -1,4 +1,4 @@
-//! The state as one caller sees it, and what their ids name.
+//! The state as one caller sees it, and the resolution of the ids in their requests.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -16,15 +16,17 @@ use jam_proto::time::SharedTime;
 use jam_subsonic::Parameters;
 
 use super::failure::Failure;
-use super::index::folders::{self, Folders};
-use super::index::tags::{Album, Credited, Tags, artist_id, named};
+use super::index::folders::{self, FOLDER_ID_PREFIX, Folders, UPLOADS_FOLDER};
+use super::index::tags::{Album, Credited, Tags, artist_id, find_by_name};
 use super::index::{Index, Indexes};
 
+/// A snapshot of the state for one request. Its indexes and the caller's stars, ratings and plays
+/// are computed when they are first needed.
 pub(super) struct View {
     pub state: Shard,
     pub user: User,
     pub viewer: Viewer,
-    pub operates: bool,
+    pub is_operator: bool,
     pub parameters: Arc<Parameters>,
     pub now: SharedTime,
     pub now_unix: i64,
@@ -36,6 +38,13 @@ pub(super) struct View {
     plays: OnceLock<BTreeMap<ItemId, Played>>,
 }
 
+/// A source, or the uploads, as the protocol lists them.
+#[derive(Clone, Copy)]
+pub(super) struct MusicFolder<'a> {
+    pub id: u32,
+    pub name: &'a str,
+}
+
 /// The caller's own plays of some songs, including imported ones.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Played {
@@ -44,7 +53,7 @@ pub(super) struct Played {
 }
 
 impl Played {
-    fn with(self, other: Self) -> Self {
+    fn plus(self, other: Self) -> Self {
         Self { count: self.count + other.count, last_unix: self.last_unix.max(other.last_unix) }
     }
 }
@@ -53,40 +62,45 @@ impl View {
     pub fn new(
         state: Shard,
         smart: SmartLists,
-        who: &Requester,
+        requester: &Requester,
         parameters: Arc<Parameters>,
         indexes: Arc<Indexes>,
-        (now, now_unix): (SharedTime, i64),
+        now: SharedTime,
+        now_unix: i64,
     ) -> Self {
-        let (user, operates) = (User::new(who.person(), ""), who.operates(&state));
-        let viewer = state.viewer(who.person(), operates, None);
-        let (index, stars, ratings, plays) = Default::default();
+        let user = User::new(requester.person(), "");
+        let is_operator = requester.operates(&state);
+        let viewer = state.viewer(requester.person(), is_operator, None);
+
         Self {
             state,
             user,
             viewer,
-            operates,
+            is_operator,
             parameters,
             now,
             now_unix,
             smart,
             indexes,
-            index,
-            stars,
-            ratings,
-            plays,
+            index: OnceLock::new(),
+            stars: OnceLock::new(),
+            ratings: OnceLock::new(),
+            plays: OnceLock::new(),
         }
     }
 
     /// Applies the parameter `musicFolderId`. Some apps send -1 for all folders.
     pub fn narrow_to_folder(&mut self) -> Result<(), Failure> {
-        if let Some(id) = self.parameters.number::<i32>("musicFolderId")?.filter(|id| *id >= 0) {
-            let source = (id != 0).then_some(SourceId(id as u32));
-            if !self.viewer.sees_source(source) {
-                return Err(Failure::not_found("music folder"));
-            }
-            self.viewer = self.viewer.clone().within(source);
+        let id = match self.parameters.number::<i32>("musicFolderId")? {
+            Some(id) if id >= 0 => id as u32,
+            _ => return Ok(()),
+        };
+
+        let source = (id != UPLOADS_FOLDER).then_some(SourceId(id));
+        if !self.viewer.sees_source(source) {
+            return Err(Failure::not_found("music folder"));
         }
+        self.viewer = self.viewer.clone().within(source);
         Ok(())
     }
 
@@ -98,22 +112,24 @@ impl View {
         Author::new(self.user.id(), self.name())
     }
 
-    /// The ids and names of the sources that the caller sees, and of the shared uploads if there
-    /// are any.
-    pub fn music_folders(&self) -> Vec<(u32, &str)> {
+    /// The sources that the caller sees, and the shared uploads if there are any. The list is never
+    /// empty.
+    pub fn music_folders(&self) -> Vec<MusicFolder<'_>> {
         let library = self.state.library();
-        let seen = library.sources().filter(|(id, _)| self.viewer.sees_source(Some(*id)));
-        let mut all: Vec<_> = seen.map(|(id, source)| (id.0, source.name.as_str())).collect();
-        if all.is_empty()
-            || library.copies().any(|(_, it)| it.source.is_none() && self.viewer.sees(it))
+        let visible = library.sources().filter(|(id, _)| self.viewer.sees_source(Some(*id)));
+        let mut folders: Vec<_> =
+            visible.map(|(id, source)| MusicFolder { id: id.0, name: &source.name }).collect();
+
+        if folders.is_empty()
+            || library.copies().any(|(_, item)| item.source.is_none() && self.viewer.sees(item))
         {
-            all.push((0, "Uploads"));
+            folders.push(MusicFolder { id: UPLOADS_FOLDER, name: "Uploads" });
         }
-        all
+        folders
     }
 
-    /// Each in its best encoding. This, [`Self::tags`] and [`Self::folders`] may look at every
-    /// item.
+    /// All songs that the caller sees, each in its best encoding. This method, [`Self::tags`] and
+    /// [`Self::folders`] may have to look at every item.
     pub fn all_songs(&self) -> &[ItemId] {
         self.index().songs.get_or_init(|| {
             let mut items: Vec<_> = self.listed_items().collect();
@@ -131,6 +147,7 @@ impl View {
         self.index().folders.get_or_init(|| folders::build(&self.state, &files()))
     }
 
+    /// Resolves the id of a song or a track to an item that the caller may use.
     pub fn item(&self, id: &str) -> Result<&Arc<Item>, Failure> {
         match Selection::parse(id) {
             Some(Selection::Song(id)) => Ok(self.state.item_for(&self.viewer, id)?),
@@ -141,25 +158,28 @@ impl View {
         }
     }
 
+    /// Looks up an item, if the caller may use it.
     pub fn usable(&self, id: ItemId) -> Option<&Arc<Item>> {
         self.state.library().item(id).filter(|item| self.state.may_use(&self.viewer, item))
     }
 
-    /// With its songs, also if it is a smart playlist. This may look at every item.
+    /// Returns a playlist with its songs, which a smart playlist has to compute. That may look at
+    /// every item.
     pub fn filled(&self, list: &Arc<Playlist>) -> Arc<Playlist> {
         self.smart.filled(&self.state, &self.viewer, list)
     }
 
-    /// As [`Self::filled`], for a list of playlists. It may miss the latest plays.
+    /// Like [`Self::filled`], for a list of playlists. The result may miss the latest plays.
     pub fn listed_playlist(&self, list: &Arc<Playlist>) -> Arc<Playlist> {
         self.smart.listed(&self.state, &self.viewer, list)
     }
 
+    /// Finds an item with this track that the caller may use.
     pub fn item_of(&self, track: TrackId) -> Option<&Arc<Item>> {
         self.state.library().items_of(track).find(|item| self.state.may_use(&self.viewer, item))
     }
 
-    /// The track that a song has in queues; `None` while it has no copy.
+    /// The track that a song has in queues, or `None` while the song has no copy.
     pub fn track_of(&self, id: &str) -> Result<Option<TrackId>, Failure> {
         match Selection::parse(id) {
             Some(Selection::Track(track)) => Ok(Some(track)),
@@ -167,37 +187,42 @@ impl View {
         }
     }
 
-    /// Also by the id of a folder that holds one album.
+    /// Finds an album by its id, or by the id of a folder that holds only that album.
     pub fn album(&self, id: &str) -> Option<&Album> {
-        let key = match id.starts_with("folder-") {
-            true => self.folders().get(id)?.album?,
-            false => self.key(id, GroupKind::Album)?,
+        let key = if id.starts_with(FOLDER_ID_PREFIX) {
+            self.folders().get(id)?.album?
+        } else {
+            self.group_key(id, GroupKind::Album)?
         };
-        // The songs without an album have the key of their artist, who may have been renamed.
+
+        // A placeholder album has the key of its artist, who may have been renamed.
         let albums = &self.tags().albums;
         albums.get(&key).or_else(|| albums.get(&self.state.library().resolve(artist_id(key)).key))
     }
 
-    /// Also by the id of a folder that has the artist's name.
+    /// Finds an artist by their id, or by the id of a folder that has their name.
     pub fn artist(&self, id: &str) -> Option<&Credited> {
-        if id.starts_with("folder-") {
-            return named(&self.tags().artists, &self.folders().get(id)?.name);
+        if id.starts_with(FOLDER_ID_PREFIX) {
+            return find_by_name(&self.tags().artists, &self.folders().get(id)?.name);
         }
-        let key = self.key(id, GroupKind::Artist)?;
+        let key = self.group_key(id, GroupKind::Artist)?;
         self.tags().artists.get(&key)
     }
 
-    /// The library's own id for the album or the artist that a folder stands for; any other id as
-    /// it is.
+    /// The library's own id for the album or the artist that an id, such as a folder's, stands for.
+    /// Any other id is returned unchanged.
     pub fn library_id(&self, id: &str) -> String {
-        let artist = || self.artist(id).map(|it| artist_id(it.credit.key).to_string());
-        self.album(id)
-            .map(|album| album.row.id.clone())
-            .or_else(artist)
-            .unwrap_or_else(|| id.to_owned())
+        if let Some(album) = self.album(id) {
+            return album.row.id.clone();
+        }
+        if let Some(artist) = self.artist(id) {
+            return artist_id(artist.credit.key).to_string();
+        }
+        id.to_owned()
     }
 
-    /// When the caller saved albums and followed artists.
+    /// The albums that the caller has saved and the artists that they follow, each with the Unix
+    /// time at which it was starred.
     pub fn stars(&self) -> &BTreeMap<Group, i64> {
         self.stars.get_or_init(|| {
             let marks = self.state.playlists().marks_of(&self.user);
@@ -216,44 +241,46 @@ impl View {
             .get_or_init(|| self.state.playlists().ratings_of(self.state.core(), &self.user))
     }
 
-    /// The caller's rating of an album or an artist; 0: none.
+    /// The caller's rating of an album or an artist, or 0 if there is none.
     pub fn rating(&self, group: Group) -> u32 {
         self.ratings().rating(Subject::Group(group))
     }
 
+    /// Sums up the caller's plays of these songs, in all their encodings.
     pub fn played(&self, songs: &[ItemId]) -> Played {
-        let plays = self.plays.get_or_init(|| {
-            let mut all = BTreeMap::<ItemId, Played>::new();
-            for (_, history) in self.state.plays().of(&self.author()) {
-                for play in history.iter().filter(|play| play.counts()) {
-                    let id = self.state.library().item(play.item).map_or(play.item, |item| item.id);
-                    let sum = all.entry(id).or_default();
-                    *sum = sum.with(Played {
-                        count: play.listeners.into(),
-                        last_unix: Some(play.at_unix.into()),
-                    });
-                }
-            }
-            all
-        });
+        let plays = self.plays.get_or_init(|| self.count_plays());
         let songs: Vec<_> = songs.iter().flat_map(|id| encodings::all(&self.state, *id)).collect();
+
+        let recorded = songs.iter().filter_map(|id| plays.get(id).copied());
         let imported = songs.iter().filter_map(|id| self.ratings().imported(Subject::Song(*id)));
-        let imported = imported.map(|it| Played {
-            count: it.plays.into(),
-            last_unix: (it.played_unix != 0).then_some(it.played_unix.into()),
+        let imported = imported.map(|record| Played {
+            count: record.plays.into(),
+            last_unix: (record.played_unix != 0).then_some(record.played_unix.into()),
         });
-        songs
-            .iter()
-            .filter_map(|id| plays.get(id).copied())
-            .chain(imported)
-            .fold(Played::default(), Played::with)
+        recorded.chain(imported).fold(Played::default(), Played::plus)
+    }
+
+    /// Counts the plays that Jam has recorded for the caller, by song.
+    fn count_plays(&self) -> BTreeMap<ItemId, Played> {
+        let mut by_song = BTreeMap::<ItemId, Played>::new();
+        for (_, history) in self.state.plays().of(&self.author()) {
+            for play in history.iter().filter(|play| play.counts()) {
+                let id = self.state.library().item(play.item).map_or(play.item, |item| item.id);
+                let played =
+                    Played { count: play.listeners.into(), last_unix: Some(play.at_unix.into()) };
+                let sum = by_song.entry(id).or_default();
+                *sum = sum.plus(played);
+            }
+        }
+        by_song
     }
 
     fn listed_items(&self) -> impl Iterator<Item = &Arc<Item>> {
-        self.state.library().items().filter(|it| self.viewer.sees(it) && is_listed(it))
+        self.state.library().items().filter(|item| self.viewer.sees(item) && is_listed(item))
     }
 
-    fn key(&self, id: &str, kind: GroupKind) -> Option<u64> {
+    /// The current key of the group that `id` names, if that is of this kind.
+    fn group_key(&self, id: &str, kind: GroupKind) -> Option<u64> {
         let group = Group::parse(id).filter(|group| group.kind == kind)?;
         Some(self.state.library().resolve(group).key)
     }

@@ -9,66 +9,120 @@ use jam_proto::wire::log::v1::ItemDetails;
 
 use super::tags::{NO_ALBUM, NO_ARTIST, album_key};
 
-/// By id.
+/// The ids of all folders except the roots begin with this.
+pub(crate) const FOLDER_ID_PREFIX: &str = "folder-";
+/// The number of the music folder with the uploads, which have no source.
+pub(crate) const UPLOADS_FOLDER: u32 = 0;
+/// The length of the path's hash in a folder's id.
+const ID_HASH_DIGITS: usize = 16;
+
+/// All folders, by id.
 pub(crate) type Folders = BTreeMap<String, Folder>;
 
 #[derive(Default)]
 pub(crate) struct Folder {
-    /// Both are empty for the root of a source.
+    /// Empty for the root of a source.
     pub name: String,
+    /// The parent's id, or empty for the root of a source.
     pub parent: String,
-    /// Folded names and ids.
-    pub folders: BTreeSet<(String, String)>,
+    pub subfolders: BTreeSet<Subfolder>,
     pub songs: Vec<ItemId>,
+    /// The first of its songs that has a cover.
     pub cover: Option<ItemId>,
     /// The key of the album that all of its own songs are on.
     pub album: Option<u64>,
 }
 
+/// A reference to a folder. It sorts by name.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Subfolder {
+    /// The folded name.
+    pub sorted_as: String,
+    pub id: String,
+}
+
+/// A song's position in the tree. The order of the fields is the order in which songs are listed.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct SongPosition {
+    folder_id: String,
+    album_title: String,
+    disc: u32,
+    number: u32,
+    song: ItemId,
+    album_key: u64,
+}
+
+/// Builds the tree of the folders that hold these songs.
 pub(crate) fn build(state: &Shard, songs: &[ItemId]) -> Folders {
-    let (mut all, mut ranked) = (Folders::new(), Vec::new());
+    let mut folders = Folders::new();
+    let mut positions = Vec::new();
     for item in songs.iter().filter_map(|id| state.library().item(*id)) {
         let details = item.details();
-        let (path, album) = (path_of(item, &details), album_key(&details));
-        let id = add_with_parents(&mut all, item.source, split(&path).0);
-        let folder = all.entry(id.clone()).or_default();
-        folder.cover = folder.cover.or(details.has_cover.then_some(item.id));
-        ranked.push((id, details.album, details.disc.max(1), details.number, item.id, album));
+        let path = path_of(item, &details);
+        let (folder_path, _) = split(&path);
+        let folder_id = add_with_parents(&mut folders, item.source, folder_path);
+
+        let folder = folders.entry(folder_id.clone()).or_default();
+        if folder.cover.is_none() && details.has_cover {
+            folder.cover = Some(item.id);
+        }
+
+        let album_key = album_key(&details);
+        positions.push(SongPosition {
+            folder_id,
+            album_title: details.album,
+            disc: details.disc.max(1),
+            number: details.number,
+            song: item.id,
+            album_key,
+        });
     }
-    ranked.sort_unstable();
-    for (id, .., song, album) in ranked {
-        let folder = all.entry(id).or_default();
-        folder.album = (folder.songs.is_empty() || folder.album == Some(album)).then_some(album);
+
+    positions.sort_unstable();
+    for SongPosition { folder_id, song, album_key, .. } in positions {
+        let folder = folders.entry(folder_id).or_default();
+        let is_one_album = folder.songs.is_empty() || folder.album == Some(album_key);
+        folder.album = is_one_album.then_some(album_key);
         folder.songs.push(song);
     }
-    all
+    folders
 }
 
-/// Returns the folder's id.
-fn add_with_parents(all: &mut Folders, source: Option<SourceId>, mut path: &[u8]) -> String {
-    let own = folder_id(source, path);
-    let mut id = own.clone();
-    while !path.is_empty() && all.get(&id).is_none_or(|known| known.parent.is_empty()) {
-        let (above, name) = split(path);
-        let (parent, name) = (folder_id(source, above), String::from_utf8_lossy(name).into_owned());
-        all.entry(parent.clone()).or_default().folders.insert((sort_key(&name, ""), id.clone()));
-        let folder = all.entry(id).or_default();
-        (folder.name, folder.parent) = (name, parent.clone());
-        (id, path) = (parent, above);
+/// Adds the folder at `path` and those above it, as far as they are not in the tree yet. Returns
+/// the folder's id.
+fn add_with_parents(folders: &mut Folders, source: Option<SourceId>, mut path: &[u8]) -> String {
+    let added_id = folder_id(source, path);
+
+    let mut id = added_id.clone();
+    while !path.is_empty() && folders.get(&id).is_none_or(|known| known.parent.is_empty()) {
+        let (parent_path, name) = split(path);
+        let parent_id = folder_id(source, parent_path);
+        let name = String::from_utf8_lossy(name).into_owned();
+
+        let subfolder = Subfolder { sorted_as: sort_key(&name, ""), id: id.clone() };
+        folders.entry(parent_id.clone()).or_default().subfolders.insert(subfolder);
+        let folder = folders.entry(id).or_default();
+        folder.name = name;
+        folder.parent.clone_from(&parent_id);
+
+        id = parent_id;
+        path = parent_path;
     }
-    own
+    added_id
 }
 
-/// A root has the number of its music folder; the uploads have 0.
+/// The id of the folder at `path`. The id of a root is the number of its music folder.
 pub(crate) fn folder_id(source: Option<SourceId>, path: &[u8]) -> String {
-    let source = source.map_or(0, |source| source.0);
-    match path {
-        [] => source.to_string(),
-        _ => format!("folder-{source}-{}", &blake3::hash(path).to_hex()[..16]),
+    let source = source.map_or(UPLOADS_FOLDER, |source| source.0);
+    if path.is_empty() {
+        return source.to_string();
     }
+
+    let hash = blake3::hash(path).to_hex();
+    format!("{FOLDER_ID_PREFIX}{source}-{}", &hash[..ID_HASH_DIGITS])
 }
 
-/// The folder and the name.
+/// Splits a path into its folder and its last component.
 pub(crate) fn split(path: &[u8]) -> (&[u8], &[u8]) {
     match path.iter().rposition(|byte| *byte == b'/') {
         Some(at) => (&path[..at], &path[at + 1..]),
@@ -76,19 +130,21 @@ pub(crate) fn split(path: &[u8]) -> (&[u8], &[u8]) {
     }
 }
 
-/// Within its source. Apps store downloads under it, so an upload and each track of a cue sheet get
-/// one of their own.
+/// A song's path within its source. Apps store downloads under that path, so an upload and each
+/// track of a cue sheet get a made-up one of their own.
 pub(crate) fn path_of(item: &Item, details: &ItemDetails) -> Vec<u8> {
-    let part = |name: &str, fallback: &str| match name.trim_matches(['.', ' ']) {
+    let component = |name: &str, fallback: &str| match name.trim_matches(['.', ' ']) {
         "" => fallback.to_owned(),
         name => name.replace(['/', '\\'], "_"),
     };
+
     match &details.file {
         Some(file) if file.cue_start == 0 && file.cue_end == 0 => file.path.clone(),
         Some(file) => [&file.path[..], format!(".{}.wav", details.number).as_bytes()].concat(),
         None => {
-            let artist = part(&details.album_artist, &part(&details.artist, NO_ARTIST));
-            let (album, title) = (part(&details.album, NO_ALBUM), part(&details.title, "Song"));
+            let artist = component(&details.album_artist, &component(&details.artist, NO_ARTIST));
+            let album = component(&details.album, NO_ALBUM);
+            let title = component(&details.title, "Song");
             let suffix = match details.codec.as_str() {
                 "vorbis" => "ogg",
                 "aac" | "alac" => "m4a",

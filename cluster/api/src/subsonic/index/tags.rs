@@ -1,7 +1,7 @@
-//! Artists, albums and genres.
+//! The index of artists, albums and genres.
 //!
 //! Many apps reach songs only through artists and their albums. So an artist's songs without an
-//! album form one, and albums without an artist get one.
+//! album are put into a placeholder album, and albums without an artist get a placeholder artist.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,11 +15,11 @@ use jam_search::fold;
 
 pub(crate) const NO_ALBUM: &str = "[No album]";
 pub(crate) const NO_ARTIST: &str = "[Unknown artist]";
-/// All other keys are hashes.
+/// The keys of the placeholder artists. All other keys are hashes.
 const NO_ARTIST_KEY: u64 = 0;
 const VARIOUS_ARTISTS_KEY: u64 = 1;
 
-/// The maps are by the keys of their groups.
+/// The index. Albums, artists and genres are identified by the keys of their library groups.
 #[derive(Default)]
 pub(crate) struct Tags {
     pub albums: BTreeMap<u64, Album>,
@@ -30,15 +30,22 @@ pub(crate) struct Tags {
     pub albums_by_name: Vec<u64>,
     pub albums_by_artist: Vec<u64>,
     pub artists_by_name: Vec<u64>,
-    /// Without those who only appear on the albums of others.
+    /// The artists, without those who only appear on the albums of others.
     pub album_artists: BTreeSet<u64>,
 }
 
 pub(crate) struct Album {
     pub key: u64,
     pub row: Row,
-    /// Disc, number and song, in that order.
-    songs: Vec<(u32, u32, ItemId)>,
+    songs: Vec<AlbumSong>,
+}
+
+/// A song of an album. The order of the fields is the order in which songs are listed.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct AlbumSong {
+    disc: u32,
+    number: u32,
+    id: ItemId,
 }
 
 /// An artist or a genre.
@@ -47,6 +54,7 @@ pub(crate) struct Credited {
     pub credit: Credit,
     /// Its sort name or its name, folded and without an article.
     pub sorted_as: String,
+    /// The first of its songs that has a cover.
     pub cover: Option<ItemId>,
     pub albums: BTreeSet<u64>,
     pub songs: Vec<ItemId>,
@@ -54,7 +62,7 @@ pub(crate) struct Credited {
 
 impl Album {
     pub fn songs(&self) -> Vec<ItemId> {
-        self.songs.iter().map(|song| song.2).collect()
+        self.songs.iter().map(|song| song.id).collect()
     }
 }
 
@@ -64,41 +72,72 @@ impl Tags {
         for item in songs.iter().filter_map(|id| state.library().item(*id)) {
             tags.add(item, &item.details());
         }
-        let various = tags.artists.values().find(|it| it.sorted_as == "various artists");
-        let various = various.map_or(VARIOUS_ARTISTS_KEY, |it| it.credit.key);
-        for album in tags.albums.values_mut() {
+
+        tags.complete_albums(state, viewer);
+        tags.sort_lists();
+        tags
+    }
+
+    /// Sorts each album's songs, and makes sure that each album has an artist.
+    fn complete_albums(&mut self, state: &Shard, viewer: &Viewer) {
+        let various = self.artists.values().find(|artist| artist.sorted_as == "various artists");
+        let various_key = various.map_or(VARIOUS_ARTISTS_KEY, |artist| artist.credit.key);
+
+        for album in self.albums.values_mut() {
             album.songs.sort_unstable();
             if let Some(row) = group_row(state, viewer, album_id(album.key)) {
                 album.row = row;
             }
+
             if album.row.artists.is_empty() {
                 let credit = match album.row.artist.as_str() {
                     "" => no_artist(),
-                    name => Credit { key: various, name: name.into(), ..Credit::default() },
+                    name => Credit { key: various_key, name: name.into(), ..Credit::default() },
                 };
-                credited(&mut tags.artists, &credit).albums.insert(album.key);
-                (album.row.artists, album.row.artist) = (vec![link(&credit)], credit.name);
+                entry_for(&mut self.artists, &credit).albums.insert(album.key);
+                album.row.artists = vec![link(&credit)];
+                album.row.artist = credit.name;
             }
-            let own = album.row.artists.iter().filter_map(|artist| Group::parse(&artist.id));
-            tags.album_artists.extend(own.map(|artist| artist.key));
+
+            let artists = album.row.artists.iter().filter_map(|artist| Group::parse(&artist.id));
+            self.album_artists.extend(artists.map(|artist| artist.key));
         }
-        let row = |key: &u64| &tags.albums[key].row;
-        let mut albums = tags.albums_by_age.clone();
-        albums.sort_by_cached_key(|key| sort_key(&row(key).title, &row(key).sort_name));
-        let mut albums_by_artist = albums.clone();
-        albums_by_artist.sort_by_cached_key(|key| {
-            let first = row(key).artists.first().and_then(|artist| Group::parse(&artist.id));
-            first.and_then(|artist| tags.artists.get(&artist.key)).map(|it| it.sorted_as.clone())
-        });
-        let mut artists_by_name: Vec<u64> = tags.artists.keys().copied().collect();
-        artists_by_name.sort_by_cached_key(|key| tags.artists[key].sorted_as.clone());
-        Self { albums_by_name: albums, albums_by_artist, artists_by_name, ..tags }
     }
 
+    /// Fills in the lists that are sorted by name.
+    fn sort_lists(&mut self) {
+        let albums = &self.albums;
+        let artists = &self.artists;
+
+        let mut albums_by_name = self.albums_by_age.clone();
+        albums_by_name.sort_by_cached_key(|key| {
+            let row = &albums[key].row;
+            sort_key(&row.title, &row.sort_name)
+        });
+
+        // The sort is stable, so an artist's albums stay sorted by name.
+        let mut albums_by_artist = albums_by_name.clone();
+        albums_by_artist.sort_by_cached_key(|key| {
+            let first = albums[key].row.artists.first().and_then(|artist| Group::parse(&artist.id));
+            let artist = first.and_then(|group| artists.get(&group.key));
+            artist.map(|artist| artist.sorted_as.clone())
+        });
+
+        let mut artists_by_name: Vec<u64> = artists.keys().copied().collect();
+        artists_by_name.sort_by_cached_key(|key| artists[key].sorted_as.clone());
+
+        self.albums_by_name = albums_by_name;
+        self.albums_by_artist = albums_by_artist;
+        self.artists_by_name = artists_by_name;
+    }
+
+    /// Adds a song to its album, its artists and its genres.
     fn add(&mut self, item: &Item, details: &ItemDetails) {
-        let (key, cover) = (album_key(details), details.has_cover.then_some(item.id));
+        let key = album_key(details);
+        let cover = details.has_cover.then_some(item.id);
         let artist = details.artists.first().cloned().unwrap_or_else(no_artist);
-        // A real album's row is replaced by the library's own.
+
+        // This row is that of a placeholder. A real album later gets the library's own row.
         let album = self.albums.entry(key).or_insert_with(|| {
             self.albums_by_age.push(key);
             let row = Row {
@@ -112,35 +151,47 @@ impl Tags {
             };
             Album { key, row, songs: Vec::new() }
         });
-        album.songs.push((details.disc.max(1), details.number, item.id));
+        album.songs.push(AlbumSong {
+            disc: details.disc.max(1),
+            number: details.number,
+            id: item.id,
+        });
         album.row.songs += 1;
         album.row.length_ms += u64::from(details.length_ms);
-        let count = |group: &mut Credited| {
+
+        let add_song_to = |group: &mut Credited| {
             group.cover = group.cover.or(cover);
             group.albums.insert(key);
             if group.songs.last() != Some(&item.id) {
                 group.songs.push(item.id);
             }
         };
-        for credit in details.artists.iter().skip(1).chain([&artist]).chain(&details.album_artists)
-        {
-            count(credited(&mut self.artists, credit));
+        let further_artists = details.artists.iter().skip(1);
+        for credit in further_artists.chain([&artist]).chain(&details.album_artists) {
+            add_song_to(entry_for(&mut self.artists, credit));
         }
         for credit in &details.genres {
-            count(credited(&mut self.genres, credit));
+            add_song_to(entry_for(&mut self.genres, credit));
         }
     }
 }
 
-/// The artist or the genre of a name, in any spelling that the library treats as the same.
-pub(crate) fn named<'a>(all: &'a BTreeMap<u64, Credited>, name: &str) -> Option<&'a Credited> {
-    let (exact, folded) = (all.values().find(|it| it.credit.name == name), fold(name));
+/// Finds an artist or a genre by name, in any spelling that the library treats as the same. The
+/// closest spelling wins.
+pub(crate) fn find_by_name<'a>(
+    all: &'a BTreeMap<u64, Credited>,
+    name: &str,
+) -> Option<&'a Credited> {
+    let folded = fold(name);
     let plain = plain_name(name);
+
+    let exact = all.values().find(|group| group.credit.name == name);
     exact
-        .or_else(|| all.values().find(|it| fold(&it.credit.name) == folded))
-        .or_else(|| all.values().find(|it| plain_name(&it.credit.name) == plain))
+        .or_else(|| all.values().find(|group| fold(&group.credit.name) == folded))
+        .or_else(|| all.values().find(|group| plain_name(&group.credit.name) == plain))
 }
 
+/// The key of a song's album. The placeholder album for songs without one has their artist's key.
 pub(crate) fn album_key(details: &ItemDetails) -> u64 {
     details.album_group().map_or_else(|| artist_key(details), |album| album.key)
 }
@@ -157,7 +208,8 @@ pub(crate) fn artist_id(key: u64) -> Group {
     Group { kind: GroupKind::Artist, key }
 }
 
-fn credited<'a>(all: &'a mut BTreeMap<u64, Credited>, credit: &Credit) -> &'a mut Credited {
+/// Returns the artist or the genre of a credit, and adds it if it is new.
+fn entry_for<'a>(all: &'a mut BTreeMap<u64, Credited>, credit: &Credit) -> &'a mut Credited {
     all.entry(credit.key).or_insert_with(|| Credited {
         credit: credit.clone(),
         sorted_as: sort_key(&credit.name, &credit.sort_name),
