@@ -1,4 +1,4 @@
-//! One model of an answer, which is written as XML or as JSON.
+//! The content of an answer, independent of whether it is written as XML or as JSON.
 
 mod xml;
 
@@ -19,7 +19,7 @@ pub enum Format {
     /// The protocol's default.
     #[default]
     Xml,
-    /// With `f=json`.
+    /// Selected by the parameter `f=json`.
     Json,
 }
 
@@ -43,12 +43,12 @@ enum Value {
 }
 
 impl Element {
-    /// One without fields.
+    /// Creates an element without fields.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Adds a text, also an empty one.
+    /// Adds a text, even if it is empty.
     pub fn text(self, name: &'static str, text: impl Into<String>) -> Self {
         self.with(name, Value::Text(text.into()))
     }
@@ -65,7 +65,7 @@ impl Element {
         if text.is_empty() { self } else { self.with(name, Value::Prose(text)) }
     }
 
-    /// Adds a whole number. One that is too large for 64 bits with a sign becomes the largest.
+    /// Adds a whole number. One that does not fit into an `i64` becomes `i64::MAX`.
     pub fn number(self, name: &'static str, number: impl TryInto<i64>) -> Self {
         self.with(name, Value::Integer(number.try_into().unwrap_or(i64::MAX)))
     }
@@ -110,7 +110,7 @@ impl Element {
         self.with(name, Value::List(members.into_iter().map(Value::Integer).collect()))
     }
 
-    /// A new element that has this one as its only child.
+    /// Wraps this element in a new one, as its only child.
     pub fn named(self, name: &'static str) -> Self {
         Self::new().child(name, self)
     }
@@ -128,7 +128,8 @@ impl Serialize for Element {
 }
 
 impl Format {
-    /// For the `Content-Type` header. Apps recognize an error in place of a song by `text/xml`.
+    /// The value of the `Content-Type` header. Apps recognize an error in place of a song by
+    /// `text/xml`.
     pub fn media_type(self) -> &'static str {
         match self {
             Self::Xml => "text/xml; charset=utf-8",
@@ -136,7 +137,8 @@ impl Format {
         }
     }
 
-    /// A whole answer: the protocol's envelope with the fields of an element, or with an error.
+    /// Serializes a whole answer: the protocol's envelope with the fields of an element, or with an
+    /// error.
     pub fn write(self, answer: Result<Element, Error>) -> String {
         let mut root = Element::new()
             .text("status", if answer.is_ok() { "ok" } else { "failed" })
@@ -144,10 +146,12 @@ impl Format {
             .text("type", "jam")
             .text("serverVersion", env!("CARGO_PKG_VERSION"))
             .flag("openSubsonic", true);
+
         let content = answer.unwrap_or_else(|Error { code, message }| {
             Element::new().number("code", code as i64).text("message", message).named("error")
         });
         root.0.extend(content.0);
+
         match self {
             Self::Xml => xml::document(ROOT, &root.text("xmlns", "http://subsonic.org/restapi")),
             Self::Json => serde_json::to_string(&root.named(ROOT)).expect("all keys are strings"),

@@ -8,6 +8,7 @@ mod account;
 mod answer;
 mod artists;
 mod body;
+mod codes;
 mod error;
 mod listing;
 mod personal;
@@ -26,53 +27,37 @@ pub use self::account::Account;
 use self::answer::list;
 pub use self::artists::Artist;
 pub use self::body::Body;
+use self::codes::{HTTP_BAD_REQUEST, HTTP_FORBIDDEN, MISSING_PARAMETER, SERVER_TOO_OLD};
 pub use self::error::Error;
 pub use self::listing::Listing;
 pub use self::personal::{Named, Personal};
 pub use self::records::{Playlist, Song};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// A disk that spins up answers within this.
+/// How long a response may stall. It is long enough for a disk to spin up.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(30);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
 const FILE_TIMEOUT: Duration = Duration::from_secs(3600);
 const ANSWER_BYTES_MAX: usize = 32 << 20;
 const REDIRECTS_MAX: usize = 3;
 
-/// The connections to one server.
+/// A client for one account at one server.
 pub struct Client {
     account: Account,
-    /// An error if the system has no root certificates.
+    /// Holds an error if the system has no root certificates.
     http: Result<reqwest::Client, Error>,
+    /// The salt for the next token.
     salt: AtomicU64,
-    /// The server has no token login.
+    /// Whether requests carry the password, because the server does not accept tokens.
     sends_password: AtomicBool,
     last_file_failed: AtomicBool,
 }
 
 impl Client {
-    /// Sends nothing yet. Salts are derived from `random`.
+    /// Creates a client without contacting the server. The salts of its tokens are derived from
+    /// `random`.
     pub fn new(account: Account, random: u64) -> Self {
-        // Fails only if there is one already, and any will do.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let origin = account.base.origin();
-        let redirects = Policy::custom(move |attempt: Attempt| {
-            match attempt.url().origin() == origin && attempt.previous().len() <= REDIRECTS_MAX {
-                true => attempt.follow(),
-                false => attempt.stop(),
-            }
-        });
-        let mut http = reqwest::Client::builder()
-            .user_agent(concat!("Jam/", env!("CARGO_PKG_VERSION")))
-            .redirect(redirects)
-            .referer(false)
-            .no_proxy()
-            .connect_timeout(CONNECT_TIMEOUT)
-            .read_timeout(SILENCE_TIMEOUT);
-        if account.base.scheme() == "http" {
-            http = http.tls_certs_only([]);
-        }
-        let http = http.build().map_err(Error::from);
+        let http = http_client(&account).map_err(Error::from);
         Self {
             account,
             http,
@@ -87,30 +72,34 @@ impl Client {
     pub async fn ping(&self) -> Result<(), Error> {
         let sends_password = self.sends_password.load(Relaxed);
         match self.call_as(sends_password, "ping", &[]).await {
-            Err(Error::Login | Error::Refused { code: 10 | 30, .. } | Error::Status(400 | 403)) => {
-            }
-            answer => return answer.map(drop),
+            Ok(_) => return Ok(()),
+            Err(error) if may_be_wrong_kind_of_login(&error) => {}
+            Err(error) => return Err(error),
         }
+
+        // Try the other kind of login.
         match self.call_as(!sends_password, "ping", &[]).await {
             Ok(_) => self.sends_password.store(!sends_password, Relaxed),
-            Err(Error::Refused { code: 10, .. }) => return Err(Error::Login),
+            Err(Error::Refused { code: MISSING_PARAMETER, .. }) => return Err(Error::Login),
             Err(error) => return Err(error),
         }
         Ok(())
     }
 
-    /// One song, without what only its album tells.
+    /// Fetches one song. The fields that only its album's record provides are left out.
     pub async fn song(&self, id: &str) -> Result<Song, Error> {
-        Song::read(&self.fetch("getSong", &[("id", id)], "song").await?).ok_or(Error::Malformed)
+        let song = self.fetch("getSong", &[("id", id)], "song").await?;
+        Song::read(&song).ok_or(Error::Malformed)
     }
 
-    /// The account's own playlists, and the public ones. A server may show an administrator
-    /// everybody's private ones too.
+    /// The account's own playlists, and the public ones. Other people's private playlists, which a
+    /// server may show to an administrator, are left out.
     pub async fn playlists(&self) -> Result<Vec<Playlist>, Error> {
-        let all = self.fetch("getPlaylists", &[], "playlists").await?;
-        let all = list(&all["playlist"]).iter();
-        let shared = all.filter(|list| records::is_own_or_public(list, &self.account.user));
-        Ok(shared.filter_map(Playlist::read).collect())
+        let answer = self.fetch("getPlaylists", &[], "playlists").await?;
+        let playlists = list(&answer["playlist"]).iter();
+        let allowed =
+            playlists.filter(|playlist| records::is_own_or_public(playlist, &self.account.user));
+        Ok(allowed.filter_map(Playlist::read).collect())
     }
 
     /// The artists that the account has starred or rated.
@@ -118,12 +107,14 @@ impl Client {
         let all = self.fetch_if_offered("getArtists", "artists").await?;
         // That list has only album artists, and on some servers no stars.
         let starred = self.fetch_if_offered("getStarred2", "starred2").await?;
+
         let listed = list(&all["index"]).iter().flat_map(|index| list(&index["artist"]));
         let mut by_id = BTreeMap::<String, Named>::new();
         for artist in list(&starred["artist"]).iter().chain(listed).filter_map(Named::read) {
+            // An artist may be in both lists, and only one of them may have the rating.
             let rating = artist.personal.rating;
-            let known = &mut by_id.entry(artist.id.clone()).or_insert(artist).personal;
-            known.rating = known.rating.max(rating);
+            let known = by_id.entry(artist.id.clone()).or_insert(artist);
+            known.personal.rating = known.personal.rating.max(rating);
         }
         Ok(by_id.into_values().collect())
     }
@@ -134,15 +125,18 @@ impl Client {
         Ok(list(&playlist["entry"]).iter().filter_map(|entry| answer::id(&entry["id"])).collect())
     }
 
-    /// A song's lyrics as LRC or plain text; empty if the server has none, or lacks that extension.
+    /// A song's lyrics as LRC or plain text. They are empty if the server has none, or lacks that
+    /// extension.
     pub async fn lyrics(&self, id: &str) -> Result<String, Error> {
         match self.fetch("getLyricsBySongId", &[("id", id)], "lyricsList").await {
+            Ok(versions) => Ok(records::lyrics(&versions)),
             Err(error) if error.is_refusal() => Ok(String::new()),
-            all => Ok(records::lyrics(&all?)),
+            Err(error) => Err(error),
         }
     }
 
-    /// A song's original file. An account that may not download gets what the server streams.
+    /// Opens a song's original file. An account that may not download gets the server's stream
+    /// instead.
     pub async fn file(&self, id: &str) -> Result<Body, Error> {
         let body = match self.binary("download", &[("id", id)]).await {
             Err(error) if error.is_refusal() || error == Error::Login => {
@@ -159,12 +153,13 @@ impl Client {
         self.last_file_failed.load(Relaxed)
     }
 
-    /// A picture of at most `bytes_max`.
+    /// Downloads a picture, which may have at most `bytes_max` bytes.
     pub async fn cover(&self, id: &str, bytes_max: usize) -> Result<Vec<u8>, Error> {
-        self.binary("getCoverArt", &[("id", id)]).await?.collect(bytes_max).await
+        let body = self.binary("getCoverArt", &[("id", id)]).await?;
+        body.collect(bytes_max).await
     }
 
-    /// One member of an answer.
+    /// Calls a method, and returns one member of its answer.
     async fn fetch(
         &self,
         method: &str,
@@ -175,6 +170,7 @@ impl Client {
         answer.get_mut(member).map(Value::take).ok_or(Error::Malformed)
     }
 
+    /// Like [`Self::fetch`], but returns null if the server declines the method.
     async fn fetch_if_offered(&self, method: &str, member: &str) -> Result<Value, Error> {
         match self.fetch(method, &[], member).await {
             Err(error) if error.is_refusal() => Ok(Value::Null),
@@ -182,24 +178,34 @@ impl Client {
         }
     }
 
+    /// Calls a method with the password or with a token, and returns its answer.
     async fn call_as(
         &self,
         sends_password: bool,
         method: &str,
         query: &[(&str, &str)],
     ) -> Result<Value, Error> {
-        self.parse(self.send(sends_password, method, query, ANSWER_TIMEOUT).await?).await
+        let body = self.send(sends_password, method, query, ANSWER_TIMEOUT).await?;
+        self.parse(body).await
     }
 
+    /// Calls a method that sends a file.
     async fn binary(&self, method: &str, query: &[(&str, &str)]) -> Result<Body, Error> {
         let body =
             self.send(self.sends_password.load(Relaxed), method, query, FILE_TIMEOUT).await?;
-        if body.is_file() { Ok(body) } else { self.parse(body).await.and(Err(Error::Malformed)) }
+        if body.is_file() {
+            return Ok(body);
+        }
+
+        // The body should hold an error. A successful answer in place of a file is malformed.
+        self.parse(body).await?;
+        Err(Error::Malformed)
     }
 
     async fn parse(&self, body: Body) -> Result<Value, Error> {
         let status = body.status();
-        answer::parse(status, &body.collect(ANSWER_BYTES_MAX).await?, &self.account)
+        let bytes = body.collect(ANSWER_BYTES_MAX).await?;
+        answer::parse(status, &bytes, &self.account)
     }
 
     async fn send(
@@ -209,8 +215,46 @@ impl Client {
         query: &[(&str, &str)],
         timeout: Duration,
     ) -> Result<Body, Error> {
-        let salt = (!sends_password).then(|| self.salt.fetch_add(1, Relaxed));
+        let salt = if sends_password { None } else { Some(self.salt.fetch_add(1, Relaxed)) };
         let request = self.http.clone()?.get(self.account.url(method, query, salt));
-        Body::open(request.timeout(timeout).send().await?).await
+        let response = request.timeout(timeout).send().await?;
+        Body::open(response).await
     }
+}
+
+fn http_client(account: &Account) -> reqwest::Result<reqwest::Client> {
+    // This fails only if a crypto provider is installed already, and any will do.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+
+    let origin = account.base.origin();
+    let redirects = Policy::custom(move |attempt: Attempt| {
+        if attempt.url().origin() == origin && attempt.previous().len() <= REDIRECTS_MAX {
+            attempt.follow()
+        } else {
+            attempt.stop()
+        }
+    });
+
+    let mut builder = reqwest::Client::builder()
+        .user_agent(concat!("Jam/", env!("CARGO_PKG_VERSION")))
+        .redirect(redirects)
+        .referer(false)
+        .no_proxy()
+        .connect_timeout(CONNECT_TIMEOUT)
+        .read_timeout(SILENCE_TIMEOUT);
+    if account.base.scheme() == "http" {
+        // Plain HTTP needs no root certificates, which the system may lack.
+        builder = builder.tls_certs_only([]);
+    }
+    builder.build()
+}
+
+/// Whether a server might answer like this because it takes only tokens, or only passwords.
+fn may_be_wrong_kind_of_login(error: &Error) -> bool {
+    matches!(
+        error,
+        Error::Login
+            | Error::Refused { code: MISSING_PARAMETER | SERVER_TOO_OLD, .. }
+            | Error::Status(HTTP_BAD_REQUEST | HTTP_FORBIDDEN)
+    )
 }

@@ -1,13 +1,13 @@
-//! The protocol's errors. They travel in an ordinary answer, with HTTP status 200.
+//! The protocol's errors. They are sent in an ordinary answer, with HTTP status 200.
 
 /// Why a request failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 #[non_exhaustive]
 pub struct Error {
-    /// For programs.
+    /// The code that apps act on.
     pub code: Code,
-    /// For people.
+    /// The text that apps show to people.
     pub message: String,
 }
 
@@ -21,7 +21,7 @@ pub enum Code {
     MissingParameter = 10,
     /// The user name or the password is wrong.
     WrongPassword = 40,
-    /// The request logs in in several ways.
+    /// The request has several kinds of credentials.
     ConflictingLogins = 43,
     /// The API key is wrong.
     WrongApiKey = 44,
@@ -32,7 +32,7 @@ pub enum Code {
 }
 
 impl Error {
-    /// From its parts.
+    /// Creates an error from its code and its message.
     pub fn new(code: Code, message: impl Into<String>) -> Self {
         Self { code, message: message.into() }
     }

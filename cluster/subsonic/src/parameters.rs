@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use crate::{Code, Error, Format};
 
-/// The size of a form body.
+/// The maximum size of a form body.
 pub const REQUEST_BYTES_MAX: usize = 1 << 20;
 /// Enough to remove 10,000 songs from a playlist and add as many.
 const PARAMETERS_MAX: usize = 25_000;
@@ -13,7 +13,7 @@ const PARAMETERS_MAX: usize = 25_000;
 #[derive(Default)]
 pub struct Parameters(Vec<(String, String)>);
 
-/// How a request logs in.
+/// The credentials of a request.
 #[derive(PartialEq, Eq)]
 pub enum Login<'a> {
     /// The user, and the password as it was sent: plain, or `enc:` and hex digits.
@@ -25,10 +25,10 @@ pub enum Login<'a> {
 }
 
 impl Parameters {
-    /// Adds those of a query or a form body. Bytes that are not UTF-8 become U+FFFD.
+    /// Adds the parameters of a query or a form body. Bytes that are not UTF-8 become U+FFFD.
     ///
     /// # Errors
-    /// There are too many.
+    /// The request has too many parameters.
     pub fn read(&mut self, encoded: &[u8]) -> Result<(), Error> {
         let encoded = encoded.strip_prefix("\u{feff}".as_bytes()).unwrap_or(encoded);
         for pair in form_urlencoded::parse(encoded.trim_ascii()).into_owned() {
@@ -41,7 +41,7 @@ impl Parameters {
         Ok(())
     }
 
-    /// The first value of a name, also if it is empty.
+    /// The first value of a name, even if it is empty.
     pub fn raw(&self, name: &str) -> Option<&str> {
         self.0.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
     }
@@ -52,12 +52,12 @@ impl Parameters {
         named.map(|(_, value)| value.as_str()).collect()
     }
 
-    /// The first of them.
+    /// The first value of a name that is not empty.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.all(name).first().copied()
     }
 
-    /// The same, or an error if there is none.
+    /// Like [`Self::get`], but fails if there is no value.
     pub fn required(&self, name: &str) -> Result<&str, Error> {
         self.get(name).ok_or_else(|| Error::missing(name))
     }
@@ -68,7 +68,7 @@ impl Parameters {
         self.all(name).iter().map(|value| value.trim().parse().map_err(invalid)).collect()
     }
 
-    /// The first of them.
+    /// The first value of a name, as [`Self::numbers`] parses it.
     pub fn number<T: FromStr>(&self, name: &str) -> Result<Option<T>, Error> {
         Ok(self.numbers(name)?.into_iter().next())
     }
@@ -93,7 +93,7 @@ impl Parameters {
         }
     }
 
-    /// The format that the answer is to have.
+    /// The format in which the answer is requested.
     pub fn format(&self) -> Result<Format, Error> {
         match self.get("f").map(str::to_ascii_lowercase).as_deref() {
             None | Some("xml") => Ok(Format::Xml),
@@ -102,7 +102,7 @@ impl Parameters {
         }
     }
 
-    /// The one way in which the request logs in.
+    /// The request's credentials. It must have exactly one kind.
     pub fn login(&self) -> Result<Login<'_>, Error> {
         match ["apiKey", "u", "p", "t", "s"].map(|name| self.get(name)) {
             [Some(key), None, None, None, None] => Ok(Login::ApiKey(key)),

@@ -28,7 +28,7 @@ fn prose_is_a_child_in_xml_and_a_text_in_json() {
 }
 
 #[test]
-fn both_formats_say_the_same() {
+fn xml_and_json_have_the_same_content() {
     let genre = Element::new().text("value", "R&B").number("songCount", 2);
     let answer = Element::new()
         .list("genre", vec![genre])
@@ -37,28 +37,33 @@ fn both_formats_say_the_same() {
         .text_if_any("empty", "")
         .time("created", Some(86_400))
         .named("all");
+
     let xml = r#"<all created="1970-01-02T00:00:00.000Z"><genre songCount="2">R&amp;B</genre><versions>1</versions><versions>2</versions></all></subsonic-response>"#;
     assert!(Format::Xml.write(Ok(answer.clone())).ends_with(xml));
+
     let json = json!({"genre": [{"value": "R&B", "songCount": 2}], "versions": [1, 2], "none": [], "created": "1970-01-02T00:00:00.000Z"});
     assert_eq!(as_json(Ok(answer))["all"], json);
+
     let failed = as_json(Err(Error::missing("id")));
     assert_eq!((&failed["status"], &failed["error"]["code"]), (&json!("failed"), &json!(10)));
 }
 
 #[test]
-fn a_request_logs_in_in_one_way() {
+fn a_request_needs_exactly_one_kind_of_credentials() {
     assert!(parameters("u=a&p=b&t=&s=").login() == Ok(Login::Password("a", "b")));
     assert!(parameters("u=a&t=b&s=c\r\n").login() == Ok(Login::Token("a", "b", "c")));
     assert!(parameters("\u{feff}apiKey=k").login() == Ok(Login::ApiKey("k")));
+
     for (query, code) in
         [("", 10), ("u=a", 10), ("u=a&t=b", 10), ("apiKey=k&u=a", 43), ("u=a&p=b&t=c&s=d", 43)]
     {
-        assert_eq!(parameters(query).login().err().map(|it| it.code as u8), Some(code), "{query}");
+        let error = parameters(query).login().err();
+        assert_eq!(error.map(|error| error.code as u8), Some(code), "{query}");
     }
 }
 
 #[test]
-fn wrong_values_and_too_many_are_refused() {
+fn invalid_values_and_too_many_parameters_are_refused() {
     let all = parameters("a=-1&b=NaN&c=True&d=1.5&f=jsonp");
     assert!(all.number::<u32>("a").is_err() && all.flag("a").is_err() && all.format().is_err());
     assert!(all.decimal("a").is_err() && all.decimal("b").is_err());
@@ -78,15 +83,19 @@ proptest! {
     }
 
     #[test]
-    fn any_text_stays_text(text in "(?s)(.|[<>&\"'\\x00-\\x1f\u{ffff}]){0,40}") {
+    fn any_text_is_escaped_in_both_formats(text in "(?s)(.|[<>&\"'\\x00-\\x1f\u{ffff}]){0,40}") {
         let answer = Element::new().text("title", &text).named("song");
         prop_assert_eq!(&as_json(Ok(answer.clone()))["song"]["title"], &json!(text));
+
         let xml = Format::Xml.write(Ok(answer));
         let (_, rest) = xml.split_once("<song title=\"").expect("the attribute");
         let (written, end) = rest.split_once('"').expect("its end");
         prop_assert_eq!(end, "/></subsonic-response>");
         prop_assert!(!written.contains(|letter| letter < ' ' || letter == '<'));
-        let is_forbidden = |it| it < ' ' && !"\t\n\r".contains(it) || "\u{fffe}\u{ffff}".contains(it);
+
+        let is_forbidden = |letter| {
+            letter < ' ' && !"\t\n\r".contains(letter) || "\u{fffe}\u{ffff}".contains(letter)
+        };
         let read = quick_xml::escape::unescape(written).expect("valid references");
         prop_assert_eq!(read, text.replace(is_forbidden, "\u{fffd}"));
     }

@@ -15,18 +15,24 @@ fn write_element(out: &mut String, name: &str, element: &Element) {
     let is_attribute = |(name, value): &&(&str, Value)| {
         *name != CONTENT && !matches!(value, Value::Prose(_) | Value::Child(_) | Value::List(_))
     };
+
     out.extend(["<", name]);
     for (name, value) in element.0.iter().filter(is_attribute) {
         out.extend([" ", name, "=\""]);
         write_value(out, name, value);
         out.push('"');
     }
+
     let mut content = element.0.iter().filter(|field| !is_attribute(field)).peekable();
     if content.peek().is_none() {
-        return out.push_str("/>");
+        out.push_str("/>");
+        return;
     }
+
     out.push('>');
-    content.for_each(|(name, value)| write_value(out, name, value));
+    for (name, value) in content {
+        write_value(out, name, value);
+    }
     out.extend(["</", name, ">"]);
 }
 
@@ -38,18 +44,26 @@ fn write_value(out: &mut String, name: &str, value: &Value) {
         Value::Decimal(number) => out.push_str(&number.to_string()),
         Value::Flag(flag) => out.push_str(if *flag { "true" } else { "false" }),
         Value::Child(child) => write_element(out, name, child),
-        Value::List(members) => members.iter().for_each(|member| match member {
-            Value::Child(child) => write_element(out, name, child),
-            single => write_element(out, name, &Element::new().with(CONTENT, single.clone())),
-        }),
+        Value::List(members) => write_list(out, name, members),
     }
 }
 
-/// A parser turns literal line breaks in attributes into spaces, and rejects the whole document for
-/// one forbidden character.
+/// Writes each member as an element `name`. A single value becomes that element's text.
+fn write_list(out: &mut String, name: &str, members: &[Value]) {
+    for member in members {
+        match member {
+            Value::Child(child) => write_element(out, name, child),
+            single => write_element(out, name, &Element::new().with(CONTENT, single.clone())),
+        }
+    }
+}
+
+/// Writes escaped text. Line breaks are escaped too, because a parser turns literal ones in
+/// attributes into spaces. Characters that XML forbids are replaced, because a parser would reject
+/// the whole document.
 fn write_text(out: &mut String, text: &str) {
-    for letter in text.chars() {
-        match letter {
+    for character in text.chars() {
+        match character {
             '&' => out.push_str("&amp;"),
             '<' => out.push_str("&lt;"),
             '>' => out.push_str("&gt;"),
@@ -58,7 +72,7 @@ fn write_text(out: &mut String, text: &str) {
             '\n' => out.push_str("&#10;"),
             '\r' => out.push_str("&#13;"),
             ..' ' | '\u{fffe}' | '\u{ffff}' => out.push(char::REPLACEMENT_CHARACTER),
-            _ => out.push(letter),
+            _ => out.push(character),
         }
     }
 }

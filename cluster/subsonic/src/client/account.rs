@@ -1,17 +1,20 @@
-//! A server's address and a login there.
+//! A server's address, and the credentials for it.
 
 use std::fmt;
 
 use md5::{Digest, Md5};
 use url::{Host, Url};
 
-/// The first versions of the protocol with tokens, and with browsing by tags. Servers refuse a
-/// version above their own.
+/// The first version of the protocol with tokens. Requests state the lowest version that will do,
+/// because servers refuse a version above their own.
 const TOKEN_VERSION: &str = "1.13.0";
+/// The first version with browsing by tags.
 const PASSWORD_VERSION: &str = "1.8.0";
 const MESSAGE_WORDS_MAX: usize = 40;
+/// The length of a token, which is an MD5 hash in hex.
+const TOKEN_CHARS: usize = 32;
 
-/// A server's address and a login there. `Debug` leaves out the password.
+/// A server's address, and the credentials for it. `Debug` leaves out the password.
 #[derive(Clone)]
 pub struct Account {
     pub(super) base: Url,
@@ -20,8 +23,8 @@ pub struct Account {
 }
 
 impl Account {
-    /// `user` overrides a name in the URL. The error says what to write, and does not repeat the
-    /// URL, which may hold a secret.
+    /// Validates a server's URL. `user` overrides a name in the URL. The error says what to write,
+    /// and does not repeat the URL, which may hold a secret.
     pub fn new(url: &str, user: Option<&str>, password: String) -> Result<Self, &'static str> {
         let base = Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
         let mut base = base.ok_or("write a URL such as https://USER@music.example.net")?;
@@ -30,14 +33,17 @@ impl Account {
                 "the URL can't have a password or a query; the password belongs in --subsonic-password-file",
             );
         }
+
+        // The form decoder would take `+` for a space and `&` for a separator, so they are escaped.
         let encoded = base.username().replace('+', "%2B").replace('&', "%26");
-        let named = form_urlencoded::parse(encoded.as_bytes()).next().map(|(name, _)| name);
-        let user = user.or(named.as_deref()).filter(|user| !user.is_empty());
+        let url_user = form_urlencoded::parse(encoded.as_bytes()).next().map(|(name, _)| name);
+        let user = user.or(url_user.as_deref()).filter(|user| !user.is_empty());
         let user = user.ok_or("the user is missing; pass --subsonic-user NAME")?.to_owned();
+
         // People paste the address of the API, or of Navidrome's page, which is `/app/#/…`.
-        let last = if base.fragment().is_some() { "/app" } else { "/rest" };
+        let suffix = if base.fragment().is_some() { "/app" } else { "/rest" };
         let path = base.path().trim_end_matches('/');
-        let path = format!("{}/rest/", path.strip_suffix(last).unwrap_or(path));
+        let path = format!("{}/rest/", path.strip_suffix(suffix).unwrap_or(path));
         base.set_path(&path);
         base.set_fragment(None);
         base.set_username("").map_err(|()| "the URL needs a host")?;
@@ -49,7 +55,7 @@ impl Account {
         self.base.host_str().unwrap_or_default()
     }
 
-    /// Whether the address means another server on each machine.
+    /// Whether the address is on loopback, so that it names a different server on each machine.
     pub fn is_loopback(&self) -> bool {
         match self.base.host() {
             Some(Host::Ipv4(address)) => address.is_loopback(),
@@ -58,7 +64,7 @@ impl Account {
         }
     }
 
-    /// With a salt it carries a token, and otherwise the password.
+    /// Builds the URL of a call. With a salt it carries a token, and otherwise the password.
     pub(super) fn url(&self, method: &str, query: &[(&str, &str)], salt: Option<u64>) -> Url {
         let login = match salt.map(|salt| format!("{salt:016x}")) {
             Some(salt) => {
@@ -69,19 +75,23 @@ impl Account {
         };
         let version = if salt.is_some() { TOKEN_VERSION } else { PASSWORD_VERSION };
         let common = [("u", self.user.as_str()), ("v", version), ("c", "Jam"), ("f", "json")];
+
         let mut url = self.base.clone();
         url.set_path(&format!("{}{method}.view", self.base.path()));
         url.query_pairs_mut().extend_pairs(common).extend_pairs(login).extend_pairs(query);
         url
     }
 
-    /// The start of a server's message, without the credentials that it may quote.
+    /// Returns the start of a server's message, without the credentials that it may quote.
     pub(super) fn redact(&self, message: &str) -> String {
-        let (message, encoded) =
-            (message.replace(&self.password, "…"), hex::encode(&self.password));
-        let words = message.split(|it: char| it.is_whitespace() || it.is_control());
-        // A token has 32 characters.
-        let words = words.map(|it| if it.len() >= 32 || it.contains(&encoded) { "…" } else { it });
+        let message = message.replace(&self.password, "…");
+        let encoded_password = hex::encode(&self.password);
+        let may_be_secret =
+            |word: &str| word.len() >= TOKEN_CHARS || word.contains(&encoded_password);
+
+        let words =
+            message.split(|character: char| character.is_whitespace() || character.is_control());
+        let words = words.map(|word| if may_be_secret(word) { "…" } else { word });
         words.take(MESSAGE_WORDS_MAX).collect::<Vec<_>>().join(" ")
     }
 }

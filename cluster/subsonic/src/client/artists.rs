@@ -1,5 +1,5 @@
-//! What a server knows about artists. A server that lacks one of these methods counts as knowing
-//! nothing.
+//! Fetches a server's information on artists. If the server lacks one of these methods, the result
+//! is empty.
 
 use serde_json::Value;
 
@@ -15,32 +15,32 @@ const BIOGRAPHY_CHARS_MAX: usize = 100_000;
 pub struct Artist {
     /// The server's id.
     pub id: String,
-    /// Their name there.
+    /// The artist's name on the server.
     pub name: String,
 }
 
 impl Client {
     /// The artists of a song and of its album, as far as the server has ids for them.
     pub async fn artists_of_song(&self, song: &str) -> Result<Vec<Artist>, Error> {
-        Ok(artists(&self.fetch_if_known("getSong", song, "song").await?))
+        let song = self.fetch_if_known("getSong", song, "song").await?;
+        Ok(artists(&song))
     }
 
     /// The id of an artist's picture, for [`Self::cover`].
     pub async fn artist_cover(&self, artist: &str) -> Result<Option<String>, Error> {
-        Ok(id(&self.fetch_if_known("getArtist", artist, "artist").await?["coverArt"]))
+        let artist = self.fetch_if_known("getArtist", artist, "artist").await?;
+        Ok(id(&artist["coverArt"]))
     }
 
-    /// As the server wrote it, which may be HTML; empty if it has none.
+    /// An artist's biography as the server wrote it, which may be HTML. It is empty if there is
+    /// none.
     pub async fn biography(&self, artist: &str) -> Result<String, Error> {
         let info = self.fetch_if_known("getArtistInfo2", artist, "artistInfo2").await?;
-        Ok(info["biography"]
-            .as_str()
-            .unwrap_or_default()
-            .chars()
-            .take(BIOGRAPHY_CHARS_MAX)
-            .collect())
+        let biography = info["biography"].as_str().unwrap_or_default();
+        Ok(biography.chars().take(BIOGRAPHY_CHARS_MAX).collect())
     }
 
+    /// Fetches the record with this id. Returns null if the server lacks the record or the method.
     async fn fetch_if_known(&self, method: &str, id: &str, member: &str) -> Result<Value, Error> {
         match self.fetch(method, &[("id", id)], member).await {
             Err(error) if error.is_refusal() => Ok(Value::Null),
@@ -50,8 +50,8 @@ impl Client {
 }
 
 fn artists(song: &Value) -> Vec<Artist> {
+    let read = |key: &Value, name: &Value| Some(Artist { id: id(key)?, name: text(name) });
     let listed = list(&song["albumArtists"]).iter().chain(list(&song["artists"]));
-    let all =
-        listed.map(|it| (&it["id"], &it["name"])).chain([(&song["artistId"], &song["artist"])]);
-    all.filter_map(|(key, name)| Some(Artist { id: id(key)?, name: text(name) })).collect()
+    let listed = listed.filter_map(|artist| read(&artist["id"], &artist["name"]));
+    listed.chain(read(&song["artistId"], &song["artist"])).collect()
 }

@@ -7,15 +7,16 @@ use super::answer::{id, number, text};
 
 const STARS_MAX: u64 = 5;
 
-/// What the account did with a song, an album or an artist. What the server does not state is 0.
+/// The account's star, rating and plays of a song, an album or an artist. A value that the server
+/// does not state is 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Personal {
-    /// It has a star.
+    /// Whether it has a star.
     pub is_starred: bool,
-    /// When it got that.
+    /// When it was starred.
     pub starred_unix: i64,
-    /// From 1 to 5.
+    /// The rating, from 1 to 5.
     pub rating: u32,
     /// How often a song was played.
     pub plays: u32,
@@ -31,9 +32,9 @@ pub struct Named {
     pub id: String,
     /// Its title or name.
     pub name: String,
-    /// Of an album.
+    /// The artist, if this is an album.
     pub artist: String,
-    /// Without plays, which are those of its songs.
+    /// The star and the rating. Plays are left out, because they are counted for songs.
     pub personal: Personal,
 }
 
@@ -47,7 +48,8 @@ impl Personal {
         let starred = text(&record["starred"]);
         let starred_unix = unix(&starred);
         Self {
-            // A date before 1970 is a language's zero value.
+            // A date before 1970 is the zero value of the server's programming language, and means
+            // no star.
             is_starred: !matches!(starred.as_str(), "" | "false" | "0") && starred_unix >= 0,
             starred_unix: starred_unix.max(0),
             rating: number(&record["userRating"]).min(STARS_MAX) as u32,
@@ -58,16 +60,22 @@ impl Personal {
 }
 
 impl Named {
-    /// `None`: it has no star and no rating.
+    /// Returns `None` if the record has no id, or neither a star nor a rating.
     pub(super) fn read(record: &Value) -> Option<Self> {
         let personal = Personal { plays: 0, played_unix: 0, ..Personal::read(record) };
-        let id = id(&record["id"]).filter(|_| !personal.is_empty())?;
+        if personal.is_empty() {
+            return None;
+        }
+
+        let id = id(&record["id"])?;
         Some(Self { id, name: text(&record["name"]), artist: text(&record["artist"]), personal })
     }
 }
 
-/// An `xs:dateTime`, whose zone is optional; 0 for anything else.
+/// Parses an `xs:dateTime`, whose zone is optional, as a Unix time. Returns 0 for anything else.
 fn unix(time: &str) -> i64 {
-    let zoned = DateTime::parse_from_rfc3339(time).map(|it| it.timestamp());
-    zoned.or_else(|_| time.parse::<NaiveDateTime>().map(|it| it.and_utc().timestamp())).unwrap_or(0)
+    if let Ok(zoned) = DateTime::parse_from_rfc3339(time) {
+        return zoned.timestamp();
+    }
+    time.parse::<NaiveDateTime>().map_or(0, |naive| naive.and_utc().timestamp())
 }

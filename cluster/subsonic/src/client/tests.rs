@@ -13,13 +13,14 @@ fn parse(status: u16, body: impl AsRef<[u8]>) -> Result<Value, Error> {
 
 #[test]
 fn pasted_addresses_lead_to_the_api() {
-    for (url, want) in [
+    for (url, expected) in [
         ("http://ann@host:4533", "ann at http://host:4533/rest/"),
         ("https://a+b%40c@host/music/rest/", "a+b@c at https://host/music/rest/"),
         ("https://ann@host/app/#/album/all", "ann at https://host/rest/"),
     ] {
-        assert_eq!(format!("{:?}", account(url).expect("valid")), want);
+        assert_eq!(format!("{:?}", account(url).expect("valid")), expected);
     }
+
     for url in ["host:4533", "ftp://a@host", "http://host", "http://a:b@host", "http://a@host?p=b"]
     {
         assert!(account(url).is_err(), "{url}");
@@ -27,17 +28,20 @@ fn pasted_addresses_lead_to_the_api() {
 }
 
 #[test]
-fn errors_count_whatever_their_status_and_format() {
+fn errors_are_recognized_whatever_their_status_and_format() {
     let failed = |code: Value, message: &str| {
         let error = json!({ "code": code, "message": message });
         json!({ "subsonic-response": { "status": "failed", "error": error } }).to_string()
     };
+
     assert_eq!(parse(200, failed(json!("40"), "")), Err(Error::Login));
     assert_eq!(parse(404, failed(json!(70), "")), Err(Error::NotFound));
     let xml = "\u{feff}<subsonic-response status='failed'><error code='70'/></subsonic-response>";
     assert_eq!(parse(200, xml), Err(Error::NotFound));
+
     assert_eq!(parse(200, "<html>Log in</html>"), Err(Error::Malformed));
     assert_eq!(parse(404, "no route"), Err(Error::Status(404)));
+
     let quoting = failed(json!(0), "bad\nopen sesame p=enc:6f70656e20736573616d65");
     assert_eq!(parse(200, quoting), Err(Error::Refused { code: 0, message: "bad … …".into() }));
 }
@@ -81,7 +85,7 @@ proptest! {
 
 #[test]
 fn stars_are_read_in_the_forms_that_servers_write() {
-    for (starred, wanted) in [
+    for (starred, expected) in [
         (json!("1970-01-01T01:01:00.123456789+01:00"), (true, 60)),
         (json!("1970-01-01T00:01:00"), (true, 60)),
         (json!(true), (true, 0)),
@@ -90,10 +94,10 @@ fn stars_are_read_in_the_forms_that_servers_write() {
         (Value::Null, (false, 0)),
     ] {
         let song = json!({"id": 1, "starred": starred, "userRating": "9", "playCount": 7});
-        let it = Song::read(&song).expect("a song").personal;
+        let personal = Song::read(&song).expect("a song").personal;
         assert_eq!(
-            ((it.is_starred, it.starred_unix), it.rating, it.plays),
-            (wanted, 5, 7),
+            ((personal.is_starred, personal.starred_unix), personal.rating, personal.plays),
+            (expected, 5, 7),
             "{song}"
         );
     }
