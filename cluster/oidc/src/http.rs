@@ -9,7 +9,7 @@ use openidconnect::url::{Host, Url};
 use openidconnect::{AsyncHttpClient, HttpRequest, HttpResponse};
 use reqwest::redirect::Policy;
 
-/// For one request with its whole response. A page waits 12 s for a login.
+/// The timeout for one request with its whole response. A page waits 12 s for a login.
 const TIMEOUT: Duration = Duration::from_secs(5);
 const RESPONSE_BYTES_MAX: usize = 256 << 10;
 
@@ -17,14 +17,16 @@ pub(crate) struct Http(reqwest::Client);
 
 impl Http {
     pub fn new(issuer: &Url) -> reqwest::Result<Self> {
-        // Fails only if there is one already, and any will do.
+        // This fails only if a crypto provider is installed already, and any will do.
         let _ = rustls::crypto::ring::default_provider().install_default();
+
         let client = reqwest::Client::builder()
             .user_agent(concat!("Jam/", env!("CARGO_PKG_VERSION")))
             .redirect(Policy::none())
             .no_proxy()
             .timeout(TIMEOUT);
         let client = match issuer.scheme() {
+            // Plain HTTP needs no root certificates, which the system may lack.
             "http" => client.tls_certs_only([]),
             _ => client.https_only(true),
         };
@@ -36,6 +38,7 @@ impl Http {
         if !is_protected(request.url()) {
             return Err(io::Error::other(format!("{} does not use HTTPS", request.url())));
         }
+
         let mut incoming = self.0.execute(request).await.map_err(io::Error::other)?;
         let mut response = HttpResponse::new(Vec::new());
         *response.status_mut() = incoming.status();
@@ -47,9 +50,11 @@ impl Http {
             }
             response.body_mut().extend_from_slice(&chunk);
         }
-        // Authentik without a signing key sends this as its key set. No other response is valid in
-        // either form.
-        if response.body().iter().filter(|byte| !byte.is_ascii_whitespace()).eq(b"{}") {
+
+        // Authentik without a signing key sends `{}` as its key set, which is turned into a valid
+        // empty set. No other response is valid in either form.
+        let without_whitespace = response.body().iter().filter(|byte| !byte.is_ascii_whitespace());
+        if without_whitespace.eq(b"{}") {
             *response.body_mut() = br#"{"keys":[]}"#.to_vec();
         }
         Ok(response)
@@ -65,7 +70,8 @@ impl<'c> AsyncHttpClient<'c> for Http {
     }
 }
 
-/// Whoever could alter the provider's responses could log in as anybody.
+/// Whether a URL uses HTTPS or stays on loopback. Anybody who could alter the provider's responses
+/// could log in as any user.
 pub(crate) fn is_protected(url: &Url) -> bool {
     match (url.scheme(), url.host()) {
         ("https", _) | ("http", Some(Host::Domain("localhost"))) => true,

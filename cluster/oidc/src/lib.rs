@@ -29,14 +29,23 @@ use self::http::{Http, is_protected};
 /// How long a signing key that the provider has withdrawn is still accepted.
 const METADATA_LIFETIME: Duration = Duration::from_secs(300);
 const ISSUER_BYTES_MAX: usize = 256;
-/// Parts of the messages of `openidconnect`, whose types do not tell these errors from others, and
-/// the advice for each.
-const ADVICE: [(&str, &str); 2] = [
-    ("found 5 parts", "the ID token is encrypted, so remove the encryption key at the provider"),
-    (
-        "symmetric signatures are disallowed",
-        "choose a signing key at the provider, or set --oidc-client-secret-file",
-    ),
+
+/// An error that a setting of the provider causes. It is recognized by its message, because the
+/// types of `openidconnect` do not distinguish it from other errors.
+struct KnownError {
+    message_part: &'static str,
+    advice: &'static str,
+}
+
+const KNOWN_ERRORS: [KnownError; 2] = [
+    KnownError {
+        message_part: "found 5 parts",
+        advice: "the ID token is encrypted, so remove the encryption key at the provider",
+    },
+    KnownError {
+        message_part: "symmetric signatures are disallowed",
+        advice: "choose a signing key at the provider, or set --oidc-client-secret-file",
+    },
 ];
 
 type Client = CoreClient<
@@ -67,7 +76,7 @@ pub struct Attempt {
     redirect: RedirectUrl,
 }
 
-/// What the provider says about a person.
+/// The provider's claims about a person.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Claims {
@@ -83,16 +92,23 @@ pub struct Provider {
     client_id: ClientId,
     client_secret: Option<ClientSecret>,
     http: Http,
-    /// The last discovery, and when it ended.
-    discovery: Mutex<Option<(Instant, Discovery)>>,
+    discovery: Mutex<Option<LastDiscovery>>,
+}
+
+/// The outcome of the latest request for the provider's metadata.
+struct LastDiscovery {
+    ended_at: Instant,
+    result: Discovery,
 }
 
 impl Attempt {
-    /// `secret` is random, and belongs to the browser. `None`: `redirect` is not a URL.
+    /// `secret` must be random, and belongs to the browser. Returns `None` if `redirect` is not a
+    /// URL.
     pub fn new(secret: [u8; 32], redirect: String) -> Option<Self> {
         Some(Self { secret, redirect: RedirectUrl::new(redirect).ok()? })
     }
 
+    /// Derives a value for one purpose from the secret, the same at each call.
     fn derive(&self, purpose: &str) -> String {
         blake3::keyed_hash(&self.secret, purpose.as_bytes()).to_string()
     }
@@ -103,14 +119,16 @@ impl Attempt {
 }
 
 impl Provider {
-    /// Sends nothing, so a server starts while its provider is down. Without a secret, this is a
-    /// public client.
+    /// Creates a provider without contacting it, so that a server can start while its provider is
+    /// down. Without a secret, the server is a public client.
     ///
     /// # Errors
-    /// What is wrong with the issuer's URL, or with this machine's root certificates.
+    /// The issuer's URL is invalid, or this machine's root certificates can't be used.
     pub fn new(issuer: &str, client_id: &str, secret: Option<String>) -> Result<Self, String> {
-        let issuer = IssuerUrl::new(issuer.to_owned()).ok().filter(|it| is_protected(it.url()));
+        let issuer =
+            IssuerUrl::new(issuer.to_owned()).ok().filter(|issuer| is_protected(issuer.url()));
         let issuer = issuer.ok_or("must be an https:// URL, or an http:// URL on loopback")?;
+
         let text = issuer.as_str();
         if text.len() > ISSUER_BYTES_MAX
             || text.contains(['?', '#', '@'])
@@ -120,6 +138,7 @@ impl Provider {
                 "must be the `issuer` of the provider's discovery document, with at most {ISSUER_BYTES_MAX} bytes"
             ));
         }
+
         Ok(Self {
             http: Http::new(issuer.url()).map_err(|error| describe(&error))?,
             issuer,
@@ -138,7 +157,9 @@ impl Provider {
     pub fn begin(&self, attempt: Attempt) -> BoxFuture<'_, Result<String, Error>> {
         Box::pin(async move {
             let client = self.client(&attempt, METADATA_LIFETIME).await?;
-            let (state, nonce) = (attempt.derive("state"), attempt.derive("nonce"));
+
+            let state = attempt.derive("state");
+            let nonce = attempt.derive("nonce");
             let challenge = PkceCodeChallenge::from_code_verifier_sha256(&attempt.verifier());
             let (url, ..) = client
                 .authorize_url(
@@ -149,10 +170,11 @@ impl Provider {
                 .add_scope(Scope::new("profile".to_owned()))
                 .set_pkce_challenge(challenge)
                 .url();
-            match is_protected(&url) {
-                true => Ok(url.to_string()),
-                false => Err(Error::Unavailable("its login page does not use HTTPS".to_owned())),
+
+            if !is_protected(&url) {
+                return Err(Error::Unavailable("its login page does not use HTTPS".to_owned()));
             }
+            Ok(url.to_string())
         })
     }
 
@@ -168,8 +190,10 @@ impl Provider {
             if blake3::hash(state.as_bytes()) != blake3::hash(attempt.derive("state").as_bytes()) {
                 return Err(Error::Rejected("another browser began this login".to_owned()));
             }
+
             let mut client = self.client(&attempt, METADATA_LIFETIME).await?;
             let (id_token, access_token) = self.redeem(&client, &attempt, code).await?;
+
             let mut verified = self.verify(&client, &attempt, &id_token);
             if verified.is_err() {
                 // The provider may have a new key. Only a valid code gets this far.
@@ -177,17 +201,22 @@ impl Provider {
                 verified = self.verify(&client, &attempt, &id_token);
             }
             let claims = verified?;
+
             let mut names = Vec::new();
-            names.extend(claims.preferred_username().map(|it| it.as_str().to_owned()));
-            names
-                .extend(claims.name().and_then(|it| it.get(None)).map(|it| it.as_str().to_owned()));
+            if let Some(user_name) = claims.preferred_username() {
+                names.push(user_name.as_str().to_owned());
+            }
+            if let Some(full_name) = claims.name().and_then(|localized| localized.get(None)) {
+                names.push(full_name.as_str().to_owned());
+            }
             if names.is_empty() {
-                names = self.ask_names(&client, access_token, &claims).await.unwrap_or_default();
+                names = self.fetch_names(&client, access_token, &claims).await.unwrap_or_default();
             }
             Ok(Claims { subject: claims.subject().as_str().to_owned(), names })
         })
     }
 
+    /// Exchanges an authorization code for tokens.
     async fn redeem(
         &self,
         client: &Client,
@@ -200,10 +229,13 @@ impl Provider {
             RequestTokenError::ServerResponse(refusal) => Error::Rejected(refusal.to_string()),
             other => unavailable(other),
         })?;
+
         let missing = || Error::Rejected("the provider sent no ID token".to_owned());
-        Ok((tokens.id_token().ok_or_else(missing)?.clone(), tokens.access_token().clone()))
+        let id_token = tokens.id_token().ok_or_else(missing)?;
+        Ok((id_token.clone(), tokens.access_token().clone()))
     }
 
+    /// Verifies an ID token, and that it was issued to this client for this attempt.
     fn verify(
         &self,
         client: &Client,
@@ -215,6 +247,7 @@ impl Provider {
         let nonce = Nonce::new(attempt.derive("nonce"));
         let claims =
             token.claims(&verifier, &nonce).map_err(|error| Error::Rejected(explain(&error)))?;
+
         match claims.authorized_party() {
             Some(party) if *party == self.client_id => Ok(claims.clone()),
             None if claims.audiences().len() == 1 => Ok(claims.clone()),
@@ -222,8 +255,9 @@ impl Provider {
         }
     }
 
-    /// Some providers tell names only at their UserInfo endpoint. A login does not depend on them.
-    async fn ask_names(
+    /// Fetches a person's names from the UserInfo endpoint, the only place where some providers
+    /// give them. Errors are ignored, because a login does not depend on the names.
+    async fn fetch_names(
         &self,
         client: &Client,
         token: AccessToken,
@@ -231,34 +265,44 @@ impl Provider {
     ) -> Option<Vec<String>> {
         let request = client.user_info(token, Some(claims.subject().clone())).ok()?;
         let info: CoreUserInfoClaims = request.request_async(&self.http).await.ok()?;
-        let user = info.preferred_username().map(|it| it.as_str().to_owned());
-        let full = info.name().and_then(|it| it.get(None)).map(|it| it.as_str().to_owned());
-        Some(user.into_iter().chain(full).collect())
+
+        let user_name = info.preferred_username().map(|name| name.as_str().to_owned());
+        let full_name = info.name().and_then(|localized| localized.get(None));
+        let full_name = full_name.map(|name| name.as_str().to_owned());
+        Some(user_name.into_iter().chain(full_name).collect())
     }
 
+    /// Builds an OAuth client from metadata that is at most `age_max` old.
     async fn client(&self, attempt: &Attempt, age_max: Duration) -> Result<Client, Error> {
         let metadata = self.discover(age_max).await?;
-        let takes_basic = metadata
+        let accepts_basic = metadata
             .token_endpoint_auth_methods_supported()
-            .is_none_or(|all| all.contains(&CoreClientAuthMethod::ClientSecretBasic));
-        let (id, secret) = (self.client_id.clone(), self.client_secret.clone());
+            .is_none_or(|methods| methods.contains(&CoreClientAuthMethod::ClientSecretBasic));
+        let auth_type = if accepts_basic { AuthType::BasicAuth } else { AuthType::RequestBody };
+
+        let id = self.client_id.clone();
+        let secret = self.client_secret.clone();
         Ok(Client::from_provider_metadata(metadata, id, secret)
-            .set_auth_type(if takes_basic { AuthType::BasicAuth } else { AuthType::RequestBody })
+            .set_auth_type(auth_type)
             .set_redirect_uri(attempt.redirect.clone()))
     }
 
-    /// One discovery runs at a time, and all who waited for it share its result.
+    /// Returns the provider's metadata, and fetches it if it is older than `age_max`. One discovery
+    /// runs at a time, and all callers that waited for it share its result, even an error.
     async fn discover(&self, age_max: Duration) -> Discovery {
-        let asked = Instant::now();
+        let called_at = Instant::now();
         let mut last = self.discovery.lock().await;
-        if let Some((ended, result)) = &*last
-            && (*ended > asked || result.is_ok() && ended.elapsed() < age_max)
-        {
-            return result.clone();
+        if let Some(LastDiscovery { ended_at, result }) = &*last {
+            let was_waited_for = *ended_at > called_at;
+            let is_fresh = result.is_ok() && ended_at.elapsed() < age_max;
+            if was_waited_for || is_fresh {
+                return result.clone();
+            }
         }
+
         let result = CoreProviderMetadata::discover_async(self.issuer.clone(), &self.http).await;
         let result = result.map_err(unavailable);
-        *last = Some((Instant::now(), result.clone()));
+        *last = Some(LastDiscovery { ended_at: Instant::now(), result: result.clone() });
         result
     }
 }
@@ -273,15 +317,16 @@ fn unavailable(error: impl std::error::Error) -> Error {
     Error::Unavailable(explain(&error))
 }
 
-/// Adds what to do to an error that a setting of the provider causes.
+/// Describes an error, with advice if a setting of the provider causes it.
 fn explain(error: &dyn std::error::Error) -> String {
     let why = describe(error);
-    match ADVICE.iter().find(|(sign, _)| why.contains(sign)) {
-        Some((_, advice)) => format!("{why}; {advice}"),
+    match KNOWN_ERRORS.iter().find(|known| why.contains(known.message_part)) {
+        Some(known) => format!("{why}; {}", known.advice),
         None => why,
     }
 }
 
+/// Formats an error with all its sources.
 fn describe(error: &dyn std::error::Error) -> String {
     match error.source() {
         Some(source) => format!("{error}: {}", describe(source)),
