@@ -1,34 +1,36 @@
-//! What is promised, each judged by a file of its own.
+//! The checkers. Each guarantee ("promise") of Jam is checked in a file of its own.
 //!
-//! From what listeners heard: see [`jam_ear`].
+//! The checkers of recorded audio are in [`jam_ear`].
 //!
-//! From a [`crate::history::History`], whether it was simulated or recorded; [`mod@all`] asks them
-//! all:
+//! The checkers below read a [`crate::history::History`], of either a simulated or a real cluster.
+//! [`mod@all`] runs all of them.
 //!
 //! | promise | file |
 //! | --- | --- |
-//! | the nodes agree on log, rooms and leaders, and lose nothing | [`mod@agreement`] |
-//! | acknowledged means kept, once; refused means never | [`mod@acknowledged`] |
+//! | the nodes agree on the log, the rooms and the leaders, and lose nothing | [`mod@agreement`] |
+//! | acknowledged requests are applied once, and refused ones never | [`mod@acknowledged`] |
 //! | each room is linearizable, in the order of its log | [`mod@order`] |
-//! | … and by a search that does not know the log's order | [`mod@linearizable`] |
+//! | each room is linearizable, by a search that ignores the log's order | [`mod@linearizable`] |
 //! | watchers get each event once and in order | [`mod@streams`] |
-//! | shared time is one clock | [`mod@shared_time`] |
-//! | listeners hear what their room plays, whole and in place | [`mod@hearing`] |
+//! | shared time behaves as a single clock | [`mod@shared_time`] |
+//! | listeners play what their room plays, without gaps and in phase | [`mod@hearing`] |
 //! | a listener with live time is never far behind | [`mod@freshness`] |
-//! | a healthy majority gets on, and in the end all are equal | [`mod@progress`] |
-//! | nodes come back | [`mod@standing`] |
-//! | every place votes again | [`mod@voting`] |
+//! | a healthy majority makes progress, and all nodes converge | [`mod@progress`] |
+//! | nodes recover from faults | [`mod@standing`] |
+//! | every node id has a voter again in the end | [`mod@voting`] |
 //! | queued songs are on a majority of the voters | `copies` |
-//! | songs that are kept can be fetched | [`mod@songs`] |
+//! | stored songs can be fetched | [`mod@songs`] |
 //! | no item is lost, and no refill is doubled | `library` |
 //! | a room plays the same songs as the reference player | `play_order` |
 //! | each edit of a playlist is applied once | `playlists` |
 //! | a restored cluster has what was acknowledged before its backup | [`mod@backups`] |
-//! | who runs as a node without a right to ends by itself | [`mod@impostors`] |
-//! | a batch of runs reached what it is for | [`mod@sometimes`] |
+//! | a process on a copied or replaced data folder exits by itself | [`mod@impostors`] |
+//! | a batch of runs reached the situations that it is meant to test | [`mod@sometimes`] |
 //!
-//! They rest on [`mod@replay`], the committed log and what it makes of the rooms, and answer with a
-//! [`verdict::Verdict`].
+//! The checkers build on [`mod@replay`], which reconstructs the committed log and the rooms that
+//! result from it. By convention, a checker's entry point is `judge`, which returns a
+//! [`verdict::Verdict`]. An optional checker also has `is_told`, which says whether the history
+//! contains anything for it to check.
 
 pub mod acknowledged;
 pub mod agreement;

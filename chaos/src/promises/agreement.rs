@@ -1,5 +1,5 @@
-//! All nodes agree: on each entry of the log, on what it makes of the rooms, and on who led when.
-//! What one of them applied is never lost and never changes.
+//! Checks that all nodes agree on each log entry, on the resulting state, and on the leader of each
+//! term. An entry that any node has applied is never lost and never changes.
 
 use std::collections::BTreeMap;
 
@@ -7,30 +7,33 @@ use super::replay::Replay;
 use super::verdict::{Findings, Verdict};
 use crate::history::{Digest, Entry, History, What};
 
-/// Judges a history; `replay` is of the same one.
+/// Checks a history. `replay` must be the replay of the same history.
 pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
-    let mut found = Findings::default();
-    unchanged(history, replay, &mut found);
-    terms_rise(replay, &mut found);
-    one_leader_a_term(history, &mut found);
-    nothing_skipped(history, replay, &mut found);
-    equal_states(history, replay, &mut found);
+    let mut findings = Findings::default();
+    check_entries_unchanged(history, replay, &mut findings);
+    check_terms_never_fall(replay, &mut findings);
+    check_one_leader_per_term(history, &mut findings);
+    check_no_entry_skipped(history, replay, &mut findings);
+    check_equal_states(history, replay, &mut findings);
+
     if let Some(why) = replay.open() {
-        found.open(why);
+        findings.inconclusive(why);
     }
-    found.verdict("no node applied anything")
+    findings.verdict("no node applied anything")
 }
 
-fn unchanged(history: &History, replay: &Replay<'_>, found: &mut Findings) {
+fn check_entries_unchanged(history: &History, replay: &Replay<'_>, findings: &mut Findings) {
     for changed in replay.changed() {
-        let side = |record: usize| match &history.records[record].what {
+        let describe = |record: usize| match &history.records[record].what {
             What::Applied { node, life, term, entry, .. } => {
                 format!("node {node} (life {life}) applied {} of term {term}", kind(entry))
             }
             other => other.to_string(),
         };
-        let (before, after) = (side(changed.before), side(changed.after));
-        found.broken(
+        let before = describe(changed.before);
+        let after = describe(changed.after);
+
+        findings.violated(
             format!("at log index {}, {before}, and later {after}: they differ", changed.index),
             [changed.before, changed.after],
         );
@@ -45,78 +48,92 @@ fn kind(entry: &Entry) -> &'static str {
     }
 }
 
-fn terms_rise(replay: &Replay<'_>, found: &mut Findings) {
+fn check_terms_never_fall(replay: &Replay<'_>, findings: &mut Findings) {
     let log = replay.log().iter();
-    for ((index, one), (next, other)) in log.clone().zip(log.skip(1)) {
-        if other.term < one.term {
-            found.broken(
+    for ((index, entry), (next, next_entry)) in log.clone().zip(log.skip(1)) {
+        if next_entry.term < entry.term {
+            findings.violated(
                 format!(
                     "the term falls along the log, from {} at {index} to {} at {next}",
-                    one.term, other.term
+                    entry.term, next_entry.term
                 ),
-                [one.record, other.record],
+                [entry.record, next_entry.record],
             );
         }
     }
 }
 
-/// A term has one leader; and one that was restarted comes through an election, into another term.
-fn one_leader_a_term(history: &History, found: &mut Findings) {
-    let mut leaders: BTreeMap<u64, (u64, u32, usize)> = BTreeMap::new();
+/// The first leader that was recorded in a term.
+#[derive(Clone, Copy)]
+struct Leader {
+    node: u64,
+    life: u32,
+    record: usize,
+}
+
+/// Checks that each term has one leader. A restarted leader must win a new election, so it cannot
+/// lead in the same term again.
+fn check_one_leader_per_term(history: &History, findings: &mut Findings) {
+    let mut leaders: BTreeMap<u64, Leader> = BTreeMap::new();
     for (record, what) in history.records.iter().map(|record| &record.what).enumerate() {
         let (node, life, term) = match what {
             What::Leads { node, life, term } => (*node, *life, *term),
             What::Time(sample) if sample.leads => (sample.node, sample.life, sample.term),
             _ => continue,
         };
-        let (leader, since_life, since) = *leaders.entry(term).or_insert((node, life, record));
-        if leader != node {
-            found.broken(
-                format!("nodes {leader} and {node} both lead in term {term}"),
-                [since, record],
+
+        let first = *leaders.entry(term).or_insert(Leader { node, life, record });
+        if first.node != node {
+            findings.violated(
+                format!("nodes {} and {node} both lead in term {term}", first.node),
+                [first.record, record],
             );
-        } else if life != since_life {
-            found.broken(
+        } else if life != first.life {
+            findings.violated(
                 format!("node {node} was restarted and leads in term {term} again"),
-                [since, record],
+                [first.record, record],
             );
         }
     }
 }
 
-/// A life of a node applies one entry after the other, from the log's begin or from a snapshot on.
-fn nothing_skipped(history: &History, replay: &Replay<'_>, found: &mut Findings) {
-    let mut lives: BTreeMap<(u64, u32), (u64, usize)> = BTreeMap::new();
+/// Checks that each incarnation of a node applies consecutive entries, starting at the beginning of
+/// the log or at a snapshot.
+fn check_no_entry_skipped(history: &History, replay: &Replay<'_>, findings: &mut Findings) {
+    // By node and incarnation: the last applied index, and its record.
+    let mut last_applied: BTreeMap<(u64, u32), (u64, usize)> = BTreeMap::new();
     for (record, what) in history.records.iter().map(|record| &record.what).enumerate() {
         match what {
             What::Applied { node, life, index, .. } => {
-                found.judged();
-                let before = lives.insert((*node, *life), (*index, record));
+                findings.count_check();
+                let before = last_applied.insert((*node, *life), (*index, record));
                 match before {
-                    None if *index > 1 => found.broken(
+                    None if *index > 1 => findings.violated(
                         format!("node {node} (life {life}) began with log index {index}, without a snapshot"),
                         [record],
                     ),
-                    Some((before, since)) if *index != before + 1 => found.broken(
+                    Some((before, since)) if *index != before + 1 => findings.violated(
                         format!("node {node} (life {life}) applied {index} right after {before}"),
                         [since, record],
                     ),
                     _ => {}
                 }
             }
+
             What::Installed { node, life, index, term } => {
-                let before = lives.insert((*node, *life), (*index, record));
+                let before = last_applied.insert((*node, *life), (*index, record));
                 if let Some((before, since)) = before.filter(|(before, _)| before > index) {
-                    found.broken(
+                    findings.violated(
                         format!(
                             "node {node} (life {life}) had applied {before} and went back to a snapshot up to {index}"
                         ),
                         [since, record],
                     );
                 }
+
                 let entry = replay.log().get(index).filter(|entry| entry.term != *term);
                 if let Some(entry) = entry {
-                    found.broken(
+                    findings.violated(
                         format!(
                             "node {node} took over a snapshot up to {index} of term {term}, but the log has term {} there",
                             entry.term
@@ -130,18 +147,32 @@ fn nothing_skipped(history: &History, replay: &Replay<'_>, found: &mut Findings)
     }
 }
 
-fn equal_states(history: &History, replay: &Replay<'_>, found: &mut Findings) {
-    let mut told: BTreeMap<u64, (u64, Digest, usize)> = BTreeMap::new();
+/// The first digest that was recorded for a log index.
+#[derive(Clone, Copy)]
+struct FirstDigest {
+    node: u64,
+    digest: Digest,
+    record: usize,
+}
+
+/// Checks that all digests at one log index are equal, and match the replay.
+fn check_equal_states(history: &History, replay: &Replay<'_>, findings: &mut Findings) {
+    let mut digests: BTreeMap<u64, FirstDigest> = BTreeMap::new();
     for (record, what) in history.records.iter().map(|record| &record.what).enumerate() {
         let What::Digest { node, index, digest, .. } = what else { continue };
-        let (first, known, since) = *told.entry(*index).or_insert((*node, *digest, record));
-        if known != *digest {
-            found.broken(
-                format!("nodes {first} and {node} have different states at log index {index}"),
-                [since, record],
+
+        let first =
+            *digests.entry(*index).or_insert(FirstDigest { node: *node, digest: *digest, record });
+        if first.digest != *digest {
+            findings.violated(
+                format!(
+                    "nodes {} and {node} have different states at log index {index}",
+                    first.node
+                ),
+                [first.record, record],
             );
         } else if replay.digest(*index).is_some_and(|replayed| replayed != *digest) {
-            found.broken(
+            findings.violated(
                 format!("the state of node {node} at log index {index} is not what the log makes"),
                 [record],
             );
@@ -160,8 +191,8 @@ mod tests {
     }
 
     fn change(story: &mut Story, mut edit: impl FnMut(&mut Record) -> bool) {
-        let found = story.history.records.iter_mut().any(&mut edit);
-        assert!(found, "there is something to spoil");
+        let is_changed = story.history.records.iter_mut().any(&mut edit);
+        assert!(is_changed, "there is something to spoil");
     }
 
     #[test]
@@ -185,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hole_is_no_pass() {
+    fn a_hole_in_the_log_is_inconclusive() {
         let mut story = Story::begin();
         story.enqueue("ann");
         let lost = story.index;
@@ -194,24 +225,25 @@ mod tests {
             .history
             .records
             .retain(|record| !matches!(record.what, What::Applied { index, .. } if index == lost));
-        // What is left looks as if snapshots had covered it.
+
+        // Makes it look as if snapshots had covered the missing entry.
         for node in 1..=3 {
-            let place = story.history.records.len() - 1;
-            let place = (0..place)
+            let position = story.history.records.len() - 1;
+            let position = (0..position)
                 .find(|&at| {
                     let what = &story.history.records[at].what;
                     matches!(what, What::Applied { node: of, index, .. } if *of == node && *index == lost + 1)
                 })
                 .expect("the next one was applied");
             let installed = What::Installed { node, life: 1, index: lost, term: 1 };
-            let at_ns = story.history.records[place].at_ns;
-            story.history.records.insert(place, Record { at_ns, what: installed });
+            let at_ns = story.history.records[position].at_ns;
+            story.history.records.insert(position, Record { at_ns, what: installed });
         }
         verdict(&story).assert_open("no node's record holds the log");
     }
 
     #[test]
-    fn other_bytes_at_one_index() {
+    fn different_entries_at_one_index_are_a_violation() {
         let mut story = Story::begin();
         story.enqueue("ann");
         let last = story.index;
@@ -226,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn an_applied_tail_lost_in_a_power_cut() {
+    fn losing_an_applied_entry_is_a_violation() {
         let mut story = Story::begin();
         story.enqueue("ann");
         story.forget_last();
@@ -238,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn two_leaders_in_a_term() {
+    fn two_leaders_in_a_term_are_a_violation() {
         let mut story = Story::begin();
         let sample = TimeSample { node: 2, leads: true, ..story.sample(1) };
         story.note(What::Time(sample));
@@ -246,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restarted_leader_that_leads_on() {
+    fn leading_in_the_same_term_after_a_restart_is_a_violation() {
         let mut story = Story::begin();
         story.restart(1);
         story.note(What::Leads { node: 1, life: 2, term: 1 });
@@ -254,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_skipped_entry_and_a_rewound_state() {
+    fn a_skipped_entry_and_a_rewound_state_are_violations() {
         let mut story = Story::begin();
         story.enqueue("ann");
         let last = story.index;
@@ -269,25 +301,27 @@ mod tests {
     }
 
     #[test]
-    fn states_that_differ() {
+    fn different_states_at_one_index_are_a_violation() {
         let mut story = Story::begin();
         story.enqueue("ann");
-        let spoil = |record: &mut Record| match &mut record.what {
+        let corrupt = |record: &mut Record| match &mut record.what {
             What::Digest { node: 2, digest, .. } => {
                 digest.0[0] ^= 1;
                 true
             }
             _ => false,
         };
-        let mut alone = story.clone();
-        change(&mut story, spoil);
+
+        let mut all_wrong = story.clone();
+        change(&mut story, corrupt);
         verdict(&story).assert_broken("nodes 1 and 2 have different states");
-        // Also if they are all wrong in the same way.
-        for record in &mut alone.history.records {
+
+        // It is also a violation if all nodes are wrong in the same way.
+        for record in &mut all_wrong.history.records {
             if let What::Digest { digest, .. } = &mut record.what {
                 digest.0[0] ^= 1;
             }
         }
-        verdict(&alone).assert_broken("is not what the log makes");
+        verdict(&all_wrong).assert_broken("is not what the log makes");
     }
 }

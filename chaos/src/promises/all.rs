@@ -1,4 +1,4 @@
-//! One history before all the judges that read histories.
+//! Runs all history checkers on one history.
 
 use std::fmt::Write;
 
@@ -14,41 +14,41 @@ use super::{
 };
 use crate::history::History;
 
-/// What the judges need to be told.
+/// The limits that the checkers enforce.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Bounds {
-    /// See there.
+    /// The limits on shared time.
     pub shared_time: shared_time::Bounds,
-    /// See there.
+    /// The limits on what listeners play.
     pub hearing: hearing::Bounds,
-    /// See there.
+    /// The limits on how long progress may take.
     pub progress: progress::Bounds,
-    /// See there.
+    /// The limits on how far a listener may lag.
     pub freshness: freshness::Bounds,
 }
 
-/// All that was judged of one run.
+/// The results of all checkers for one run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Judged {
-    /// Promise by promise.
+    /// The verdict of each checker.
     pub promises: Vec<Judgement>,
-    /// What the run reached.
+    /// How often the run reached each situation of interest.
     pub counters: Counters,
 }
 
-/// One promise and how the run stands.
+/// The verdict on one promise.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Judgement {
-    /// The promise: the name of its judge's file.
+    /// The name of the promise, which is also the name of its checker's file.
     pub promise: &'static str,
-    /// How the run stands.
+    /// Whether the promise held.
     pub verdict: Verdict,
 }
 
-/// Records shown before and after each one that a finding names.
-const AROUND: usize = 4;
+/// How many records are shown before and after each record that a finding names.
+const CONTEXT_RECORDS: usize = 4;
 
-/// Asks all judges.
+/// Runs every checker that applies to the history.
 pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     let replay = Replay::of(history);
     let mut promises = vec![
@@ -75,6 +75,8 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
             verdict: voting::judge(history, bounds.progress.together_ns),
         },
     ];
+
+    // The other checkers run only if the history has records for them.
     if freshness::is_told(history) {
         let verdict = freshness::judge(history, &replay, &bounds.freshness);
         promises.push(Judgement { promise: "freshness", verdict });
@@ -82,13 +84,16 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     if songs::is_told(history) {
         promises.push(Judgement { promise: "songs", verdict: songs::judge(history) });
     }
-    promises.extend(copies::judge(history).map(|verdict| Judgement { promise: "copies", verdict }));
+    if let Some(verdict) = copies::judge(history) {
+        promises.push(Judgement { promise: "copies", verdict });
+    }
     if backups::is_told(history) {
         promises.push(Judgement { promise: "backups", verdict: backups::judge(history, &replay) });
     }
     if logins::is_told(history) {
         promises.push(Judgement { promise: "logins", verdict: logins::judge(history) });
     }
+
     if library::is_told(history) {
         promises.push(Judgement { promise: "library", verdict: library::judge(history, &replay) });
     }
@@ -99,41 +104,45 @@ pub fn judge(history: &History, bounds: &Bounds) -> Judged {
     if playlists::is_told(history) {
         promises.push(Judgement { promise: "playlists", verdict: playlists::judge(history) });
     }
+
     let listening = [
         ("speakers", super::listening::speakers(history)),
         ("plays", super::listening::plays(history)),
     ];
     for (promise, verdict) in listening {
-        promises.extend(verdict.map(|verdict| Judgement { promise, verdict }));
+        if let Some(verdict) = verdict {
+            promises.push(Judgement { promise, verdict });
+        }
     }
+
     if rules::is_told(history) {
         promises.push(Judgement { promise: "rules", verdict: rules::judge(history, &replay) });
     }
     if impostors::is_told(history) {
         promises.push(Judgement { promise: "impostors", verdict: impostors::judge(history) });
     }
+
     Judged { promises, counters: Counters::of(history, &replay) }
 }
 
 impl Judged {
-    /// Some promise was broken.
+    /// Whether any promise was violated.
     pub fn broken(&self) -> bool {
-        self.promises.iter().any(|one| matches!(one.verdict, Verdict::Violated(_)))
+        self.promises.iter().any(|judgement| matches!(judgement.verdict, Verdict::Violated(_)))
     }
 
-    /// The promise of this judge was broken.
+    /// Whether the promise with this name was violated.
     pub fn violates(&self, promise: &str) -> bool {
-        let is_it = |one: &&Judgement| one.promise == promise;
-        let found = self.promises.iter().find(is_it);
-        found.is_some_and(|one| matches!(one.verdict, Verdict::Violated(_)))
+        let judgement = self.promises.iter().find(|judgement| judgement.promise == promise);
+        judgement.is_some_and(|judgement| matches!(judgement.verdict, Verdict::Violated(_)))
     }
 
-    /// All promises were kept.
+    /// Whether all promises held.
     pub fn held(&self) -> bool {
-        self.promises.iter().all(|one| one.verdict.is_held())
+        self.promises.iter().all(|judgement| judgement.verdict.is_held())
     }
 
-    /// For people: each promise, and the events around the first finding of each that is broken.
+    /// Describes each verdict, with the records around the first finding of each violated promise.
     pub fn explain(&self, history: &History) -> String {
         let mut text = String::new();
         for Judgement { promise, verdict } in &self.promises {
@@ -142,8 +151,8 @@ impl Judged {
             if let Verdict::Violated(findings) = verdict
                 && let Some(first) = findings.first()
             {
-                let _ = writeln!(text, "  around the first one:");
-                text.push_str(&history.excerpt(&first.shown_by, AROUND));
+                text.push_str("  around the first one:\n");
+                text.push_str(&history.excerpt(&first.shown_by, CONTEXT_RECORDS));
             }
         }
         text
@@ -177,7 +186,8 @@ mod tests {
         let story = story();
         let judged = judge(&story.history, &Bounds::default());
         assert!(judged.held(), "{}", judged.explain(&story.history));
-        // And the same from the disk.
+
+        // The verdicts are the same after the history is written and read back.
         let mut text = Vec::new();
         story.history.write(&mut text).expect("into memory");
         let read = History::read(text.as_slice()).expect("the same");

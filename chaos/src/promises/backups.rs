@@ -1,8 +1,8 @@
-//! A backup has all that was acknowledged before it, and a cluster that is restored from it has the
-//! rooms of one place in the log.
+//! Checks that a backup contains everything that was acknowledged before it, and that a cluster
+//! restored from it has the rooms as they were at one log index.
 //!
-//! The rooms are folded here from the events of the old log. So neither a backup's encoding nor a
-//! restore vouches for itself.
+//! The expected rooms are rebuilt here from the events of the old log. The check therefore relies
+//! neither on the encoding of backups nor on the restore code.
 
 use jam_proto::event::{Event, EventKind};
 use jam_proto::room::Room;
@@ -14,56 +14,67 @@ use super::replay::{Replay, RoomReplay};
 use super::verdict::{Findings, Verdict};
 use crate::history::{Answer, Digest, History, Request, Restore, Restored, RestoredRoom, What};
 
-/// Judges a history in which backups were restored.
+/// Checks a history in which backups were restored.
 pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
-    let mut found = Findings::default();
-    for (record, one) in history.records.iter().enumerate() {
-        let What::Restore(restore) = &one.what else { continue };
-        found.judged();
+    let mut findings = Findings::default();
+    for (record, recorded) in history.records.iter().enumerate() {
+        let What::Restore(restore) = &recorded.what else { continue };
+        findings.count_check();
+
         let Ok(restored) = &restore.restored else {
-            found.broken(restore.to_string(), [record]);
+            findings.violated(restore.to_string(), [record]);
             continue;
         };
         if replay.open().is_some() || !replay.log().contains_key(&restore.index) {
-            found.open(format!("the log is not known up to the backup at {}", restore.index));
+            findings.inconclusive(format!(
+                "the log is not known up to the backup at {}",
+                restore.index
+            ));
             continue;
         }
+
         let backup = format!("the backup at log entry {}", restore.index);
-        for (what, answered) in forgotten(history, replay, restore, restored) {
+        for (what, answered) in missing_requests(history, replay, restore, restored) {
             let what = format!("{backup} lacks {what}, which was acknowledged before it");
-            found.broken(what, [answered, record]);
+            findings.violated(what, [answered, record]);
         }
-        for wrong in wrong_rooms(replay, restore.index, restored) {
-            found.broken(format!("in the cluster from {backup}, {wrong}"), [record]);
+        for difference in room_differences(replay, restore.index, restored) {
+            findings.violated(format!("in the cluster from {backup}, {difference}"), [record]);
         }
     }
-    found.verdict("no backup was restored")
+
+    findings.verdict("no backup was restored")
 }
 
-/// Whether a history tells of this promise at all.
+/// Whether the history contains a restore to check.
 pub fn is_told(history: &History) -> bool {
     history.records.iter().any(|record| matches!(record.what, What::Restore(_)))
 }
 
-/// What was acknowledged before a backup and is not in it, with the record of each answer.
-fn forgotten(
+/// Describes each request that was acknowledged before a backup but is missing from it, with the
+/// record of its answer.
+fn missing_requests(
     history: &History,
     replay: &Replay<'_>,
     restore: &Restore,
     restored: &Restored,
 ) -> Vec<(String, usize)> {
     let lacking = operations(history).into_iter().filter_map(|operation| {
-        let is_before =
-            |(record, _): &(usize, _)| history.records[*record].at_ns < restore.began_ns;
-        let (record, answer) = operation.answered.filter(is_before)?;
+        let (record, answer) = operation.answered?;
+        if history.records[record].at_ns >= restore.began_ns {
+            return None;
+        }
+
         let what = match (operation.request, answer) {
             (Request::Upload { track }, Answer::Stored) if !restored.songs.contains(track) => {
                 format!("song {}", track.short())
             }
             (Request::Command { session, number, .. }, Answer::Reply(_)) => {
                 let first = &replay.steps()[*replay.command(&session.0, *number).first()?];
-                (first.index > restore.index)
-                    .then(|| format!("a command of {}", operation.client))?
+                if first.index <= restore.index {
+                    return None;
+                }
+                format!("a command of {}", operation.client)
             }
             _ => return None,
         };
@@ -72,26 +83,34 @@ fn forgotten(
     lacking.collect()
 }
 
-fn wrong_rooms(replay: &Replay<'_>, index: u64, restored: &Restored) -> Vec<String> {
-    let (mut wrong, mut rooms) = (Vec::new(), restored.rooms.iter().collect::<Vec<_>>());
+/// Describes each way in which the restored rooms differ from the rooms at log index `index`.
+fn room_differences(replay: &Replay<'_>, index: u64, restored: &Restored) -> Vec<String> {
+    let mut differences = Vec::new();
+    let mut rooms: Vec<_> = restored.rooms.iter().collect();
+
     for (code, events) in replay.rooms() {
-        let Some(due) = room_at(replay, events, index) else { continue };
+        let Some(expected) = room_at(replay, events, index) else { continue };
         match rooms.iter().position(|room| room.code == code) {
-            None => wrong.push(format!("room {code} is missing")),
-            Some(at) => wrong.extend(
-                compare(due, rooms.remove(at)).err().map(|why| format!("room {code} {why}")),
-            ),
+            None => differences.push(format!("room {code} is missing")),
+            Some(at) => {
+                let room = rooms.remove(at);
+                if let Err(why) = compare(expected, room) {
+                    differences.push(format!("room {code} {why}"));
+                }
+            }
         }
     }
-    wrong.extend(rooms.iter().map(|room| format!("room {} is one too many", room.code)));
-    wrong
+
+    differences.extend(rooms.iter().map(|room| format!("room {} is one too many", room.code)));
+    differences
 }
 
-/// `None`: there was no such room then.
+/// Rebuilds a room as it was at a log index. Returns `None` if it did not exist then.
 fn room_at(replay: &Replay<'_>, room: &RoomReplay, index: u64) -> Option<Room> {
     let before = room.events.values().filter(|(_, step)| replay.steps()[*step].index <= index);
     let mut events = before.map(|(event, _)| Event::from_wire(event).expect("the replay made it"));
     let mut room = Room::begin(&events.next()?)?;
+
     for event in events {
         if event.kind == EventKind::Closed {
             return None;
@@ -101,19 +120,23 @@ fn room_at(replay: &Replay<'_>, room: &RoomReplay, index: u64) -> Option<Room> {
     Some(room)
 }
 
-/// A new cluster begins a new clock epoch, and does nothing else to a room.
-fn compare(mut due: Room, room: &RestoredRoom) -> Result<(), String> {
-    let mut states = vec![Digest::of_room(&due)];
-    let revision = due.revision().0;
+/// Compares a restored room with the expected one. The only change that a new cluster may make is
+/// to begin a new clock epoch.
+fn compare(mut expected: Room, room: &RestoredRoom) -> Result<(), String> {
+    let mut states = vec![Digest::of_room(&expected)];
+    let revision = expected.revision().0;
+
     for bytes in &room.events {
         let event = v1::Event::decode(bytes.0.as_slice()).ok();
         let event = event.and_then(|event| Event::from_wire(&event).ok());
         let bump = event.filter(|event| matches!(event.kind, EventKind::EpochBumped { .. }));
         let bump = bump.ok_or("was changed by more than a new clock epoch")?;
-        due.fold(&bump).map_err(|_| format!("does not go on from revision {revision}"))?;
-        states.push(Digest::of_room(&due));
+        expected.fold(&bump).map_err(|_| format!("does not go on from revision {revision}"))?;
+        states.push(Digest::of_room(&expected));
     }
+
     for (node, bytes) in (1..).zip(&room.snapshots) {
+        // A snapshot that cannot be decoded counts as empty, and so matches no state.
         let snapshot = RoomSnapshot::decode(bytes.0.as_slice()).unwrap_or_default();
         if !states.contains(&Digest::of_snapshot(&snapshot)) {
             return Err(format!("is not at node {node} what it was at revision {revision}"));
@@ -128,7 +151,7 @@ mod tests {
     use super::*;
     use crate::history::Hex;
 
-    /// A true backup of a story as it stands.
+    /// Takes a correct backup of the story's current state.
     fn back_up(story: &mut Story) -> (Restore, Restored) {
         story.wait_ms(1);
         let room = story.shard.room(&code()).expect("stories have one").to_wire();
@@ -151,6 +174,7 @@ mod tests {
             judge(&history, &Replay::of(&history))
         };
         let with = |restored| judged(Restore { restored, ..new.clone() });
+
         judged(old.clone()).assert_held();
         judged(new.clone()).assert_held();
         judged(Restore { began_ns: new.began_ns, ..old }).assert_broken("lacks a command of ann");

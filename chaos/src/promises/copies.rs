@@ -1,5 +1,5 @@
-//! A song is on a majority of the voters before it is queued, and stays so when the voters change.
-//! Only a simulation can look at all disks in one instant.
+//! Checks that a song is on a majority of the voters before it is queued, and stays on one when the
+//! voters change. Only a simulation can inspect all disks at the same instant.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,22 +8,24 @@ use crate::history::History;
 
 pub(crate) const TOPIC: &str = "copies";
 
-/// What the disks held when a log entry was first applied.
+/// The result of counting the copies on the disks when a log entry was first applied.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Count {
     pub index: u64,
     pub problem: Option<String>,
 }
 
-/// `None`: the history has no counts.
+/// Checks a history. Returns `None` if it has no counts.
 pub(crate) fn judge(history: &History) -> Option<Verdict> {
-    let (mut found, mut counts) = (Findings::default(), history.notes(TOPIC).peekable());
+    let mut counts = history.notes(TOPIC).peekable();
     counts.peek()?;
+
+    let mut findings = Findings::default();
     for (record, Count { index, problem }) in counts {
-        found.judged();
+        findings.count_check();
         if let Some(problem) = problem {
-            found.broken(format!("at log entry {index}, {problem}"), [record]);
+            findings.violated(format!("at log entry {index}, {problem}"), [record]);
         }
     }
-    Some(found.verdict("no song was queued"))
+    Some(findings.verdict("no song was queued"))
 }

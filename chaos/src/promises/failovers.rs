@@ -1,6 +1,8 @@
-//! Through a failover, each listener plays the queue without a gap, and all play it together.
+//! Checks that during a failover each listener plays the queue without a gap, and that all
+//! listeners stay in sync.
 //!
-//! Nothing excuses a fault here: the room only plays on, and the simulated machines are never busy.
+//! No fault is excused here, because the room just keeps playing and the simulated machines are
+//! never overloaded.
 
 use std::ops::Range;
 
@@ -8,12 +10,14 @@ use anyhow::{Context, Result, bail, ensure};
 
 use crate::history::{Sound, Stretch};
 
-/// What Jam guarantees during a failover.
+/// The largest skew between listeners that Jam allows during a failover.
 const SKEW_NS_MAX: i64 = 1_000_000;
 /// Less than one frame at 48 kHz, so that a lost or repeated frame counts.
 const JUMP_NS_MAX: i64 = 15_000;
-/// The resampler mixes two songs for this long at most where they meet.
+/// The longest time for which the resampler mixes two songs at their boundary (the seam).
 const SEAM_NS_MAX: i64 = 2_000_000;
+/// Two listeners must be in the same song for at least this share of the pieces.
+const COMPARED_PERCENT_MIN: usize = 90;
 
 /// A song of the queue.
 pub(crate) struct Queued {
@@ -25,7 +29,7 @@ pub(crate) struct Queued {
 #[derive(Debug)]
 pub(crate) struct Playback(Vec<Piece>);
 
-/// A part of a song that played evenly.
+/// A part of a song that played without a discontinuity.
 #[derive(Debug)]
 struct Piece {
     /// True time, ns.
@@ -77,7 +81,7 @@ impl Playback {
 
         extrapolate_to_seams(&mut pieces);
         for pair in pieces.windows(2) {
-            check_joint(&pair[0], &pair[1], queue)
+            check_continuity(&pair[0], &pair[1], queue)
                 .with_context(|| format!("between {:?} and {:?}", pair[0], pair[1]))?;
         }
         Ok(Self(pieces))
@@ -89,17 +93,22 @@ impl Playback {
         let mut compared = 0;
         for piece in &self.0 {
             let at_ns = piece.heard.start.midpoint(piece.heard.end);
-            let is_beside = |its: &&Piece| its.heard.contains(&at_ns) && its.song == piece.song;
-            // Near a seam, the other one may be in the neighbouring song.
-            let Some(beside) = other.0.iter().find(is_beside) else { continue };
+            let is_simultaneous = |candidate: &&Piece| {
+                candidate.heard.contains(&at_ns) && candidate.song == piece.song
+            };
+            // Near a seam, the other listener may be in the neighbouring song.
+            let Some(counterpart) = other.0.iter().find(is_simultaneous) else { continue };
 
-            let skew_ns = (piece.position_ns(at_ns) - beside.position_ns(at_ns)).abs();
+            let skew_ns = (piece.position_ns(at_ns) - counterpart.position_ns(at_ns)).abs();
             ensure!(skew_ns <= SKEW_NS_MAX, "listeners are {skew_ns} ns apart at {at_ns} ns");
             worst_ns = worst_ns.max(skew_ns);
             compared += 1;
         }
 
-        ensure!(10 * compared >= 9 * self.0.len(), "the listeners did not play the same songs");
+        ensure!(
+            100 * compared >= COMPARED_PERCENT_MIN * self.0.len(),
+            "the listeners did not play the same songs"
+        );
         Ok(worst_ns)
     }
 }
@@ -117,8 +126,8 @@ fn extrapolate_to_seams(pieces: &mut [Piece]) {
     }
 }
 
-/// Checks that `next` goes on exactly where `previous` has ended.
-fn check_joint(previous: &Piece, next: &Piece, queue: &[Queued]) -> Result<()> {
+/// Checks that `next` continues exactly where `previous` has ended.
+fn check_continuity(previous: &Piece, next: &Piece, queue: &[Queued]) -> Result<()> {
     let between_ns = next.heard.start - previous.heard.end;
     let mut expected_ns = previous.played.end + between_ns;
 

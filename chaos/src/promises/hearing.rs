@@ -1,16 +1,18 @@
-//! What listeners hear is what their room plays: without a gap, an overlap or a repeat, each at the
-//! very place where the committed events and shared time put it; and what they say of their clocks
-//! is true.
+//! Checks that listeners play what their room plays, without a gap, an overlap or a repeat, and at
+//! exactly the position that the committed events and shared time define. It also checks that the
+//! error bounds that listeners report for their clocks are correct.
 //!
-//! A listener is held to what it knows: the room at its revision, and its own shared time. What it
-//! can't know yet is no fault of its own, and what had to move its sound gives it a moment to come
-//! back: see [`listener::Listener::upsets`]. Once all is healed it has to get what it needs: see
-//! [`waits`].
+//! A listener is measured against what it knows: the room at its revision, and its own estimate of
+//! shared time. It is not blamed for what it cannot know yet. After anything that forces its
+//! playback to move, it has a moment to recover (see [`listener::Listener::disruptions`]). Once all
+//! faults are healed, it must get what it needs to play (see [`waits`]).
 
 mod clocks;
 mod due;
 mod listener;
 mod waits;
+
+use std::ops::RangeInclusive;
 
 use crate::history::{History, Phase, Sound};
 
@@ -18,18 +20,19 @@ use super::replay::Replay;
 use super::sound::millis;
 use super::verdict::{Findings, Verdict};
 use due::Rooms;
-use listener::{Listener, Piece};
+use listener::{Listener, Piece, Sample};
 
-/// What listeners are held to.
+/// The limits on what listeners play.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// How far the sound may be from where it is due by the listener's own clock, ns.
+    /// How far playback may be from its expected position by the listener's own clock, in ns.
     pub phase_ns: i64,
-    /// How even the sound of one song goes into the next one's, ns.
+    /// How much time may be lost or added at the boundary between two songs, in ns.
     pub seam_ns: i64,
-    /// What a look at a clock may be off, ns.
+    /// The tolerance for the error of one clock reading, in ns.
     pub slack_ns: i64,
-    /// How long a listener may lack something once all is healed, ns.
+    /// How long a listener may lack its room, the time or its song once all faults are healed, in
+    /// ns.
     pub waits_ns: i64,
 }
 
@@ -39,108 +42,126 @@ impl Default for Bounds {
     }
 }
 
-/// Around a seam the resampler mixes two songs, for so long at most.
+/// The longest time for which the resampler mixes two songs at their boundary (the seam).
 const SEAM_BLUR_NS: i64 = 12_000_000;
-/// A song may begin or end this far from where it is due to, in a fade.
+/// Because of fades, a song may begin or end this far from its expected time.
 const EDGE_NS: i64 = 25_000_000;
+/// A smaller jump within a song is no discontinuity. This is less than half a frame at 48 kHz.
+const JUMP_NS_MAX: i64 = 10_000;
+/// How many bytes of a track id a finding shows.
+const SHORT_ID_BYTES: usize = 4;
 
-/// Judges a history; `replay` is of the same one.
+/// Checks a history. `replay` must be the replay of the same history.
 pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict {
-    let mut found = Findings::default();
+    let mut findings = Findings::default();
     let leaders = clocks::Leaders::of(history, replay);
     let mut rooms = Rooms::new(replay);
     let listeners = Listener::all(history);
+
     let is_music = |piece: &Piece<'_>| matches!(piece.sound, Sound::Song { .. });
-    if !listeners.is_empty() && !listeners.iter().any(|one| one.pieces.iter().any(is_music)) {
-        found.open("no listener heard any music");
+    if !listeners.is_empty()
+        && !listeners.iter().any(|listener| listener.pieces.iter().any(is_music))
+    {
+        findings.inconclusive("no listener heard any music");
     }
+
     for listener in listeners {
-        let upsets = listener.upsets(&mut rooms);
-        whole(&listener, &upsets, &mut rooms, bounds, &mut found);
-        in_place(&listener, &upsets, &mut rooms, bounds, &mut found);
-        clocks::even(&listener, &mut found);
-        clocks::judge(&listener, &leaders, bounds, &mut found);
+        let disruptions = listener.disruptions(&mut rooms);
+        check_gapless(&listener, &disruptions, &mut rooms, bounds, &mut findings);
+        check_in_phase(&listener, &disruptions, &mut rooms, bounds, &mut findings);
+        clocks::check_no_steps(&listener, &mut findings);
+        clocks::check_error_bound(&listener, &leaders, bounds, &mut findings);
         if let Some((_, healed_ns)) = history.phase(Phase::Healed) {
-            waits::judge(&listener, healed_ns, &mut rooms, bounds, &mut found);
+            waits::check(&listener, healed_ns, &mut rooms, bounds, &mut findings);
         }
     }
+
     if let Some(why) = replay.open() {
-        found.open(why);
+        findings.inconclusive(why);
     }
-    found.verdict("nobody listened")
+    findings.verdict("nobody listened")
 }
 
-/// How many leader changes listeners heard nothing of: they played on, and nothing had upset them
-/// otherwise.
+/// Counts, over all listeners, the leader changes through which a listener kept playing while
+/// nothing else disrupted it.
 pub fn played_through(history: &History, replay: &Replay<'_>) -> u64 {
     let leaders = clocks::Leaders::of(history, replay);
     let mut rooms = Rooms::new(replay);
+
     let mut count = 0;
     for listener in Listener::all(history) {
-        let upsets = listener.upsets(&mut rooms);
-        let calm = |at_ns: i64| upsets.iter().all(|upset| at_ns < upset.0 || upset.1 < at_ns);
+        let disruptions = listener.disruptions(&mut rooms);
+        let is_undisrupted = |at_ns: i64| !disruptions.iter().any(|span| span.contains(&at_ns));
         let plays = |at_ns: i64| {
             matches!(listener.heard_at(at_ns).map(|piece| &piece.sound), Some(Sound::Song { .. }))
         };
-        count += leaders.changes().filter(|&at_ns| calm(at_ns) && plays(at_ns)).count() as u64;
+        count +=
+            leaders.changes().filter(|&at_ns| is_undisrupted(at_ns) && plays(at_ns)).count() as u64;
     }
     count
 }
 
-/// Nothing is missing, repeated or foreign.
-fn whole(
+/// Checks that no audio is missing, repeated or foreign: each piece of a song is followed by its
+/// continuation, by the next song, or by an expected silence.
+fn check_gapless(
     listener: &Listener<'_>,
-    upsets: &[(i64, i64)],
+    disruptions: &[RangeInclusive<i64>],
     rooms: &mut Rooms<'_>,
     bounds: &Bounds,
-    found: &mut Findings,
+    findings: &mut Findings,
 ) {
-    let upset = |from_ns: i64, until_ns: i64| {
-        upsets.iter().any(|upset| from_ns <= upset.1 && upset.0 <= until_ns)
+    let is_disrupted = |from_ns: i64, until_ns: i64| {
+        disruptions.iter().any(|span| from_ns <= *span.end() && *span.start() <= until_ns)
     };
+
     let pieces = &listener.pieces;
     let mut at = 0;
     while let Some(before) = pieces.get(at) {
         at += 1;
         let Sound::Song { track, until_ns: ended_at_ns, .. } = &before.sound else { continue };
-        found.judged();
-        // What follows, behind what is neither.
-        let mut behind = at;
-        while pieces.get(behind).is_some_and(|piece| matches!(piece.sound, Sound::Other)) {
-            behind += 1;
+        findings.count_check();
+
+        // Finds the next piece that is a song or silence.
+        let mut following = at;
+        while pieces.get(following).is_some_and(|piece| matches!(piece.sound, Sound::Other)) {
+            following += 1;
         }
-        let Some(after) = pieces.get(behind) else { continue };
-        if behind == at && goes_on(before, after) {
+        let Some(after) = pieces.get(following) else { continue };
+        if following == at && is_continuation(before, after) {
             continue;
         }
-        let (ends_ns, begins_ns) = (before.until_ns, after.from_ns);
-        if upset(ends_ns, begins_ns) {
+
+        let ends_ns = before.until_ns;
+        let begins_ns = after.from_ns;
+        if is_disrupted(ends_ns, begins_ns) {
             continue;
         }
+
         let due = listener.due_at(ends_ns - EDGE_NS, rooms);
         let next = listener.due_at(begins_ns + EDGE_NS, rooms);
         let (Some(due), Some(next)) = (due, next) else { continue };
         let left_ns = due.length_ns - ended_at_ns;
         let is_over = next.origin_ns != due.origin_ns || next.entry != due.entry;
-        let fits = match &after.sound {
+        let is_expected = match &after.sound {
             Sound::Song { from_ns: begun_at_ns, .. } => {
                 let blur_ns = begins_ns - ends_ns;
                 is_over
                     && left_ns.max(*begun_at_ns) <= SEAM_BLUR_NS
                     && (blur_ns - left_ns - begun_at_ns).abs() <= bounds.seam_ns
             }
-            // The queue is dry, or somebody announced that it pauses here.
+            // Silence is expected if the queue has run out, or if the room pauses here.
             Sound::Silence | Sound::Other => !next.playing && (left_ns <= EDGE_NS || is_over),
         };
-        if !fits {
+
+        if !is_expected {
             let what = match &after.sound {
                 Sound::Song { track: other, from_ns, .. } => format!(
                     "{}: from {} of song {} to {} of song {}, {} later",
                     listener.name(),
                     millis(*ended_at_ns),
-                    short(&track.0),
+                    short_id(&track.0),
                     millis(*from_ns),
-                    short(&other.0),
+                    short_id(&other.0),
                     millis(begins_ns - ends_ns)
                 ),
                 _ => format!(
@@ -148,43 +169,48 @@ fn whole(
                     listener.name(),
                     millis(after.until_ns - ends_ns),
                     millis(*ended_at_ns),
-                    short(&track.0),
+                    short_id(&track.0),
                     millis(left_ns)
                 ),
             };
-            found.broken(what, [before.record, after.record]);
+            findings.violated(what, [before.record, after.record]);
         }
     }
 }
 
-/// The same song, evenly.
-fn goes_on(before: &Piece<'_>, after: &Piece<'_>) -> bool {
+/// Whether `after` continues the song of `before` without a jump.
+fn is_continuation(before: &Piece<'_>, after: &Piece<'_>) -> bool {
     match (before.sound, after.sound) {
         (Sound::Song { track: one, until_ns, .. }, Sound::Song { track: other, from_ns, .. }) => {
-            // Less than half a frame of 48 kHz.
-            one == other && (from_ns - until_ns).abs() < 10_000 && before.until_ns == after.from_ns
+            one == other
+                && (from_ns - until_ns).abs() < JUMP_NS_MAX
+                && before.until_ns == after.from_ns
         }
         _ => false,
     }
 }
 
-/// What is heard is what is due, at the place where it is due.
-fn in_place(
+/// Checks at each sample that the listener plays the expected song at the expected position.
+fn check_in_phase(
     listener: &Listener<'_>,
-    upsets: &[(i64, i64)],
+    disruptions: &[RangeInclusive<i64>],
     rooms: &mut Rooms<'_>,
     bounds: &Bounds,
-    found: &mut Findings,
+    findings: &mut Findings,
 ) {
-    for (record, at_ns, _) in &listener.samples {
-        let at_ns = *at_ns;
-        if upsets.iter().any(|upset| upset.0 <= at_ns && at_ns <= upset.1) {
+    for &Sample { record, at_ns, .. } in &listener.samples {
+        if disruptions.iter().any(|span| span.contains(&at_ns)) {
             continue;
         }
+
         let Some(due) = listener.due_at(at_ns, rooms).filter(|due| due.playing) else { continue };
         let near_edge = due.position_ns < EDGE_NS || due.length_ns - due.position_ns < EDGE_NS;
-        let Some(piece) = listener.heard_at(at_ns).filter(|_| !near_edge) else { continue };
-        found.judged();
+        if near_edge {
+            continue;
+        }
+        let Some(piece) = listener.heard_at(at_ns) else { continue };
+
+        findings.count_check();
         let heard = match &piece.sound {
             Sound::Song { track, from_ns, .. } if track.0 == due.track => {
                 let off_ns = from_ns + (at_ns - piece.from_ns) - due.position_ns;
@@ -193,24 +219,25 @@ fn in_place(
                 }
                 format!("{} off", millis(off_ns))
             }
-            Sound::Song { track, .. } => format!("song {}", short(&track.0)),
+            Sound::Song { track, .. } => format!("song {}", short_id(&track.0)),
             Sound::Silence => "silence".to_owned(),
             Sound::Other => "something else".to_owned(),
         };
-        found.broken(
+
+        findings.violated(
             format!(
                 "{}: due is {} of song {}, and heard is {heard}",
                 listener.name(),
                 millis(due.position_ns),
-                short(&due.track)
+                short_id(&due.track)
             ),
-            [*record, piece.record],
+            [record, piece.record],
         );
     }
 }
 
-fn short(track: &[u8]) -> String {
-    hex::encode(&track[..track.len().min(4)])
+fn short_id(track: &[u8]) -> String {
+    hex::encode(&track[..track.len().min(SHORT_ID_BYTES)])
 }
 
 #[cfg(test)]

@@ -1,46 +1,53 @@
-//! A process on a copy of a data folder, or on the old folder of a node that was replaced, ends by
-//! itself and says why. No other process ends for such a reason.
+//! Checks that an impostor exits by itself and says why, and that no other process exits for such a
+//! reason. An impostor is a process that runs on a copy of a data folder, or on the old folder of a
+//! replaced node.
 
 use super::verdict::{Findings, Verdict};
 use crate::history::{History, Stop, What};
 
-/// What a node says that must not go on: one that was replaced, or of which another process runs.
+/// Parts of the messages with which a node exits if it was replaced, or if a second process runs as
+/// the same node.
 const REASONS: [&str; 2] = ["Its data folder must never be used again", "Remove the copy"];
 
-/// Judges a history.
+/// Checks a history.
 pub fn judge(history: &History) -> Verdict {
-    let mut found = Findings::default();
-    for (place, record) in history.records.iter().enumerate() {
+    let mut findings = Findings::default();
+    for (position, record) in history.records.iter().enumerate() {
         match &record.what {
             What::Impostor { what, said } => {
-                found.judged();
+                findings.count_check();
                 match said {
-                    Some(said) if gives_a_reason(said) => {}
+                    Some(said) if is_impostor_exit(said) => {}
                     Some(said) => {
-                        found.broken(format!("{what} ended for another reason: {said}"), [place]);
+                        findings.violated(
+                            format!("{what} ended for another reason: {said}"),
+                            [position],
+                        );
                     }
-                    None => found.broken(format!("{what} still ran in the end"), [place]),
+                    None => findings.violated(format!("{what} still ran in the end"), [position]),
                 }
             }
-            What::Stopped { node, how: Stop::Failed { why }, .. } if gives_a_reason(why) => {
-                found.broken(format!("node {node} was taken for an impostor: {why}"), [place]);
+            What::Stopped { node, how: Stop::Failed { why }, .. } if is_impostor_exit(why) => {
+                findings
+                    .violated(format!("node {node} was taken for an impostor: {why}"), [position]);
             }
             _ => {}
         }
     }
-    found.verdict("no impostor was started")
+
+    findings.verdict("no impostor was started")
 }
 
-/// Whether there is something to judge.
+/// Whether the history contains an impostor, or a node that exited as one.
 pub fn is_told(history: &History) -> bool {
     history.records.iter().any(|record| match &record.what {
         What::Impostor { .. } => true,
-        What::Stopped { how: Stop::Failed { why }, .. } => gives_a_reason(why),
+        What::Stopped { how: Stop::Failed { why }, .. } => is_impostor_exit(why),
         _ => false,
     })
 }
 
-fn gives_a_reason(said: &str) -> bool {
+fn is_impostor_exit(said: &str) -> bool {
     REASONS.iter().any(|reason| said.contains(reason))
 }
 
@@ -62,13 +69,14 @@ mod tests {
     }
 
     #[test]
-    fn an_impostor_ends_by_itself() {
+    fn an_impostor_must_exit_by_itself() {
         let mut story = Story::begin();
         assert!(!is_told(&story.history));
         for said in reasons() {
             story.note(impostor(Some(&said)));
         }
         judge(&story.history).assert_held();
+
         story.note(impostor(Some("can't listen on 127.0.0.1:7703")));
         judge(&story.history).assert_broken("ended for another reason");
         story.note(impostor(None));
@@ -76,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_taken_for_one_is_found() {
+    fn a_real_node_that_exits_as_an_impostor_is_a_violation() {
         let mut story = Story::begin();
         let life = story.life(2);
         let [_, why] = reasons();

@@ -1,5 +1,5 @@
-//! No item is lost and no refill is doubled: a song keeps its id through moves and outages, and
-//! each shuffle queues it exactly once.
+//! Checks that no item is lost and no refill of a queue is doubled. A song keeps its id through
+//! moves and outages, and each shuffle queues it exactly once.
 //!
 //! The queue may withdraw a waiting entry and add its song again later, but a song never has two
 //! entries.
@@ -15,52 +15,54 @@ use super::verdict::{Findings, Verdict};
 use crate::history::History;
 
 pub(crate) const TOPIC: &str = "library";
-/// A counter. A scenario that wants it gets a music folder.
+/// The name of a counter. A scenario that requires it gets a music folder.
 pub(crate) const SOURCE_OFFLINE: &str = "music folder offline";
 
 /// What the collector records. Each song has a title of its own.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Step {
-    /// Titles and ids.
-    Listed {
-        songs: Vec<(String, String)>,
-    },
-    Shuffled {
-        room: String,
-    },
-    /// What the folder has held since all was healed.
-    Ended {
-        titles: BTreeSet<String>,
-    },
+    /// The catalog listed these songs, as pairs of title and id.
+    Listed { songs: Vec<(String, String)> },
+    /// A shuffle of the whole library was acknowledged in this room.
+    Shuffled { room: String },
+    /// The run ended. The folder has held these titles since all faults were healed.
+    Ended { titles: BTreeSet<String> },
 }
 
+/// Whether the collector ran.
 pub(crate) fn is_told(history: &History) -> bool {
     history.notes::<Step>(TOPIC).next().is_some()
 }
 
 pub(crate) fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
     let queued_in = |room: &str| {
+        if replay.open().is_some() {
+            return None;
+        }
+
         let events = replay.room(room).into_iter().flat_map(|room| room.events.values());
+        // The replay encoded these events itself, so they always decode.
         let events = events.filter_map(|(event, _)| Event::from_wire(event).ok());
-        replay.open().is_none().then(|| queued_titles(events))
+        Some(queued_titles(events))
     };
     check(history.notes(TOPIC), queued_in)
 }
 
-/// The title of each entry that a room ever had, except those that were withdrawn unplayed as their
-/// song's only one.
+/// The title of each entry that a room ever had. An entry is left out if it was withdrawn before it
+/// played and was the only entry of its song.
 fn queued_titles(mut events: impl Iterator<Item = Event>) -> Vec<String> {
     let Some(mut room) = events.next().as_ref().and_then(Room::begin) else { return Vec::new() };
+
     let mut titles = Vec::new();
     for event in events {
         match &event.kind {
             EventKind::Enqueued { entry, .. } => titles.push(entry.title.clone()),
             EventKind::Removed { entry } => {
                 let mut waiting = room.queue_at(event.effective_at).into_iter().skip(1);
-                if let Some(withdrawn) = waiting.find(|it| it.id == *entry)
-                    && titles.iter().filter(|it| **it == withdrawn.title).count() == 1
+                if let Some(withdrawn) = waiting.find(|queued| queued.id == *entry)
+                    && titles.iter().filter(|title| **title == withdrawn.title).count() == 1
                 {
-                    titles.retain(|it| *it != withdrawn.title);
+                    titles.retain(|title| *title != withdrawn.title);
                 }
             }
             _ => {}
@@ -70,23 +72,28 @@ fn queued_titles(mut events: impl Iterator<Item = Event>) -> Vec<String> {
     titles
 }
 
-/// `queued_in` gives a room's [`queued_titles`]; `None` if the log is not known to its end.
+/// Checks the collector's steps. `queued_in` returns a room's [`queued_titles`], or `None` if the
+/// log is incomplete.
 fn check(
     steps: impl Iterator<Item = (usize, Step)>,
     queued_in: impl Fn(&str) -> Option<Vec<String>>,
 ) -> Verdict {
-    let mut found = Findings::default();
-    let (mut ids, mut listed, mut rooms) = (BTreeMap::new(), BTreeSet::new(), Vec::new());
+    let mut findings = Findings::default();
+    let mut ids = BTreeMap::new();
+    let mut listed = BTreeSet::new();
+    let mut rooms = Vec::new();
+
     for (index, step) in steps {
         match step {
             Step::Shuffled { room } => rooms.push((index, room)),
             Step::Listed { songs } => {
                 listed = songs.iter().map(|(title, _)| title.clone()).collect();
                 for (title, id) in songs {
-                    if let Some((then, old)) =
-                        ids.insert(title.clone(), (index, id.clone())).filter(|(_, old)| *old != id)
+                    let previous = ids.insert(title.clone(), (index, id.clone()));
+                    if let Some((then, old)) = previous
+                        && old != id
                     {
-                        found.broken(
+                        findings.violated(
                             format!("{title} had the id {old}, and then {id}"),
                             [then, index],
                         );
@@ -95,27 +102,31 @@ fn check(
             }
             Step::Ended { titles } => {
                 for lost in titles.difference(&listed) {
-                    found
-                        .broken(format!("{lost} is in the folder and not in the catalog"), [index]);
+                    findings.violated(
+                        format!("{lost} is in the folder and not in the catalog"),
+                        [index],
+                    );
                 }
-                for (shuffled, room, queued) in
-                    rooms.iter().filter_map(|(at, room)| Some((at, room, queued_in(room)?)))
-                {
-                    found.judged();
-                    let counts = titles
-                        .iter()
-                        .map(|title| (title, queued.iter().filter(|it| *it == title).count()));
-                    for (title, times) in counts.filter(|(_, times)| *times != 1) {
-                        found.broken(
-                            format!("the shuffle in {room} queued {title} {times} times"),
-                            [*shuffled, index],
-                        );
+
+                for (shuffled, room) in &rooms {
+                    let Some(queued) = queued_in(room) else { continue };
+                    findings.count_check();
+                    for title in &titles {
+                        let times =
+                            queued.iter().filter(|queued_title| *queued_title == title).count();
+                        if times != 1 {
+                            findings.violated(
+                                format!("the shuffle in {room} queued {title} {times} times"),
+                                [*shuffled, index],
+                            );
+                        }
                     }
                 }
             }
         }
     }
-    found.verdict("no shuffle could be followed to its end")
+
+    findings.verdict("no shuffle could be followed to its end")
 }
 
 #[cfg(test)]

@@ -1,21 +1,24 @@
-//! Each room is linearizable, asked once more of a search that knows nothing of the log's order.
+//! Checks a second time that each room is linearizable, with a search that does not know the order
+//! of the log.
 //!
-//! [`super::order`] holds the answers against the order of the log. Here porcupine (Wing and Gong's
-//! search with Lowe's cache, <https://arxiv.org/abs/1504.00204>) looks for any order at all in
-//! which a room could have given these answers, so a mistake in what we believe of our log can't
-//! hide itself. The room is the real
-//! [`jam_proto::room::Room`]: it judges each command at the instant that the client was told, and must come
-//! to the very reply; what a read told is the room at that place.
+//! [`super::order`] compares the answers with the order of the log. Here porcupine (Wing and Gong's
+//! search with Lowe's cache, <https://arxiv.org/abs/1504.00204>) looks for any order in which a
+//! room could have given these answers, so a wrong assumption about the log cannot hide a bug. The
+//! model is the real [`jam_proto::room::Room`]. It validates each command at the effective time in
+//! its reply, and must produce exactly that reply. A read must match the room at its position in
+//! the order.
 //!
-//! Of the log is taken only what no client is told: the stamp of a command, which song a track id
-//! meant, what the cluster did by itself, and what became of commands whose outcome nobody knows.
-//! Of these, what is not in the log never was; the others came to their logged reply at the end of
-//! time. All tries of one command are one operation, from the first request to the first reply.
-//! Whose process it was doesn't matter to the search: overlaps are told by times alone, so a client
-//! that gave up may go on under its name.
+//! The log supplies only what no client learns: the stamp of a command, the song that a track id
+//! referred to, the events that the cluster caused itself, and the fate of commands with an unknown
+//! outcome. Such a command never happened if it is not in the log. Otherwise it returns its logged
+//! reply after all other records.
 //!
-//! A search that takes too many steps has no result, which is no pass. Steps are counted, not
-//! seconds: the same history has the same verdict on any machine.
+//! All attempts of one command form one operation, from the first request to the first reply. The
+//! search ignores which process sent an operation and derives overlaps from times alone, so a
+//! client that gave up on a request may continue under the same name.
+//!
+//! A search that takes too many steps is inconclusive, which is not a pass. The limit counts steps
+//! and not seconds, so a history has the same verdict on any machine.
 
 mod gather;
 mod model;
@@ -30,66 +33,82 @@ use porcupine_rs::{check_operations, check_operations_info};
 use super::replay::Replay;
 use super::verdict::{Findings, Verdict};
 use crate::history::History;
-use gather::{Gathered, gather};
+use gather::{RoomOperation, gather};
 use model::{Budget, RoomModel, Step};
 
-/// Steps of one room's search that needed the room. A good history needs about one for each
-/// operation; three thousand operations in flight ten at a time stay far below, and what the search
-/// keeps below 100 MB.
+/// The most steps that may evaluate the room in one search. A correct history needs about one for
+/// each operation. Three thousand operations with ten in flight at a time stay far below the limit,
+/// and the search then uses less than 100 MB.
 const STEPS_MAX: u64 = 200_000;
+/// The call time of an event that the cluster caused itself, which may have begun at any time.
+const BEFORE_ALL_RECORDS: i64 = -1;
 
-/// Judges a history; `replay` is of the same one.
+/// Checks a history. `replay` must be the replay of the same history.
 pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
     judge_within(STEPS_MAX, history, replay)
 }
 
 fn judge_within(steps: u64, history: &History, replay: &Replay<'_>) -> Verdict {
-    let mut found = Findings::default();
-    // What happened in a hole of the log is not known, so nothing behind it can be explained.
+    let mut findings = Findings::default();
+    // The operations in a hole of the log are unknown, so nothing after it can be explained.
     if let Some(why) = replay.open() {
-        found.open(why);
-        return found.verdict("");
+        findings.inconclusive(why);
+        return findings.verdict("");
     }
-    for (code, operations) in gather(history, replay, &mut found) {
-        for _ in operations.iter().filter(|one| one.returned.is_some()) {
-            found.judged();
+
+    for (code, operations) in gather(history, replay, &mut findings) {
+        for _ in operations.iter().filter(|operation| operation.returned.is_some()) {
+            findings.count_check();
         }
-        search(&code, &operations, history.records.len(), steps, &mut found);
+        search(&code, &operations, history.records.len(), steps, &mut findings);
     }
-    found.verdict("no command and no read was answered")
+    findings.verdict("no command and no read was answered")
 }
 
-/// Looks for an order of one room's operations; `end` is after all records.
-fn search(code: &str, operations: &[Gathered], end: usize, steps_max: u64, found: &mut Findings) {
+/// Searches for a valid order of one room's operations. `end` is an index after all records.
+fn search(
+    code: &str,
+    operations: &[RoomOperation],
+    end: usize,
+    steps_max: u64,
+    findings: &mut Findings,
+) {
     let budget = Budget::of(steps_max);
-    let mut steps = searched(operations, end, &budget);
+    let mut steps = to_porcupine(operations, end, &budget);
     if check_operations(&steps) {
         return;
     }
+
     if budget.is_spent() {
-        found.open(format!(
+        findings.inconclusive(format!(
             "no order of the {} operations in {code} was found within {steps_max} steps",
             operations.len()
         ));
         return;
     }
-    // Once more, as far as it gets: what is left behind then is what does not fit.
+
+    // Searches again without pruning, to find the longest valid prefix. The operations that are
+    // left over are those that do not fit.
     let budget = Budget::of(steps_max);
     for step in &mut steps {
-        (step.op.before, step.op.budget) = (None, budget.clone());
+        step.op.predecessors = None;
+        step.op.budget = budget.clone();
     }
+
     let (_, info) = check_operations_info(&steps);
     let orders = info.partial_linearizations.into_iter().flatten();
     let longest = orders.max_by_key(Vec::len).unwrap_or_default();
-    let left = (0..operations.len()).filter(|place| !longest.contains(place));
-    let first = left.min_by_key(|&place| operations[place].returned.unwrap_or(end));
-    // It is illegal, so something is left.
-    let Some(stuck) = first.map(|place| &operations[place]) else { return };
-    let (after, shown_by) = match longest.last().map(|&place| &operations[place]) {
+
+    let left = (0..operations.len()).filter(|index| !longest.contains(index));
+    let first = left.min_by_key(|&index| operations[index].returned.unwrap_or(end));
+    // The history is not linearizable, so at least one operation is left.
+    let Some(stuck) = first.map(|index| &operations[index]) else { return };
+
+    let (after, shown_by) = match longest.last().map(|&index| &operations[index]) {
         Some(last) => (format!("after {}", last.name), [last.records(), stuck.records()].concat()),
         None => ("at the begin".to_owned(), stuck.records()),
     };
-    found.broken(
+    findings.violated(
         format!(
             "in {code}, no order explains {}: {} of {} operations fit, and it does not {after}",
             stuck.name,
@@ -100,31 +119,33 @@ fn search(code: &str, operations: &[Gathered], end: usize, steps_max: u64, found
     );
 }
 
-/// The operations as porcupine takes them. Records are its times: no two things happened at one.
-fn searched(
-    operations: &[Gathered],
+/// Converts the operations for porcupine. Record indexes serve as times, so no two times are equal.
+fn to_porcupine(
+    operations: &[RoomOperation],
     end: usize,
     budget: &Arc<Budget>,
 ) -> Vec<porcupine_rs::Operation<RoomModel>> {
-    let mut told: BTreeMap<u64, usize> = BTreeMap::new();
-    for one in operations {
-        *told.entry(one.revision).or_default() += 1;
+    let mut count_by_revision: BTreeMap<u64, usize> = BTreeMap::new();
+    for operation in operations {
+        *count_by_revision.entry(operation.revision).or_default() += 1;
     }
-    let below = |revision: u64| told.get(&revision.checked_sub(1)?).copied();
+
+    let count_below = |revision: u64| count_by_revision.get(&revision.checked_sub(1)?).copied();
     let time = |record: usize| i64::try_from(record).unwrap_or(i64::MAX);
-    let step = |one: &Gathered| Step {
-        act: one.act.clone(),
-        revision: one.revision,
-        before: Some(below(one.revision).unwrap_or(0)),
+    let step = |operation: &RoomOperation| Step {
+        action: operation.action.clone(),
+        revision: operation.revision,
+        predecessors: Some(count_below(operation.revision).unwrap_or(0)),
         budget: budget.clone(),
     };
+
     operations
         .iter()
-        .map(|one| porcupine_rs::Operation {
+        .map(|operation| porcupine_rs::Operation {
             client_id: None,
-            call_time: one.called.map_or(-1, time),
-            return_time: time(one.returned.unwrap_or(end)),
-            op: step(one),
+            call_time: operation.called.map_or(BEFORE_ALL_RECORDS, time),
+            return_time: time(operation.returned.unwrap_or(end)),
+            op: step(operation),
             metadata: None,
         })
         .collect()

@@ -1,5 +1,6 @@
-//! Through all hand-offs some speaker sounds, and in the end exactly those that the cluster lists.
-//! No acknowledged second of a play is lost, and none counts twice.
+//! Checks that some speaker is playing throughout all hand-offs, and that in the end exactly the
+//! speakers that the cluster lists are playing. It also checks that no acknowledged second of a
+//! play is lost or counted twice.
 
 use std::collections::BTreeMap;
 
@@ -7,52 +8,80 @@ use super::verdict::{Findings, Verdict};
 use crate::history::History;
 use crate::history::listening::{PLAYS, PlaysNote, SPEAKERS, SpeakersNote};
 
-/// `None`: no speaker ran.
+/// An entry counts as one play once it has been heard for this long.
+const PLAY_SECS_MIN: u64 = 30;
+
+/// How many seconds of one entry were reported.
+#[derive(Default)]
+struct Reported {
+    acknowledged: u64,
+    sent: u64,
+}
+
+/// Checks the hand-offs. Returns `None` if no speaker ran.
 pub(super) fn speakers(history: &History) -> Option<Verdict> {
-    let (mut found, mut last) = (Findings::default(), None);
+    let mut findings = Findings::default();
+    let mut last = None;
+
     for (index, note) in history.notes(SPEAKERS) {
-        found.judged();
+        findings.count_check();
         match note {
             SpeakersNote::Sounding(now) => {
                 if last.insert(now).is_empty() {
-                    found.broken("a hand-off left no speaker sounding".into(), [index]);
+                    findings.violated("a hand-off left no speaker sounding".into(), [index]);
                 }
             }
             SpeakersNote::Listed { has_dead: true, .. } => {
-                found.broken("a dead speaker is still listed".into(), [index]);
+                findings.violated("a dead speaker is still listed".into(), [index]);
             }
             SpeakersNote::Listed { sounding, .. } if last.as_ref() != Some(&sounding) => {
-                found.broken(format!("{sounding:?} should sound, but {last:?} do"), [index]);
+                findings.violated(format!("{sounding:?} should sound, but {last:?} do"), [index]);
             }
             SpeakersNote::Listed { .. } => {}
         }
     }
-    last.map(|_| found.verdict("no speaker ran"))
+
+    last.is_some().then(|| findings.verdict("no speaker ran"))
 }
 
-/// `None`: no plays were reported and read back.
+/// Checks the stored plays. Returns `None` if no plays were reported and read back.
 pub(super) fn plays(history: &History) -> Option<Verdict> {
-    let (mut bounds, mut end) = (BTreeMap::<u64, (u64, u64)>::new(), None);
+    let mut reported = BTreeMap::<u64, Reported>::new();
+    let mut end = None;
     for (index, note) in history.notes(PLAYS) {
         match note {
-            PlaysNote::Acknowledged(entry) => bounds.entry(entry).or_default().0 += 1,
-            PlaysNote::Sent(entry) => bounds.entry(entry).or_default().1 += 1,
+            PlaysNote::Acknowledged(entry) => reported.entry(entry).or_default().acknowledged += 1,
+            PlaysNote::Sent(entry) => reported.entry(entry).or_default().sent += 1,
             PlaysNote::Stored(stored) => end = Some((index, stored)),
         }
     }
-    let (mut found, (index, stored)) = (Findings::default(), end.filter(|_| !bounds.is_empty())?);
-    for (entry, (acknowledged, sent)) in bounds {
-        found.judged();
-        let own = stored.iter().filter(|line| line.0 == entry);
-        let (seconds, plays) = own.fold((0, 0), |sum, line| (sum.0 + line.1, sum.1 + line.2));
-        if !(acknowledged..=sent).contains(&seconds) || plays != u32::from(seconds >= 30) {
+
+    let (index, stored) = end?;
+    if reported.is_empty() {
+        return None;
+    }
+
+    let mut findings = Findings::default();
+    for (entry, Reported { acknowledged, sent }) in reported {
+        findings.count_check();
+        let mut seconds = 0;
+        let mut plays = 0;
+        for &(stored_entry, stored_seconds, stored_plays) in &stored {
+            if stored_entry == entry {
+                seconds += stored_seconds;
+                plays += stored_plays;
+            }
+        }
+
+        let expected_plays = if seconds >= PLAY_SECS_MIN { 1 } else { 0 };
+        if !(acknowledged..=sent).contains(&seconds) || plays != expected_plays {
             let what = format!(
                 "entry {entry} has {seconds} s and {plays} plays; {sent} s were sent, and {acknowledged} s acknowledged"
             );
-            found.broken(what, [index]);
+            findings.violated(what, [index]);
         }
     }
-    Some(found.verdict("nothing was reported"))
+    Some(findings.verdict("nothing was reported"))
 }
 
 #[cfg(test)]
@@ -60,7 +89,7 @@ mod tests {
     use super::*;
     use crate::history::{Record, What};
 
-    fn noted(topic: &str, notes: &[impl serde::Serialize]) -> History {
+    fn history_of_notes(topic: &str, notes: &[impl serde::Serialize]) -> History {
         let records = notes.iter().map(|note| Record { at_ns: 0, what: What::note(topic, note) });
         History { records: records.collect() }
     }
@@ -70,7 +99,7 @@ mod tests {
         let judged = |heard: &str, has_dead| {
             let heard = SpeakersNote::Sounding(heard.chars().map(String::from).collect());
             let listed = SpeakersNote::Listed { sounding: vec!["a".into()], has_dead };
-            speakers(&noted(SPEAKERS, &[heard, listed])).expect("a verdict")
+            speakers(&history_of_notes(SPEAKERS, &[heard, listed])).expect("a verdict")
         };
         judged("a", false).assert_held();
         judged("", false).assert_broken("no speaker");
@@ -82,7 +111,7 @@ mod tests {
     fn a_lost_second_a_doubled_one_and_an_early_play_are_found() {
         let judged = |stored| {
             let notes = [PlaysNote::Sent(7), PlaysNote::Acknowledged(7), PlaysNote::Stored(stored)];
-            plays(&noted(PLAYS, &notes)).expect("a verdict")
+            plays(&history_of_notes(PLAYS, &notes)).expect("a verdict")
         };
         judged(vec![(7, 1, 0)]).assert_held();
         judged(vec![]).assert_broken("has 0 s");

@@ -1,34 +1,36 @@
-//! No failure but the sender's is heard in live sound, and afterwards the queue goes on where it
-//! was.
+//! Checks that only a failure of the sender is audible in live sound, and that the queue afterwards
+//! resumes where it was.
 
 use std::ops::RangeInclusive;
 
 use anyhow::{Result, ensure};
 
-/// A sender may be gone for 15 s. Its last push was a moment earlier, and the leader looks twice a
-/// second.
+/// A sender may be absent for 15 s. Its last push was a moment before it failed, and the leader
+/// checks twice a second.
 const RETURN_SECS: RangeInclusive<f64> = 14.0..=18.0;
 /// Listeners are sampled ten times a second, and commands take effect a moment after they are sent.
 const SHIFT_SECS_MAX: f64 = 2.0;
 
-/// What a listener heard of a run. Places are in seconds from the start of the queue.
+/// What a listener heard of a run. Positions are in seconds from the start of the queue.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LiveRun {
     /// For how long it was silent while only nodes and other listeners failed.
     pub silent_secs: f64,
-    /// From the sender's failure until the queue was heard again.
+    /// The time from the sender's failure until the queue was heard again.
     pub return_secs: f64,
     /// Where the queue was when the live sound started.
     pub stopped: f64,
-    /// Where it went on.
+    /// Where the queue resumed.
     pub resumed: f64,
 }
 
 impl LiveRun {
     pub fn check(&self) -> Result<()> {
         ensure!(self.silent_secs == 0.0, "a failure other than the sender's was heard: {self:?}");
+
         let is_in_time = RETURN_SECS.contains(&self.return_secs);
         ensure!(is_in_time, "the queue did not return 15 s after the sender: {self:?}");
+
         let shift = (self.resumed - self.stopped).abs();
         ensure!(shift <= SHIFT_SECS_MAX, "the queue did not go on where it was: {self:?}");
         Ok(())

@@ -1,40 +1,51 @@
-//! A login lasts until somebody ends it, whatever gets lost while its token rotates. From then on
-//! none of its tokens counts. What is forged never counts.
+//! Checks that a login lasts until somebody ends it, even if messages are lost while its token
+//! rotates. After that, none of its tokens is accepted. A forged token is never accepted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::verdict::{Findings, Verdict};
 use crate::history::{History, LoginStep, What};
 
-/// Judges a history.
+/// Checks a history.
 pub fn judge(history: &History) -> Verdict {
-    let mut found = Findings::default();
-    let (mut ending, mut ended) = (BTreeSet::new(), BTreeMap::new());
-    for (place, record) in history.records.iter().enumerate() {
+    let mut findings = Findings::default();
+    let mut ending = BTreeSet::new();
+    // By login: the first record that shows that it has ended.
+    let mut ended = BTreeMap::new();
+
+    for (position, record) in history.records.iter().enumerate() {
         let What::Login(login, step) = &record.what else { continue };
-        found.judged();
+        findings.count_check();
+
         match step {
-            LoginStep::Ending => drop(ending.insert(login)),
-            LoginStep::Refused(why) if !ending.contains(login) => found
-                .broken(format!("nobody ended login {login}, and it is refused: {why}"), [place]),
-            LoginStep::Refused(_) | LoginStep::Ended => drop(ended.entry(login).or_insert(place)),
+            LoginStep::Ending => {
+                ending.insert(login);
+            }
+            LoginStep::Refused(why) if !ending.contains(login) => findings.violated(
+                format!("nobody ended login {login}, and it is refused: {why}"),
+                [position],
+            ),
+            LoginStep::Refused(_) | LoginStep::Ended => {
+                ended.entry(login).or_insert(position);
+            }
             LoginStep::Taken => {
                 if let Some(end) = ended.get(login) {
-                    found.broken(
+                    findings.violated(
                         format!("login {login} is accepted after it was revoked"),
-                        [*end, place],
+                        [*end, position],
                     );
                 }
             }
             LoginStep::Deceived(what) => {
-                found.broken(format!("a node accepted {what} of login {login}"), [place])
+                findings.violated(format!("a node accepted {what} of login {login}"), [position])
             }
         }
     }
-    found.verdict("nobody logged in")
+
+    findings.verdict("nobody logged in")
 }
 
-/// Whether there is something to judge.
+/// Whether the history contains a login to check.
 pub fn is_told(history: &History) -> bool {
     history.records.iter().any(|record| matches!(record.what, What::Login(..)))
 }
@@ -51,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn a_login_counts_until_its_end_and_no_longer() {
+    fn a_login_is_valid_until_it_ends_and_no_longer() {
         let refused = || Refused("logged out".into());
         judged([Taken, Ending, Taken, Ended, refused()]).assert_held();
         judged([Taken, refused()]).assert_broken("nobody ended");

@@ -1,4 +1,4 @@
-//! What clients asked for and were told, request by request, and which requests are one command.
+//! Pairs each request of a history with its answer, and identifies the attempts of one command.
 
 use std::collections::BTreeMap;
 
@@ -8,14 +8,14 @@ use prost::Message;
 
 use crate::history::{Answer, Hex, History, Request, What};
 
-/// One request.
+/// One request and its answer.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Operation<'a> {
     pub client: &'a str,
     pub request: &'a Request,
-    /// The record that it was asked in.
+    /// The index of the request's record.
     pub invoked: usize,
-    /// The record that it was answered in, and the answer. None: nobody knows.
+    /// The index of the answer's record, and the answer. `None` if no answer was recorded.
     pub answered: Option<(usize, &'a Answer)>,
 }
 
@@ -23,6 +23,7 @@ pub(super) struct Operation<'a> {
 pub(super) fn operations(history: &History) -> Vec<Operation<'_>> {
     let mut operations: Vec<Operation<'_>> = Vec::new();
     let mut by_op = BTreeMap::new();
+
     for (record, what) in history.records.iter().map(|record| &record.what).enumerate() {
         match what {
             What::Invoked { client, op, request } => {
@@ -30,8 +31,8 @@ pub(super) fn operations(history: &History) -> Vec<Operation<'_>> {
                 operations.push(Operation { client, request, invoked: record, answered: None });
             }
             What::Answered { op, answer } => {
-                if let Some(&place) = by_op.get(op) {
-                    operations[place].answered.get_or_insert((record, answer));
+                if let Some(&index) = by_op.get(op) {
+                    operations[index].answered.get_or_insert((record, answer));
                 }
             }
             _ => {}
@@ -41,7 +42,8 @@ pub(super) fn operations(history: &History) -> Vec<Operation<'_>> {
 }
 
 impl Operation<'_> {
-    /// It was refused: it will never be served.
+    /// The record and the error code of the refusal, if the request was refused. A refused request
+    /// is never applied.
     pub fn refused(&self) -> Option<(usize, &str)> {
         match self.answered {
             Some((record, Answer::Refused { code })) => Some((record, code.as_str())),
@@ -49,24 +51,25 @@ impl Operation<'_> {
         }
     }
 
-    /// The records that show it.
+    /// The records of the request and of its answer.
     pub fn records(&self) -> impl Iterator<Item = usize> + use<> {
         [self.invoked].into_iter().chain(self.answered.map(|(record, _)| record))
     }
 }
 
-/// A command, whoever sent it how often: its tries have the same session, number, room and payload.
+/// Identifies a command. All its attempts have the same session, number, room and payload.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct CommandKey {
     pub session: Vec<u8>,
     pub number: u64,
     pub room: String,
-    /// Encoded anew, so that equal commands are equal bytes.
+    /// The command is encoded again, so that equal commands have equal bytes.
     payload: Vec<u8>,
 }
 
 impl CommandKey {
-    /// Of a request, if it is for a command. One that can't be decoded is equal to none in the log.
+    /// The key of a request, if it is a command. A command that cannot be decoded matches none in
+    /// the log.
     pub fn of_request(request: &Request) -> Option<Self> {
         let Request::Command { session, number, room, command } = request else { return None };
         let payload = Command::decode(command.0.as_slice())
@@ -74,7 +77,7 @@ impl CommandKey {
         Some(Self { session: session.0.clone(), number: *number, room: room.clone(), payload })
     }
 
-    /// Of a command in the log.
+    /// The key of a command in the log.
     pub fn of_logged(command: &RoomCommand) -> Self {
         Self {
             session: command.session.clone(),
@@ -84,7 +87,7 @@ impl CommandKey {
         }
     }
 
-    /// For people.
+    /// The command's name in findings.
     pub fn name(&self) -> String {
         let session = Hex(self.session.clone()).short();
         format!("command {} of session {session} in {}", self.number, self.room)

@@ -1,11 +1,10 @@
-//! Each room is linearizable: as if every command and every read had happened at one instant
-//! between its request and its answer.
+//! Checks that each room is linearizable: every command and every read appears to happen at one
+//! instant between its request and its answer.
 //!
-//! The log says in which order, so nothing has to be searched. It is an order that explains the
-//! answers ([`super::acknowledged`] holds them against it one by one), so what is left to judge is
-//! that it respects real time: what was answered before another request was sent comes before it. A
-//! read stands behind the event of the revision that it tells, and must tell all that this revision
-//! was.
+//! The log gives the order, so no search is needed. [`super::acknowledged`] checks that this order
+//! explains each answer. What remains is to check that it respects real time: a request that was
+//! answered before another was sent must come first. A read is ordered after the event of the
+//! revision that it returns, and must match the room at that revision.
 
 #[cfg(test)]
 mod against_search;
@@ -17,47 +16,52 @@ use super::replay::{Replay, RoomReplay};
 use super::verdict::{Findings, Verdict};
 use crate::history::{Answer, Digest, History, Request};
 
-/// Judges a history; `replay` is of the same one.
+/// Checks a history. `replay` must be the replay of the same history.
 pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
-    let mut found = Findings::default();
+    let mut findings = Findings::default();
     let operations = operations(history);
+
     let mut rooms: BTreeMap<String, Room> = BTreeMap::new();
-    commands(&operations, replay, &mut rooms);
+    add_commands(&operations, replay, &mut rooms);
     for operation in &operations {
         if let Some((room, read)) = Read::of(operation) {
             rooms.entry(room.to_owned()).or_default().reads.push(read);
         }
     }
+
     let unknown = RoomReplay::default();
     for (code, room) in &rooms {
         let replayed = replay.room(code).unwrap_or(&unknown);
-        room.in_log_order(code, &mut found);
-        room.reads_are_true(code, replayed, replay.open().is_none(), &mut found);
-        room.reads_are_current(code, &mut found);
-        room.reads_are_not_early(code, replayed, &mut found);
+        room.check_command_order(code, &mut findings);
+        room.check_read_contents(code, replayed, replay.open().is_none(), &mut findings);
+        room.check_nothing_is_stale(code, &mut findings);
+        room.check_no_read_of_the_future(code, replayed, &mut findings);
     }
+
     if let Some(why) = replay.open() {
-        found.open(why);
+        findings.inconclusive(why);
     }
-    found.verdict("no command and no read was answered")
+    findings.verdict("no command and no read was answered")
 }
 
 /// What clients did in one room.
 #[derive(Default)]
 struct Room {
-    /// In log order.
-    commands: Vec<Placed>,
-    /// In the order in which they were sent.
+    /// The commands, in log order.
+    commands: Vec<LoggedCommand>,
+    /// The reads, in the order in which they were sent.
     reads: Vec<Read>,
 }
 
-/// A command that is in the log. All its tries count as one: it was sent by the first and known to
-/// be done by the first answer.
-struct Placed {
+/// A command that is in the log. Its attempts count as one operation, from the first request to the
+/// first reply.
+struct LoggedCommand {
     name: String,
+    /// Its index among the steps of the replay.
     step: usize,
     /// The room's revision after it.
     revision: u64,
+    /// The record that first applied it.
     applied: usize,
     invoked: usize,
     answered: Option<usize>,
@@ -67,10 +71,19 @@ struct Placed {
 struct Read {
     client: String,
     revision: u64,
-    /// Of what it saw; none: there was no such room.
+    /// The digest of the room that it saw, or `None` if there was no such room.
     digest: Option<Digest>,
     invoked: usize,
     answered: usize,
+}
+
+/// A revision that a client learned from an answer. The derived order sorts by record first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Observation {
+    record: usize,
+    revision: u64,
+    /// The name of the operation that returned the revision.
+    source: String,
 }
 
 impl Read {
@@ -82,6 +95,7 @@ impl Read {
             Answer::NoRoom => (0, None),
             _ => return None,
         };
+
         let client = operation.client.to_owned();
         Some((
             room.as_str(),
@@ -94,26 +108,34 @@ impl Read {
     }
 }
 
-fn commands(operations: &[Operation<'_>], replay: &Replay<'_>, rooms: &mut BTreeMap<String, Room>) {
-    let mut tries: BTreeMap<CommandKey, (usize, Option<usize>)> = BTreeMap::new();
+/// Adds each command that a client sent and that is in the log to its room.
+fn add_commands(
+    operations: &[Operation<'_>],
+    replay: &Replay<'_>,
+    rooms: &mut BTreeMap<String, Room>,
+) {
+    // By command: the records of its first request and of its first reply.
+    let mut attempts: BTreeMap<CommandKey, (usize, Option<usize>)> = BTreeMap::new();
     for operation in operations {
         let Some(key) = CommandKey::of_request(operation.request) else { continue };
-        let (_, answered) = tries.entry(key).or_insert((operation.invoked, None));
+        let (_, answered) = attempts.entry(key).or_insert((operation.invoked, None));
         if let Some((record, Answer::Reply(_))) = operation.answered {
             *answered = Some(answered.map_or(record, |known| known.min(record)));
         }
     }
-    for (place, step) in replay.steps().iter().enumerate() {
+
+    for (index, step) in replay.steps().iter().enumerate() {
         let Some((command, reply)) = step.command().zip(step.reply()) else { continue };
-        // Where it first reached its room is where it happened; each command happens once.
+        // A command happens once, at the step where it first reached its room.
         if !step.reached_the_room() {
             continue;
         }
+
         let key = CommandKey::of_logged(command);
-        let Some((invoked, answered)) = tries.remove(&key) else { continue };
-        rooms.entry(command.room.clone()).or_default().commands.push(Placed {
+        let Some((invoked, answered)) = attempts.remove(&key) else { continue };
+        rooms.entry(command.room.clone()).or_default().commands.push(LoggedCommand {
             name: key.name(),
-            step: place,
+            step: index,
             revision: reply.revision,
             applied: step.record,
             invoked,
@@ -123,15 +145,15 @@ fn commands(operations: &[Operation<'_>], replay: &Replay<'_>, rooms: &mut BTree
 }
 
 impl Room {
-    /// What was answered before another one was sent stands before it in the log.
-    fn in_log_order(&self, code: &str, found: &mut Findings) {
-        // The one among those passed that was sent last.
-        let mut latest: Option<&Placed> = None;
+    /// Checks that a command that was answered before another was sent precedes it in the log.
+    fn check_command_order(&self, code: &str, findings: &mut Findings) {
+        // Among the commands so far, the one that was sent last.
+        let mut latest: Option<&LoggedCommand> = None;
         for command in &self.commands {
             if let Some(answered) = command.answered {
-                found.judged();
+                findings.count_check();
                 if let Some(later) = latest.filter(|later| later.invoked > answered) {
-                    found.broken(
+                    findings.violated(
                         format!(
                             "in {code}, {} was answered before {} was sent, but stands behind it in the log",
                             command.name, later.name
@@ -140,20 +162,28 @@ impl Room {
                     );
                 }
             }
+
             if latest.is_none_or(|latest| latest.invoked < command.invoked) {
                 latest = Some(command);
             }
         }
     }
 
-    /// A read tells what the room was at its revision.
-    fn reads_are_true(&self, code: &str, replayed: &RoomReplay, whole: bool, found: &mut Findings) {
+    /// Checks that each read matches the room at its revision.
+    fn check_read_contents(
+        &self,
+        code: &str,
+        replayed: &RoomReplay,
+        is_log_complete: bool,
+        findings: &mut Findings,
+    ) {
         for read in &self.reads {
-            found.judged();
+            findings.count_check();
             let Some(digest) = read.digest else { continue };
+
             if read.revision > replayed.last() {
-                if whole {
-                    found.broken(
+                if is_log_complete {
+                    findings.violated(
                         format!(
                             "{} of {code} tells more than the log holds, {}",
                             read.name(),
@@ -163,7 +193,7 @@ impl Room {
                     );
                 }
             } else if replayed.digests.get(&read.revision) != Some(&digest) {
-                found.broken(
+                findings.violated(
                     format!("{} of {code} is not what the room was at that revision", read.name()),
                     [read.invoked, read.answered],
                 );
@@ -171,45 +201,66 @@ impl Room {
         }
     }
 
-    /// A read tells all that was known when it was sent; and a command that was sent after a read
-    /// was answered stands behind what the read told.
-    fn reads_are_current(&self, code: &str, found: &mut Findings) {
-        // Who knew of which revision when: (record, revision, who). Then the most that was known so
-        // far.
-        let mut known: Vec<(usize, u64, String)> = Vec::new();
-        known.extend(
-            self.commands
-                .iter()
-                .filter_map(|one| Some((one.answered?, one.revision, one.name.clone()))),
-        );
-        known.extend(self.reads.iter().map(|read| (read.answered, read.revision, read.name())));
-        known.sort();
-        for at in 1..known.len() {
-            if known[at].1 < known[at - 1].1 {
-                let (_, revision, who) = known[at - 1].clone();
-                (known[at].1, known[at].2) = (revision, who);
+    /// Lists all answers in order, each with the highest revision that any answer had returned by
+    /// then.
+    fn highest_observations(&self) -> Vec<Observation> {
+        let mut known = Vec::new();
+        for command in &self.commands {
+            if let Some(record) = command.answered {
+                known.push(Observation {
+                    record,
+                    revision: command.revision,
+                    source: command.name.clone(),
+                });
             }
         }
-        let before = |invoked: usize| known[..known.partition_point(|one| one.0 < invoked)].last();
         for read in &self.reads {
-            if let Some((at, revision, who)) =
-                before(read.invoked).filter(|known| known.1 > read.revision)
-            {
-                found.broken(
+            known.push(Observation {
+                record: read.answered,
+                revision: read.revision,
+                source: read.name(),
+            });
+        }
+        known.sort();
+
+        for at in 1..known.len() {
+            if known[at].revision < known[at - 1].revision {
+                known[at].revision = known[at - 1].revision;
+                known[at].source = known[at - 1].source.clone();
+            }
+        }
+        known
+    }
+
+    /// Checks that neither a read nor a command returns a lower revision than any client knew when
+    /// it was sent.
+    fn check_nothing_is_stale(&self, code: &str, findings: &mut Findings) {
+        let known = self.highest_observations();
+        let before = |invoked: usize| {
+            let end = known.partition_point(|observation| observation.record < invoked);
+            known[..end].last()
+        };
+
+        for read in &self.reads {
+            let newer = before(read.invoked).filter(|known| known.revision > read.revision);
+            if let Some(Observation { record: at, revision, source }) = newer {
+                findings.violated(
                     format!(
-                        "{} of {code} is stale: {who} had told of revision {revision} before it was sent",
+                        "{} of {code} is stale: {source} had told of revision {revision} before it was sent",
+
                         read.name()
                     ),
                     [*at, read.invoked, read.answered],
                 );
             }
         }
+
         for command in &self.commands {
-            let known = before(command.invoked).filter(|known| known.1 > command.revision);
-            if let Some((at, revision, who)) = known {
-                found.broken(
+            let newer = before(command.invoked).filter(|known| known.revision > command.revision);
+            if let Some(Observation { record: at, revision, source }) = newer {
+                findings.violated(
                     format!(
-                        "{} was sent after {who} had told of revision {revision} of {code}, but led to revision {}",
+                        "{} was sent after {source} had told of revision {revision} of {code}, but led to revision {}",
                         command.name, command.revision
                     ),
                     [*at, command.invoked, command.applied],
@@ -218,24 +269,31 @@ impl Room {
         }
     }
 
-    /// A read tells nothing that was not sent yet when it was answered.
-    fn reads_are_not_early(&self, code: &str, replayed: &RoomReplay, found: &mut Findings) {
-        let sent: BTreeMap<usize, &Placed> =
-            self.commands.iter().map(|one| (one.step, one)).collect();
-        // Up to each revision: the command among its events that was sent last.
-        let mut latest: Vec<(u64, &Placed)> = Vec::new();
+    /// Checks that no read shows the effect of a command that was sent after the read was answered.
+    fn check_no_read_of_the_future(
+        &self,
+        code: &str,
+        replayed: &RoomReplay,
+        findings: &mut Findings,
+    ) {
+        let sent: BTreeMap<usize, &LoggedCommand> =
+            self.commands.iter().map(|command| (command.step, command)).collect();
+
+        // For each revision, the command that was sent last among those that led up to it.
+        let mut latest: Vec<(u64, &LoggedCommand)> = Vec::new();
         for (revision, (_, step)) in &replayed.events {
             let Some(command) = sent.get(step) else { continue };
             if latest.last().is_none_or(|(_, latest)| latest.invoked < command.invoked) {
                 latest.push((*revision, command));
             }
         }
+
         for read in &self.reads {
             let until = latest.partition_point(|(revision, _)| *revision <= read.revision);
             let early =
                 latest[..until].last().filter(|(_, command)| command.invoked > read.answered);
             if let Some((_, command)) = early {
-                found.broken(
+                findings.violated(
                     format!(
                         "{} of {code} was answered before {} was sent, and tells of it",
                         read.name(),
@@ -252,7 +310,7 @@ impl Room {
 mod tests {
     use jam_proto::command::Command;
 
-    use super::super::story::{ROOM, Story, TRACK, said};
+    use super::super::story::{ROOM, Story, TRACK, reply_answer};
     use super::*;
 
     fn verdict(story: &Story) -> Verdict {
@@ -267,43 +325,49 @@ mod tests {
     fn overlapping_commands_and_reads_hold() {
         let mut story = Story::begin();
         story.read("cat");
-        let (a, b) = (story.next("ann", enqueue()), story.next("bob", enqueue()));
+        let a = story.next("ann", enqueue());
+        let b = story.next("bob", enqueue());
         let asked = [story.send("ann", &a), story.send("bob", &b)];
         let read = story.ask("cat", Request::Read { room: ROOM.to_owned() });
-        let second = story.take(&b);
+
+        let second = story.commit_command(&b);
         let seen = story.room();
-        let first = story.take(&a);
-        story.answer(asked[0], said(&first));
+        let first = story.commit_command(&a);
+
+        story.answer(asked[0], reply_answer(&first));
         story.answer(read, seen);
-        story.answer(asked[1], said(&second));
+        story.answer(asked[1], reply_answer(&second));
         story.read("cat");
-        // A client that gave up, and a retry that was answered.
+
+        // A client gives up on a request, and its retry is answered.
         let c = story.next("ann", enqueue());
         story.send("ann", &c);
-        let reply = story.take(&c);
+        let reply = story.commit_command(&c);
         story.read("cat");
         let again = story.send("ann", &c);
-        story.take(&c);
-        story.answer(again, said(&reply));
+        story.commit_command(&c);
+        story.answer(again, reply_answer(&reply));
         verdict(&story).assert_held();
     }
 
     #[test]
-    fn the_log_against_real_time() {
+    fn a_log_order_that_contradicts_real_time_is_a_violation() {
         let mut story = Story::begin();
-        let (a, b) = (story.next("ann", enqueue()), story.next("bob", enqueue()));
-        // Ann is told at once, although her command is committed later.
+        let a = story.next("ann", enqueue());
+        let b = story.next("bob", enqueue());
+
+        // Ann gets her reply at once, although her command is committed later.
         let op = story.send("ann", &a);
         let mut early = story.clone();
         let reply = {
-            early.take(&b);
-            early.take(&a)
+            early.commit_command(&b);
+            early.commit_command(&a)
         };
-        story.answer(op, said(&reply));
+        story.answer(op, reply_answer(&reply));
         let op = story.send("bob", &b);
-        let reply = story.take(&b);
-        story.take(&a);
-        story.answer(op, said(&reply));
+        let reply = story.commit_command(&b);
+        story.commit_command(&a);
+        story.answer(op, reply_answer(&reply));
         let verdict = verdict(&story);
         verdict.assert_broken(
             "was answered before command 1 of session 62626262… in ABCD-EFGH-JKMN was sent",
@@ -312,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_read() {
+    fn a_stale_read_is_a_violation() {
         let mut story = Story::begin();
         let old = story.room();
         story.enqueue("ann");
@@ -322,12 +386,12 @@ mod tests {
     }
 
     #[test]
-    fn reads_that_go_back() {
+    fn a_read_older_than_an_earlier_read_is_a_violation() {
         let mut story = Story::begin();
         let old = story.room();
         let command = story.next("ann", enqueue());
         story.send("ann", &command);
-        story.take(&command);
+        story.commit_command(&command);
         story.read("cat");
         let op = story.ask("dan", Request::Read { room: ROOM.to_owned() });
         story.answer(op, old);
@@ -336,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn a_room_that_is_not_there_yet() {
+    fn a_read_that_misses_an_existing_room_is_a_violation() {
         let mut story = Story::begin();
         let op = story.ask("cat", Request::Read { room: ROOM.to_owned() });
         story.answer(op, Answer::NoRoom);
@@ -344,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_of_the_future() {
+    fn a_read_of_the_future_is_a_violation() {
         let mut story = Story::begin();
         let mut later = story.clone();
         later.enqueue("ann");
@@ -355,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_of_what_never_was() {
+    fn a_read_of_a_state_that_never_existed_is_a_violation() {
         let mut story = Story::begin();
         let mut other = story.clone();
         other.submit("ann", Command::Rename { name: "Saturday".to_owned() });

@@ -1,18 +1,18 @@
-//! After an outage, a room has played nothing to nobody, and has not set back a listener that
-//! played on.
+//! Checks that an outage neither skips music that nobody heard, nor sets back a listener that kept
+//! playing.
 
 use anyhow::{Result, ensure};
 
-/// What a failover may take from the music.
+/// How much music a failover may skip.
 const FAILOVER_SECS: f64 = 10.0;
-/// How long a room plays on after its last listener has gone.
+/// How long a room keeps playing after its last listener has gone.
 const IDLE_SECS: f64 = 60.0;
-/// Without a listener, what the log and the clock files do not know is repeated.
+/// Without a listener, the room repeats the music that neither the log nor the clock files cover.
 const REPEATED_SECS_MAX: f64 = 15.0;
-/// A listener that ran out of songs is placed by reports that come once a second.
+/// The position of a listener that ran out of songs is known from reports that come once a second.
 const SETBACK_SECS_MAX: f64 = 3.0;
 
-/// Places in a room's queue, in seconds from its start.
+/// The positions of a room around one outage, in seconds from the start of its queue.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Outage {
     /// Where the room was when the outage began.
@@ -21,9 +21,9 @@ pub(crate) struct Outage {
     pub heard: Option<f64>,
     /// Where the room was afterwards.
     pub resumed: f64,
-    /// For how long a listener had heard it again by then, at most.
+    /// The longest time for which a listener had been hearing the room again by then.
     pub heard_since: f64,
-    /// For how long it had a leader again, but no listener.
+    /// For how long the room had a leader again, but no listener.
     pub idle: f64,
 }
 
@@ -33,6 +33,7 @@ impl Outage {
         let unheard = self.resumed - heard_until - self.heard_since;
         let explained = FAILOVER_SECS + self.idle.min(IDLE_SECS);
         ensure!(unheard <= explained, "{unheard:.0} s of music were played to nobody: {self:?}");
+
         let setback = heard_until - self.resumed;
         match self.heard {
             Some(_) => ensure!(

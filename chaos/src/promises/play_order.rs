@@ -1,4 +1,4 @@
-//! After each control, a room has the same current song and the same songs ahead as the reference
+//! Checks that after each control, a room has the same current and upcoming songs as the reference
 //! player.
 //!
 //! Songs without a copy are passed over while their source is offline or does not answer. The
@@ -19,11 +19,12 @@ use super::verdict::{Findings, Verdict};
 use crate::history::History;
 
 pub(crate) const TOPIC: &str = "djs";
-/// A counter.
+/// The name of a counter.
 pub(crate) const COMPARED: &str = "room played as the reference";
-/// The longest that a control may take after all is healed.
+/// The longest that a control may take after all faults are healed.
 const CONTROL_NS_MAX: i64 = 15_000_000_000;
-/// Half of a DJ's song, which is the least that is left of it.
+/// A smaller leap of shared time cannot end a song, because at least this much (half of it) is
+/// always left.
 const LEAP_SECS_MIN: i64 = 180;
 
 /// What the DJs record.
@@ -34,11 +35,11 @@ pub(crate) enum Step {
         control: String,
         at_ns: i64,
     },
-    /// One attempt of a call.
+    /// One attempt of a call failed.
     Failed {
         error: String,
     },
-    /// The current song, and all that follow.
+    /// The current and upcoming songs of the reference (`expected`) and of the room (`shown`).
     Compared {
         expected: Vec<String>,
         shown: Vec<String>,
@@ -49,6 +50,7 @@ pub(crate) enum Step {
     },
 }
 
+/// Whether the DJs ran.
 pub(crate) fn is_told(history: &History) -> bool {
     history.notes::<Step>(TOPIC).next().is_some()
 }
@@ -60,13 +62,16 @@ pub(crate) fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
     check(steps, |room, records| had_outage(replay, room, records))
 }
 
-/// Leaves out what follows a leap of shared time, until the DJs go to another room. `leaps` are
-/// records, in order.
+/// Leaves out the steps after a leap of shared time, until the DJs move to another room. `leaps`
+/// are record indexes, in order.
 fn without_leaps(
     steps: impl Iterator<Item = (usize, Step)>,
     leaps: impl Iterator<Item = usize>,
 ) -> impl Iterator<Item = (usize, Step)> {
-    let (mut leaps, mut current, mut has_leapt) = (leaps.peekable(), String::new(), false);
+    let mut leaps = leaps.peekable();
+    let mut current = String::new();
+    let mut has_leapt = false;
+
     steps.filter(move |(index, step)| {
         while leaps.next_if(|leap| leap < index).is_some() {
             has_leapt = true;
@@ -74,18 +79,24 @@ fn without_leaps(
         if let Step::Sent { room, .. } = step
             && *room != current
         {
-            (current, has_leapt) = (room.clone(), false);
+            current = room.clone();
+            has_leapt = false;
         }
         !has_leapt
     })
 }
 
+/// Whether the source was offline, or the room's order had unavailable songs, at any time during
+/// `records`.
 fn had_outage(replay: &Replay<'_>, room: &str, records: Range<usize>) -> bool {
-    let (mut is_offline, mut lacks_songs) = (false, false);
+    let mut is_offline = false;
+    let mut lacks_songs = false;
+
     for step in replay.steps().iter().take_while(|step| step.record < records.end) {
         if step.record >= records.start && (is_offline || lacks_songs) {
             break;
         }
+
         let Some(Op::Library(change)) = &step.op else { continue };
         match &change.kind {
             Some(Kind::SetSource(source)) => is_offline = !source.online,
@@ -93,43 +104,66 @@ fn had_outage(replay: &Replay<'_>, room: &str, records: Range<usize>) -> bool {
                 is_offline = claim.set.as_ref().is_some_and(|source| !source.online);
             }
             Some(Kind::ChangeOrder(change)) if change.room == room => {
-                lacks_songs = change.excerpt.as_ref().map_or(lacks_songs, |it| it.unavailable > 0);
+                if let Some(excerpt) = &change.excerpt {
+                    lacks_songs = excerpt.unavailable > 0;
+                }
             }
             _ => {}
         }
     }
+
     is_offline || lacks_songs
+}
+
+/// A control that was sent, and whose result has not been compared yet.
+struct Pending {
+    record: usize,
+    room: String,
+    control: String,
+    sent_ns: i64,
 }
 
 fn check(
     steps: impl Iterator<Item = (usize, Step)>,
     had_outage: impl Fn(&str, Range<usize>) -> bool,
 ) -> Verdict {
-    let (mut found, mut pending, mut last_error) = (Findings::default(), None, String::new());
+    let mut findings = Findings::default();
+    let mut pending = None;
+    let mut last_error = String::new();
+
     for (index, step) in steps {
         match step {
             Step::Sent { room, control, at_ns } => {
-                (pending, last_error) = (Some((index, room, control, at_ns)), String::new());
+                pending = Some(Pending { record: index, room, control, sent_ns: at_ns });
+                last_error = String::new();
             }
             Step::Failed { error } => last_error = format!("; the last error was: {error}"),
-            Step::Compared { expected, shown } => match pending.take() {
-                _ if expected == shown => found.judged(),
-                Some((sent, room, control, _)) if !had_outage(&room, sent..index) => found.broken(
-                    format!("after {control}, {room} has {shown:?} and the reference {expected:?}{last_error}"),
-                    [sent, index],
-                ),
-                _ => {}
-            },
+            Step::Compared { expected, shown } => {
+                // A difference is excused if there was an outage during the control.
+                let answered = pending.take();
+                if expected == shown {
+                    findings.count_check();
+                } else if let Some(Pending { record, room, control, .. }) = answered
+                    && !had_outage(&room, record..index)
+                {
+                    let message = format!(
+                        "after {control}, {room} has {shown:?} and the reference {expected:?}{last_error}"
+                    );
+                    findings.violated(message, [record, index]);
+                }
+            }
             Step::Ended { healed_ns, at_ns } => {
-                if let Some((sent, room, control, sent_ns)) = pending.take()
+                if let Some(Pending { record, room, control, sent_ns }) = pending.take()
                     && at_ns - sent_ns.max(healed_ns) > CONTROL_NS_MAX
                 {
-                    found.broken(format!("{control} never took effect in {room}{last_error}"), [sent, index]);
+                    let message = format!("{control} never took effect in {room}{last_error}");
+                    findings.violated(message, [record, index]);
                 }
             }
         }
     }
-    found.verdict("no control was compared with the reference")
+
+    findings.verdict("no control was compared with the reference")
 }
 
 #[cfg(test)]
@@ -146,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn other_songs_and_stuck_controls_are_found() {
+    fn different_songs_and_stuck_controls_are_violations() {
         let ended = |healed_ns| Step::Ended { healed_ns, at_ns: CONTROL_NS_MAX + 1 };
         verdict(compared("1"), false).assert_held();
         verdict(compared("2"), false).assert_broken("after Skip");

@@ -1,5 +1,5 @@
-//! Each acknowledged edit of a playlist is applied exactly once, whoever else edits it and
-//! whichever node fails.
+//! Checks that each acknowledged edit of a playlist is applied exactly once, despite concurrent
+//! editors and failing nodes.
 //!
 //! The checker replays the acknowledged edits on a plain vector, in the order of their revisions.
 //! Every read must show that vector.
@@ -30,7 +30,7 @@ pub(crate) enum Step {
         editor: String,
         why: String,
     },
-    /// Each entry with who added it.
+    /// A read of the playlist. Each entry is a pair of its id and the user who added it.
     Read {
         revision: u64,
         entries: Vec<(u32, String)>,
@@ -44,87 +44,132 @@ pub(crate) enum Edit {
     Move { entry: u32, before: u32 },
 }
 
+/// An edit that has not been answered yet.
+struct PendingEdit {
+    record: usize,
+    /// The highest revision that had been acknowledged when the edit was sent.
+    floor: u64,
+}
+
+/// An acknowledged edit or a read, to be replayed on the model.
+struct Observed {
+    revision: u64,
+    record: usize,
+    step: Step,
+}
+
+/// The expected playlist.
 #[derive(Default)]
 struct Model {
+    /// Pairs of an entry's id and the user who added it.
     entries: Vec<(u32, String)>,
-    /// What followed each removed entry.
+    /// For each removed entry, the entry that followed it, or 0 if it was the last.
     successors: BTreeMap<u32, u32>,
 }
 
+/// Whether the editors ran.
 pub(crate) fn is_told(history: &History) -> bool {
     history.notes::<Step>(TOPIC).next().is_some()
 }
 
 pub(crate) fn judge(history: &History) -> Verdict {
-    let mut found = Findings::default();
-    let (mut under_way, mut acknowledged, mut timeline) = (BTreeMap::new(), 0, Vec::new());
+    let mut findings = Findings::default();
+    let mut under_way = BTreeMap::new();
+    let mut acknowledged = 0;
+    let mut timeline = Vec::new();
+
     for (index, step) in history.notes::<Step>(TOPIC) {
         match &step {
-            Step::Asked { editor } => drop(under_way.insert(editor.clone(), (index, acknowledged))),
-            Step::Refused { editor, why } => {
-                found.broken(format!("an edit by {editor} was refused: {why}"), [index])
+            Step::Asked { editor } => {
+                under_way
+                    .insert(editor.clone(), PendingEdit { record: index, floor: acknowledged });
             }
-            Step::Read { revision, .. } => timeline.push(((*revision, true, index), step)),
+            Step::Refused { editor, why } => {
+                findings.violated(format!("an edit by {editor} was refused: {why}"), [index])
+            }
+            Step::Read { revision, .. } => {
+                timeline.push(Observed { revision: *revision, record: index, step });
+            }
             Step::Done { editor, revision, .. } => {
-                if let Some((asked, floor)) =
-                    under_way.remove(editor).filter(|(_, floor)| revision <= floor)
+                if let Some(PendingEdit { record, floor }) = under_way.remove(editor)
+                    && *revision <= floor
                 {
-                    found.broken(
+                    findings.violated(
                         format!("an edit got revision {revision} after {floor} was acknowledged"),
-                        [asked, index],
+                        [record, index],
                     );
                 }
+
                 acknowledged = acknowledged.max(*revision);
-                timeline.push(((*revision, false, index), step));
+                timeline.push(Observed { revision: *revision, record: index, step });
             }
         }
     }
+
     // An edit that was never answered may be in any later read.
-    let settled_until = under_way.values().map(|(asked, _)| *asked).min().unwrap_or(usize::MAX);
-    timeline.sort_by_key(|(order, _)| *order);
+    let settled_until = under_way.values().map(|edit| edit.record).min().unwrap_or(usize::MAX);
+    check_reads(timeline, settled_until, &mut findings);
+    findings.verdict("nobody read the playlist")
+}
+
+/// Replays the edits in the order of their revisions, and compares each read before the record
+/// `settled_until` with the result. Stops at the first difference.
+fn check_reads(mut timeline: Vec<Observed>, settled_until: usize, findings: &mut Findings) {
+    // The reads of a revision follow the edit that created it.
+    timeline.sort_by_key(|observed| {
+        let is_read = matches!(observed.step, Step::Read { .. });
+        (observed.revision, is_read, observed.record)
+    });
+
     let mut model = Model::default();
-    for ((revision, _, index), step) in timeline {
+    for Observed { revision, record, step } in timeline {
         match step {
-            Step::Done { editor, edit, first_entry, .. } => {
-                model.apply(edit, (first_entry, editor))
-            }
-            Step::Read { entries, .. } if index < settled_until => {
-                found.judged();
+            Step::Done { editor, edit, first_entry, .. } => model.apply(edit, first_entry, editor),
+            Step::Read { entries, .. } if record < settled_until => {
+                findings.count_check();
                 if entries != model.entries {
                     let expected = &model.entries;
-                    found.broken(format!("revision {revision} has {entries:?}, but the acknowledged edits give {expected:?}"), [index]);
+                    let message = format!(
+                        "revision {revision} has {entries:?}, but the acknowledged edits give {expected:?}"
+                    );
+                    findings.violated(message, [record]);
                     break;
                 }
             }
             _ => {}
         }
     }
-    found.verdict("nobody read the playlist")
 }
 
 impl Model {
-    fn apply(&mut self, edit: Edit, added: (u32, String)) {
+    /// Applies an edit. Only an `Add` uses `new_entry` and `editor`.
+    fn apply(&mut self, edit: Edit, new_entry: u32, editor: String) {
         match edit {
-            Edit::Add { before } => self.entries.insert(self.position(before), added),
+            Edit::Add { before } => self.entries.insert(self.position(before), (new_entry, editor)),
             Edit::Remove { entry } => {
                 let Some(at) = self.index_of(entry) else { return };
                 self.entries.remove(at);
-                self.successors.insert(entry, self.entries.get(at).map_or(0, |next| next.0));
+                let successor = self.entries.get(at).map_or(0, |(id, _)| *id);
+                self.successors.insert(entry, successor);
             }
             Edit::Move { entry, before } => {
-                let (Some(from), to) = (self.index_of(entry), self.position(before)) else {
-                    return;
-                };
+                let Some(from) = self.index_of(entry) else { return };
+                let to = self.position(before);
+
                 let moved = self.entries.remove(from);
-                self.entries.insert(to - usize::from(from < to), moved);
+                // The removal has shifted all later entries down by one.
+                let to = if from < to { to - 1 } else { to };
+                self.entries.insert(to, moved);
             }
         }
     }
 
     fn index_of(&self, entry: u32) -> Option<usize> {
-        self.entries.iter().position(|it| it.0 == entry)
+        self.entries.iter().position(|(id, _)| *id == entry)
     }
 
+    /// The index at which to insert ahead of the entry `before`. If that entry was removed, its
+    /// successor stands in for it. Without one, the index is the end.
     fn position(&self, before: u32) -> usize {
         let chain =
             std::iter::successors(Some(before), |entry| self.successors.get(entry).copied());
@@ -140,7 +185,7 @@ mod tests {
     use super::*;
     use crate::history::{Record, What};
 
-    /// Two adds, the second one ahead of the first, and then a read.
+    /// Checks two adds, of which the second is inserted ahead of the first, and then a read.
     fn judged(revisions: [u64; 2], read: &[u32]) -> Verdict {
         let editor = || "ann".to_owned();
         let add = |(before, revision)| {

@@ -1,5 +1,5 @@
-//! Things go on: with a healthy majority commands are acknowledged, however broken the rest is; and
-//! once nothing is broken any more, all nodes and all watchers come to the same.
+//! Checks liveness. While a majority is healthy, commands are acknowledged, however broken the
+//! other nodes are. Once all faults are healed, all nodes and watchers converge.
 
 mod together;
 
@@ -10,60 +10,67 @@ use super::stalls::Stalls;
 use super::verdict::{Findings, Verdict};
 use crate::history::{Answer, History, Phase};
 
-/// How long things may take.
+/// The limits on how long progress may take.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// From when commands are waiting, until one is acknowledged, ns of true time.
+    /// How long requests may wait before one is acknowledged, in ns of true time.
     pub acknowledged_ns: i64,
-    /// From the end of all faults, until everybody has what was committed by then, ns of true time.
+    /// How long nodes and watchers may take to catch up once all faults are healed, in ns of true
+    /// time.
     pub together_ns: i64,
 }
 
 impl Default for Bounds {
     fn default() -> Self {
-        // A client that lost its node finds the next one within some seconds; a node that was away
-        // takes a snapshot.
+        // A client that lost its node needs a few seconds to find another, and a node that was away
+        // has to install a snapshot.
         Self { acknowledged_ns: 10_000_000_000, together_ns: 20_000_000_000 }
     }
 }
 
-/// Judges a history; `replay` is of the same one.
+/// Checks a history. `replay` must be the replay of the same history.
 pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict {
-    let mut found = Findings::default();
+    let mut findings = Findings::default();
     let healed = history.phase(Phase::Healed);
+
     match history.phase(Phase::Liveness) {
         Some((begin, _)) => {
             let end = healed.map_or(history.records.len(), |(healed, _)| healed);
-            acknowledged(history, begin, end, bounds, &mut found);
+            check_acknowledged(history, begin, end, bounds, &mut findings);
         }
-        None => found.open("the run had no phase that requires progress"),
+        None => findings.inconclusive("the run had no phase that requires progress"),
     }
+
     match healed {
-        Some((place, healed_ns)) => {
-            together::judge(history, replay, place, healed_ns, bounds, &mut found)
+        Some((record, healed_ns)) => {
+            together::judge(history, replay, record, healed_ns, bounds, &mut findings)
         }
-        None => found.open("the run was never healed"),
+        None => findings.inconclusive("the run was never healed"),
     }
-    found.verdict("no progress was required")
+
+    findings.verdict("no progress was required")
 }
 
-/// Between two records, no command waits for longer than the bound without any being acknowledged.
-fn acknowledged(
+/// Checks that between the records `begin` and `end`, requests never wait longer than the bound
+/// without any being acknowledged.
+fn check_acknowledged(
     history: &History,
     begin: usize,
     end: usize,
     bounds: &Bounds,
-    found: &mut Findings,
+    findings: &mut Findings,
 ) {
-    let (operations, stalls) = (operations(history), Stalls::of(history));
+    let operations = operations(history);
+    let stalls = Stalls::of(history);
     let at_ns = |record: usize| history.records[record].at_ns;
     let begin_ns = at_ns(begin);
     let end_ns = if end < history.records.len() { at_ns(end) } else { history.end_ns() };
+
     let mut asked: Vec<usize> =
-        operations.iter().map(|one| one.invoked).filter(|&at| at < end).collect();
+        operations.iter().map(|operation| operation.invoked).filter(|&at| at < end).collect();
     let mut done: Vec<usize> = operations
         .iter()
-        .filter_map(|one| match one.answered {
+        .filter_map(|operation| match operation.answered {
             Some((record, Answer::Reply(_) | Answer::Opened | Answer::Stored)) => Some(record),
             _ => None,
         })
@@ -71,22 +78,27 @@ fn acknowledged(
         .collect();
     asked.sort_unstable();
     done.sort_unstable();
+
     let mut since = begin;
-    let mut judged = false;
+    let mut was_any_acknowledged = false;
     for next in done.iter().copied().map(Some).chain([None]) {
-        // What waits: what was asked for since. Clients ask again and again, so whatever waited
-        // before is asked for again too.
-        let from = asked[asked.partition_point(|&one| one < since)..].first();
+        // The wait starts with the first request after the last acknowledgement. Clients keep
+        // retrying, so an older request that still waits is sent again too.
+        let from = asked[asked.partition_point(|&record| record < since)..].first();
         let until_ns = next.map_or(end_ns, at_ns);
         if let Some(&from) = from.filter(|&&from| next.is_none_or(|next| from < next)) {
-            judged |= next.is_some();
+            was_any_acknowledged |= next.is_some();
             let from_ns = at_ns(from).max(begin_ns);
             let waited_ns = until_ns - from_ns;
             let (stalled, cost_ns) = stalls.within(from_ns, until_ns);
+
             if waited_ns > bounds.acknowledged_ns && waited_ns - cost_ns <= bounds.acknowledged_ns {
-                found.open(stood_still(stalled, "while commands waited to be acknowledged"));
+                findings.inconclusive(stall_reason(
+                    stalled,
+                    "while commands waited to be acknowledged",
+                ));
             } else if waited_ns > bounds.acknowledged_ns {
-                found.broken(
+                findings.violated(
                     format!(
                         "nothing was acknowledged for {} with a healthy majority; {} is the limit",
                         millis(waited_ns),
@@ -98,15 +110,18 @@ fn acknowledged(
         }
         since = next.unwrap_or(end);
     }
-    if judged {
-        found.judged();
+
+    if was_any_acknowledged {
+        findings.count_check();
     } else {
-        found.open("nothing was asked for and acknowledged while a healthy majority was there");
+        findings.inconclusive(
+            "nothing was asked for and acknowledged while a healthy majority was there",
+        );
     }
 }
 
-/// Why something can't be told of a machine that stood still.
-fn stood_still(stalls: usize, when: &str) -> String {
+/// The reason why a check is inconclusive when the test machine itself stalled.
+fn stall_reason(stalls: usize, when: &str) -> String {
     let times = if stalls == 1 { "once" } else { &format!("{stalls} times") };
     format!("the machine itself stalled {times} {when}")
 }
@@ -135,7 +150,7 @@ mod tests {
         story
     }
 
-    /// All get what was missed, and the run goes on for a while.
+    /// Lets the run continue for long enough that everybody can catch up.
     fn end(story: &mut Story) {
         story.wait_ms(15_000);
         story.enqueue("ann");
@@ -146,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_goes_on_holds() {
+    fn a_run_that_makes_progress_holds() {
         let mut story = story();
         story.install(3);
         end(&mut story);
@@ -154,10 +169,11 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_acknowledged() {
+    fn missing_or_late_acknowledgements_are_violations() {
         let mut story = story();
         story.install(3);
         end(&mut story);
+
         let mut slow = story.clone();
         let (begin, _) = story.history.phase(Phase::Liveness).expect("it began");
         for record in &mut story.history.records[begin..] {
@@ -166,7 +182,8 @@ mod tests {
             }
         }
         verdict(&story).assert_broken("nothing was acknowledged for 18");
-        // Acknowledged, but late.
+
+        // The commands are acknowledged, but too late.
         let answered =
             |record: &crate::history::Record| matches!(record.what, What::Answered { .. });
         let first =
@@ -178,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_that_stood_still_tells_nothing() {
+    fn a_long_stall_of_the_machine_is_inconclusive() {
         let mut story = story();
         story.install(3);
         end(&mut story);
@@ -188,6 +205,7 @@ mod tests {
                 *answer = Answer::Unknown;
             }
         }
+
         let stall = |from_s: i64, until_s: i64| {
             let [from_ns, until_ns] = [from_s, until_s].map(|at| begin_ns + at * 1_000_000_000);
             What::Stalled { from_ns, until_ns }
@@ -200,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_stays_behind() {
+    fn a_node_that_stays_behind_is_a_violation() {
         let mut story = story();
         end(&mut story);
         verdict(&story).assert_broken(
@@ -209,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_stops_following_later() {
+    fn a_node_that_stops_following_later_is_a_violation() {
         let mut story = story();
         story.install(3);
         story.isolate(3);
@@ -218,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_watcher_that_stays_behind() {
+    fn a_watcher_that_stays_behind_is_a_violation() {
         let mut story = story();
         story.install(3);
         end(&mut story);
@@ -230,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn states_that_differ_in_the_end() {
+    fn different_final_states_are_a_violation() {
         let mut story = story();
         story.install(3);
         end(&mut story);
@@ -243,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_tried_is_no_pass() {
+    fn a_run_without_the_required_phases_is_inconclusive() {
         let story = Story::begin();
         verdict(&story).assert_open("no phase that requires progress");
         verdict(&story).assert_open("never healed");

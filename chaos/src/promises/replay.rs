@@ -1,9 +1,9 @@
-//! The committed log of a run, and what it makes of the rooms: the model that the nodes and their
-//! clients are held against.
+//! Reconstructs the committed log of a run and the rooms that result from it. This is the model
+//! that nodes and clients are compared with.
 //!
-//! The log is what the nodes applied, put together from all of them. It is replayed by the same
-//! [`Shard`] that the nodes run. So a rule that the shard itself could break (nothing twice, stamps
-//! that rise) is judged by its own means, never by what the shard says of itself.
+//! The log is merged from the entries that all nodes applied, and is replayed by the same [`Shard`]
+//! that the nodes run. So a rule that the shard itself could break, such as applying nothing twice
+//! or assigning rising stamps, must be checked independently of what the shard reports.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,9 +25,11 @@ pub struct Replay<'a> {
     log: BTreeMap<u64, Committed<'a>>,
     changed: Vec<Changed>,
     steps: Vec<Step>,
+    /// By session and command number: the indexes of the command's steps.
     commands: BTreeMap<(Vec<u8>, u64), Vec<usize>>,
     rooms: BTreeMap<String, RoomReplay>,
     digests: BTreeMap<u64, Digest>,
+    /// Why the replay stopped before the end of the log, if it did.
     open: Option<String>,
 }
 
@@ -36,53 +38,53 @@ pub struct Replay<'a> {
 pub struct Committed<'a> {
     /// The term that it was proposed in.
     pub term: u64,
-    /// What it holds.
+    /// The entry's content.
     pub entry: &'a Entry,
-    /// The record that it was applied first by.
+    /// The record that first applied it.
     pub record: usize,
 }
 
-/// One index that was applied as two different entries.
+/// A log index at which two different entries were applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Changed {
     /// Log index.
     pub index: u64,
-    /// The record of what was applied there.
+    /// The record of the earlier entry.
     pub before: usize,
-    /// And of what was applied there later.
+    /// The record of the later entry.
     pub after: usize,
 }
 
-/// What one `LogEntry` of a batch did. Their order is the order of everything.
+/// The effect of one `LogEntry` of a batch. The order of the steps is the cluster's total order.
 #[derive(Debug)]
 pub struct Step {
     /// Log index of its batch.
     pub index: u64,
     /// The record that applied the batch first.
     pub record: usize,
-    /// Its stamp, flicks.
+    /// Its stamp, in flicks.
     pub stamp: i64,
-    /// What it was to do; `None`: nothing.
+    /// Its operation, if it has one.
     pub op: Option<Op>,
-    /// What came of it.
+    /// The result of applying it.
     pub outcome: Outcome,
-    /// The events that it made: room and revision.
+    /// The events that it caused, as pairs of room code and revision.
     pub events: Vec<(String, u64)>,
-    /// Some room played a song right before it. Known of clock epochs only.
+    /// Whether any room was playing a song just before it. This is set only for clock epochs.
     pub mid_song: bool,
 }
 
-/// One room, all along the log.
+/// The history of one room over the whole log.
 #[derive(Debug, Default)]
 pub struct RoomReplay {
-    /// By revision: the event that led to it, and its step.
+    /// By revision: the event that created it, and the index of that event's step.
     pub events: BTreeMap<u64, (v1::Event, usize)>,
-    /// By revision, where a read or a watcher told what it saw: what the room was.
+    /// The room's digest at each revision that a read or a watcher saw.
     pub digests: BTreeMap<u64, Digest>,
 }
 
 impl<'a> Replay<'a> {
-    /// Puts the log of a history together, and replays it up to its first hole.
+    /// Merges the log from a history, and replays it up to its first hole.
     pub fn of(history: &'a History) -> Self {
         let mut replay = Self::default();
         for (record, what) in history.records.iter().map(|record| &record.what).enumerate() {
@@ -90,11 +92,14 @@ impl<'a> Replay<'a> {
                 replay.commit(*index, Committed { term: *term, entry, record });
             }
         }
-        let wanted = Wanted::of(history);
+
+        let wanted = WantedDigests::of(history);
         let mut shard = Shard::default();
         let log: Vec<(u64, Committed<'a>)> =
             replay.log.iter().map(|(&at, &entry)| (at, entry)).collect();
-        // Raft's log begins with the first membership, which no room hears of; at 0 in ours.
+
+        // Raft's log begins with the first membership, which affects no room. Jam's has it at index
+        // 0.
         let begin = log.first().map_or(0, |(first, _)| (*first).min(1));
         for (expected, (index, committed)) in (begin..).zip(log) {
             if index != expected {
@@ -112,8 +117,8 @@ impl<'a> Replay<'a> {
         replay
     }
 
-    /// A later entry at the same index is what the log came to: it takes the place of the one
-    /// before and of all behind it.
+    /// Adds an applied entry to the log. A different entry at a known index is the one that
+    /// prevailed, so it replaces the old entry and all entries after it.
     fn commit(&mut self, index: u64, committed: Committed<'a>) {
         match self.log.get(&index) {
             Some(known) if (known.term, known.entry) == (committed.term, committed.entry) => return,
@@ -126,12 +131,14 @@ impl<'a> Replay<'a> {
         self.log.insert(index, committed);
     }
 
+    /// Applies one Raft entry to the shard. Returns false if it cannot be decoded or needs an
+    /// unknown feature level.
     fn apply(
         &mut self,
         shard: &mut Shard,
         index: u64,
         committed: Committed<'_>,
-        wanted: &Wanted,
+        wanted: &WantedDigests,
     ) -> bool {
         if let Entry::Batch(bytes) = committed.entry {
             let Ok(batch) = LogBatch::decode(bytes.0.as_slice()) else { return false };
@@ -142,32 +149,36 @@ impl<'a> Replay<'a> {
                 self.step(shard, index, committed, entry, wanted);
             }
         }
+
         if wanted.digests.contains(&index) {
             self.digests.insert(index, Digest::of_shard(shard));
         }
         true
     }
 
+    /// Applies one entry of a batch, and records its effects as a step.
     fn step(
         &mut self,
         shard: &mut Shard,
         index: u64,
         Committed { term, record, .. }: Committed<'_>,
         entry: LogEntry,
-        wanted: &Wanted,
+        wanted: &WantedDigests,
     ) {
-        let mid_song =
-            matches!(entry.op, Some(Op::ClockEpoch(_))) && plays(shard, entry.proposed_stamp);
+        let mid_song = matches!(entry.op, Some(Op::ClockEpoch(_)))
+            && is_any_room_playing(shard, entry.proposed_stamp);
         let applied = shard.apply(term, &entry);
-        let place = self.steps.len();
+
+        let step_index = self.steps.len();
         let mut events = Vec::new();
-        for (code, made) in &applied.events {
+        for (code, new_events) in &applied.events {
             let room = self.rooms.entry(code.as_str().to_owned()).or_default();
-            for event in made {
+            for event in new_events {
                 let revision = event.revision.0;
-                room.events.insert(revision, (Event::to_wire(event), place));
+                room.events.insert(revision, (Event::to_wire(event), step_index));
                 events.push((code.as_str().to_owned(), revision));
             }
+
             let revision = shard.room(code).map_or(0, |room| room.revision().0);
             if wanted.rooms.contains(&(code.as_str().to_owned(), revision))
                 && let Some(now) = shard.room(code)
@@ -175,16 +186,18 @@ impl<'a> Replay<'a> {
                 room.digests.insert(revision, Digest::of_room(now));
             }
         }
+
         if let Some(Op::Command(command)) = &entry.op {
             let key = (command.session.clone(), command.number);
-            self.commands.entry(key).or_default().push(place);
+            self.commands.entry(key).or_default().push(step_index);
         }
+
         let stamp = shard.last_stamp().0;
         let outcome = applied.outcome;
         self.steps.push(Step { index, record, stamp, op: entry.op, outcome, events, mid_song });
     }
 
-    /// The log, by index, as far as records hold it.
+    /// The log by index, as far as the history contains it.
     pub fn log(&self) -> &BTreeMap<u64, Committed<'a>> {
         &self.log
     }
@@ -194,17 +207,17 @@ impl<'a> Replay<'a> {
         &self.changed
     }
 
-    /// What happened, in the order of the log, up to its first hole.
+    /// The steps in log order, up to the first hole.
     pub fn steps(&self) -> &[Step] {
         &self.steps
     }
 
-    /// The places of the steps that are this command of this session, retries too.
+    /// The indexes in [`Self::steps()`] of one command of a session, including its retries.
     pub fn command(&self, session: &[u8], number: u64) -> &[usize] {
         self.commands.get(&(session.to_vec(), number)).map_or(&[], Vec::as_slice)
     }
 
-    /// All commands, by session and number: the places of their steps.
+    /// All commands, each as its session, its number and the indexes of its steps.
     pub fn commands(&self) -> impl Iterator<Item = (&[u8], u64, &[usize])> {
         self.commands
             .iter()
@@ -221,38 +234,38 @@ impl<'a> Replay<'a> {
         self.rooms.iter().map(|(code, room)| (code.as_str(), room))
     }
 
-    /// What the state was at a log index that some node told of.
+    /// The digest of the state at a log index for which some node recorded one.
     pub fn digest(&self, index: u64) -> Option<Digest> {
         self.digests.get(&index).copied()
     }
 
-    /// Why the log could not be replayed to its end, if so.
+    /// Why the log could not be replayed to its end, or `None` if the replay is complete.
     pub fn open(&self) -> Option<&str> {
         self.open.as_deref()
     }
 }
 
-/// Bugs that the shard does not have.
+/// Simulates bugs that the shard does not have, to test the checkers.
 #[cfg(test)]
 impl Replay<'_> {
-    /// Each retry has the first try's effect once more.
+    /// Makes each retry repeat the effects of the first attempt.
     pub fn repeat_effects(&mut self) {
-        for places in self.commands.values() {
-            for &place in &places[1..] {
-                self.steps[place].events = self.steps[places[0]].events.clone();
+        for step_indexes in self.commands.values() {
+            for &step_index in &step_indexes[1..] {
+                self.steps[step_index].events = self.steps[step_indexes[0]].events.clone();
             }
         }
     }
 
-    /// A room's event was made by the entry that made the one before it.
+    /// Attributes a room's event to the entry that caused the previous event.
     pub fn join_events(&mut self, room: &str, revision: u64) {
         if let Some(room) = self.rooms.get_mut(room) {
-            let before = room.events[&(revision - 1)].1;
+            let (_, before) = room.events[&(revision - 1)];
             room.events.entry(revision).and_modify(|(_, step)| *step = before);
         }
     }
 
-    /// The steps, to spoil.
+    /// The steps, for a test to corrupt.
     pub fn steps_mut(&mut self) -> &mut Vec<Step> {
         &mut self.steps
     }
@@ -267,7 +280,7 @@ impl Step {
         }
     }
 
-    /// What it answers to the one who sent the command.
+    /// The reply to the command's sender, if this step is a command.
     pub fn reply(&self) -> Option<SubmitReply> {
         match &self.outcome {
             Outcome::Command(reply) if self.command().is_some() => Some(reply.to_wire()),
@@ -275,14 +288,14 @@ impl Step {
         }
     }
 
-    /// The room judged the command. False: the session kept it from that, so nothing can have
-    /// changed.
+    /// Whether the room validated the command. Otherwise its session rejected it first, and nothing
+    /// can have changed.
     pub fn reached_the_room(&self) -> bool {
         self.reply().is_some_and(|reply| reached_the_room(&reply))
     }
 }
 
-/// The room judged the command that got this reply, not only its session.
+/// Whether this reply comes from the room, and is not a rejection by the session.
 pub(super) fn reached_the_room(reply: &SubmitReply) -> bool {
     let rejection = reply.rejection.as_ref().map(Rejection::from_wire);
     rejection.is_none_or(|rejection| !rejection.is_by_session())
@@ -291,8 +304,9 @@ pub(super) fn reached_the_room(reply: &SubmitReply) -> bool {
 impl RoomReplay {
     /// The room's revision once `step` was applied.
     pub fn revision_after(&self, step: usize) -> u64 {
-        let (mut low, mut high) = (0, self.last());
-        // Revisions are counted up along the steps.
+        // Revisions rise with the steps, so a binary search finds it.
+        let mut low = 0;
+        let mut high = self.last();
         while low < high {
             let middle = low + (high - low).div_ceil(2);
             match self.events.get(&middle) {
@@ -303,13 +317,13 @@ impl RoomReplay {
         low
     }
 
-    /// The room's last revision; 0: it was never created.
+    /// The room's last revision, or 0 if it was never created.
     pub fn last(&self) -> u64 {
         self.events.last_key_value().map_or(0, |(revision, _)| *revision)
     }
 }
 
-fn plays(shard: &Shard, now: i64) -> bool {
+fn is_any_room_playing(shard: &Shard, now: i64) -> bool {
     let now = SharedTime(now).max(shard.last_stamp());
     shard.rooms().any(|(_, room)| {
         let sounding = room.at(now);
@@ -317,16 +331,17 @@ fn plays(shard: &Shard, now: i64) -> bool {
     })
 }
 
-/// What is told of states somewhere in a history: only those need to be digested.
-struct Wanted {
+/// The room revisions and log indexes whose state a history reports. Only these need digests.
+struct WantedDigests {
     rooms: BTreeSet<(String, u64)>,
     digests: BTreeSet<u64>,
 }
 
-impl Wanted {
+impl WantedDigests {
     fn of(history: &History) -> Self {
         let mut wanted = Self { rooms: BTreeSet::new(), digests: BTreeSet::new() };
         let mut asked: BTreeMap<u64, &str> = BTreeMap::new();
+
         for record in &history.records {
             match &record.what {
                 What::Invoked { op, request: Request::Read { room }, .. } => {

@@ -1,67 +1,76 @@
-//! A role, a setting, a kick or a room's end counts at every node from the moment that it is
-//! acknowledged. A person's vote counts once, and a leader that does not know who listens lets no
-//! vote skip a song.
+//! Checks that a role, a setting, a kick or the closing of a room is in force at every node as soon
+//! as it is acknowledged. A person's vote counts once, and votes cannot skip a song while the
+//! leader does not know who is listening.
 //!
-//! This judge has a small table of rights of its own, and shares no code with the nodes' table.
+//! This checker has its own small table of permissions, and shares no code with the nodes' table.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jam_proto::wire::v1::command::Kind as Sent;
-use jam_proto::wire::v1::event::Kind as Happened;
+use jam_proto::wire::v1::command::Kind as CommandKind;
+use jam_proto::wire::v1::event::Kind as EventKind;
 
 use super::replay::Replay;
 use super::verdict::{Findings, Verdict};
 use crate::history::{Attempt, History, What};
 
-/// The refusals that are about rights. Each other outcome means that the sender had the right.
+/// The error codes that deny permission. Any other outcome means that the sender was permitted.
 const DENIALS: [&str; 3] = ["not_allowed", "not_member", "room_closed"];
 
-/// Judges a history; `replay` is of the same one.
+/// Checks a history. `replay` must be the replay of the same history.
 pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
-    let mut found = Findings::default();
+    let mut findings = Findings::default();
     let mut rooms = BTreeMap::<&str, Model<'_>>::new();
-    for (place, record) in history.records.iter().enumerate() {
+
+    for (position, record) in history.records.iter().enumerate() {
         let What::Tried(attempt) = &record.what else { continue };
-        found.judged();
+        findings.count_check();
+
         let words: Vec<&str> = attempt.what.split(' ').collect();
         let room = rooms.entry(&attempt.room).or_default();
         let expected = room.denial(&attempt.who, &words);
         if expected != DENIALS.into_iter().find(|code| *code == attempt.outcome) {
-            found.broken(
+            findings.violated(
                 format!("{attempt}; the rules say: {}", expected.unwrap_or("allowed")),
-                [place],
+                [position],
             );
         }
+
         if attempt.outcome == "ok" {
             room.change(&words);
         }
     }
-    rooms.keys().for_each(|room| judge_votes(replay, room, &mut found));
-    found.verdict("nobody tried anything")
+
+    for room in rooms.keys() {
+        check_votes(replay, room, &mut findings);
+    }
+    findings.verdict("nobody tried anything")
 }
 
-/// Whether there is something to judge.
+/// Whether the history contains an attempt to check.
 pub fn is_told(history: &History) -> bool {
     history.records.iter().any(|record| matches!(record.what, What::Tried(_)))
 }
 
-fn judge_votes(replay: &Replay<'_>, room: &str, found: &mut Findings) {
+fn check_votes(replay: &Replay<'_>, room: &str, findings: &mut Findings) {
     let mut voters = BTreeMap::<u64, BTreeSet<&str>>::new();
     for (event, step) in replay.room(room).iter().flat_map(|room| room.events.values()) {
-        let Some(Happened::Voted(voted)) = &event.kind else { continue };
-        let (step, voters) = (&replay.steps()[*step], voters.entry(voted.entry).or_default());
+        let Some(EventKind::Voted(voted)) = &event.kind else { continue };
+        let step = &replay.steps()[*step];
+
+        let voters = voters.entry(voted.entry).or_default();
         voters.insert(&event.by);
         if voted.votes as usize > voters.len() {
-            found.broken(
+            findings.violated(
                 format!("{} people gave {} votes", voters.len(), voted.votes),
                 [step.record],
             );
         }
+
         let sent = step.command().and_then(|sent| sent.command.as_ref()?.kind.as_ref());
-        if matches!(sent, Some(Sent::Vote(vote)) if vote.present == 0)
+        if matches!(sent, Some(CommandKind::Vote(vote)) if vote.present == 0)
             && voted.votes >= voted.needed
         {
-            found.broken(
+            findings.violated(
                 "votes skipped a song before the leader knew who listens".to_owned(),
                 [step.record],
             );
@@ -69,7 +78,7 @@ fn judge_votes(replay: &Replay<'_>, room: &str, found: &mut Findings) {
     }
 }
 
-/// A room, by what was acknowledged.
+/// The expected rules of a room, according to the acknowledged changes.
 #[derive(Default)]
 struct Model<'a> {
     /// The last role that each person was given, or `kick` or `ban`.
@@ -79,22 +88,27 @@ struct Model<'a> {
 }
 
 impl<'a> Model<'a> {
+    /// The error code with which the attempt `words` by `who` must be denied, or `None` if it is
+    /// permitted.
     fn denial(&self, who: &str, words: &[&str]) -> Option<&'static str> {
         let role = |person: &str| self.roles.get(person).copied().unwrap_or("listener");
-        let is = |name: &str, value| self.settings.get(name) == Some(&value);
+        let is_set_to = |name: &str, value| self.settings.get(name) == Some(&value);
+
         let is_allowed = match (role(who), words) {
             _ if self.is_closed => return Some("room_closed"),
             _ if who == Attempt::OWNER => true,
             ("kick" | "ban", _) => return Some("not_member"),
             (_, ["look"]) | ("guest" | "dj", ["vote"]) => true,
-            (_, ["vote"]) => !is("listeners-vote", "off"),
-            (_, ["member", whom, "kick"]) if *whom == who => true,
-            ("dj", ["member", whom, "kick"]) => role(whom) != "dj",
+            (_, ["vote"]) => !is_set_to("listeners-vote", "off"),
+            (_, ["member", target, "kick"]) if *target == who => true,
+            ("dj", ["member", target, "kick"]) => role(target) != "dj",
             (_, ["member" | "set" | "close" | "rename", ..]) => false,
             ("dj", _) => true,
-            ("guest", ["add"]) => !is("guests-add", "off"),
-            ("guest", ["add-next"]) => !is("guests-add", "off") && is("guests-add-next", "on"),
-            ("guest", [verb]) => is(&format!("guests-{verb}"), "on"),
+            ("guest", ["add"]) => !is_set_to("guests-add", "off"),
+            ("guest", ["add-next"]) => {
+                !is_set_to("guests-add", "off") && is_set_to("guests-add-next", "on")
+            }
+            ("guest", [verb]) => is_set_to(&format!("guests-{verb}"), "on"),
             _ => false,
         };
         (!is_allowed).then_some("not_allowed")
@@ -103,8 +117,12 @@ impl<'a> Model<'a> {
     fn change(&mut self, words: &[&'a str]) {
         match *words {
             ["member", _, "unban"] => {}
-            ["member", whom, change] => drop(self.roles.insert(whom, change)),
-            ["set", name, value] => drop(self.settings.insert(name, value)),
+            ["member", target, change] => {
+                self.roles.insert(target, change);
+            }
+            ["set", name, value] => {
+                self.settings.insert(name, value);
+            }
             ["close"] => self.is_closed = true,
             _ => {}
         }
@@ -128,9 +146,9 @@ mod tests {
     }
 
     #[test]
-    fn what_was_acknowledged_counts() {
-        let (kick, promote) =
-            (["owner", "member Ida kick", "ok"], ["owner", "member Ida dj", "ok"]);
+    fn acknowledged_changes_of_the_rules_are_enforced() {
+        let kick = ["owner", "member Ida kick", "ok"];
+        let promote = ["owner", "member Ida dj", "ok"];
         judged([promote, ["Ida", "skip", "not_current"], kick, ["Ida", "look", "not_member"]])
             .assert_held();
         judged([kick, ["Ida", "look", "ok"]]).assert_broken("not_member");

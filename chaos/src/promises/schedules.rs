@@ -1,15 +1,15 @@
-//! A scheduled time fires once and never late, and is reported if it does not fire.
-//! A start is heard or reported, and loses no request.
+//! Checks that a scheduled time fires once and never late, and is reported if it does not fire. A
+//! scheduled start is either heard or reported, and loses no request.
 
 use std::ops::Range;
 
 use anyhow::{Result, ensure};
 
-/// The promise.
+/// The longest delay that Jam allows for a scheduled time.
 const LATE_SECS_MAX: f64 = 600.0;
 /// Nodes count whole seconds, and an entry takes a moment to commit.
 const TOLERANCE_SECS: f64 = 2.0;
-/// After this long, a cluster that is whole again has a leader whose rooms run.
+/// Within this time, a cluster whose nodes are back has a leader and running rooms.
 const RECOVERY_SECS: f64 = 30.0;
 
 /// A speaker that is running plays within this time, also if an election comes first.
@@ -22,7 +22,7 @@ pub(crate) struct Occurrence {
     pub fault: Range<f64>,
     /// When its action was applied.
     pub firings: Vec<f64>,
-    /// How often the owner is told that it was missed.
+    /// How many times it was reported to the owner as missed.
     pub misses: usize,
 }
 
@@ -39,6 +39,7 @@ impl Occurrence {
             );
             return Ok(());
         };
+
         ensure!(fired >= -TOLERANCE_SECS, "it fired early: {self:?}");
         // An entry that was written in time may be applied only after a fault that struck before
         // its commit.
@@ -47,6 +48,7 @@ impl Occurrence {
             fired <= LATE_SECS_MAX + TOLERANCE_SECS || was_in_flight,
             "it fired late: {self:?}"
         );
+
         ensure!(self.misses == 0, "it fired, and was reported as missed: {self:?}");
         Ok(())
     }
@@ -55,13 +57,13 @@ impl Occurrence {
 /// What became of one start on a speaker. Instants are true seconds after it was due.
 #[derive(Clone, Debug)]
 pub(crate) struct Start {
-    /// Nothing kept it from its speaker for good.
+    /// Whether it could reach its speaker at some point.
     pub can_be_heard: bool,
-    /// From when on the speaker was running.
+    /// When the speaker started running.
     pub speaker_there: f64,
     /// When the speaker began to play it.
     pub heard: Option<f64>,
-    /// How often the owner is told, in the end, that it did not fire.
+    /// How many times it was reported to the owner as missed, by the end of the run.
     pub misses: usize,
     /// The requests that waited before it, and were not in the queue afterwards.
     pub lost_requests: usize,
@@ -96,7 +98,7 @@ mod tests {
     #[test]
     fn silent_late_and_misreported_starts_are_found() {
         let verdict =
-            |start: Start| start.check().err().map(|it| it.to_string()).unwrap_or_default();
+            |start: Start| start.check().err().map(|error| error.to_string()).unwrap_or_default();
         let good = Start {
             can_be_heard: true,
             speaker_there: 40.0,

@@ -1,9 +1,10 @@
-//! Shared time is one clock: stamps rise along the log, and within an epoch what leaders say of
-//! time runs on at the rate of real time, whoever leads. One node at a time is the reference, and
-//! what the others say of their distance from it is true.
+//! Checks that shared time behaves as a single clock. Stamps rise along the log, and within an
+//! epoch the leaders' time advances at the rate of real time, whichever node leads. Only one node
+//! at a time is the reference, and the other nodes are within the error bounds that they report.
 //!
-//! A sample is true somewhen between its question and its record, so spans of true time between two
-//! of them have a shortest and a longest length. Distances are counted from the nearer one.
+//! A sample was read at some instant between its request and its record. The true time between two
+//! samples therefore has a minimum and a maximum, and errors are measured from the nearer of the
+//! two.
 
 mod floors;
 mod reference;
@@ -14,35 +15,36 @@ use crate::history::History;
 use super::replay::Replay;
 use super::verdict::{Findings, Verdict};
 
-/// What shared time is held to.
+/// The limits on shared time.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// How far the rate of a leader's time may be from that of true time, parts per million: what
-    /// crystals have, and some for the steering of the map that a leader goes on with.
+    /// How far the rate of a leader's time may differ from true time, in ppm. It covers crystal
+    /// drift, and some slewing of the clock map that a new leader continues.
     pub rate_ppm: i64,
-    /// What a look at a clock may be off, ns.
+    /// The tolerance for the error of one clock reading, in ns.
     pub slack_ns: i64,
-    /// How far shared time may step when the leader changes within an epoch, ns.
+    /// How far shared time may step when the leader changes within an epoch, in ns.
     pub phase_ns: i64,
-    /// How far shared time may go back where an epoch begins while a song plays, ns.
+    /// How far shared time may go back when an epoch begins during a song, in ns.
     pub back_ns: i64,
-    /// How far it may go ahead there of where it would be if it had run on, ns.
+    /// How far it may then jump ahead of where it would otherwise be, in ns.
     pub ahead_ns: i64,
-    /// Clock epochs that may begin after the first one.
+    /// How many clock epochs may begin after the first one.
     pub bumps_max: u64,
 }
 
 impl Default for Bounds {
     fn default() -> Self {
-        // A phase of 10 ms: nodes bump the epoch rather than go on with more. Back by 15 s: where
-        // all clock files are lost, the log has the time of each 10 s, and a mark may need some
-        // seconds to be committed.
+        // If all clock files are lost, the log still has a time mark every 10 s, and a mark may
+        // take a few seconds to commit.
         let back_ns = 15_000_000_000;
-        // Ahead by what a floor is cut to, two hours, and a second.
+        // An epoch's floor is clamped to two hours ahead. One second is added as a margin.
         let ahead_ns = 7_201_000_000_000;
+
         Self {
             rate_ppm: 120,
             slack_ns: 20_000,
+            // Nodes begin a new epoch rather than continue with a larger error than 10 ms.
             phase_ns: 10_000_000,
             back_ns,
             ahead_ns,
@@ -51,16 +53,18 @@ impl Default for Bounds {
     }
 }
 
-/// Judges a history; `replay` is of the same one.
+/// Checks a history. `replay` must be the replay of the same history.
 pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict {
-    let mut found = Findings::default();
-    stamps::rise(replay, &mut found);
-    reference::judge(history, replay, bounds, &mut found);
-    floors::judge(history, replay, bounds, &mut found);
+    let mut findings = Findings::default();
+
+    stamps::check(replay, &mut findings);
+    reference::judge(history, replay, bounds, &mut findings);
+    floors::judge(history, replay, bounds, &mut findings);
+
     if let Some(why) = replay.open() {
-        found.open(why);
+        findings.inconclusive(why);
     }
-    found.verdict("nothing was stamped and no node told the time")
+    findings.verdict("nothing was stamped and no node told the time")
 }
 
 #[cfg(test)]
@@ -92,11 +96,11 @@ mod tests {
         story
     }
 
-    /// Changes what nodes say of time.
-    fn spoil(story: &mut Story, spoil: impl Fn(&mut TimeSample)) {
+    /// Changes the time samples of all nodes.
+    fn corrupt(story: &mut Story, corrupt: impl Fn(&mut TimeSample)) {
         for record in &mut story.history.records {
             if let What::Time(sample) = &mut record.what {
-                spoil(sample);
+                corrupt(sample);
             }
         }
     }
@@ -105,8 +109,10 @@ mod tests {
     fn a_change_of_the_leader_holds() {
         let mut story = story();
         verdict(&story).assert_held();
-        // Also 100 ppm off, with a small step at the change, and followers that are off a little.
-        spoil(&mut story, |sample| {
+
+        // It also holds with a drift of 100 ppm, a small step at the change, and followers that are
+        // slightly off.
+        corrupt(&mut story, |sample| {
             sample.shared += flicks(sample.asked_ns / 10_000);
             if sample.term == 2 {
                 sample.shared += flicks(2 * MS);
@@ -119,21 +125,21 @@ mod tests {
     }
 
     #[test]
-    fn a_backward_stamp() {
+    fn a_stamp_that_does_not_rise_is_a_violation() {
         let story = story();
         let mut replay = Replay::of(&story.history);
         let steps = replay.steps_mut();
-        let place = steps.len() - 1;
-        steps[place].stamp = steps[place - 1].stamp;
+        let last = steps.len() - 1;
+        steps[last].stamp = steps[last - 1].stamp;
         let verdict = judge(&story.history, &replay, &Bounds::default());
         verdict.assert_broken("has a stamp that is not above the one before");
         verdict.assert_broken("is stamped otherwise than the entry that made it");
     }
 
     #[test]
-    fn a_leader_that_starts_from_its_wall_clock() {
+    fn a_leader_that_starts_from_its_wall_clock_is_a_violation() {
         let mut story = story();
-        spoil(&mut story, |sample| {
+        corrupt(&mut story, |sample| {
             if sample.term == 2 {
                 sample.shared += flicks(5_000 * MS);
             }
@@ -143,9 +149,9 @@ mod tests {
     }
 
     #[test]
-    fn time_goes_back() {
+    fn time_that_goes_back_is_a_violation() {
         let mut story = story();
-        spoil(&mut story, |sample| {
+        corrupt(&mut story, |sample| {
             if sample.term == 2 {
                 sample.shared -= flicks(500 * MS);
             }
@@ -154,19 +160,19 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_is_too_fast() {
+    fn a_clock_that_is_too_fast_is_a_violation() {
         let mut story = story();
         // 200 ppm: 40 µs in each 100 ms are within the slack, 400 µs in two seconds are not.
-        spoil(&mut story, |sample| {
+        corrupt(&mut story, |sample| {
             sample.shared += flicks(sample.asked_ns / 5000);
         });
         verdict(&story).assert_broken("runs 200 ppm fast");
     }
 
     #[test]
-    fn a_bound_that_is_not_true() {
+    fn a_follower_outside_its_error_bound_is_a_violation() {
         let mut story = story();
-        spoil(&mut story, |sample| {
+        corrupt(&mut story, |sample| {
             if sample.node == 3 {
                 sample.shared += flicks(MS);
             }
@@ -177,10 +183,10 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_was_not_heard_of_counts_with_its_own_error() {
+    fn the_error_of_a_leader_unknown_to_a_follower_widens_its_bound() {
         let off = |bound_term: u64| {
             let mut story = story();
-            spoil(&mut story, |sample| {
+            corrupt(&mut story, |sample| {
                 if sample.node == 3 && sample.term == 2 {
                     sample.shared += flicks(390_000);
                     sample.bound_term = bound_term;
@@ -193,15 +199,15 @@ mod tests {
     }
 
     #[test]
-    fn an_old_leader_that_still_leads() {
+    fn an_old_leader_that_still_leads_is_a_violation() {
         let mut story = story();
         let old = TimeSample { leads: true, term: 1, ..story.sample(1) };
         story.now(What::Time(old));
         verdict(&story).assert_broken("node 1 still leads in term 1, after node 2 led in term 2");
     }
 
-    /// A song plays, the cluster is at level 1, and node 2 opens an epoch so far from what node 1
-    /// said last.
+    /// A song plays in a cluster at level 1. Then node 2 opens an epoch that begins `at_ms` after
+    /// the last time that node 1 reported.
     fn story_of_an_epoch(at_ms: i64) -> Story {
         let mut story = Story::begin();
         story.commit(vec![Op::RaiseLevel(log::RaiseLevel { level: 1 })]);
@@ -217,12 +223,12 @@ mod tests {
         for at_ms in [-14_000, 0, 7_000_000] {
             assert!(verdict(&story_of_an_epoch(at_ms)).is_held(), "{at_ms}");
         }
-        // What a wrong clock asks for is cut.
+        // The floor that a wrong clock proposes is clamped.
         verdict(&story_of_an_epoch(9_000_000)).assert_held();
     }
 
     #[test]
-    fn an_epoch_that_begins_far_behind_what_was_said() {
+    fn an_epoch_far_behind_the_reported_time_is_a_violation() {
         verdict(&story_of_an_epoch(-16_000))
             .assert_broken("where epoch 1 ends shared time goes back by 1");
         let mut bounds = Bounds { back_ns: 50 * MS, ..Bounds::default() };
@@ -234,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn an_epoch_that_begins_ahead_of_where_time_would_be() {
+    fn an_epoch_ahead_of_the_extrapolated_time_is_a_violation() {
         let bounds = Bounds { ahead_ns: 50 * MS, ..Bounds::default() };
         let verdict = |at_ms: i64| {
             let story = story_of_an_epoch(at_ms);
@@ -245,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn an_epoch_that_begins_where_time_could_be_continued() {
+    fn too_many_new_epochs_are_a_violation() {
         let bounds = Bounds { bumps_max: 1, ..Bounds::default() };
         let mut story = story_of_an_epoch(0);
         let judge = |story: &Story| judge(&story.history, &Replay::of(&story.history), &bounds);
@@ -255,20 +261,20 @@ mod tests {
     }
 
     #[test]
-    fn an_epoch_that_begins_far_ahead() {
+    fn an_epoch_far_ahead_of_the_last_stamp_is_a_violation() {
         let story = story_of_an_epoch(0);
         let mut replay = Replay::of(&story.history);
         let steps = replay.steps_mut();
-        let place = steps.len() - 1;
-        steps[place].stamp = steps[place - 1].stamp + flicks(8_000_000 * MS);
+        let last = steps.len() - 1;
+        steps[last].stamp = steps[last - 1].stamp + flicks(8_000_000 * MS);
         let verdict = judge(&story.history, &replay, &Bounds::default());
         verdict.assert_broken("epoch 2 begins 8000000.0 ms after the last stamp");
     }
 
     #[test]
-    fn an_epoch_that_nobody_committed() {
+    fn leading_in_an_uncommitted_epoch_is_a_violation() {
         let mut story = story();
-        spoil(&mut story, |sample| sample.epoch = 7);
+        corrupt(&mut story, |sample| sample.epoch = 7);
         verdict(&story).assert_broken("leads in epoch 7, which is not committed in its term");
     }
 }

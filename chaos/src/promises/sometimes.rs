@@ -1,5 +1,5 @@
-//! What a batch of runs must reach now and then. A batch that never lost a leader in mid-song
-//! proves nothing about losing one.
+//! Counts the situations that a batch of runs must reach at least sometimes. For example, a batch
+//! that never lost a leader during a song proves nothing about that case.
 
 use std::collections::BTreeMap;
 
@@ -14,27 +14,27 @@ use crate::history::{History, Sound, Stop, What};
 
 /// A listener heard a song, or a part of one.
 pub const MUSIC_HEARD: &str = "music heard";
-/// Another node leads.
+/// The leader changed.
 pub const LEADER_CHANGED: &str = "leader changed";
-/// … while a song played.
+/// The leader changed while a song was playing.
 pub const LEADER_CHANGED_IN_MID_SONG: &str = "leader changed in mid-song";
-/// A node that was behind took another one's snapshot.
+/// A lagging node installed another node's snapshot.
 pub const SNAPSHOT_INSTALLED: &str = "snapshot installed";
-/// A command came into the log again, and its room did not hear of it.
+/// A command entered the log a second time, and did not affect its room again.
 pub const RETRY_DEDUPLICATED: &str = "retry deduplicated";
-/// A command failed since its room had moved on.
+/// A command was rejected because its room had changed in the meantime.
 pub const CONFLICT: &str = "conflict";
-/// Shared time could not be continued.
+/// Shared time could not be continued, so a new clock epoch began.
 pub const EPOCH_BUMPED: &str = "epoch bumped";
-/// … and a listener heard nothing of it.
+/// A listener played through a leader change without disruption.
 pub const PLAYED_ON: &str = "played on through a leader change";
 /// A listener left a node that was cut off or late for one that was up to date.
 pub const LEFT_OUTDATED_NODE: &str = "listener left an outdated node";
 /// A node that lost its disk was replaced.
 pub const NODE_REPLACED: &str = "node replaced after losing its disk";
-/// The log vacated a place.
+/// A log entry removed the node of a node id.
 pub const NODE_REMOVED: &str = "node removed";
-/// The log kept a place for a new node.
+/// A log entry reserved a node id for a new node.
 pub const NODE_ADDED: &str = "node added";
 /// An edge began to follow the log.
 pub(crate) const EDGE_STARTED: &str = "edge started";
@@ -42,73 +42,81 @@ pub(crate) const EDGE_STARTED: &str = "edge started";
 pub(crate) const EVICTED_SONG_QUEUED: &str = "evicted song queued";
 /// An operator changed where songs are kept.
 pub(crate) const SONGS_MOVED: &str = "songs-home changed";
-/// A node said that it is drained.
+/// A node reported that it is drained.
 pub const NODE_DRAINED: &str = "node drained";
-/// The feature level rose from one that had been in force.
+/// The feature level rose above an earlier level that the log had set.
 pub const UPGRADED: &str = "feature level raised after an upgrade";
-/// The log of a node stalled for its disk, and the same process went on with it.
+/// A disk fault stalled a node's log, and the same process later resumed it.
 pub const LOG_RESUMED: &str = "a stalled log went on without a restart";
 /// A song's file was damaged on one node, and every node served the song whole in the end.
 pub const SONG_REPAIRED: &str = "song repaired";
-/// The files of a node's certificate were replaced by wrong ones, and it went on with those before.
+/// A node's certificate files were replaced by invalid ones, and it kept using the old certificate.
 pub const CERTIFICATE_REFUSED: &str = "a wrong certificate changed nothing";
-/// A node used a certificate until it ended, and said so.
+/// A node used a certificate until it expired, and reported that.
 pub const CERTIFICATE_EXPIRED: &str = "a certificate expired";
-/// The answer to a refresh was lost, and the same request gave a token.
+/// The answer to a token refresh was lost, and repeating the request returned a token.
 pub const ROTATION_REPEATED: &str = "token rotation repeated";
-/// A refresh token was used again after its successor, and that ended its device.
+/// A refresh token was reused after its successor, which revoked its device.
 pub const THEFT_NOTICED: &str = "stolen token noticed";
-/// A node without a quorum let a token read that it had called expired.
+/// A node without a quorum allowed a read with a token that it had reported as expired.
 pub const READ_IN_GRACE: &str = "expired token read without a quorum";
-/// Somebody who was kicked or banned tried to come in, and was refused.
+/// A person who was kicked or banned tried to enter the room, and was refused.
 pub const KEPT_OUT: &str = "kicked person kept out";
-/// A vote was taken.
+/// A vote was accepted.
 pub const VOTED: &str = "vote taken";
-/// A backup founded a new cluster.
+/// A new cluster was founded from a backup.
 pub const BACKUP_RESTORED: &str = "backup restored";
-/// A backup was refused, or broke off.
+/// A backup was refused or interrupted.
 pub const BACKUP_FAILED: &str = "backup failed";
 /// A web page was sent its room.
 pub const PAGE_SERVED: &str = "page sent its room";
 
-/// Songs that were damaged somewhere and could be fetched whole from everywhere afterwards.
-fn repaired(history: &History) -> usize {
+/// Counts the damaged song files whose song every node later served intact.
+fn count_repaired_songs(history: &History) -> usize {
     let mut damaged: Vec<&str> = Vec::new();
-    let mut whole: BTreeMap<String, bool> = BTreeMap::new();
+    let mut intact: BTreeMap<String, bool> = BTreeMap::new();
     for record in &history.records {
         match &record.what {
             What::Damaged { what, .. } if what.starts_with("songs/") => damaged.push(what),
             What::Fetched { track, wrong, .. } => {
-                *whole.entry(track.to_string()).or_insert(true) &= wrong.is_none();
+                *intact.entry(track.to_string()).or_insert(true) &= wrong.is_none();
             }
             _ => {}
         }
     }
-    let is_whole = |what: &&&str| whole.iter().any(|(name, whole)| *whole && what.contains(name));
-    damaged.iter().filter(is_whole).count()
+
+    let is_repaired =
+        |what: &&&str| intact.iter().any(|(name, intact)| *intact && what.contains(name));
+    damaged.iter().filter(is_repaired).count()
 }
 
-/// How often each thing happened, in one run or in many. What the history tells by itself is
-/// counted from that; the rest is what [`What::Sometimes`] says.
+/// How often each situation occurred, in one run or in many. Situations that the ordinary records
+/// show are derived from them. The others are counted from [`What::Sometimes`] records.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counters(BTreeMap<String, u64>);
 
 impl Counters {
-    /// Counts in a history; `replay` is of the same one.
+    /// Counts the situations in a history. `replay` must be the replay of the same history.
     pub fn of(history: &History, replay: &Replay<'_>) -> Self {
         let mut counters = Self::default();
-        let wiped = counters.records(history);
-        counters.steps(replay, wiped);
-        (0..repaired(history)).for_each(|_| counters.add(SONG_REPAIRED));
-        (0..hearing::played_through(history, replay)).for_each(|_| counters.add(PLAYED_ON));
+        let wiped = counters.count_records(history);
+        counters.count_steps(replay, wiped);
+
+        for _ in 0..count_repaired_songs(history) {
+            counters.add(SONG_REPAIRED);
+        }
+        for _ in 0..hearing::played_through(history, replay) {
+            counters.add(PLAYED_ON);
+        }
         counters
     }
 
-    /// True: some node lost its disk.
-    fn records(&mut self, history: &History) -> bool {
+    /// Counts the situations that the records show. Returns whether any node lost its disk.
+    fn count_records(&mut self, history: &History) -> bool {
         let mut leader = None;
-        let mut had: BTreeMap<u64, u64> = BTreeMap::new();
+        let mut applied: BTreeMap<u64, u64> = BTreeMap::new();
         let mut wiped = false;
+
         for record in &history.records {
             match &record.what {
                 What::Sometimes { name } if !record.what.is_note() => self.add(name),
@@ -119,12 +127,13 @@ impl Counters {
                     }
                 }
                 What::Applied { node, index, .. } => {
-                    let had = had.entry(*node).or_default();
-                    *had = (*had).max(*index);
+                    let applied = applied.entry(*node).or_default();
+                    *applied = (*applied).max(*index);
                 }
-                // After a start a node takes its own one, of what it had applied before.
+                // After a start, a node installs its own snapshot of entries that it had already
+                // applied. That does not count.
                 What::Installed { node, index, .. }
-                    if had.get(node).is_none_or(|had| had < index) =>
+                    if applied.get(node).is_none_or(|applied| applied < index) =>
                 {
                     self.add(SNAPSHOT_INSTALLED);
                 }
@@ -141,9 +150,12 @@ impl Counters {
         wiped
     }
 
-    fn steps(&mut self, replay: &Replay<'_>, wiped: bool) {
+    /// Counts the situations that the log shows. `wiped` says whether any node lost its disk.
+    fn count_steps(&mut self, replay: &Replay<'_>, wiped: bool) {
         let mut epoch = None;
-        let (mut leader, mut level) = (None, None);
+        let mut leader = None;
+        let mut level = None;
+
         for step in replay.steps() {
             match &step.op {
                 Some(Op::ClockEpoch(opened)) => {
@@ -169,14 +181,17 @@ impl Counters {
                 }
                 _ => {}
             }
+
             let rejected = step.reply().and_then(|reply| reply.rejection);
             let is_conflict = |code: &str| matches!(code, "not_current" | "already_skipped");
             if rejected.is_some_and(|rejection| is_conflict(&rejection.code)) {
                 self.add(CONFLICT);
             }
         }
-        for (_, _, places) in replay.commands() {
-            let reached = places.iter().filter(|&&place| replay.steps()[place].reached_the_room());
+
+        for (_, _, step_indexes) in replay.commands() {
+            let reached =
+                step_indexes.iter().filter(|&&index| replay.steps()[index].reached_the_room());
             for _ in reached.skip(1) {
                 self.add(RETRY_DEDUPLICATED);
             }
@@ -187,25 +202,27 @@ impl Counters {
         *self.0.entry(name.to_owned()).or_default() += 1;
     }
 
-    /// Adds another run's.
+    /// Adds the counts of another run.
     pub fn merge(&mut self, other: &Self) {
         for (name, count) in &other.0 {
             *self.0.entry(name.clone()).or_default() += count;
         }
     }
 
-    /// How often each thing happened, by name.
+    /// How often each situation occurred, by name.
     pub fn iter(&self) -> impl Iterator<Item = (&str, u64)> {
         self.0.iter().map(|(name, count)| (name.as_str(), *count))
     }
 
-    /// Whether all that is `wanted` happened at all.
+    /// Checks that each `wanted` situation occurred at least once. Otherwise the verdict is
+    /// inconclusive.
     pub fn judge(&self, wanted: &[&str]) -> Verdict {
         let missing = wanted.iter().filter(|&&name| !self.0.contains_key(name));
         let why: Vec<String> = missing.map(|name| format!("never reached: {name}")).collect();
-        match why.is_empty() {
-            true => Verdict::Held { judged: wanted.len() },
-            false => Verdict::Inconclusive(why),
+        if why.is_empty() {
+            Verdict::Held { judged: wanted.len() }
+        } else {
+            Verdict::Inconclusive(why)
         }
     }
 }
@@ -219,13 +236,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_tells_what_it_reached() {
+    fn the_situations_of_a_run_are_counted() {
         let mut story = Story::begin();
         let command =
             story.next("ann", Command::Enqueue { track: TRACK, next: false, title: String::new() });
         story.send("ann", &command);
-        story.take(&command);
-        story.take(&command);
+        story.commit_command(&command);
+        story.commit_command(&command);
         story.play("bob");
         story.wait_ms(2000);
         story.isolate(3);
@@ -234,11 +251,13 @@ mod tests {
         story.submit("bob", Command::Skip { entry: EntryId(1) });
         story.submit("ann", Command::Skip { entry: EntryId(1) });
         story.note(What::Sometimes { name: "disk full".to_owned() });
+
         let mut counters = Counters::of(&story.history, &Replay::of(&story.history));
         let quiet = Story::begin();
         let none = Counters::of(&quiet.history, &Replay::of(&quiet.history));
         assert_eq!(none, Counters::default());
         counters.merge(&counters.clone());
+
         let counted: Vec<_> = counters.iter().collect();
         let wanted = [
             CONFLICT,

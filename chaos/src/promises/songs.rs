@@ -1,4 +1,4 @@
-//! What was acknowledged can be played: in the end, every song that is kept can be fetched whole
+//! Checks that at the end of a run, every song whose upload was acknowledged can be fetched intact
 //! from every node.
 
 use std::collections::BTreeMap;
@@ -7,43 +7,47 @@ use super::operations::operations;
 use super::verdict::{Findings, Verdict};
 use crate::history::{Answer, History, Request, What};
 
-/// Judges a history in which songs were fetched in the end.
+/// Checks a history in which songs were fetched at the end.
 pub fn judge(history: &History) -> Verdict {
-    let mut found = Findings::default();
-    // By song: the record that says it is kept.
-    let mut kept = BTreeMap::new();
+    let mut findings = Findings::default();
+
+    // By song: the record that acknowledges its upload.
+    let mut stored = BTreeMap::new();
     for operation in operations(history) {
         if let (Request::Upload { track }, Some((record, Answer::Stored))) =
             (operation.request, operation.answered)
         {
-            kept.entry(track.0.clone()).or_insert(record);
+            stored.entry(track.0.clone()).or_insert(record);
         }
     }
+
     let mut fetched: BTreeMap<u64, BTreeMap<&[u8], usize>> = BTreeMap::new();
-    for (record, one) in history.records.iter().enumerate() {
-        let What::Fetched { node, track, wrong } = &one.what else { continue };
-        found.judged();
+    for (record, recorded) in history.records.iter().enumerate() {
+        let What::Fetched { node, track, wrong } = &recorded.what else { continue };
+        findings.count_check();
         fetched.entry(*node).or_default().insert(&track.0, record);
         if let Some(wrong) = wrong {
-            found.broken(
+            findings.violated(
                 format!("song {} can't be fetched from node {node}: {wrong}", track.short()),
-                kept.get(&track.0).copied().into_iter().chain([record]),
+                stored.get(&track.0).copied().into_iter().chain([record]),
             );
         }
     }
-    for (track, record) in &kept {
+
+    for (track, record) in &stored {
         for (node, songs) in &fetched {
             if !songs.contains_key(track.as_slice()) {
-                found.open(format!(
+                findings.inconclusive(format!(
                     "nobody tried to fetch a song that is kept (record {record}) from node {node}"
                 ));
             }
         }
     }
-    found.verdict("no song was fetched in the end")
+
+    findings.verdict("no song was fetched in the end")
 }
 
-/// Whether a history tells of this promise at all: a simulation fetches nothing in the end.
+/// Whether the history contains a fetch to check. A simulation fetches nothing at the end.
 pub fn is_told(history: &History) -> bool {
     history.records.iter().any(|record| matches!(record.what, What::Fetched { .. }))
 }
@@ -61,9 +65,9 @@ mod tests {
             story.answer(op, if byte == 7 { Answer::Stored } else { Answer::Unknown });
         }
         for node in 1..=3 {
-            let wrong = wrong.filter(|_| node == 2).map(str::to_owned);
+            let wrong = if node == 2 { wrong.map(str::to_owned) } else { None };
             story.note(What::Fetched { node, track: Hex(vec![7; 32]), wrong });
-            // The one that stories begin with.
+            // Every story begins by uploading this song.
             let track = Hex(TRACK.to_wire());
             story.note(What::Fetched { node, track, wrong: None });
         }
@@ -71,11 +75,12 @@ mod tests {
     }
 
     #[test]
-    fn songs_that_are_kept_can_be_fetched() {
+    fn stored_songs_must_be_fetchable_from_every_node() {
         assert!(is_told(&story(None).history) && !is_told(&Story::begin().history));
         judge(&story(None).history).assert_held();
         judge(&story(Some("its bytes are others")).history)
             .assert_broken("song 07070707… can't be fetched from node 2: its bytes are others");
+
         let mut story = story(None);
         let op = story.ask("ann", Request::Upload { track: Hex(vec![9; 32]) });
         story.answer(op, Answer::Stored);

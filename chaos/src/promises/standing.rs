@@ -1,76 +1,87 @@
-//! Nodes come back: no crash and no power cut costs a node its disk, none panics, and when nothing
-//! is broken any more each one runs. A node whose files were damaged may give its disk up, which is
-//! then replaced. A node outlasts a disk that is full or fails under its log.
+//! Checks that nodes recover. No crash or power cut makes a node's disk unusable, no node panics,
+//! and every node runs once all faults are healed. A node survives a disk that is full or that
+//! fails under its log. Only a node whose files were damaged may give up its disk, and it is then
+//! replaced.
 
 use std::collections::BTreeMap;
 
 use super::verdict::{Findings, Verdict};
 use crate::history::{History, Phase, Stop, What};
 
-/// What a node says that will not use its disk again.
+/// Part of the message with which a node refuses to use its disk again.
 const GIVEN_UP: &str = "Move the data folder away";
 
-/// Judges a history.
+/// Checks a history.
 pub fn judge(history: &History) -> Verdict {
-    let mut found = Findings::default();
+    let mut findings = Findings::default();
     // By node: the record of its last stop, if it is down.
     let mut down: BTreeMap<u64, Option<usize>> = BTreeMap::new();
     let mut damaged = false;
-    for (place, record) in history.records.iter().enumerate() {
+
+    for (position, record) in history.records.iter().enumerate() {
         match &record.what {
             What::Damaged { .. } => damaged = true,
-            What::Panicked { said, .. } if is_of_a_disk(said) => {}
+            What::Panicked { said, .. } if is_sled_io_panic(said) => {}
             What::Panicked { process, said } => {
-                found.broken(format!("{process} panicked: {said}"), [place]);
+                findings.violated(format!("{process} panicked: {said}"), [position]);
             }
             What::Started { node, .. } => {
-                found.judged();
+                findings.count_check();
                 down.insert(*node, None);
             }
-            // Another node takes its place.
-            What::Stopped { node, how: Stop::Wiped, .. } => drop(down.remove(node)),
+            // A wiped node never returns, because a new node takes over its node id.
+            What::Stopped { node, how: Stop::Wiped, .. } => {
+                down.remove(node);
+            }
             What::Stopped { node, how, .. } => {
                 if let Stop::Failed { why } = how
                     && why.contains(GIVEN_UP)
                     && !damaged
                 {
-                    found.broken(format!("node {node} gave its disk up: {why}"), [place]);
+                    findings.violated(format!("node {node} gave its disk up: {why}"), [position]);
                 }
+
                 if let Stop::Failed { why } = how
-                    && is_for_a_disk_that_may_work_again(why)
+                    && is_transient_disk_fault(why)
                 {
-                    found.broken(format!("node {node} did not wait for its disk: {why}"), [place]);
+                    findings.violated(
+                        format!("node {node} did not wait for its disk: {why}"),
+                        [position],
+                    );
                 }
+
                 if let Some(stopped) = down.get_mut(node) {
-                    *stopped = Some(place);
+                    *stopped = Some(position);
                 }
             }
             _ => {}
         }
     }
+
     if history.phase(Phase::Healed).is_some() {
         for (node, stopped) in down {
-            if let Some(place) = stopped {
+            if let Some(position) = stopped {
                 let what =
                     format!("node {node} is down in the end, and nothing is broken any more");
-                found.broken(what, [place]);
+                findings.violated(what, [position]);
             }
         }
     }
-    found.verdict("no node was started")
+    findings.verdict("no node was started")
 }
 
-/// A node may still end where it can't read its songs' folders at its start.
-fn is_for_a_disk_that_may_work_again(why: &str) -> bool {
-    // Of a real node, the lines that it logged before its last one are in it too.
+/// Whether a node exited because of a disk fault that it should have waited out. It may still exit
+/// if it cannot read its song folders at startup.
+fn is_transient_disk_fault(why: &str) -> bool {
+    // For a real node, the message also contains the lines that it logged before its last one.
     let reason = why.rsplit("jamd: ").next().unwrap_or(why);
-    let is_of_the_log =
+    let is_log_error =
         reason.contains("Raft store") || reason.contains("can't be trusted any more");
-    reason.contains("No space left") || is_of_the_log && reason.contains("Input/output error")
+    reason.contains("No space left") || is_log_error && reason.contains("Input/output error")
 }
 
-/// sled panics where its disk fails. To whoever waits for it that is an error like any other.
-fn is_of_a_disk(said: &str) -> bool {
+/// Whether a panic is sled's reaction to a disk failure. Its caller sees that as an ordinary error.
+fn is_sled_io_panic(said: &str) -> bool {
     said.contains("/sled-") && said.contains("Input/output error")
 }
 
@@ -80,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_that_gives_its_disk_up_is_found() {
+    fn giving_up_an_undamaged_disk_is_a_violation() {
         let mut story = Story::begin();
         story.note(What::Phase(Phase::Healed));
         judge(&story.history).assert_held();
@@ -93,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_ends_for_a_full_disk_is_found() {
+    fn exiting_on_a_full_disk_is_a_violation() {
         let mut story = Story::begin();
         let why = "writing the Raft store failed: No space left on device".to_owned();
         let life = story.life(2);
@@ -102,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_was_replaced_is_not_missed() {
+    fn a_wiped_node_need_not_return() {
         let mut story = Story::begin();
         let life = story.life(3);
         story.note(What::Stopped { node: 3, life, how: Stop::Wiped });

@@ -1,5 +1,5 @@
-//! Small histories for the judges' tests: a cluster of three that does everything right, by really
-//! running the shard. A test spoils what it made.
+//! Builds small histories for the tests of the checkers. A story models a correct cluster of three
+//! nodes by running the real shard. A test then corrupts the resulting history.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,6 +20,20 @@ pub const ROOM: &str = "ABCD-EFGH-JKMN";
 pub const TRACK: TrackId = TrackId([5; 32]);
 pub const MS: i64 = 1_000_000;
 
+/// The shared time at the start of a story.
+const START_SECS: i64 = 3600;
+/// The time between a command's stamp and its effect.
+const LEAD_MS: i64 = 400;
+
+/// An entry of the story's Raft log.
+#[derive(Clone)]
+struct LoggedEntry {
+    index: u64,
+    term: u64,
+    entry: Entry,
+}
+
+/// A history under construction, with the state of the cluster that it describes.
 #[derive(Clone, Default)]
 pub struct Story {
     pub history: History,
@@ -29,18 +43,22 @@ pub struct Story {
     pub term: u64,
     pub leader: u64,
     pub now_ns: i64,
-    log: Vec<(u64, u64, Entry)>,
+    log: Vec<LoggedEntry>,
+    /// The shard and the log index before the last batch.
     before: Option<(Shard, u64)>,
+    /// The current incarnation of each node.
     lives: BTreeMap<u64, u32>,
     isolated: BTreeSet<u64>,
     ops: u64,
+    /// The last command number of each user.
     numbers: BTreeMap<String, u64>,
     events: BTreeMap<u64, Event>,
     watching: BTreeSet<u64>,
 }
 
 impl Story {
-    /// Three nodes, the first one leads; ann and bob have sessions, and there is a room.
+    /// Starts three nodes, of which node 1 leads. Ann and Bob have sessions, and there is one song
+    /// and one room.
     pub fn begin() -> Self {
         let mut story = Self::default();
         for node in 1..=3 {
@@ -49,6 +67,7 @@ impl Story {
         }
         story.put(0, Entry::Membership(members(&[&[(1, 1), (2, 2), (3, 3)]], &[])));
         story.elect(1);
+
         for user in ["ann", "bob"] {
             let session = session(user).to_wire();
             let request = Request::Open { session: Hex(session.clone()), user: user.to_owned() };
@@ -60,6 +79,7 @@ impl Story {
             })]);
             story.answer(op, Answer::Opened);
         }
+
         let op = story.ask("ann", Request::Upload { track: Hex(TRACK.to_wire()) });
         let track = Track {
             id: TRACK.to_wire(),
@@ -73,23 +93,24 @@ impl Story {
             ..Default::default()
         })]);
         story.answer(op, Answer::Stored);
+
         story.submit("ann", Command::Create { name: "Friday".to_owned() });
         story
     }
 
-    /// Notes what happens a millisecond later.
+    /// Advances time by a millisecond and adds a record. Returns its index.
     pub fn note(&mut self, what: What) -> usize {
         self.now_ns += MS;
         self.now(what)
     }
 
-    /// Notes what happens in this same instant.
+    /// Adds a record at the current time. Returns its index.
     pub fn now(&mut self, what: What) -> usize {
         self.history.push(self.now_ns, what);
         self.history.records.len() - 1
     }
 
-    /// Time passes.
+    /// Advances time.
     pub fn wait_ms(&mut self, millis: i64) {
         self.now_ns += millis * MS;
     }
@@ -98,38 +119,45 @@ impl Story {
         self.lives.get(&node).copied().unwrap_or(1)
     }
 
-    /// A node leads in a new term, in the same epoch.
-    pub fn elect(&mut self, node: u64) {
-        (self.term, self.leader) = (self.term + 1, node);
+    /// Makes a node the leader of a new term.
+    fn begin_term(&mut self, node: u64) {
+        self.term += 1;
+        self.leader = node;
         self.note(What::Leads { node, life: self.life(node), term: self.term });
         self.append(Entry::Blank);
+    }
+
+    /// Elects a node in a new term, and continues the clock epoch.
+    pub fn elect(&mut self, node: u64) {
+        self.begin_term(node);
+
         let floor = self.shard.last_stamp().0;
-        let (term, error_bound_ns) = (self.term, 300_000);
         self.commit(vec![Op::ClockEpoch(ClockEpoch {
             stopped_at: None,
             epoch: 1,
-            term,
+            term: self.term,
             node,
             floor,
-            error_bound_ns,
+            error_bound_ns: 300_000,
             drift_bound_ppb: 1000,
             since: self.shared(),
         })]);
     }
 
-    /// A node leads in a new term and a new epoch, which begins so long after now by shared time.
+    /// Elects a node in a new term and a new epoch, which begins `after_ms` after the current
+    /// shared time.
     pub fn begin_epoch(&mut self, node: u64, after_ms: i64) {
-        (self.term, self.leader) = (self.term + 1, node);
-        self.note(What::Leads { node, life: self.life(node), term: self.term });
-        self.append(Entry::Blank);
-        let (term, epoch) = (self.term, self.shard.epoch().epoch + 1);
+        self.begin_term(node);
+
+        let term = self.term;
+        let epoch = self.shard.epoch().epoch + 1;
         let floor = self.shared() + Flicks::from_millis(after_ms).0;
         let floor = floor.max(self.shard.last_stamp().0);
         let opened = ClockEpoch { epoch, term, node, floor, since: floor, ..ClockEpoch::default() };
         self.commit_at(floor, vec![Op::ClockEpoch(opened)]);
     }
 
-    /// Commits operations as one log entry, which all nodes apply that are not isolated.
+    /// Commits operations as one log entry. All nodes that are not isolated apply it.
     pub fn commit(&mut self, ops: Vec<Op>) -> Vec<Applied> {
         self.commit_at(self.shared(), ops)
     }
@@ -140,25 +168,27 @@ impl Story {
             .into_iter()
             .map(|op| LogEntry {
                 proposed_stamp: stamp,
-                proposed_effective: stamp + Flicks::from_millis(400).0,
+                proposed_effective: stamp + Flicks::from_millis(LEAD_MS).0,
                 level: level::needed(&op).0,
                 op: Some(op),
             })
             .collect();
+
         let term = self.term;
         let applied: Vec<Applied> =
             entries.iter().map(|entry| self.shard.apply(term, entry)).collect();
         self.append(Entry::Batch(Hex(LogBatch { entries }.encode_to_vec())));
+
         for (_, events) in applied.iter().flat_map(|applied| &applied.events) {
             self.events.extend(events.iter().map(|event| (event.revision.0, event.clone())));
             for watcher in self.watching.clone() {
-                self.note(What::Watched { watcher, got: got(events) });
+                self.note(What::Watched { watcher, got: events_message(events) });
             }
         }
         applied
     }
 
-    /// The log's next entry.
+    /// Appends an entry to the log.
     pub fn append(&mut self, entry: Entry) {
         self.index += 1;
         self.put(self.index, entry);
@@ -166,7 +196,8 @@ impl Story {
 
     fn put(&mut self, index: u64, entry: Entry) {
         let term = self.term;
-        self.log.push((index, term, entry.clone()));
+        self.log.push(LoggedEntry { index, term, entry: entry.clone() });
+
         let digest = Digest::of_shard(&self.shard);
         for node in (1..=3).filter(|node| !self.isolated.contains(node)).collect::<Vec<_>>() {
             let life = self.life(node);
@@ -175,38 +206,42 @@ impl Story {
         }
     }
 
-    /// The last batch is undone, as if nobody had synced it. What was recorded stays recorded.
+    /// Undoes the last batch, as if no node had synced it. Its records stay in the history.
     pub fn forget_last(&mut self) {
         if let Some((shard, index)) = self.before.take() {
-            (self.shard, self.index) = (shard, index);
-            self.log.retain(|(at, ..)| *at <= index);
+            self.shard = shard;
+            self.index = index;
+            self.log.retain(|logged| logged.index <= index);
         }
     }
 
-    /// A node applies nothing until it installs a snapshot.
+    /// Stops a node from applying entries until it installs a snapshot.
     pub fn isolate(&mut self, node: u64) {
         self.isolated.insert(node);
     }
 
+    /// Lets a node catch up by installing a snapshot.
     pub fn install(&mut self, node: u64) {
         self.isolated.remove(&node);
-        let (life, index) = (self.life(node), self.index);
-        let term = self.log.last().map_or(0, |(_, term, _)| *term);
+        let life = self.life(node);
+        let index = self.index;
+        let term = self.log.last().map_or(0, |logged| logged.term);
         self.note(What::Installed { node, life, index, term });
         self.now(What::Digest { node, life, index, digest: Digest::of_shard(&self.shard) });
     }
 
-    /// A node crashes, comes back and applies its log again.
+    /// Crashes a node, restarts it, and lets it apply its log again.
     pub fn restart(&mut self, node: u64) {
         let life = self.life(node);
         self.note(What::Stopped { node, life, how: Stop::Crash });
         self.lives.insert(node, life + 1);
         self.note(What::Started { node, life: life + 1 });
-        for (index, term, entry) in self.log.clone() {
+        for LoggedEntry { index, term, entry } in self.log.clone() {
             self.note(What::Applied { node, life: life + 1, index, term, entry });
         }
     }
 
+    /// Records a request, and returns its operation number.
     pub fn ask(&mut self, client: &str, request: Request) -> u64 {
         self.ops += 1;
         self.note(What::Invoked { client: client.to_owned(), op: self.ops, request });
@@ -217,20 +252,20 @@ impl Story {
         self.note(What::Answered { op, answer })
     }
 
-    /// The next command of a user.
+    /// Gives a command the next number of a user's session.
     pub fn next(&mut self, user: &str, command: Command) -> RoomCommand {
         let number = self.numbers.entry(user.to_owned()).or_default();
         *number += 1;
         RoomCommand { session: session(user), number: *number, room: code(), command }
     }
 
-    /// Asks for a command.
+    /// Records the request for a command, and returns its operation number.
     pub fn send(&mut self, user: &str, command: &RoomCommand) -> u64 {
         self.ask(user, request(command))
     }
 
-    /// A command is committed: its reply.
-    pub fn take(&mut self, command: &RoomCommand) -> Reply {
+    /// Commits a command, and returns its reply without recording an answer.
+    pub fn commit_command(&mut self, command: &RoomCommand) -> Reply {
         let mut applied = self.commit(vec![Op::Command(command.to_wire())]);
         match applied.pop().map(|applied| applied.outcome) {
             Some(Outcome::Command(reply)) => reply,
@@ -238,12 +273,12 @@ impl Story {
         }
     }
 
-    /// Asks, commits, answers.
+    /// Sends a command, commits it, and records its answer.
     pub fn submit(&mut self, user: &str, command: Command) -> Reply {
         let command = self.next(user, command);
         let op = self.send(user, &command);
-        let reply = self.take(&command);
-        self.answer(op, said(&reply));
+        let reply = self.commit_command(&command);
+        self.answer(op, reply_answer(&reply));
         reply
     }
 
@@ -266,7 +301,7 @@ impl Story {
         self.answer(op, self.room());
     }
 
-    /// A watcher asks, gets what it missed, and goes on getting what happens.
+    /// Starts a watcher, which first receives what it has missed and then all further events.
     pub fn watch(&mut self, watcher: u64, node: u64, after: u64) {
         self.note(What::Watch { watcher, node, room: ROOM.to_owned(), after });
         if after == 0 {
@@ -276,7 +311,7 @@ impl Story {
             let missed: Vec<Event> =
                 self.events.range(after + 1..).map(|(_, event)| event.clone()).collect();
             for event in missed {
-                self.note(What::Watched { watcher, got: got(&[event]) });
+                self.note(What::Watched { watcher, got: events_message(&[event]) });
             }
         }
         self.watching.insert(watcher);
@@ -287,12 +322,12 @@ impl Story {
         self.note(What::WatchEnded { watcher, why: "its node stopped".to_owned() });
     }
 
-    /// Shared time now, flicks: an hour at the begin, and right by true time.
+    /// The current shared time in flicks. It advances exactly with true time.
     pub fn shared(&self) -> i64 {
-        (Flicks::from_secs(3600) + Flicks::from_nanos(self.now_ns)).0
+        (Flicks::from_secs(START_SECS) + Flicks::from_nanos(self.now_ns)).0
     }
 
-    /// What a node says of shared time, if all is right.
+    /// A correct time sample of a node.
     pub fn sample(&self, node: u64) -> TimeSample {
         let leads = node == self.leader;
         TimeSample {
@@ -308,7 +343,7 @@ impl Story {
         }
     }
 
-    /// All nodes tell shared time, each 100 ms.
+    /// Records `times` rounds of time samples from all nodes, 100 ms apart.
     pub fn tell_time(&mut self, times: usize) {
         for _ in 0..times {
             self.wait_ms(100);
@@ -320,7 +355,8 @@ impl Story {
     }
 }
 
-/// A membership in openraft's words: sets of voters, each a node and its place, and learners.
+/// Formats a membership as openraft does. Each voter and learner is a pair of its Raft id and its
+/// node id.
 pub fn members(voters: &[&[(u64, u64)]], learners: &[(u64, u64)]) -> String {
     let node = |(id, place): &(u64, u64)| {
         format!(
@@ -349,10 +385,10 @@ pub fn request(command: &RoomCommand) -> Request {
     }
 }
 
-pub fn said(reply: &Reply) -> Answer {
+pub fn reply_answer(reply: &Reply) -> Answer {
     Answer::Reply(Hex(reply.to_wire().encode_to_vec()))
 }
 
-fn got(events: &[Event]) -> Got {
+fn events_message(events: &[Event]) -> Got {
     Got::Events(events.iter().map(|event| Hex(event.to_wire().encode_to_vec())).collect())
 }

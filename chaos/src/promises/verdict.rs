@@ -1,88 +1,94 @@
-//! What a judge says.
+//! The result of a checker.
 
 use std::fmt;
 
 use serde::Serialize;
 
-/// How a run stands against one promise.
+/// Whether a run kept one promise.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// It was kept, as far as the history goes.
+    /// The promise held throughout the history.
     Held {
-        /// How much was judged; of what, each promise has its own word for.
+        /// The number of checks made. Each checker defines what it counts.
         judged: usize,
     },
-    /// It was broken, and this shows it.
+    /// The promise was violated, as these findings show.
     Violated(Vec<Finding>),
-    /// It can't be told, for these reasons, one sentence each. No pass.
+    /// The history cannot decide, for these reasons of one sentence each. This is not a pass.
     Inconclusive(Vec<String>),
 }
 
-/// Something that breaks a promise.
+/// One violation of a promise.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// One sentence.
+    /// A description in one sentence.
     pub what: String,
-    /// The records that show it: their places in the history, in order.
+    /// The indexes of the records that show the violation, in order.
     pub shown_by: Vec<usize>,
 }
 
-/// A bug breaks a promise again and again: so many findings say all that is to say.
+/// A bug usually violates a promise many times. Findings beyond this number are only counted.
 const FINDINGS_MAX: usize = 16;
 
-/// What a judge has found so far.
+/// Collects the results of a checker while it runs.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
-    found: Vec<Finding>,
-    more: usize,
-    open: Vec<String>,
-    judged: usize,
+    violations: Vec<Finding>,
+    /// How many violations exceeded [`FINDINGS_MAX`].
+    omitted: usize,
+    /// The reasons why the result is inconclusive.
+    reasons: Vec<String>,
+    checks: usize,
 }
 
 impl Findings {
-    /// The promise is broken.
-    pub fn broken(&mut self, what: String, shown_by: impl IntoIterator<Item = usize>) {
-        if self.found.len() == FINDINGS_MAX {
-            self.more += 1;
+    /// Records a violation, with the indexes of the records that show it.
+    pub fn violated(&mut self, what: String, shown_by: impl IntoIterator<Item = usize>) {
+        if self.violations.len() == FINDINGS_MAX {
+            self.omitted += 1;
             return;
         }
+
         let mut shown_by: Vec<usize> = shown_by.into_iter().collect();
         shown_by.sort_unstable();
         shown_by.dedup();
-        self.found.push(Finding { what, shown_by });
+        self.violations.push(Finding { what, shown_by });
     }
 
-    /// This can't be judged.
-    pub fn open(&mut self, why: impl Into<String>) {
+    /// Records why something cannot be checked.
+    pub fn inconclusive(&mut self, why: impl Into<String>) {
         let why = why.into();
-        if !self.open.contains(&why) {
-            self.open.push(why);
+        if !self.reasons.contains(&why) {
+            self.reasons.push(why);
         }
     }
 
-    /// Something was judged, whatever came out.
-    pub fn judged(&mut self) {
-        self.judged += 1;
+    /// Counts one check, whatever its result.
+    pub fn count_check(&mut self) {
+        self.checks += 1;
     }
 
-    /// The verdict; `without` says what it means that nothing was judged at all.
-    pub fn verdict(mut self, without: &str) -> Verdict {
-        // What was evident first comes first.
-        self.found.sort_by_key(|finding| finding.shown_by.last().copied());
-        if self.more > 0 {
-            let what = format!("and {} more like these", self.more);
-            self.found.push(Finding { what, shown_by: Vec::new() });
+    /// Returns the verdict. If nothing was checked, it is inconclusive with the reason
+    /// `if_unchecked`.
+    pub fn verdict(mut self, if_unchecked: &str) -> Verdict {
+        // Violations are listed in the order in which they became evident.
+        self.violations.sort_by_key(|finding| finding.shown_by.last().copied());
+        if self.omitted > 0 {
+            let what = format!("and {} more like these", self.omitted);
+            self.violations.push(Finding { what, shown_by: Vec::new() });
         }
-        if !self.found.is_empty() {
-            return Verdict::Violated(self.found);
+        if !self.violations.is_empty() {
+            return Verdict::Violated(self.violations);
         }
-        if self.judged == 0 && self.open.is_empty() {
-            self.open(without);
+
+        if self.checks == 0 && self.reasons.is_empty() {
+            self.inconclusive(if_unchecked);
         }
-        match self.open.is_empty() {
-            true => Verdict::Held { judged: self.judged },
-            false => Verdict::Inconclusive(self.open),
+        if self.reasons.is_empty() {
+            Verdict::Held { judged: self.checks }
+        } else {
+            Verdict::Inconclusive(self.reasons)
         }
     }
 }
@@ -100,7 +106,10 @@ impl fmt::Display for Verdict {
             Self::Held { judged } => write!(out, "held ({judged} checked)"),
             Self::Violated(findings) => {
                 out.write_str("BROKEN")?;
-                findings.iter().try_for_each(|finding| write!(out, "\n  {finding}"))
+                for finding in findings {
+                    write!(out, "\n  {finding}")?;
+                }
+                Ok(())
             }
             Self::Inconclusive(why) => write!(out, "inconclusive: {}", why.join("; ")),
         }
@@ -110,15 +119,15 @@ impl fmt::Display for Verdict {
 impl fmt::Display for Finding {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(&self.what)?;
-        let places: Vec<String> = self.shown_by.iter().map(|place| format!("#{place}")).collect();
-        if places.is_empty() { Ok(()) } else { write!(out, " [{}]", places.join(" ")) }
+        let indexes: Vec<String> = self.shown_by.iter().map(|index| format!("#{index}")).collect();
+        if indexes.is_empty() { Ok(()) } else { write!(out, " [{}]", indexes.join(" ")) }
     }
 }
 
-/// What a test wants to see.
+/// Assertions for tests.
 #[cfg(test)]
 impl Verdict {
-    /// The findings' sentences.
+    /// The descriptions of the findings.
     pub fn sentences(&self) -> Vec<&str> {
         match self {
             Self::Violated(findings) => {
@@ -134,7 +143,7 @@ impl Verdict {
         assert!(self.is_held(), "{self}");
     }
 
-    /// Panics unless a finding's sentence has `part` in it, and names records.
+    /// Panics unless some finding contains `part` and names at least one record.
     #[track_caller]
     pub fn assert_broken(&self, part: &str) {
         let Self::Violated(findings) = self else { panic!("expected '{part}', but: {self}") };
@@ -143,7 +152,7 @@ impl Verdict {
         assert!(!found.shown_by.is_empty(), "nothing shows it: {found}");
     }
 
-    /// Panics unless it is inconclusive and a reason has `part` in it.
+    /// Panics unless the verdict is inconclusive for a reason that contains `part`.
     #[track_caller]
     pub fn assert_open(&self, part: &str) {
         let Self::Inconclusive(why) = self else { panic!("expected '{part}', but: {self}") };

@@ -1,7 +1,7 @@
-//! Every place votes again: once nothing is broken any more, each place that the cluster began with
-//! has a voter that runs, and no change of the members is left half done. A node that lost its
-//! disk, and lost the next one before its successor voted, must not leave the cluster with a
-//! majority that can't lose anybody.
+//! Checks that once all faults are healed, each node id that the cluster began with has a running
+//! voter, and no membership change is left half done. For example, a node may lose its disk, and
+//! its replacement may lose its own before it becomes a voter. That must not leave a cluster that
+//! cannot tolerate another failure.
 
 use std::collections::BTreeSet;
 
@@ -9,55 +9,60 @@ use super::sound::millis;
 use super::verdict::{Findings, Verdict};
 use crate::history::{Entry, History, Phase, Voting, What};
 
-/// Judges a history. `within_ns`: so long after the healing a place may still wait.
+/// Checks a history. The membership has `within_ns` to recover after the faults are healed.
 pub fn judge(history: &History, within_ns: i64) -> Verdict {
-    let mut found = Findings::default();
+    let mut findings = Findings::default();
     let Some((healed, healed_ns)) = history.phase(Phase::Healed) else {
-        found.open("the run was never healed");
-        return found.verdict("");
+        findings.inconclusive("the run was never healed");
+        return findings.verdict("");
     };
     let passed_ns = history.end_ns() - healed_ns;
     if passed_ns < within_ns {
-        found.open("the run ended too soon after it was healed");
-        return found.verdict("");
+        findings.inconclusive("the run ended too soon after it was healed");
+        return findings.verdict("");
     }
+
     let Some((first, last)) = memberships(history) else {
-        found.open("nobody recorded who votes");
-        return found.verdict("");
+        findings.inconclusive("nobody recorded who votes");
+        return findings.verdict("");
     };
-    found.judged();
-    let (began_with, ends_with) = (Voting::read(first.text), Voting::read(last.text));
-    let (Some(began_with), Some(ends_with)) = (began_with, ends_with) else {
-        found.open("a record of who votes can't be read");
-        return found.verdict("");
+    findings.count_check();
+    let (Some(began_with), Some(ends_with)) = (Voting::read(first.text), Voting::read(last.text))
+    else {
+        findings.inconclusive("a record of who votes can't be read");
+        return findings.verdict("");
     };
+
     if ends_with.sets > 1 {
         let what = format!(
             "a change of the members is half done {} after all was healed",
             millis(passed_ns)
         );
-        found.broken(what, [healed, last.record]);
+        findings.violated(what, [healed, last.record]);
     }
-    for (place, _) in ends_with.places.iter().filter(|(_, node)| jam_proto::place::is_edge(**node))
-    {
-        found.broken(format!("edge {place} votes"), [last.record]);
+
+    for (node_id, node) in &ends_with.places {
+        if jam_proto::place::is_edge(*node) {
+            findings.violated(format!("edge {node_id} votes"), [last.record]);
+        }
     }
+
     let running = running(history);
-    for place in began_with.places.keys() {
-        let what = match ends_with.places.get(place) {
+    for node_id in began_with.places.keys() {
+        let what = match ends_with.places.get(node_id) {
             Some(node) if running.contains(node) => continue,
-            Some(node) => format!("node {node}, the voter for node id {place}, is lost or down"),
-            None => format!("node id {place} has no voter"),
+            Some(node) => format!("node {node}, the voter for node id {node_id}, is lost or down"),
+            None => format!("node id {node_id} has no voter"),
         };
-        found.broken(
+        findings.violated(
             format!("{what} {} after all was healed", millis(passed_ns)),
             [healed, last.record],
         );
     }
-    found.verdict("nobody recorded who votes")
+    findings.verdict("nobody recorded who votes")
 }
 
-/// A membership as somebody applied it.
+/// A membership entry that some node applied.
 #[derive(Clone, Copy)]
 struct Membership<'a> {
     index: u64,
@@ -65,33 +70,38 @@ struct Membership<'a> {
     record: usize,
 }
 
-/// The first and the last one in the log. Of two at one index the later record counts: that is what
-/// the log came to.
+/// The first and the last membership in the log. If two have the same index, the one that was
+/// recorded later has prevailed.
 fn memberships(history: &History) -> Option<(Membership<'_>, Membership<'_>)> {
     let mut ends: Option<(Membership<'_>, Membership<'_>)> = None;
-    for (record, one) in history.records.iter().enumerate() {
-        let What::Applied { index, entry: Entry::Membership(text), .. } = &one.what else {
+    for (record, recorded) in history.records.iter().enumerate() {
+        let What::Applied { index, entry: Entry::Membership(text), .. } = &recorded.what else {
             continue;
         };
-        let this = Membership { index: *index, text, record };
-        let (first, last) = ends.get_or_insert((this, this));
-        if this.index < first.index {
-            *first = this;
+
+        let membership = Membership { index: *index, text, record };
+        let (first, last) = ends.get_or_insert((membership, membership));
+        if membership.index < first.index {
+            *first = membership;
         }
-        if this.index >= last.index {
-            *last = this;
+        if membership.index >= last.index {
+            *last = membership;
         }
     }
     ends
 }
 
-/// The nodes whose process runs in the end.
+/// The nodes that are running at the end of the history.
 fn running(history: &History) -> BTreeSet<u64> {
     let mut running = BTreeSet::new();
     for record in &history.records {
         match record.what {
-            What::Started { node, .. } => drop(running.insert(node)),
-            What::Stopped { node, .. } => drop(running.remove(&node)),
+            What::Started { node, .. } => {
+                running.insert(node);
+            }
+            What::Stopped { node, .. } => {
+                running.remove(&node);
+            }
             _ => {}
         }
     }
@@ -113,7 +123,7 @@ mod tests {
         judge(&story.history, WITHIN_NS)
     }
 
-    /// The log's next membership: sets of voters, each a node and its place, and learners.
+    /// Appends a membership. Each voter and learner is a pair of its Raft id and its node id.
     fn change(story: &mut Story, voters: &[&[(u64, u64)]], learners: &[(u64, u64)]) {
         story.append(Entry::Membership(members(voters, learners)));
     }
@@ -122,24 +132,28 @@ mod tests {
     const NEW: &[(u64, u64)] = &[(1, 1), (2, 2), (101, 3)];
 
     #[test]
-    fn a_lost_node_whose_place_votes_again() {
+    fn a_lost_node_must_be_replaced_by_a_voter() {
         let mut story = Story::begin();
         end(&mut story.clone()).assert_held();
+
         let life = story.life(3);
         story.note(What::Stopped { node: 3, life, how: Stop::Wiped });
         change(&mut story, &[OLD], &[(100, 3)]);
         end(&mut story.clone()).assert_broken("node 3, the voter for node id 3, is lost or down");
+
         change(&mut story, &[OLD], &[(101, 3)]);
         story.note(What::Started { node: 101, life: 3 });
         change(&mut story, &[OLD, NEW], &[]);
         end(&mut story.clone()).assert_broken("a change of the members is half done");
+
         change(&mut story, &[NEW], &[]);
         end(&mut story).assert_held();
     }
 
     #[test]
-    fn an_edge_that_votes_is_found() {
-        let (mut story, edge) = (Story::begin(), (100_000_104, 4));
+    fn an_edge_that_votes_is_a_violation() {
+        let mut story = Story::begin();
+        let edge = (100_000_104, 4);
         change(&mut story, &[OLD], &[edge]);
         end(&mut story.clone()).assert_held();
         change(&mut story, &[&[(1, 1), (2, 2), (3, 3), edge]], &[]);
@@ -147,14 +161,14 @@ mod tests {
     }
 
     #[test]
-    fn a_place_that_never_votes_again() {
+    fn a_node_id_without_a_voter_is_a_violation() {
         let mut story = Story::begin();
         change(&mut story, &[&OLD[..2]], &[(100, 3)]);
         end(&mut story).assert_broken("node id 3 has no voter");
     }
 
     #[test]
-    fn what_is_not_known_is_no_pass() {
+    fn an_incomplete_or_unreadable_history_is_inconclusive() {
         let mut story = Story::begin();
         judge(&story.history, WITHIN_NS).assert_open("never healed");
         story.note(What::Phase(Phase::Healed));

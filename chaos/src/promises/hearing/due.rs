@@ -1,4 +1,4 @@
-//! What a room plays, at each of its revisions.
+//! Computes what a room is expected to play, at any of its revisions.
 
 use std::collections::BTreeMap;
 
@@ -8,40 +8,41 @@ use jam_proto::time::SharedTime;
 
 use super::super::replay::Replay;
 
-/// What is due at an instant.
+/// What a room is expected to play at an instant.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Due {
-    /// A song is to sound.
+    /// Whether a song is playing.
     pub playing: bool,
-    /// The entry, 0 if there is none.
+    /// The id of the current entry, or 0 if there is none.
     pub entry: u64,
-    /// Its bytes' BLAKE3.
+    /// The BLAKE3 hash of the song's bytes.
     pub track: Vec<u8>,
-    /// Where in it the room is, ns.
+    /// The position in the song, in ns.
     pub position_ns: i64,
-    /// How long it is, ns.
+    /// The length of the song, in ns.
     pub length_ns: i64,
-    /// When its begin was due by shared time, ns, while it plays.
+    /// The shared time that corresponds to position 0, in ns. It is 0 unless the song is playing.
     pub origin_ns: i64,
 }
 
-/// All rooms at all revisions, made when they are asked for.
+/// A cache of rooms by revision, which are built on demand.
 pub struct Rooms<'a> {
     replay: &'a Replay<'a>,
-    known: BTreeMap<(String, u64), Option<Room>>,
+    cache: BTreeMap<(String, u64), Option<Room>>,
 }
 
 impl<'a> Rooms<'a> {
     pub fn new(replay: &'a Replay<'a>) -> Self {
-        Self { replay, known: BTreeMap::new() }
+        Self { replay, cache: BTreeMap::new() }
     }
 
-    /// What is due in a room as of a revision; `None`: the log doesn't tell.
+    /// What a room at this revision plays at `time`. Returns `None` if the log lacks the revision.
     pub fn due(&mut self, room: &str, revision: u64, time: SharedTime) -> Option<Due> {
         let sounding = self.at(room, revision)?.at(time);
         let position_ns = sounding.position.as_nanos();
         let entry = sounding.entry.as_ref();
         let playing = sounding.playing && entry.is_some();
+
         Some(Due {
             playing,
             entry: entry.map_or(0, |entry| entry.id.0),
@@ -54,22 +55,24 @@ impl<'a> Rooms<'a> {
 
     fn at(&mut self, room: &str, revision: u64) -> Option<&Room> {
         let key = (room.to_owned(), revision);
-        if !self.known.contains_key(&key) {
-            let made = self.make(room, revision);
-            self.known.insert(key.clone(), made);
+        if !self.cache.contains_key(&key) {
+            let built = self.build(room, revision);
+            self.cache.insert(key.clone(), built);
         }
-        self.known.get(&key)?.as_ref()
+        self.cache.get(&key)?.as_ref()
     }
 
-    /// From the nearest revision before it that is known.
-    fn make(&self, name: &str, revision: u64) -> Option<Room> {
+    /// Builds a room, starting from the nearest earlier revision in the cache.
+    fn build(&self, name: &str, revision: u64) -> Option<Room> {
         if revision == 0 {
             return None;
         }
+
         let events = &self.replay.room(name)?.events;
-        let earlier = self.known.range((name.to_owned(), 0)..(name.to_owned(), revision));
+        let earlier = self.cache.range((name.to_owned(), 0)..(name.to_owned(), revision));
         let mut room = earlier.rev().find_map(|(_, room)| room.clone());
         let from = room.as_ref().map_or(0, |room| room.revision().0);
+
         for (_, (event, _)) in events.range(from + 1..=revision) {
             let event = Event::from_wire(event).ok()?;
             match &mut room {

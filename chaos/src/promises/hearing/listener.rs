@@ -1,36 +1,39 @@
-//! One listener: what it heard, what it said, and what upset it.
+//! The records of one listener: what it played, what it reported, and when it was disrupted.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use jam_proto::time::{Flicks, SharedTime};
 
 use super::due::{Due, Rooms};
 use crate::history::{History, ListenerSample, Sound, What};
 
-/// A listener that is not heard of for so long stands still, or sleeps.
-pub const SILENT_NS: i64 = 250_000_000;
-/// To come back after it stood still or its clock stepped: the clock has to learn by how much, and
-/// a player steers up to 2.5 ms off at 500 ppm rather than jump.
-const STOOD_STILL_NS: i64 = 5_000_000_000;
-/// To begin: a listener is in phase from its first sample, but the first look at its state may come
-/// before that.
+/// A longer gap between two samples means that the listener was paused or suspended.
+pub const SAMPLE_GAP_NS_MAX: i64 = 250_000_000;
+/// The time to recover from a pause or a clock step. The clock has to measure the new offset, and a
+/// player slews away up to 2.5 ms at 500 ppm rather than jump.
+const RECOVERY_NS: i64 = 5_000_000_000;
+/// The time to start. A listener is in phase from its first audio frame, but its state may be
+/// sampled before that.
 const BEGIN_NS: i64 = 1_000_000_000;
-/// To follow a change of the room, or of the clock: what is rendered ahead, and a turn of the
-/// player.
+/// The time to follow a change of the room or the clock. It covers the audio that is rendered ahead
+/// and one iteration of the player's loop.
 const CHANGE_NS: i64 = 500_000_000;
-/// What a stall upsets may be heard this much later: sound that was ready has run out, and is
-/// caught up with.
+/// A stall can be audible this long after its end, because the buffered audio has run out and the
+/// player must catch up.
 const STALL_NS: i64 = 1_000_000_000;
-/// Changes are announced up to so long ahead.
+/// The longest time between the announcement of a change and its effect.
 const LEAD_NS: i64 = 2_500_000_000;
-/// What a listener's clock is steered by, and crystals are off, parts per million.
+/// The largest rate error of a listener's clock, from slewing and crystal drift, in ppm.
 const STEERED_PPM: i64 = 900;
-/// Where a clock goes on evenly, its samples do, to this.
+/// A larger discontinuity between two clock samples counts as a step.
 pub const STEP_NS: i64 = 20_000;
-/// How fine the time line is looked at.
+/// The interval at which two timelines are compared.
 const GRAIN_NS: i64 = 50_000_000;
+/// Two timelines whose origins differ by less than this count as the same.
+const ORIGIN_TOLERANCE_NS: i64 = 1_000_000;
 
-/// What was heard in one go, with the record that says it.
+/// An uninterrupted stretch of output, with the index of its record.
 #[derive(Clone, Copy, Debug)]
 pub struct Piece<'a> {
     pub record: usize,
@@ -39,32 +42,39 @@ pub struct Piece<'a> {
     pub sound: &'a Sound,
 }
 
-/// Record, true time, what it said.
-pub type Sample<'a> = (usize, i64, &'a ListenerSample);
+/// A listener's report of its state, with the index of its record.
+#[derive(Clone, Copy, Debug)]
+pub struct Sample<'a> {
+    pub record: usize,
+    /// The true time of the report.
+    pub at_ns: i64,
+    pub report: &'a ListenerSample,
+}
 
-/// One start of one listener.
+/// One incarnation of one listener.
 pub struct Listener<'a> {
     name: &'a str,
     life: u32,
-    /// In order.
+    /// What it played, in order.
     pub pieces: Vec<Piece<'a>>,
-    /// In order.
+    /// What it reported, in order.
     pub samples: Vec<Sample<'a>>,
-    /// When nobody on its machine could have played: true time, ns.
-    stalls: Vec<(i64, i64)>,
+    /// The spans of true time in which its machine was stalled, in ns.
+    stalls: Vec<RangeInclusive<i64>>,
 }
 
 impl<'a> Listener<'a> {
-    /// All that are in a history.
+    /// Collects all listeners of a history.
     pub fn all(history: &'a History) -> Vec<Self> {
         let mut all: BTreeMap<(&str, u32), Self> = BTreeMap::new();
         let stalls = history.records.iter().filter_map(|record| match record.what {
-            What::Stalled { from_ns, until_ns } => Some((from_ns, until_ns)),
+            What::Stalled { from_ns, until_ns } => Some(from_ns..=until_ns),
             _ => None,
         });
         let stalls: Vec<_> = stalls.collect();
-        for (record, one) in history.records.iter().enumerate() {
-            let (name, life) = match &one.what {
+
+        for (record, recorded) in history.records.iter().enumerate() {
+            let (name, life) = match &recorded.what {
                 What::Heard(stretch) => (stretch.listener.as_str(), stretch.life),
                 What::Listens(sample) => (sample.listener.as_str(), sample.life),
                 _ => continue,
@@ -76,106 +86,125 @@ impl<'a> Listener<'a> {
                 samples: Vec::new(),
                 stalls: stalls.clone(),
             });
-            match &one.what {
+
+            match &recorded.what {
                 What::Heard(stretch) => listener.pieces.push(Piece {
                     record,
                     from_ns: stretch.from_ns,
                     until_ns: stretch.until_ns,
                     sound: &stretch.sound,
                 }),
-                What::Listens(sample) => listener.samples.push((record, sample.at_ns, sample)),
+                What::Listens(report) => {
+                    listener.samples.push(Sample { record, at_ns: report.at_ns, report })
+                }
                 _ => {}
             }
         }
+
         let mut all: Vec<Self> = all.into_values().collect();
-        all.iter_mut().for_each(|one| one.pieces.sort_by_key(|piece| piece.from_ns));
+        for listener in &mut all {
+            listener.pieces.sort_by_key(|piece| piece.from_ns);
+        }
         all
     }
 
-    /// For people.
+    /// The listener's name in findings.
     pub fn name(&self) -> String {
         format!("listener {} (life {})", self.name, self.life)
     }
 
-    /// What was heard at a true time.
+    /// What the listener played at a true time.
     pub fn heard_at(&self, at_ns: i64) -> Option<&Piece<'a>> {
-        let behind = self.pieces.partition_point(|piece| piece.from_ns <= at_ns);
-        self.pieces.get(behind.checked_sub(1)?).filter(|piece| at_ns < piece.until_ns)
+        let next = self.pieces.partition_point(|piece| piece.from_ns <= at_ns);
+        self.pieces.get(next.checked_sub(1)?).filter(|piece| at_ns < piece.until_ns)
     }
 
-    /// What was due at a true time, by what the listener knew then.
+    /// What the listener should have played at a true time, according to what it knew then.
     pub fn due_at(&self, at_ns: i64, rooms: &mut Rooms<'_>) -> Option<Due> {
-        let behind = self.samples.partition_point(|(_, sampled_ns, _)| *sampled_ns <= at_ns);
-        let (_, sampled_ns, sample) = self.samples.get(behind.saturating_sub(1))?;
-        due(sample, at_ns - sampled_ns, rooms)
+        let next = self.samples.partition_point(|sample| sample.at_ns <= at_ns);
+        let sample = self.samples.get(next.saturating_sub(1))?;
+        due(sample.report, at_ns - sample.at_ns, rooms)
     }
 
-    /// Spans of true time in which the sound had to move, or could not be as it should: the
-    /// listener began or stood still, learned of a change of its room, of another epoch, had no
-    /// file to play, or its machine stalled.
-    pub fn upsets(&self, rooms: &mut Rooms<'_>) -> Vec<(i64, i64)> {
-        let mut upsets = Vec::new();
-        let plays = |sample: &ListenerSample| sample.state != "joining";
-        let begun = self.samples.iter().find(|(_, _, sample)| plays(sample));
-        upsets.push((i64::MIN, begun.map_or(i64::MAX, |(_, at_ns, _)| at_ns + BEGIN_NS)));
+    /// The spans of true time in which playback had to move or could not be correct. In these, the
+    /// listener started or was paused, learned of a room change or a new epoch, had no file to
+    /// play, or its machine stalled.
+    pub fn disruptions(&self, rooms: &mut Rooms<'_>) -> Vec<RangeInclusive<i64>> {
+        let mut spans = Vec::new();
+
+        let joined = self.samples.iter().find(|sample| sample.report.state != "joining");
+        let started_ns = joined.map_or(i64::MAX, |sample| sample.at_ns + BEGIN_NS);
+        spans.push(i64::MIN..=started_ns);
+
         for pair in self.samples.windows(2) {
-            let ((_, before_ns, before), (_, after_ns, after)) = (pair[0], pair[1]);
-            if after_ns - before_ns > SILENT_NS {
-                upsets.push((before_ns, after_ns + STOOD_STILL_NS));
+            let Sample { at_ns: before_ns, report: before, .. } = pair[0];
+            let Sample { at_ns: after_ns, report: after, .. } = pair[1];
+            if after_ns - before_ns > SAMPLE_GAP_NS_MAX {
+                spans.push(before_ns..=after_ns + RECOVERY_NS);
             }
-            let is_other_time = before.epoch != after.epoch
+
+            let has_clock_changed = before.epoch != after.epoch
                 || before.shared.is_none()
                 || after.shared.is_none()
                 || step_ns(&pair[0], &pair[1]).abs() > STEP_NS;
-            if is_other_time {
-                upsets.push((before_ns, after_ns + STOOD_STILL_NS));
+            if has_clock_changed {
+                spans.push(before_ns..=after_ns + RECOVERY_NS);
             }
-            let dues = (0..=LEAD_NS / GRAIN_NS).map(|step| step * GRAIN_NS);
-            let changed = before.revision != after.revision
-                && dues.into_iter().any(|ahead_ns| {
+
+            // A new revision disrupts playback only if it changes what is about to be played.
+            let mut lookaheads = (0..=LEAD_NS / GRAIN_NS).map(|step| step * GRAIN_NS);
+            let has_timeline_changed = before.revision != after.revision
+                && lookaheads.any(|ahead_ns| {
                     let known = due(before, after_ns - before_ns + ahead_ns, rooms);
-                    moved(known.as_ref(), due(after, ahead_ns, rooms).as_ref())
+                    differs_audibly(known.as_ref(), due(after, ahead_ns, rooms).as_ref())
                 });
-            if changed {
-                upsets.push((before_ns, after_ns + LEAD_NS));
+            if has_timeline_changed {
+                spans.push(before_ns..=after_ns + LEAD_NS);
             }
+
             if !after.song_here {
-                upsets.push((before_ns - CHANGE_NS, after_ns + CHANGE_NS));
+                spans.push(before_ns - CHANGE_NS..=after_ns + CHANGE_NS);
             }
         }
-        upsets
-            .extend(self.stalls.iter().map(|(from_ns, until_ns)| (*from_ns, until_ns + STALL_NS)));
-        // It may have been killed in the middle of a turn.
-        let last = self.samples.last().map_or(i64::MIN, |(_, at_ns, _)| *at_ns);
-        upsets.push((last.saturating_sub(CHANGE_NS), i64::MAX));
-        upsets
+
+        for stall in &self.stalls {
+            spans.push(*stall.start()..=*stall.end() + STALL_NS);
+        }
+
+        // The listener may have been killed in the middle of an iteration.
+        let last_ns = self.samples.last().map_or(i64::MIN, |sample| sample.at_ns);
+        spans.push(last_ns.saturating_sub(CHANGE_NS)..=i64::MAX);
+        spans
     }
 }
 
-/// By how much a listener's shared time stepped between two samples: what is more than steering,
+/// How far a listener's shared time stepped between two samples, beyond what slewing explains, in
 /// ns.
 pub fn step_ns(before: &Sample<'_>, after: &Sample<'_>) -> i64 {
-    let ((_, before_ns, before), (_, after_ns, after)) = (before, after);
-    let (Some(earlier), Some(later)) = (before.shared, after.shared) else { return 0 };
-    let ahead_ns = Flicks(later - earlier).as_nanos() - (after_ns - before_ns);
-    let steered_ns = (after_ns - before_ns) * STEERED_PPM / 1_000_000;
+    let (Some(earlier), Some(later)) = (before.report.shared, after.report.shared) else {
+        return 0;
+    };
+
+    let elapsed_ns = after.at_ns - before.at_ns;
+    let ahead_ns = Flicks(later - earlier).as_nanos() - elapsed_ns;
+    let steered_ns = elapsed_ns * STEERED_PPM / 1_000_000;
     ahead_ns.signum() * (ahead_ns.abs() - steered_ns).max(0)
 }
 
-/// What is due so long after a sample.
+/// What should be played `after_ns` after a sample.
 fn due(sample: &ListenerSample, after_ns: i64, rooms: &mut Rooms<'_>) -> Option<Due> {
     let shared = SharedTime(sample.shared? + Flicks::from_nanos(after_ns).0);
     rooms.due(&sample.room, sample.revision, shared)
 }
 
-/// The sound is another one. A flick more or less of the time line is a difference of the two
-/// samples.
-fn moved(one: Option<&Due>, other: Option<&Due>) -> bool {
+/// Whether two expectations differ audibly. Their origins come from two clock samples, so they may
+/// differ slightly on the same timeline.
+fn differs_audibly(one: Option<&Due>, other: Option<&Due>) -> bool {
     match (one, other) {
         (Some(one), Some(other)) => {
-            let same_place = (one.origin_ns - other.origin_ns).abs() < 1_000_000;
+            let same_position = (one.origin_ns - other.origin_ns).abs() < ORIGIN_TOLERANCE_NS;
             one.playing != other.playing
-                || (one.playing && (one.entry != other.entry || !same_place))
+                || (one.playing && (one.entry != other.entry || !same_position))
         }
         (one, other) => one.is_some() != other.is_some(),
     }

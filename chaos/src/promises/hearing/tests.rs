@@ -1,4 +1,4 @@
-//! A listener who hears what is right, and what becomes of the verdict if something is not.
+//! Builds the history of a listener that plays correctly, corrupts it, and checks the verdict.
 
 use jam_proto::command::Command;
 use jam_proto::ids::EntryId;
@@ -11,13 +11,14 @@ use crate::history::{Hex, ListenerSample, Record, Stretch, What};
 const STEP_NS: i64 = 50 * MS;
 
 impl Story {
-    /// Somebody hears what the room plays, all that is due and when it is due.
+    /// Records a listener that plays exactly what the room plays, for `millis` ms.
     pub fn listen(&mut self, millis: i64) {
         let heard_until = self.history.records.iter().rev().find_map(|record| match &record.what {
             What::Heard(stretch) => Some(stretch.until_ns),
             _ => None,
         });
         let mut from_ns = heard_until.unwrap_or(self.now_ns);
+
         for _ in 0..millis * MS / STEP_NS {
             self.now_ns += STEP_NS;
             let shared = self.shared();
@@ -26,10 +27,11 @@ impl Story {
                 assert!(until_ns > from_ns);
                 from_ns = until_ns;
             }
+
             let room = self.shard.room(&code()).expect("it was created");
             let sounding = room.at(SharedTime(shared));
             let state = if sounding.playing { "playing" } else { "paused" };
-            let said = ListenerSample {
+            let sample = ListenerSample {
                 listener: "l1".to_owned(),
                 life: 1,
                 at_ns: self.now_ns,
@@ -43,34 +45,37 @@ impl Story {
                 state: state.to_owned(),
                 song_here: true,
             };
-            self.now(What::Listens(said));
+            self.now(What::Listens(sample));
             let leader = self.sample(self.leader);
             self.now(What::Time(leader));
         }
     }
 
-    /// What is heard from then on, in one go; until when.
+    /// Records one uninterrupted stretch that starts at `from_ns`, and returns its end.
     fn hear(&mut self, from_ns: i64) -> i64 {
         let at = SharedTime((Flicks::from_secs(3600) + Flicks::from_nanos(from_ns)).0);
         let sounding = self.shard.room(&code()).expect("it was created").at(at);
         let left_ns = sounding.until.map_or(i64::MAX, |until| until.since(at).as_nanos().max(1));
         let until_ns = self.now_ns.min(from_ns.saturating_add(left_ns));
+
         let position_ns = sounding.position.as_nanos();
-        let sound = match sounding.entry.filter(|_| sounding.playing) {
-            Some(_) => Sound::Song {
+        let sound = match sounding.entry {
+            Some(_) if sounding.playing => Sound::Song {
                 track: Hex(TRACK.to_wire()),
                 from_ns: position_ns,
                 until_ns: position_ns + until_ns - from_ns,
             },
-            None => Sound::Silence,
+            _ => Sound::Silence,
         };
+
         let listener = "l1".to_owned();
         self.now(What::Heard(Stretch { listener, life: 1, from_ns, until_ns, sound }));
         until_ns
     }
 }
 
-/// Two songs, the first one near its end, and a leader change in the second.
+/// Plays two songs. The room seeks to near the end of the first, and the leader changes during the
+/// second.
 fn story() -> Story {
     let mut story = Story::begin();
     story.enqueue("ann");
@@ -87,7 +92,8 @@ fn story() -> Story {
 }
 
 fn seek(story: &mut Story, entry: u64, secs: i64) {
-    let (entry, position) = (EntryId(entry), Flicks::from_secs(secs));
+    let entry = EntryId(entry);
+    let position = Flicks::from_secs(secs);
     story.submit("bob", Command::Seek { entry, position });
 }
 
@@ -95,13 +101,13 @@ fn verdict(story: &Story) -> Verdict {
     judge(&story.history, &Replay::of(&story.history), &Bounds::default())
 }
 
-/// Changes what was heard from a true time on.
-fn spoil(story: &mut Story, from_ms: i64, spoil: impl Fn(&mut Stretch)) {
+/// Changes the stretches that start at or after a true time.
+fn corrupt(story: &mut Story, from_ms: i64, corrupt: impl Fn(&mut Stretch)) {
     for record in &mut story.history.records {
         if let What::Heard(stretch) = &mut record.what
             && stretch.from_ns >= from_ms * MS
         {
-            spoil(stretch);
+            corrupt(stretch);
         }
     }
 }
@@ -114,14 +120,14 @@ fn shift(stretch: &mut Stretch, by_ns: i64) {
 }
 
 #[test]
-fn what_is_due_is_heard() {
+fn correct_playback_holds() {
     let story = story();
     verdict(&story).assert_held();
     assert_eq!(played_through(&story.history, &Replay::of(&story.history)), 1);
 }
 
 #[test]
-fn a_seam_may_be_blurred_and_is_even() {
+fn songs_may_mix_at_a_seam_but_must_not_jump() {
     let mut story = story();
     let blurred = |story: &mut Story, by_ns: i64| {
         let begins = |stretch: &Stretch| {
@@ -136,12 +142,14 @@ fn a_seam_may_be_blurred_and_is_even() {
             .position(|record| matches!(&record.what, What::Heard(stretch) if begins(stretch)));
         let at = at.expect("the second song begins");
         let What::Heard(mut begun) = story.history.records[at].what.clone() else { panic!() };
+
         let blur =
             Stretch { until_ns: begun.from_ns + 2 * MS, sound: Sound::Other, ..begun.clone() };
         begun.from_ns += 2 * MS;
         if let Sound::Song { from_ns, .. } = &mut begun.sound {
             *from_ns += 2 * MS + by_ns;
         }
+
         story.history.records[at].what = What::Heard(blur);
         let record = crate::history::Record {
             what: What::Heard(begun),
@@ -149,18 +157,20 @@ fn a_seam_may_be_blurred_and_is_even() {
         };
         story.history.records.insert(at + 1, record);
     };
+
     blurred(&mut story, 0);
     verdict(&story).assert_held();
+
     let mut story = self::story();
     blurred(&mut story, 2 * MS);
-    spoil(&mut story, 17_500, |stretch| shift(stretch, 2 * MS));
+    corrupt(&mut story, 17_500, |stretch| shift(stretch, 2 * MS));
     verdict(&story).assert_broken("2.000 ms later");
 }
 
 #[test]
-fn a_gap() {
+fn a_gap_is_a_violation() {
     let mut story = story();
-    spoil(&mut story, 20_000, |stretch| {
+    corrupt(&mut story, 20_000, |stretch| {
         if stretch.from_ns < 20_050 * MS {
             stretch.sound = Sound::Silence;
         }
@@ -169,22 +179,24 @@ fn a_gap() {
 }
 
 #[test]
-fn a_repeat_and_a_single_frame_that_is_missing() {
+fn a_repeat_and_a_single_missing_frame_are_violations() {
     let mut repeated = story();
-    spoil(&mut repeated, 20_000, |stretch| shift(stretch, -50 * MS));
+    corrupt(&mut repeated, 20_000, |stretch| shift(stretch, -50 * MS));
     verdict(&repeated).assert_broken("of song 05050505, 0.000 ms later");
+
     let mut missing = story();
-    spoil(&mut missing, 20_000, |stretch| shift(stretch, 20_833));
+    corrupt(&mut missing, 20_000, |stretch| shift(stretch, 20_833));
     verdict(&missing).assert_broken("of song 05050505, 0.000 ms later");
 }
 
 #[test]
-fn the_wrong_place_and_the_wrong_song() {
+fn a_wrong_position_and_a_wrong_song_are_violations() {
     let mut late = story();
-    spoil(&mut late, 0, |stretch| shift(stretch, -3 * MS));
+    corrupt(&mut late, 0, |stretch| shift(stretch, -3 * MS));
     verdict(&late).assert_broken("and heard is -3.000 ms off");
+
     let mut other = story();
-    spoil(&mut other, 0, |stretch| {
+    corrupt(&mut other, 0, |stretch| {
         if let Sound::Song { track, .. } = &mut stretch.sound {
             track.0[0] = 6;
         }
@@ -193,7 +205,7 @@ fn the_wrong_place_and_the_wrong_song() {
 }
 
 #[test]
-fn a_listener_that_is_wrong_about_the_time() {
+fn a_clock_outside_its_error_bound_is_a_violation() {
     let mut story = story();
     for record in &mut story.history.records {
         if let What::Listens(sample) = &mut record.what {
@@ -206,16 +218,18 @@ fn a_listener_that_is_wrong_about_the_time() {
 }
 
 #[test]
-fn silence_where_there_is_nothing_to_play() {
+fn a_missing_song_excuses_silence_only_until_faults_are_healed() {
     let mut story = story();
-    spoil(&mut story, 0, |stretch| stretch.sound = Sound::Silence);
+    corrupt(&mut story, 0, |stretch| stretch.sound = Sound::Silence);
     verdict(&story).assert_broken("and heard is silence");
+
     for record in &mut story.history.records {
         if let What::Listens(sample) = &mut record.what {
             sample.song_here = false;
         }
     }
     assert!(!matches!(verdict(&story), Verdict::Violated(_)), "it has no song");
+
     let second = story.history.records.iter().position(|record| record.at_ns > 1_000 * MS);
     let (at, at_ns) = second.map(|at| (at, story.history.records[at].at_ns)).expect("it is longer");
     let healed = Record { at_ns, what: What::Phase(Phase::Healed) };

@@ -1,4 +1,4 @@
-//! Which operations there were in each room, from when to when.
+//! Collects the operations of each room, with the times of their calls and returns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,45 +16,45 @@ use prost::Message;
 use super::super::operations::{CommandKey, Operation, operations};
 use super::super::replay::{Replay, Step, reached_the_room};
 use super::super::verdict::Findings;
-use super::model::{Act, Asked};
+use super::model::{Action, AnsweredCommand};
 use crate::harness::attack::SESSION_MARK;
 use crate::history::{Answer, History, Request, reply_text};
 
 /// One operation in one room.
-pub(super) struct Gathered {
-    /// For people.
+pub(super) struct RoomOperation {
+    /// The operation's name in findings.
     pub name: String,
-    pub act: Arc<Act>,
-    /// The room's revision after it.
+    pub action: Arc<Action>,
+    /// The room's revision after the operation.
     pub revision: u64,
-    /// The record that it was asked in; none: the cluster did it, somewhen.
+    /// The record of the request. `None` if the cluster acted by itself, at an unknown time.
     pub called: Option<usize>,
-    /// The record that it was answered in; none: at the end of time.
+    /// The record of the answer. `None` counts as after all records.
     pub returned: Option<usize>,
-    /// The record that first applied it, if that is all that shows it.
+    /// The record that first applied it. Findings show this one if there is no answer.
     pub applied: Option<usize>,
 }
 
-impl Gathered {
-    /// The records that show it.
+impl RoomOperation {
+    /// The records that a finding shows for this operation.
     pub fn records(&self) -> Vec<usize> {
         [self.called, self.returned.or(self.applied)].into_iter().flatten().collect()
     }
 }
 
-/// By room.
-type Rooms = BTreeMap<String, Vec<Gathered>>;
+/// The operations of each room, by its code.
+type Rooms = BTreeMap<String, Vec<RoomOperation>>;
 
-/// A command: all its tries, and what the log has of it.
-struct Tried {
+/// All attempts of one command, and its entry in the log.
+struct Attempts {
     command: log::RoomCommand,
     invoked: Option<usize>,
-    /// The first one that came.
+    /// The first reply that arrived, with its record.
     reply: Option<(usize, SubmitReply)>,
     logged: Option<Logged>,
 }
 
-/// What only the log tells.
+/// The facts about a command that only the log has.
 struct Logged {
     record: usize,
     stamp: i64,
@@ -62,62 +62,76 @@ struct Logged {
     reply: SubmitReply,
 }
 
-/// All operations of a history, by room. What is already wrong, or can't be understood, goes to
-/// `found`.
-pub(super) fn gather(history: &History, replay: &Replay<'_>, found: &mut Findings) -> Rooms {
+/// Collects all operations of a history by room. Records that are inconsistent or cannot be decoded
+/// are added to `findings`.
+pub(super) fn gather(history: &History, replay: &Replay<'_>, findings: &mut Findings) -> Rooms {
     let operations = operations(history);
     let mut rooms = Rooms::new();
     for (room, read) in operations.iter().filter_map(read) {
         rooms.entry(room.to_owned()).or_default().push(read);
     }
-    let mut commands = tried(&operations, found);
+
+    let mut commands = sent_commands(&operations, findings);
     let songs = add_log(replay, &mut commands, &mut rooms);
     let users = users(&operations);
-    for (key, tried) in commands {
-        let known = tried.logged.as_ref().map(|logged| &logged.reply);
-        let Some(told) = tried.reply.as_ref().map(|(_, reply)| reply).or(known).cloned() else {
-            // Nobody knows of it and the log does not have it: it never was.
+
+    for (key, attempts) in commands {
+        let known = attempts.logged.as_ref().map(|logged| &logged.reply);
+        let Some(received) = attempts.reply.as_ref().map(|(_, reply)| reply).or(known).cloned()
+        else {
+            // The command has no reply and is not in the log, so it never happened.
             continue;
         };
-        let asked = RoomCommand::from_wire(&tried.command).ok();
-        let Some((command, user)) = asked.zip(users.get(tried.command.session.as_slice())) else {
-            found.open(format!("{} can't be read, or nobody opened its session", key.name()));
+        let asked = RoomCommand::from_wire(&attempts.command).ok();
+        let Some((command, user)) = asked.zip(users.get(attempts.command.session.as_slice()))
+        else {
+            findings.inconclusive(format!(
+                "{} can't be read, or nobody opened its session",
+                key.name()
+            ));
             continue;
         };
-        let (stamp, track) = match &tried.logged {
+
+        let (stamp, track) = match &attempts.logged {
             Some(logged) => (logged.stamp, logged.track.clone()),
-            // It was lost: then its stamp is the least of it.
-            None => (told.effective_at, song(&tried.command).and_then(|id| songs.get(id)).cloned()),
+            // The command is missing from the log, so its effective time stands in for its stamp.
+            None => (
+                received.effective_at,
+                enqueued_track(&attempts.command).and_then(|id| songs.get(id)).cloned(),
+            ),
         };
-        rooms.entry(key.room.clone()).or_default().push(Gathered {
-            name: format!("{} ({})", key.name(), reply_text(&told)),
-            revision: told.revision,
-            act: Arc::new(Act::Command(Box::new(Asked {
+
+        rooms.entry(key.room.clone()).or_default().push(RoomOperation {
+            name: format!("{} ({})", key.name(), reply_text(&received)),
+            revision: received.revision,
+            action: Arc::new(Action::Command(Box::new(AnsweredCommand {
                 command,
                 user: (*user).to_owned(),
                 track,
                 stamp: SharedTime(stamp),
-                told,
+                received,
             }))),
-            called: tried.invoked,
-            returned: tried.reply.map(|(record, _)| record),
-            applied: tried.logged.map(|logged| logged.record),
+            called: attempts.invoked,
+            returned: attempts.reply.map(|(record, _)| record),
+            applied: attempts.logged.map(|logged| logged.record),
         });
     }
     rooms
 }
 
-fn read<'a>(operation: &Operation<'a>) -> Option<(&'a str, Gathered)> {
+/// Converts an answered read, and returns it with the code of its room.
+fn read<'a>(operation: &Operation<'a>) -> Option<(&'a str, RoomOperation)> {
     let Request::Read { room } = operation.request else { return None };
     let (returned, answer) = operation.answered?;
-    let (revision, told) = match answer {
+    let (revision, digest) = match answer {
         Answer::Room { revision, digest } => (*revision, Some(*digest)),
         Answer::NoRoom => (0, None),
         _ => return None,
     };
-    let gathered = Gathered {
+
+    let gathered = RoomOperation {
         name: format!("{}'s read at revision {revision}", operation.client),
-        act: Arc::new(Act::Read(told)),
+        action: Arc::new(Action::Read(digest)),
         revision,
         called: Some(operation.invoked),
         returned: Some(returned),
@@ -126,7 +140,7 @@ fn read<'a>(operation: &Operation<'a>) -> Option<(&'a str, Gathered)> {
     Some((room, gathered))
 }
 
-/// Whose session it is.
+/// Maps each session to its user.
 fn users<'a>(operations: &[Operation<'a>]) -> BTreeMap<&'a [u8], &'a str> {
     operations
         .iter()
@@ -137,16 +151,20 @@ fn users<'a>(operations: &[Operation<'a>]) -> BTreeMap<&'a [u8], &'a str> {
         .collect()
 }
 
-/// The commands that clients sent, with what they were told.
-fn tried(operations: &[Operation<'_>], found: &mut Findings) -> BTreeMap<CommandKey, Tried> {
-    let mut commands: BTreeMap<CommandKey, Tried> = BTreeMap::new();
+/// Collects the commands that clients sent, with their replies.
+fn sent_commands(
+    operations: &[Operation<'_>],
+    findings: &mut Findings,
+) -> BTreeMap<CommandKey, Attempts> {
+    let mut commands: BTreeMap<CommandKey, Attempts> = BTreeMap::new();
     for operation in operations {
         let Request::Command { session, number, room, command } = operation.request else {
             continue;
         };
         let Some(key) = CommandKey::of_request(operation.request) else { continue };
         let name = key.name();
-        let tried = commands.entry(key).or_insert_with(|| Tried {
+
+        let attempts = commands.entry(key).or_insert_with(|| Attempts {
             command: log::RoomCommand {
                 private: false,
                 session: session.0.clone(),
@@ -159,17 +177,19 @@ fn tried(operations: &[Operation<'_>], found: &mut Findings) -> BTreeMap<Command
             reply: None,
             logged: None,
         });
+
         let Some((record, Answer::Reply(bytes))) = operation.answered else { continue };
         let Ok(reply) = SubmitReply::decode(bytes.0.as_slice()) else {
-            found.open(format!("a reply to {name} can't be decoded"));
+            findings.inconclusive(format!("a reply to {name} can't be decoded"));
             continue;
         };
-        // What the session kept from the room is no operation on it.
+        // A command that its session rejected is not an operation on the room.
         if !reached_the_room(&reply) {
             continue;
         }
-        match &mut tried.reply {
-            Some((first, known)) if *known != reply => found.broken(
+
+        match &mut attempts.reply {
+            Some((first, known)) if *known != reply => findings.violated(
                 format!(
                     "{name} got two replies: {}; and: {}",
                     reply_text(known),
@@ -184,46 +204,58 @@ fn tried(operations: &[Operation<'_>], found: &mut Findings) -> BTreeMap<Command
     commands
 }
 
-/// Adds what the log knows of commands, and what the cluster did by itself. Returns the songs that
-/// it had.
+/// Adds the logged facts to `commands`, and the events that the cluster caused itself to `rooms`.
+/// Returns the songs that are registered at the end of the log.
 fn add_log(
     replay: &Replay<'_>,
-    commands: &mut BTreeMap<CommandKey, Tried>,
+    commands: &mut BTreeMap<CommandKey, Attempts>,
     rooms: &mut Rooms,
 ) -> BTreeMap<Vec<u8>, Track> {
     let mut songs: BTreeMap<Vec<u8>, Track> = BTreeMap::new();
-    let (mut unrecorded, mut events) = (BTreeSet::new(), Rooms::new());
+    let mut unrecorded = BTreeSet::new();
+    let mut events = Rooms::new();
+
     for step in replay.steps() {
         match &step.op {
             Some(Op::RegisterTrack(log::RegisterTrack { track: Some(track), .. })) => {
                 songs.entry(track.id.clone()).or_insert_with(|| track.clone());
             }
-            // It does nothing where somebody needed the song.
+            // `ForgetTrack` has no effect if the song is still in use.
             Some(Op::ForgetTrack(forget)) if step.outcome == Outcome::Forgotten => {
                 songs.remove(&forget.track);
             }
-            // Attackers and the party have rooms of their own, and nobody wrote down what they
-            // asked for.
+            // The attack and party workloads use their own rooms, and do not record their requests.
             Some(Op::Command(command)) if command.session.starts_with(SESSION_MARK) => {
                 unrecorded.insert(command.room.as_str());
             }
             Some(Op::Command(command)) => {
                 let Some(reply) = step.reply().filter(reached_the_room) else { continue };
-                let tried = commands.entry(CommandKey::of_logged(command)).or_insert_with(|| {
-                    Tried { command: command.clone(), invoked: None, reply: None, logged: None }
+                let attempts =
+                    commands.entry(CommandKey::of_logged(command)).or_insert_with(|| Attempts {
+                        command: command.clone(),
+                        invoked: None,
+                        reply: None,
+                        logged: None,
+                    });
+                let track = enqueued_track(command).and_then(|id| songs.get(id)).cloned();
+                // Only the first entry counts, because a retry changes nothing.
+                attempts.logged.get_or_insert(Logged {
+                    record: step.record,
+                    stamp: step.stamp,
+                    track,
+                    reply,
                 });
-                let track = song(command).and_then(|id| songs.get(id)).cloned();
-                let (record, stamp) = (step.record, step.stamp);
-                // A retry changes nothing.
-                tried.logged.get_or_insert(Logged { record, stamp, track, reply });
             }
             _ => add_events(replay, step, &mut events),
         }
     }
-    // The cluster's events in such a room follow commands that are not here.
-    for (room, events) in events.into_iter().filter(|(room, _)| !unrecorded.contains(room.as_str()))
-    {
-        rooms.entry(room).or_default().extend(events);
+
+    for (room, events) in events {
+        // In a room with unrecorded commands, the cluster's events follow operations that the
+        // search does not have.
+        if !unrecorded.contains(room.as_str()) {
+            rooms.entry(room).or_default().extend(events);
+        }
     }
     songs
 }
@@ -231,11 +263,11 @@ fn add_log(
 fn add_events(replay: &Replay<'_>, step: &Step, rooms: &mut Rooms) {
     for (room, revision) in &step.events {
         let event = replay.room(room).and_then(|replayed| replayed.events.get(revision));
-        // The replay made it from an event.
+        // The replay encoded this event itself, so it always decodes.
         let Some(Ok(event)) = event.map(|(event, _)| Event::from_wire(event)) else { continue };
-        rooms.entry(room.clone()).or_default().push(Gathered {
+        rooms.entry(room.clone()).or_default().push(RoomOperation {
             name: format!("the cluster's own event {revision}"),
-            act: Arc::new(Act::Event(event)),
+            action: Arc::new(Action::Event(event)),
             revision: *revision,
             called: None,
             returned: None,
@@ -244,8 +276,8 @@ fn add_events(replay: &Replay<'_>, step: &Step, rooms: &mut Rooms) {
     }
 }
 
-/// The song that is to be enqueued.
-fn song(command: &log::RoomCommand) -> Option<&[u8]> {
+/// The id of the song that a command enqueues, if it is an `Enqueue`.
+fn enqueued_track(command: &log::RoomCommand) -> Option<&[u8]> {
     match command.command.as_ref()?.kind.as_ref()? {
         Kind::Enqueue(enqueue) => Some(&enqueue.track),
         _ => None,

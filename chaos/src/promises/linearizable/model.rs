@@ -1,4 +1,4 @@
-//! A room as the search sees it: what a state is, and which operations it accepts.
+//! The model of a room for the search: its states, and the operations that each state accepts.
 
 use std::hash::{Hash, Hasher};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -22,55 +22,55 @@ pub(super) struct RoomModel;
 /// A room between two operations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct State {
-    /// None: it was not created yet.
-    room: Option<Arc<Held>>,
-    /// How many operations that tell of its revision it has had.
-    told: usize,
+    /// `None` until the room is created.
+    room: Option<Arc<DigestedRoom>>,
+    /// How many of the operations so far have reported the current revision.
+    operations_at_revision: usize,
 }
 
-/// A room; it is digested when a read first asks.
+/// A room with its digest, which is computed when a read first needs it.
 #[derive(Debug)]
-struct Held {
+struct DigestedRoom {
     room: Room,
     digest: OnceLock<Digest>,
 }
 
-/// An operation, as the search takes it.
+/// An operation in the form that the search uses.
 #[derive(Clone, Debug)]
 pub(super) struct Step {
-    pub act: Arc<Act>,
-    /// The room's revision after it, by its answer.
+    pub action: Arc<Action>,
+    /// The room's revision after the operation, according to its answer.
     pub revision: u64,
-    /// How many operations tell of the revision below. A room has each revision once, so all of
-    /// them come before the one that leads to this revision: the search need not try what leaves
-    /// one behind. None: it may.
-    pub before: Option<usize>,
+    /// How many operations report the previous revision. A room has each revision only once, so all
+    /// of them precede the operation that creates this revision. The search can therefore prune
+    /// orders that leave one out. `None` turns the pruning off.
+    pub predecessors: Option<usize>,
     pub budget: Arc<Budget>,
 }
 
-/// What is done to a room, and what was told.
+/// What an operation does to a room, with the answer that its client received.
 #[derive(Clone, Debug)]
-pub(super) enum Act {
-    Command(Box<Asked>),
-    /// None: it is not there.
+pub(super) enum Action {
+    Command(Box<AnsweredCommand>),
+    /// A read that saw a room with this digest, or no room.
     Read(Option<Digest>),
-    /// The cluster's own doing.
+    /// An event that the cluster caused itself.
     Event(Event),
 }
 
 /// A command with its reply.
 #[derive(Clone, Debug)]
-pub(super) struct Asked {
+pub(super) struct AnsweredCommand {
     pub command: RoomCommand,
     pub user: String,
     /// The song of an `Enqueue`, if the cluster had it.
     pub track: Option<Track>,
-    /// From the log.
+    /// The stamp of the command's log entry.
     pub stamp: SharedTime,
-    pub told: SubmitReply,
+    pub received: SubmitReply,
 }
 
-/// How much a search may do.
+/// The number of steps that a search has left.
 #[derive(Debug)]
 pub(super) struct Budget(AtomicU64);
 
@@ -83,10 +83,11 @@ impl Budget {
         self.0.load(Ordering::Relaxed) == 0
     }
 
-    /// False: it is spent. The last step is not taken, so that a search that ends has some left.
+    /// Spends one step, and returns whether the search may take it. The last step is never taken,
+    /// so a search that finishes always has some budget left.
     fn spend(&self) -> bool {
         let left = self.0.load(Ordering::Relaxed).saturating_sub(1);
-        // A search is one thread.
+        // The search runs on one thread, so a separate load and store are safe.
         self.0.store(left, Ordering::Relaxed);
         left > 0
     }
@@ -98,78 +99,89 @@ impl Model for RoomModel {
     type Metadata = ();
 
     fn init() -> State {
-        State { room: None, told: 0 }
+        State { room: None, operations_at_revision: 0 }
     }
 
     fn step(state: &State, step: &Step) -> (bool, State) {
-        match step.taken_by(state) {
+        match step.apply_to(state) {
             Some(next) => (true, next),
             None => (false, state.clone()),
         }
     }
 }
 
-/// What an accepted operation leaves behind.
-enum After {
+/// The effect of an accepted operation on the room.
+enum Effect {
     Same,
-    Changed(Arc<Held>),
+    Changed(Arc<DigestedRoom>),
 }
 
 impl Step {
-    fn taken_by(&self, state: &State) -> Option<State> {
-        let stays = self.revision == state.revision();
-        let moves = self.revision == state.revision() + 1
-            && self.before.is_none_or(|before| before == state.told);
-        if !(stays || moves) || !self.budget.spend() {
+    /// Returns the next state, or `None` if the operation cannot happen in `state`.
+    fn apply_to(&self, state: &State) -> Option<State> {
+        let keeps_revision = self.revision == state.revision();
+        let advances_revision = self.revision == state.revision() + 1
+            && self.predecessors.is_none_or(|count| count == state.operations_at_revision);
+        if !(keeps_revision || advances_revision) || !self.budget.spend() {
             return None;
         }
-        let room = state.room.as_ref().map(|held| &held.room);
-        let after = match self.act.as_ref() {
-            Act::Read(told) => (*told == state.digest()).then_some(After::Same)?,
-            Act::Command(asked) => asked.taken_by(room)?,
-            Act::Event(event) => followed(room, event)?,
+
+        let room = state.room.as_ref().map(|digested| &digested.room);
+        let effect = match self.action.as_ref() {
+            Action::Read(digest) => (*digest == state.digest()).then_some(Effect::Same)?,
+            Action::Command(command) => command.apply_to(room)?,
+            Action::Event(event) => apply_event(room, event)?,
         };
-        match after {
-            After::Same if stays => Some(State { room: state.room.clone(), told: state.told + 1 }),
-            After::Changed(room) if moves => Some(State { room: Some(room), told: 1 }),
+
+        match effect {
+            Effect::Same if keeps_revision => Some(State {
+                room: state.room.clone(),
+                operations_at_revision: state.operations_at_revision + 1,
+            }),
+            Effect::Changed(room) if advances_revision => {
+                Some(State { room: Some(room), operations_at_revision: 1 })
+            }
             _ => None,
         }
     }
 }
 
-impl Asked {
-    /// None: the reply is another one than was told. The level rises once, soon after a cluster has
-    /// formed, and clients are not told when: so what either rule allows is taken.
-    fn taken_by(&self, room: Option<&Room>) -> Option<After> {
+impl AnsweredCommand {
+    /// Returns `None` if the room would give a different reply than the client received. The
+    /// feature level rises once, soon after a cluster has formed, and clients do not learn when. So
+    /// the rules of either level are accepted.
+    fn apply_to(&self, room: Option<&Room>) -> Option<Effect> {
         let levels = [FeatureLevel::CURRENT, FeatureLevel::FIRST];
-        levels.into_iter().find_map(|level| self.taken_at(level, room))
+        levels.into_iter().find_map(|level| self.apply_at_level(level, room))
     }
 
-    fn taken_at(&self, level: FeatureLevel, room: Option<&Room>) -> Option<After> {
-        let effective_at = SharedTime(self.told.effective_at);
-        let (after, revision, entry, rejection) = match self.judge(level, room, effective_at) {
+    fn apply_at_level(&self, level: FeatureLevel, room: Option<&Room>) -> Option<Effect> {
+        let effective_at = SharedTime(self.received.effective_at);
+        let (effect, revision, entry, rejection) = match self.validate(level, room, effective_at) {
             Ok(Some(kind)) => {
                 let revision = Revision(room.map_or(0, |room| room.revision().0) + 1);
-                let entry = added(&kind);
-                let (stamp, by) = (self.stamp, self.user.as_str().into());
-                let event = Event { revision, stamp, effective_at, by, kind };
-                (followed(room, &event)?, revision, entry, None)
+                let entry = added_entry(&kind);
+                let by = self.user.as_str().into();
+                let event = Event { revision, stamp: self.stamp, effective_at, by, kind };
+                (apply_event(room, &event)?, revision, entry, None)
             }
-            Ok(None) => (After::Same, room?.revision(), None, None),
+            Ok(None) => (Effect::Same, room?.revision(), None, None),
             Err(rejection) => {
                 let revision = room.map_or(Revision(0), Room::revision);
-                (After::Same, revision, None, Some(rejection))
+                (Effect::Same, revision, None, Some(rejection))
             }
         };
+
         let reply = Reply { revision, effective_at, entry, rejection };
         let in_order = match self.command.command {
             Command::Create { .. } => true,
             _ => room.is_none_or(|room| room.last_effective() <= effective_at),
         };
-        (in_order && reply.to_wire() == self.told).then_some(after)
+        (in_order && reply.to_wire() == self.received).then_some(effect)
     }
 
-    fn judge(
+    /// Returns the event that the command causes, if any, or its rejection.
+    fn validate(
         &self,
         level: FeatureLevel,
         room: Option<&Room>,
@@ -178,19 +190,21 @@ impl Asked {
         let code = &self.command.room;
         match (room, &self.command.command) {
             (Some(room), command) => {
-                let (kind, told) = (self.judge_in(level, room, command, effective_at)?, &self.told);
-                match (&kind, told.rejection.as_ref()) {
-                    // Of all rooms together, which this one can't know of.
-                    (Some(EventKind::Enqueued { .. }), Some(told)) if told.code == "state_full" => {
-                        Err(Rejection::from_wire(told))
+                let kind = self.validate_in_room(level, room, command, effective_at)?;
+                match (&kind, self.received.rejection.as_ref()) {
+                    // This limit depends on all rooms together, which the model does not know.
+                    (Some(EventKind::Enqueued { .. }), Some(received))
+                        if received.code == "state_full" =>
+                    {
+                        Err(Rejection::from_wire(received))
                     }
                     _ => Ok(kind),
                 }
             }
-            (None, Command::Create { name }) => match self.told.rejection.as_ref() {
-                // Of the other rooms, which this one can't know of.
-                Some(told) if matches!(told.code.as_str(), "rooms_full" | "state_full") => {
-                    Err(Rejection::from_wire(told))
+            (None, Command::Create { name }) => match self.received.rejection.as_ref() {
+                // These limits depend on the other rooms, which the model does not know.
+                Some(received) if matches!(received.code.as_str(), "rooms_full" | "state_full") => {
+                    Err(Rejection::from_wire(received))
                 }
                 _ => Ok(Some(EventKind::Created { code: code.clone(), name: name.clone() })),
             },
@@ -198,7 +212,7 @@ impl Asked {
         }
     }
 
-    fn judge_in(
+    fn validate_in_room(
         &self,
         level: FeatureLevel,
         room: &Room,
@@ -215,15 +229,16 @@ fn song(track: &Track) -> Option<Arc<Song>> {
     Some(Arc::new(Song::of(id, track)))
 }
 
-fn added(kind: &EventKind) -> Option<EntryId> {
+fn added_entry(kind: &EventKind) -> Option<EntryId> {
     match kind {
         EventKind::Enqueued { entry, .. } => Some(entry.id),
         _ => None,
     }
 }
 
-/// The room with one event more, if it is the next one and does not lie before the last.
-fn followed(room: Option<&Room>, event: &Event) -> Option<After> {
+/// Applies an event to a copy of the room. Returns `None` unless it is the next event and takes
+/// effect no earlier than the last one.
+fn apply_event(room: Option<&Room>, event: &Event) -> Option<Effect> {
     let room = match room {
         None => Room::begin(event)?,
         Some(room) if event.effective_at < room.last_effective() => return None,
@@ -233,31 +248,31 @@ fn followed(room: Option<&Room>, event: &Event) -> Option<After> {
             room
         }
     };
-    Some(After::Changed(Arc::new(Held { room, digest: OnceLock::new() })))
+    Some(Effect::Changed(Arc::new(DigestedRoom { room, digest: OnceLock::new() })))
 }
 
 impl State {
     fn revision(&self) -> u64 {
-        self.room.as_ref().map_or(0, |held| held.room.revision().0)
+        self.room.as_ref().map_or(0, |digested| digested.room.revision().0)
     }
 
     fn digest(&self) -> Option<Digest> {
-        let held = self.room.as_ref()?;
-        Some(*held.digest.get_or_init(|| Digest::of_room(&held.room)))
+        let digested = self.room.as_ref()?;
+        Some(*digested.digest.get_or_init(|| Digest::of_room(&digested.room)))
     }
 }
 
-impl PartialEq for Held {
+impl PartialEq for DigestedRoom {
     fn eq(&self, other: &Self) -> bool {
         self.room == other.room
     }
 }
 
-impl Eq for Held {}
+impl Eq for DigestedRoom {}
 
 impl Hash for State {
-    fn hash<H: Hasher>(&self, to: &mut H) {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
         // Rooms of one revision are nearly always equal.
-        (self.revision(), self.told).hash(to);
+        (self.revision(), self.operations_at_revision).hash(hasher);
     }
 }

@@ -1,11 +1,11 @@
-//! The judge against a search through all orders: small random histories, most of them not
-//! linearizable. And porcupine's search ([`linearizable`]) against the same.
+//! Compares the order checker and porcupine's search ([`linearizable`]) with a brute-force search
+//! through all orders. The histories are small and random, and most are not linearizable.
 
 use jam_proto::command::Command;
 
 use super::super::linearizable;
 use super::super::replay::Replay;
-use super::super::story::{ROOM, Story, said};
+use super::super::story::{ROOM, Story, reply_answer};
 use super::super::verdict::Verdict;
 use super::judge;
 use crate::history::{Answer, Request};
@@ -15,24 +15,32 @@ const READS: usize = 2;
 const ALL: usize = COMMANDS + READS;
 const HISTORIES: u64 = 3000;
 
-/// A history's operations, commands first, in the order of the log.
-struct Small {
-    /// The places of each one's request and answer.
-    spans: [(usize, usize); ALL],
-    /// What each one tells: the room's revision.
+/// The operations of a history. The commands come first, in the order of the log.
+struct SmallHistory {
+    /// The positions of each operation's request and answer.
+    spans: [Span; ALL],
+    /// The revision that each operation returns.
     revisions: [u64; ALL],
 }
 
-impl Small {
+struct Span {
+    invoked: usize,
+    answered: usize,
+}
+
+impl SmallHistory {
     fn random(seed: u64) -> Self {
         let mut random = Random(seed);
-        let mut places: Vec<usize> = (0..ALL).chain(0..ALL).collect();
-        for at in (1..places.len()).rev() {
-            places.swap(at, random.below(at + 1));
+        let mut events: Vec<usize> = (0..ALL).chain(0..ALL).collect();
+        for at in (1..events.len()).rev() {
+            events.swap(at, random.below(at + 1));
         }
+
         let span = |op: usize| {
-            let mut at = (0..places.len()).filter(|&at| places[at] == op);
-            (at.next().unwrap_or(0), at.next().unwrap_or(0))
+            let mut at = (0..events.len()).filter(|&at| events[at] == op);
+            let invoked = at.next().unwrap_or(0);
+            let answered = at.next().unwrap_or(0);
+            Span { invoked, answered }
         };
         // The room begins with revision 1.
         let revision = |op: usize| match op {
@@ -42,7 +50,7 @@ impl Small {
         Self { spans: std::array::from_fn(span), revisions: std::array::from_fn(revision) }
     }
 
-    /// Whether any order of the operations explains it.
+    /// Whether any order of the operations explains the history.
     fn is_linearizable(&self) -> bool {
         let mut order = Vec::new();
         self.search(&mut order, 1)
@@ -52,10 +60,12 @@ impl Small {
         if order.len() == ALL {
             return true;
         }
+
         for op in (0..ALL).filter(|op| !order.contains(op)).collect::<Vec<_>>() {
             let left = |other: &usize| !order.contains(other);
-            let may_be_next =
-                (0..ALL).filter(left).all(|other| self.spans[other].1 >= self.spans[op].0);
+            let may_be_next = (0..ALL)
+                .filter(left)
+                .all(|other| self.spans[other].answered >= self.spans[op].invoked);
             let after = if op < COMMANDS { revision + 1 } else { revision };
             if may_be_next && self.revisions[op] == after {
                 order.push(op);
@@ -68,7 +78,7 @@ impl Small {
         false
     }
 
-    /// What both judges say.
+    /// The verdicts of both checkers.
     fn judge(&self) -> [Verdict; 2] {
         let mut story = Story::begin();
         let mut later = story.clone();
@@ -76,39 +86,42 @@ impl Small {
         let mut commands = Vec::new();
         for name in ["a", "b", "c"] {
             let command = story.next("ann", Command::Rename { name: name.to_owned() });
-            let reply = later.take(&command);
+            let reply = later.commit_command(&command);
             rooms.push(later.room());
             commands.push((command, reply));
         }
+
         let mut asked = [0; ALL];
         for at in 0..2 * ALL {
             for (op, span) in self.spans.iter().enumerate() {
-                if span.0 == at {
+                if span.invoked == at {
                     asked[op] = match commands.get(op) {
                         Some((command, _)) => story.send("ann", command),
                         None => story.ask("cat", Request::Read { room: ROOM.to_owned() }),
                     };
-                } else if span.1 == at {
+                } else if span.answered == at {
                     let answer: Answer = match commands.get(op) {
-                        Some((_, reply)) => said(reply),
+                        Some((_, reply)) => reply_answer(reply),
                         None => rooms[self.revisions[op] as usize - 1].clone(),
                     };
                     story.answer(asked[op], answer);
                 }
             }
         }
-        // The log, added at the end as from the nodes' disks: in here it says when nothing was
-        // applied. Its stamps must be those that the replies know of.
+
+        // The log is appended at the end, as if read from the nodes' disks, so its records do not
+        // show when an entry was applied. Its stamps must match those in the replies.
         story.now_ns = Story::begin().now_ns;
         for (command, _) in &commands {
-            story.take(command);
+            story.commit_command(command);
         }
+
         let replay = Replay::of(&story.history);
         [judge(&story.history, &replay), linearizable::judge(&story.history, &replay)]
     }
 }
 
-/// Numbers that look random enough (Knuth's MMIX generator).
+/// A simple pseudorandom generator (Knuth's MMIX).
 struct Random(u64);
 
 impl Random {
@@ -120,15 +133,17 @@ impl Random {
 }
 
 #[test]
-fn judges_as_a_search_would() {
+fn both_checkers_agree_with_a_brute_force_search() {
     let mut linearizable = 0;
     for seed in 0..HISTORIES {
-        let small = Small::random(seed);
+        let small = SmallHistory::random(seed);
         let expected = small.is_linearizable();
         for verdict in small.judge() {
             assert_eq!(verdict.is_held(), expected, "seed {seed}: {verdict}");
         }
-        linearizable += u64::from(expected);
+        if expected {
+            linearizable += 1;
+        }
     }
     assert!((30..HISTORIES - 30).contains(&linearizable), "{linearizable}");
 }

@@ -1,4 +1,4 @@
-//! Once nothing is broken any more, all nodes and all watchers come to the same.
+//! Checks that all nodes and watchers converge once all faults are healed.
 
 use std::collections::BTreeMap;
 
@@ -9,81 +9,103 @@ use super::super::replay::Replay;
 use super::super::sound::millis;
 use super::super::stalls::Stalls;
 use super::super::verdict::Findings;
-use super::{Bounds, stood_still};
+use super::{Bounds, stall_reason};
 use crate::history::{Digest, Got, History, What};
 
-/// Judges what follows the record `healed`, which was written at `healed_ns`.
+/// Checks the history after the record `healed`, which was written at `healed_ns`.
 pub fn judge(
     history: &History,
     replay: &Replay<'_>,
     healed: usize,
     healed_ns: i64,
     bounds: &Bounds,
-    found: &mut Findings,
+    findings: &mut Findings,
 ) {
     let end_ns = history.end_ns();
     if end_ns - healed_ns < bounds.together_ns {
-        found.open("the run ended too soon after it was healed");
+        findings.inconclusive("the run ended too soon after it was healed");
         return;
     }
+
     let stalls = Stalls::of(history);
-    // Once after the healing, and once at the very end.
+    // Convergence is checked right after the faults are healed, and again at the end of the run.
     for (from_ns, until_ns) in
         [(healed_ns, healed_ns + bounds.together_ns), (end_ns - bounds.together_ns, end_ns)]
     {
         let (stalled, cost_ns) = stalls.within(from_ns, until_ns);
         if cost_ns > bounds.together_ns / 2 {
-            found.open(stood_still(stalled, "when all had to converge"));
+            findings.inconclusive(stall_reason(stalled, "when all had to converge"));
             continue;
         }
-        let mut check = Check { from_ns, until_ns, top: None };
-        check.nodes(history, healed, found);
-        check.watchers(history, replay, healed, found);
+
+        let mut check = Check { from_ns, until_ns, highest: None };
+        check.nodes(history, healed, findings);
+        check.watchers(history, replay, healed, findings);
     }
-    equal_at_the_end(history, found);
+
+    check_final_states(history, findings);
 }
 
-/// A node's process that runs.
+/// The state of a running node.
 #[derive(Default)]
 struct Node {
     life: u32,
     applied: Option<u64>,
-    /// The record of it.
+    /// The record of its start, or of the last entry or snapshot that it applied.
     last: usize,
-    told: Option<(u64, Digest, usize)>,
+    last_digest: Option<StateDigest>,
 }
 
-/// Everybody has by `until_ns` what anybody had applied by `from_ns`.
+/// A digest of a node's state at a log index.
+#[derive(Clone, Copy)]
+struct StateDigest {
+    index: u64,
+    digest: Digest,
+    record: usize,
+}
+
+/// The state of a watcher whose stream is open.
+struct Watcher<'a> {
+    code: &'a str,
+    revision: u64,
+    /// The record of its request, or of its last message.
+    last: usize,
+}
+
+/// Checks that by `until_ns`, everybody has what any node had applied by `from_ns`.
 struct Check {
     from_ns: i64,
     until_ns: i64,
     /// The highest index applied by `from_ns`, and its record.
-    top: Option<(u64, usize)>,
+    highest: Option<(u64, usize)>,
 }
 
 impl Check {
-    fn nodes(&mut self, history: &History, healed: usize, found: &mut Findings) {
+    /// Sets `highest`, and checks that each running node has applied it.
+    fn nodes(&mut self, history: &History, healed: usize, findings: &mut Findings) {
         let mut nodes = BTreeMap::new();
-        for (record, one) in history.records.iter().enumerate() {
-            if one.at_ns > self.until_ns {
+        for (record, recorded) in history.records.iter().enumerate() {
+            if recorded.at_ns > self.until_ns {
                 break;
             }
-            run(&mut nodes, record, &one.what);
-            if let What::Applied { index, .. } = &one.what
-                && one.at_ns <= self.from_ns
-                && self.top.is_none_or(|(top, _)| top < *index)
+
+            track_nodes(&mut nodes, record, &recorded.what);
+            if let What::Applied { index, .. } = &recorded.what
+                && recorded.at_ns <= self.from_ns
+                && self.highest.is_none_or(|(highest, _)| highest < *index)
             {
-                self.top = Some((*index, record));
+                self.highest = Some((*index, record));
             }
         }
-        let Some((top, at)) = self.top else { return };
+
+        let Some((highest, at)) = self.highest else { return };
         for (node, state) in nodes {
-            found.judged();
-            if state.applied.is_none_or(|applied| applied < top) {
+            findings.count_check();
+            if state.applied.is_none_or(|applied| applied < highest) {
                 let applied = state.applied.map_or("nothing".to_owned(), |index| index.to_string());
-                found.broken(
+                findings.violated(
                     format!(
-                        "node {node} had applied {applied} {} after all was healed, and log index {top} was committed",
+                        "node {node} had applied {applied} {} after all was healed, and log index {highest} was committed",
                         millis(self.until_ns - history.records[healed].at_ns)
                     ),
                     [healed, at, state.last],
@@ -92,26 +114,35 @@ impl Check {
         }
     }
 
-    /// A watcher whose stream is open has all the events.
+    /// Checks that each watcher with an open stream has all events up to `highest`.
     fn watchers(
         &self,
         history: &History,
         replay: &Replay<'_>,
         healed: usize,
-        found: &mut Findings,
+        findings: &mut Findings,
     ) {
-        let Some((top, at)) = self.top.filter(|_| replay.open().is_none()) else { return };
-        let mut watchers: BTreeMap<u64, (&str, u64, usize)> = BTreeMap::new();
+        let Some((highest, at)) = self.highest else { return };
+        if replay.open().is_some() {
+            return;
+        }
+
+        let mut watchers: BTreeMap<u64, Watcher<'_>> = BTreeMap::new();
         let records = history.records.iter().enumerate();
-        for (record, one) in records.take_while(|(_, one)| one.at_ns <= self.until_ns) {
-            match &one.what {
+        for (record, recorded) in
+            records.take_while(|(_, recorded)| recorded.at_ns <= self.until_ns)
+        {
+            match &recorded.what {
                 What::Watch { watcher, room, after, .. } => {
-                    watchers.insert(*watcher, (room.as_str(), *after, record));
+                    watchers.insert(
+                        *watcher,
+                        Watcher { code: room.as_str(), revision: *after, last: record },
+                    );
                 }
                 What::Watched { watcher, got } => {
-                    if let Some((_, have, last)) = watchers.get_mut(watcher) {
-                        *have = (*have).max(revision_of(got));
-                        *last = record;
+                    if let Some(state) = watchers.get_mut(watcher) {
+                        state.revision = state.revision.max(revision_of(got));
+                        state.last = record;
                     }
                 }
                 What::WatchEnded { watcher, .. } => {
@@ -120,15 +151,17 @@ impl Check {
                 _ => {}
             }
         }
-        let steps = replay.steps().partition_point(|step| step.index <= top);
-        for (watcher, (code, have, last)) in watchers {
-            let made = replay
+
+        let steps = replay.steps().partition_point(|step| step.index <= highest);
+        for (watcher, Watcher { code, revision: received, last }) in watchers {
+            let committed = replay
                 .room(code)
                 .map_or(0, |room| steps.checked_sub(1).map_or(0, |last| room.revision_after(last)));
-            if have < made {
-                found.broken(
+
+            if received < committed {
+                findings.violated(
                     format!(
-                        "watcher {watcher} had revision {have} of {code} {} after all was healed, and revision {made} was committed",
+                        "watcher {watcher} had revision {received} of {code} {} after all was healed, and revision {committed} was committed",
                         millis(self.until_ns - history.records[healed].at_ns)
                     ),
                     [healed, at, last],
@@ -138,6 +171,8 @@ impl Check {
     }
 }
 
+/// The revision that a message brings a watcher to. It is 0 if the message cannot be decoded, which
+/// the stream checker reports.
 fn revision_of(got: &Got) -> u64 {
     match got {
         Got::Snapshot(bytes) => {
@@ -152,55 +187,59 @@ fn revision_of(got: &Got) -> u64 {
     }
 }
 
-fn run(nodes: &mut BTreeMap<u64, Node>, record: usize, what: &What) {
+/// Updates the running nodes according to one record.
+fn track_nodes(nodes: &mut BTreeMap<u64, Node>, record: usize, what: &What) {
     match what {
         What::Started { node, life } => {
             nodes.insert(*node, Node { life: *life, last: record, ..Node::default() });
         }
         What::Stopped { node, life, .. }
-            if nodes.get(node).is_some_and(|one| one.life == *life) =>
+            if nodes.get(node).is_some_and(|state| state.life == *life) =>
         {
             nodes.remove(node);
         }
         What::Applied { node, life, index, .. } | What::Installed { node, life, index, .. } => {
-            if let Some(one) = nodes.get_mut(node).filter(|one| one.life == *life) {
-                (one.applied, one.last) = (Some(*index), record);
+            if let Some(state) = nodes.get_mut(node).filter(|state| state.life == *life) {
+                state.applied = Some(*index);
+                state.last = record;
             }
         }
         What::Digest { node, life, index, digest } => {
-            if let Some(one) = nodes.get_mut(node).filter(|one| one.life == *life) {
-                one.told = Some((*index, *digest, record));
+            if let Some(state) = nodes.get_mut(node).filter(|state| state.life == *life) {
+                state.last_digest = Some(StateDigest { index: *index, digest: *digest, record });
             }
         }
         _ => {}
     }
 }
 
-/// Where the last digests of two nodes are of one index, they are equal; where they are not,
-/// nothing is known.
-fn equal_at_the_end(history: &History, found: &mut Findings) {
+/// Checks that the last digests of all nodes are equal. If they belong to different log indexes,
+/// the result is inconclusive.
+fn check_final_states(history: &History, findings: &mut Findings) {
     let mut nodes = BTreeMap::new();
-    for (record, one) in history.records.iter().enumerate() {
-        run(&mut nodes, record, &one.what);
+    for (record, recorded) in history.records.iter().enumerate() {
+        track_nodes(&mut nodes, record, &recorded.what);
     }
-    let mut first: Option<(u64, u64, Digest, usize)> = None;
+
+    let mut first: Option<(u64, StateDigest)> = None;
     for (node, state) in nodes {
-        let Some((index, digest, record)) =
-            state.told.filter(|(index, ..)| Some(*index) == state.applied)
-        else {
-            found.open(format!("node {node} did not tell what its state was in the end"));
+        let Some(last) = state.last_digest.filter(|last| Some(last.index) == state.applied) else {
+            findings
+                .inconclusive(format!("node {node} did not tell what its state was in the end"));
             continue;
         };
-        let (other, at, known, since) = *first.get_or_insert((node, index, digest, record));
-        if at != index {
-            found.open(format!(
+
+        let (other, expected) = *first.get_or_insert((node, last));
+        let index = last.index;
+        if expected.index != index {
+            findings.inconclusive(format!(
                 "nodes {other} and {node} told their last states at different log indexes"
             ));
-        } else if known != digest {
-            found.broken(
-                format!("nodes {other} and {node} have different states in the end, both at log index {index}"),
-                [since, record],
+        } else if expected.digest != last.digest {
+            let message = format!(
+                "nodes {other} and {node} have different states in the end, both at log index {index}"
             );
+            findings.violated(message, [expected.record, last.record]);
         }
     }
 }

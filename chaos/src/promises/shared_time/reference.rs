@@ -1,4 +1,4 @@
-//! What nodes say of shared time, against true time and against the leader.
+//! Compares the shared time that nodes report with true time and with the leader's time.
 
 use std::collections::BTreeMap;
 
@@ -13,27 +13,27 @@ use super::super::verdict::Findings;
 use super::Bounds;
 use crate::history::{History, TimeSample, What};
 
-/// A sample and when it was recorded.
+/// One reading of a node's clock, with the index and the true time of its record.
 #[derive(Clone, Copy)]
-struct Look<'a> {
-    said: &'a TimeSample,
+struct Reading<'a> {
+    sample: &'a TimeSample,
     record: usize,
     at_ns: i64,
 }
 
-impl Look<'_> {
-    /// Flicks since `earlier`, in ns.
+impl Reading<'_> {
+    /// The shared time that has passed since `earlier`, in ns.
     fn since_ns(&self, earlier: &Self) -> i64 {
-        Flicks(self.said.shared.saturating_sub(earlier.said.shared)).as_nanos()
+        Flicks(self.sample.shared.saturating_sub(earlier.sample.shared)).as_nanos()
     }
 
-    /// True time since `earlier`: at least and at most, ns.
+    /// The minimum and the maximum of the true time that has passed since `earlier`, in ns.
     fn true_ns(&self, earlier: &Self) -> (i64, i64) {
-        (self.said.asked_ns - earlier.at_ns, self.at_ns - earlier.said.asked_ns)
+        (self.sample.asked_ns - earlier.at_ns, self.at_ns - earlier.sample.asked_ns)
     }
 
-    /// By how much shared time ran faster than true time since `earlier`, ns, and how long that was
-    /// at most.
+    /// How much shared time has gained on true time since `earlier`, and the maximum length of that
+    /// interval, both in ns.
     fn ahead_ns(&self, earlier: &Self) -> (i64, i64) {
         let shared = self.since_ns(earlier);
         let (least, most) = self.true_ns(earlier);
@@ -41,7 +41,7 @@ impl Look<'_> {
     }
 }
 
-/// How far `value` lies outside of a span; below it: negative.
+/// How far `value` is outside a range. The result is negative below the range, and 0 within it.
 fn outside(value: i64, least: i64, most: i64) -> i64 {
     if value > most { value - most } else { (value - least).min(0) }
 }
@@ -56,40 +56,43 @@ struct Tenure {
 }
 
 impl Tenure {
-    fn of(said: &TimeSample) -> Self {
-        let TimeSample { epoch, term, node, life, .. } = *said;
+    fn of(sample: &TimeSample) -> Self {
+        let TimeSample { epoch, term, node, life, .. } = *sample;
         Self { epoch, term, node, life }
     }
 }
 
-/// What leaders said, in the order in which it was recorded.
-type Tenures<'a> = BTreeMap<Tenure, Vec<Look<'a>>>;
+/// The samples of each leader, in the order in which they were recorded.
+type Tenures<'a> = BTreeMap<Tenure, Vec<Reading<'a>>>;
 
-pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds, found: &mut Findings) {
+pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds, findings: &mut Findings) {
     let records = history.records.iter().enumerate();
-    let looks: Vec<Look<'_>> = records
-        .filter_map(|(record, one)| match &one.what {
-            What::Time(said) => Some(Look { said, record, at_ns: one.at_ns }),
+    let readings: Vec<Reading<'_>> = records
+        .filter_map(|(record, recorded)| match &recorded.what {
+            What::Time(sample) => Some(Reading { sample, record, at_ns: recorded.at_ns }),
             _ => None,
         })
         .collect();
+
     let opened = successions(replay);
     let mut tenures = Tenures::new();
-    for look in looks.iter().filter(|look| look.said.leads) {
-        tenures.entry(Tenure::of(look.said)).or_default().push(*look);
+    for reading in readings.iter().filter(|reading| reading.sample.leads) {
+        tenures.entry(Tenure::of(reading.sample)).or_default().push(*reading);
     }
-    for (tenure, looks) in &tenures {
-        committed(tenure, looks, &opened, replay, found);
-        steady(tenure, looks, bounds, found);
+
+    for (tenure, readings) in &tenures {
+        check_epoch_committed(tenure, readings, &opened, replay, findings);
+        check_rate(tenure, readings, bounds, findings);
     }
-    changes(&tenures, bounds, found);
-    one_at_a_time(&looks, found);
-    for look in looks.iter().filter(|look| !look.said.leads) {
-        bound_is_true(look, &tenures, &opened, bounds, found);
+
+    check_leader_changes(&tenures, bounds, findings);
+    check_single_leader(&readings, findings);
+    for reading in readings.iter().filter(|reading| !reading.sample.leads) {
+        check_error_bound(reading, &tenures, &opened, bounds, findings);
     }
 }
 
-/// The leaders up to each one that opened, by its epoch and term.
+/// By epoch and term: the succession of leaders up to the one that opened it.
 type Successions = BTreeMap<(u64, u64), Succession>;
 
 fn successions(replay: &Replay<'_>) -> Successions {
@@ -104,89 +107,101 @@ fn successions(replay: &Replay<'_>) -> Successions {
     opened
 }
 
-/// A leader's epoch is committed in its term.
-fn committed(
+/// Checks that a leader's epoch was committed in its term.
+fn check_epoch_committed(
     tenure: &Tenure,
-    looks: &[Look<'_>],
+    readings: &[Reading<'_>],
     opened: &Successions,
     replay: &Replay<'_>,
-    found: &mut Findings,
+    findings: &mut Findings,
 ) {
     if replay.open().is_none() && !opened.contains_key(&(tenure.epoch, tenure.term)) {
         let Tenure { node, epoch, .. } = tenure;
-        found.broken(
+        findings.violated(
             format!("node {node} leads in epoch {epoch}, which is not committed in its term"),
-            looks.first().map(|look| look.record),
+            readings.first().map(|reading| reading.record),
         );
     }
 }
 
-/// One leader's time runs on at the rate of true time: from look to look, and since its first one.
-fn steady(tenure: &Tenure, looks: &[Look<'_>], bounds: &Bounds, found: &mut Findings) {
-    let Some(first) = looks.first() else { return };
-    for pair in looks.windows(2) {
-        let (before, look) = (&pair[0], &pair[1]);
-        found.judged();
-        if goes_back(before, look, found) {
+/// Checks that one leader's time advances at the rate of true time, both between consecutive
+/// samples and since its first sample.
+fn check_rate(tenure: &Tenure, readings: &[Reading<'_>], bounds: &Bounds, findings: &mut Findings) {
+    let Some(first) = readings.first() else { return };
+    for pair in readings.windows(2) {
+        let before = &pair[0];
+        let reading = &pair[1];
+        findings.count_check();
+        if report_if_backward(before, reading, findings) {
             continue;
         }
+
         for earlier in [before, first] {
-            let (ahead_ns, span_ns) = look.ahead_ns(earlier);
+            let (ahead_ns, span_ns) = reading.ahead_ns(earlier);
             if ahead_ns.abs() <= drift_ns(span_ns, bounds) + bounds.slack_ns {
                 continue;
             }
+
             let ppm = (ahead_ns as f64 * 1e6 / span_ns.max(1) as f64).round();
-            let (way, node, span) =
-                (if ppm < 0.0 { "slow" } else { "fast" }, tenure.node, millis(span_ns));
-            found.broken(
+            let direction = if ppm < 0.0 { "slow" } else { "fast" };
+            let node = tenure.node;
+            let span = millis(span_ns);
+            findings.violated(
                 format!(
-                    "shared time of node {node} in term {} runs {} ppm {way}: {} in {span}",
+                    "shared time of node {node} in term {} runs {} ppm {direction}: {} in {span}",
                     tenure.term,
                     ppm.abs(),
                     millis(ahead_ns)
                 ),
-                [earlier.record, look.record],
+                [earlier.record, reading.record],
             );
-            // One such span says it; the next ones would repeat it.
+            // One finding is enough, because the later samples would only repeat it.
             return;
         }
     }
 }
 
-fn goes_back(before: &Look<'_>, look: &Look<'_>, found: &mut Findings) -> bool {
-    // What was asked for while the other answer was under way may be the older one.
-    let back = look.since_ns(before) < 0 && look.true_ns(before).0 >= 0;
-    if back {
-        found.broken(
+/// Adds a finding if shared time goes back between two samples, and returns whether it does.
+fn report_if_backward(
+    before: &Reading<'_>,
+    reading: &Reading<'_>,
+    findings: &mut Findings,
+) -> bool {
+    // If the two requests overlap, the sample that was recorded later may be the older one.
+    let (least_elapsed_ns, _) = reading.true_ns(before);
+    let is_backward = reading.since_ns(before) < 0 && least_elapsed_ns >= 0;
+    if is_backward {
+        findings.violated(
             format!(
                 "shared time goes back by {} in epoch {}, from node {} to node {}",
-                millis(-look.since_ns(before)),
-                look.said.epoch,
-                before.said.node,
-                look.said.node
+                millis(-reading.since_ns(before)),
+                reading.sample.epoch,
+                before.sample.node,
+                reading.sample.node
             ),
-            [before.record, look.record],
+            [before.record, reading.record],
         );
     }
-    back
+    is_backward
 }
 
-/// Within an epoch the next leader goes on where the one before was.
-fn changes(tenures: &Tenures<'_>, bounds: &Bounds, found: &mut Findings) {
-    // In the order of epoch and term.
-    for ((one, before), (other, after)) in tenures.iter().zip(tenures.iter().skip(1)) {
+/// Checks that within an epoch, each leader continues the time of the previous one.
+fn check_leader_changes(tenures: &Tenures<'_>, bounds: &Bounds, findings: &mut Findings) {
+    // The map is ordered by epoch and term.
+    for ((old, before), (new, after)) in tenures.iter().zip(tenures.iter().skip(1)) {
         let (Some(before), Some(after)) = (before.last(), after.first()) else { continue };
-        if one.epoch != other.epoch || goes_back(before, after, found) {
+        if old.epoch != new.epoch || report_if_backward(before, after, findings) {
             continue;
         }
+
         let (ahead_ns, span_ns) = after.ahead_ns(before);
         if ahead_ns.abs() > drift_ns(span_ns, bounds) + bounds.slack_ns + bounds.phase_ns {
-            found.broken(
+            findings.violated(
                 format!(
                     "from node {} to node {} in epoch {} shared time steps by {}; {} is the limit",
-                    one.node,
-                    other.node,
-                    one.epoch,
+                    old.node,
+                    new.node,
+                    old.epoch,
                     millis(ahead_ns),
                     millis(bounds.phase_ns)
                 ),
@@ -196,82 +211,86 @@ fn changes(tenures: &Tenures<'_>, bounds: &Bounds, found: &mut Findings) {
     }
 }
 
-/// Once a node led in a term, none leads in one below it.
-fn one_at_a_time(looks: &[Look<'_>], found: &mut Findings) {
-    let mut highest: Option<Look<'_>> = None;
-    for look in looks.iter().filter(|look| look.said.leads) {
-        if let Some(newer) = highest.filter(|newer| newer.said.term > look.said.term) {
-            if look.said.asked_ns >= newer.at_ns {
-                found.broken(
+/// Checks that once a node has led in a term, no node leads in a lower term.
+fn check_single_leader(readings: &[Reading<'_>], findings: &mut Findings) {
+    let mut highest: Option<Reading<'_>> = None;
+    for reading in readings.iter().filter(|reading| reading.sample.leads) {
+        if let Some(newer) = highest.filter(|newer| newer.sample.term > reading.sample.term) {
+            if reading.sample.asked_ns >= newer.at_ns {
+                findings.violated(
                     format!(
                         "node {} still leads in term {}, after node {} led in term {}",
-                        look.said.node, look.said.term, newer.said.node, newer.said.term
+                        reading.sample.node,
+                        reading.sample.term,
+                        newer.sample.node,
+                        newer.sample.term
                     ),
-                    [newer.record, look.record],
+                    [newer.record, reading.record],
                 );
             }
-        } else if highest.is_none_or(|highest| highest.said.term < look.said.term) {
-            highest = Some(*look);
+        } else if highest.is_none_or(|highest| highest.sample.term < reading.sample.term) {
+            highest = Some(*reading);
         }
     }
 }
 
-/// What a follower says of its distance from the leader is true.
-fn bound_is_true(
-    look: &Look<'_>,
+/// Checks that a follower's offset from the leader's time is within the bound that it reports.
+fn check_error_bound(
+    reading: &Reading<'_>,
     tenures: &Tenures<'_>,
     opened: &Successions,
     bounds: &Bounds,
-    found: &mut Findings,
+    findings: &mut Findings,
 ) {
-    let TimeSample { node, epoch, bound_ns, bound_term, .. } = *look.said;
+    let TimeSample { node, epoch, bound_ns, bound_term, .. } = *reading.sample;
     if epoch == 0 || bound_ns == i64::MAX {
         return;
     }
-    let term = look.said.term.max(bound_term);
-    // The node may not have heard of the last leaders yet; then their own distance from the one
-    // before counts too.
+
+    let term = reading.sample.term.max(bound_term);
+    // The node may not have heard of the latest leaders yet. Then the error of each of them
+    // relative to its predecessor counts too.
     let unheard_ns = match (opened.get(&(epoch, bound_term)), opened.get(&(epoch, term))) {
-        (Some(heard), Some(last)) => last.doubt_from(heard, SharedTime(look.said.shared)).bound_ns,
+        (Some(heard), Some(last)) => {
+            last.doubt_from(heard, SharedTime(reading.sample.shared)).bound_ns
+        }
         _ => return,
     };
-    let of_term = Tenure { epoch, term, node: 0, life: 0 }..=Tenure {
-        epoch,
-        term,
-        node: u64::MAX,
-        life: u32::MAX,
-    };
-    let Some((_, leaders)) = tenures.range(of_term).next() else { return };
-    // The leader's last look before and its first one after.
-    let after = leaders.partition_point(|leader| leader.at_ns <= look.said.asked_ns);
-    let (Some(before), Some(next)) =
-        (after.checked_sub(1).and_then(|at| leaders.get(at)), leaders.get(after))
-    else {
-        return;
-    };
-    found.judged();
-    // From the look before and from the one after, the leader's time at this look lies within
-    // these.
-    let off = |leader: &Look<'_>, least: i64, most: i64| {
-        let shared = look.since_ns(leader);
+
+    let lowest = Tenure { epoch, term, node: 0, life: 0 };
+    let highest = Tenure { epoch, term, node: u64::MAX, life: u32::MAX };
+    let Some((_, leaders)) = tenures.range(lowest..=highest).next() else { return };
+
+    // Finds the leader's samples just before and just after the follower's.
+    let after = leaders.partition_point(|leader| leader.at_ns <= reading.sample.asked_ns);
+    let Some(before) = after.checked_sub(1).and_then(|at| leaders.get(at)) else { return };
+    let Some(next) = leaders.get(after) else { return };
+
+    findings.count_check();
+    // Each of the two samples limits the leader's time at this instant to a range. The smaller
+    // distance from the two ranges counts.
+    let distance = |leader: &Reading<'_>, least: i64, most: i64| {
+        let shared = reading.since_ns(leader);
         outside(shared, least - drift_ns(least.abs(), bounds), most + drift_ns(most.abs(), bounds))
             .abs()
     };
-    let (least, most) = look.true_ns(before);
-    let (next_least, next_most) = next.true_ns(look);
-    let off_ns = off(before, least, most).min(off(next, -next_most, -next_least));
-    if off_ns > bound_ns.saturating_add(unheard_ns).saturating_add(bounds.slack_ns) {
-        found.broken(
+    let (least, most) = reading.true_ns(before);
+    let (next_least, next_most) = next.true_ns(reading);
+    let offset_ns = distance(before, least, most).min(distance(next, -next_most, -next_least));
+
+    if offset_ns > bound_ns.saturating_add(unheard_ns).saturating_add(bounds.slack_ns) {
+        findings.violated(
             format!(
                 "node {node} says that it is at most {} from the leader's time, and is {} off",
                 millis(bound_ns),
-                millis(off_ns)
+                millis(offset_ns)
             ),
-            [before.record, look.record, next.record],
+            [before.record, reading.record, next.record],
         );
     }
 }
 
+/// The most that a clock may drift during a span of time.
 fn drift_ns(span_ns: i64, bounds: &Bounds) -> i64 {
     (i128::from(span_ns) * i128::from(bounds.rate_ppm) / 1_000_000) as i64
 }
