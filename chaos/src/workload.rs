@@ -1,5 +1,5 @@
-//! Everybody who uses a cluster in a run, simulated or real: clients who edit, watchers, hosts,
-//! listeners, an operator. They write down what they ask and what they are told.
+//! The users of a simulated or real cluster during a run: editing clients, watchers, hosts,
+//! listeners and an operator. They record their requests and the answers in the history.
 
 mod client;
 pub mod coded_listener;
@@ -39,96 +39,104 @@ pub use operator::{Orders, run as operate};
 pub use party::Party;
 pub use watcher::Watcher;
 
-/// How everybody connects to nodes.
+/// The connection options of all workloads.
 const OPTIONS: Options = Options {
     connect_timeout: Some(Duration::from_secs(1)),
     keep_alive: Some(KeepAlive::millis(1000, 1000)),
     window_bytes: None,
 };
 
-/// What all clients of a run share.
+/// The state that all workloads of a run share.
 #[derive(Clone)]
 pub struct WorkloadContext {
-    /// The rooms: those that everybody edits all the time, and last the one where listeners are,
-    /// which has a host.
+    /// The rooms. Clients constantly edit all but the last one, which has the host and the
+    /// listeners.
     pub rooms: Arc<[RoomCode]>,
-    /// The songs that everybody queues.
+    /// The songs that the editing clients queue.
     pub songs: Arc<[Song]>,
-    /// The songs that the host queues: each frame tells its place ([`crate::sound::coded_pcm`]).
+    /// The songs that the host queues. Each of their frames encodes its own position
+    /// ([`crate::sound::coded_pcm`]).
     pub concert: Arc<[Song]>,
-    /// Where the nodes are, by place.
+    /// The addresses of the nodes, in the order of their node ids.
     pub addresses: Arc<[String]>,
-    /// Where sessions and songs are kept, on the disk of whoever keeps them.
+    /// The folder for sessions and cached songs, on the disk of each workload's own machine.
     pub home: PathBuf,
-    /// Where all is written down.
+    /// Records the history of the run.
     pub recorder: HistoryRecorder,
-    /// The listeners within this process are guests with logins.
+    /// Whether the in-process listeners are guests with logins.
     pub people: bool,
-    /// Of all draws.
+    /// The seed of all random choices.
     pub seed: u64,
-    /// True time from which on nothing is broken, and watchers stay where they are, ns.
+    /// The true time at which all faults are healed and watchers stop switching nodes, in ns.
     pub healed_ns: i64,
-    /// True time from which on clients rest, ns.
+    /// The true time at which clients stop sending requests, in ns.
     pub until_ns: i64,
 }
 
 impl WorkloadContext {
-    /// For a listener that is given only the addresses of the edges, if there are any besides so
-    /// many voters.
+    /// A context with only the addresses of the edges, which follow those of the `voters`. Without
+    /// edges, it keeps all addresses.
     pub(crate) fn at_edges(&self, voters: u64) -> Self {
         match &self.addresses[voters as usize..] {
             [] => self.clone(),
             edges => Self { addresses: edges.into(), ..self.clone() },
         }
     }
+
+    /// The time until clients stop sending requests.
+    fn time_left(&self) -> Duration {
+        let left_ns = self.until_ns - self.recorder.now_ns();
+        Duration::from_nanos(left_ns.max(0) as u64)
+    }
 }
 
-/// A song: a short file of PCM.
+/// A test song, which is a short PCM file.
 pub struct Song {
-    /// Its hash.
+    /// The BLAKE3 hash of the file, which is its track id.
     pub track: [u8; 32],
-    /// Its bytes.
+    /// The content of the file.
     pub bytes: Vec<u8>,
-    /// Its length, ns.
+    /// The length, in ns.
     pub length_ns: f64,
 }
 
 impl Song {
-    /// Of a file of so many seconds.
+    /// Creates a song from a file that plays for `secs` seconds.
     pub fn new(bytes: Vec<u8>, secs: f64) -> Self {
         Self { track: *blake3::hash(&bytes).as_bytes(), bytes, length_ns: secs * 1e9 }
     }
 }
 
-/// Connections to all the nodes.
+/// Connections to all nodes, of which one is in use at a time.
 pub struct Nodes {
     channels: Vec<Channel>,
     at: usize,
 }
 
 impl Nodes {
-    /// From a process, beginning at a node that is drawn.
+    /// Connects to the nodes of the context, starting at a random one.
     pub fn of(world: &World, context: &WorkloadContext, draws: &mut Stream) -> Self {
-        Self::new(world, &context.addresses, draws.below(context.addresses.len() as u64) as usize)
+        let first = draws.below(context.addresses.len() as u64) as usize;
+        Self::new(world, &context.addresses, first)
     }
 
-    /// From a process, beginning at one of them.
+    /// Connects to `addresses`, starting at the one with the index `at`.
     pub fn new(world: &World, addresses: &[String], at: usize) -> Self {
         let channels = addresses.iter().map(|address| reach::node(world, address, OPTIONS));
         Self { channels: channels.collect(), at }
     }
 
-    /// The one in use.
+    /// The connection to the current node.
     pub fn current(&self) -> Channel {
         self.channels[self.at % self.channels.len()].clone()
     }
 
-    /// Its place.
+    /// The node id of the current node.
     pub fn place(&self) -> u64 {
         (self.at % self.channels.len()) as u64 + 1
     }
 
-    /// Another one from now on.
+    /// Switches to the next node.
     pub fn go_on(&mut self) {
         self.at += 1;
     }

@@ -1,26 +1,27 @@
-//! Hears what leaves a listener's device, frame by frame.
+//! Decodes the output of a listener's device, frame by frame, into stretches of song, silence and
+//! other sound.
 
 use crate::history::{Hex, Sound, Stretch};
 use crate::sound::coded_pcm::{Told, read};
 
-/// Two frames belong to one stretch if the song is as far on as time is, to this: less than one
-/// frame.
-const EVEN_NS: f64 = 12_000.0;
-/// A song that goes on for less than this was none: a seam, a fade.
+/// Two frames belong to one stretch if the position in the song has advanced with time, within this
+/// tolerance. It is less than one frame.
+const JUMP_NS_MAX: f64 = 12_000.0;
+/// A shorter run of song frames is not a song, but part of a song boundary or a fade.
 const SONG_NS_MIN: i64 = 2_000_000;
-/// Stretches are told at least so often, so that the rate within one is even.
-const TOLD_EVERY_NS: i64 = 100_000_000;
+/// The longest stretch. It is short enough that the playback rate within it is constant.
+const STRETCH_NS_MAX: i64 = 100_000_000;
 
-/// A song that can be heard.
+/// A song that the decoder can recognize.
 #[derive(Clone, Copy, Debug)]
 pub struct Known {
-    /// The BLAKE3 of its bytes.
+    /// The BLAKE3 hash of its bytes.
     pub track: [u8; 32],
-    /// Its length.
+    /// Its length, in ns.
     pub length_ns: f64,
 }
 
-/// One ear, on one device for as long as it runs.
+/// The decoder for one device, for as long as that device runs.
 pub struct CodedListener {
     listener: String,
     life: u32,
@@ -36,25 +37,26 @@ enum Kind {
     Other,
 }
 
+/// Consecutive frames of one kind that have not been emitted as a stretch yet.
 struct Run {
     kind: Kind,
     from_ns: f64,
     until_ns: f64,
     position_from_ns: f64,
-    /// Of the frame that comes next, if the song goes on evenly.
+    /// The expected position of the next frame, if the song continues without a jump.
     position_ns: f64,
-    /// When the last stretch was told; it goes on the one before.
+    /// Whether this run continues a stretch that was already emitted.
     continues: bool,
 }
 
 impl CodedListener {
-    /// `songs` by their number.
+    /// Creates a decoder. `songs` is indexed by the number that each song's frames encode.
     pub fn new(listener: &str, life: u32, songs: Vec<Known>) -> Self {
         Self { listener: listener.to_owned(), life, songs, run: None, heard: Vec::new() }
     }
 
-    /// Hears interleaved stereo, the first frame of which begins at `at_ns` of true time and lasts
-    /// `frame_ns`.
+    /// Decodes interleaved stereo. The first frame begins at the true time `at_ns`, and each frame
+    /// lasts `frame_ns`.
     pub fn hear(&mut self, at_ns: f64, frame_ns: f64, sound: &[f32]) {
         for (number, frame) in sound.chunks_exact(2).enumerate() {
             let at_ns = at_ns + number as f64 * frame_ns;
@@ -66,34 +68,36 @@ impl CodedListener {
                     None => (Kind::Other, 0.0),
                 },
             };
-            self.take(kind, position_ns, at_ns, frame_ns);
+            self.push_frame(kind, position_ns, at_ns, frame_ns);
         }
     }
 
-    /// What was heard since this was asked for last.
+    /// Takes the stretches that were completed since the last call.
     pub fn heard(&mut self) -> Vec<Stretch> {
         std::mem::take(&mut self.heard)
     }
 
-    /// Nothing comes any more: what is left is told.
+    /// Ends the input, and emits the current run as a stretch.
     pub fn end(&mut self) {
-        self.tell();
+        self.emit_run();
     }
 
-    fn take(&mut self, kind: Kind, position_ns: f64, at_ns: f64, frame_ns: f64) {
+    /// Extends the current run by one frame, or emits it and starts a new one.
+    fn push_frame(&mut self, kind: Kind, position_ns: f64, at_ns: f64, frame_ns: f64) {
         if let Some(run) = &mut self.run {
-            let even =
-                !matches!(kind, Kind::Song(_)) || (position_ns - run.position_ns).abs() < EVEN_NS;
-            if run.kind == kind && even {
+            let is_continuous = !matches!(kind, Kind::Song(_))
+                || (position_ns - run.position_ns).abs() < JUMP_NS_MAX;
+            if run.kind == kind && is_continuous {
                 run.until_ns = at_ns + frame_ns;
                 run.position_ns = position_ns + frame_ns;
-                if run.until_ns - run.from_ns >= TOLD_EVERY_NS as f64 {
-                    self.cut();
+                if run.until_ns - run.from_ns >= STRETCH_NS_MAX as f64 {
+                    self.split_run();
                 }
                 return;
             }
         }
-        self.tell();
+
+        self.emit_run();
         self.run = Some(Run {
             kind,
             from_ns: at_ns,
@@ -104,8 +108,8 @@ impl CodedListener {
         });
     }
 
-    /// Tells what the run was so far, and goes on with it.
-    fn cut(&mut self) {
+    /// Emits the current run as a stretch, and starts another that continues it.
+    fn split_run(&mut self) {
         let Some(run) = &self.run else { return };
         let rest = Run {
             from_ns: run.until_ns,
@@ -113,16 +117,19 @@ impl CodedListener {
             continues: true,
             ..*run
         };
-        self.tell();
+        self.emit_run();
         self.run = Some(rest);
     }
 
-    fn tell(&mut self) {
+    /// Ends the current run, and emits it as a stretch unless it is empty.
+    fn emit_run(&mut self) {
         let Some(run) = self.run.take() else { return };
-        let (from_ns, until_ns) = (run.from_ns.round() as i64, run.until_ns.round() as i64);
+        let from_ns = run.from_ns.round() as i64;
+        let until_ns = run.until_ns.round() as i64;
         if from_ns == until_ns {
             return;
         }
+
         let is_song = run.continues || until_ns - from_ns >= SONG_NS_MIN;
         let sound = match run.kind {
             Kind::Silence => Sound::Silence,
@@ -133,7 +140,8 @@ impl CodedListener {
             },
             Kind::Song(_) | Kind::Other => Sound::Other,
         };
-        // Pieces of noise are one noise.
+
+        // Adjacent stretches of unrecognized sound are merged.
         if sound == Sound::Other
             && let Some(last) = self.heard.last_mut()
             && last.sound == Sound::Other
@@ -142,8 +150,14 @@ impl CodedListener {
             last.until_ns = until_ns;
             return;
         }
-        let (listener, life) = (self.listener.clone(), self.life);
-        self.heard.push(Stretch { listener, life, from_ns, until_ns, sound });
+
+        self.heard.push(Stretch {
+            listener: self.listener.clone(),
+            life: self.life,
+            from_ns,
+            until_ns,
+            sound,
+        });
     }
 }
 
@@ -154,7 +168,7 @@ mod tests {
 
     const FRAME_NS: f64 = 1e9 / 48_000.0;
 
-    fn ear() -> CodedListener {
+    fn decoder() -> CodedListener {
         let known = |number| Known { track: [number; 32], length_ns: 1e9 };
         CodedListener::new("l1", 1, vec![known(0), known(1)])
     }
@@ -171,13 +185,15 @@ mod tests {
     }
 
     #[test]
-    fn a_song_is_heard_as_it_is() {
-        let (mut ear, sound) = (ear(), song(1, 48_000));
-        ear.hear(7e9, FRAME_NS, &sound);
-        ear.end();
-        let heard = ear.heard();
+    fn a_song_is_decoded_with_its_positions() {
+        let mut decoder = decoder();
+        let sound = song(1, 48_000);
+        decoder.hear(7e9, FRAME_NS, &sound);
+        decoder.end();
+        let heard = decoder.heard();
         assert!(heard.len() >= 10);
         assert!(heard.windows(2).all(|pair| pair[0].until_ns == pair[1].from_ns));
+
         for stretch in &heard {
             let Sound::Song { track, from_ns, until_ns } = &stretch.sound else {
                 panic!("{stretch:?}")
@@ -189,14 +205,18 @@ mod tests {
     }
 
     #[test]
-    fn one_frame_too_many_too_few_or_silent_is_heard() {
+    fn a_repeated_missing_or_silent_frame_is_detected() {
         let sound = song(0, 48_000);
         for (from, to, again) in [(0, 48_000, 24_000), (24_001, 48_000, 24_000)] {
-            let mut ear = ear();
-            ear.hear(0.0, FRAME_NS, &sound[..2 * again]);
-            ear.hear(again as f64 * FRAME_NS, FRAME_NS, &sound[2 * from.max(again - 1)..2 * to]);
-            ear.end();
-            let heard = ear.heard();
+            let mut decoder = decoder();
+            decoder.hear(0.0, FRAME_NS, &sound[..2 * again]);
+            decoder.hear(
+                again as f64 * FRAME_NS,
+                FRAME_NS,
+                &sound[2 * from.max(again - 1)..2 * to],
+            );
+            decoder.end();
+            let heard = decoder.heard();
             let broken = heard.windows(2).filter(|pair| match (&pair[0].sound, &pair[1].sound) {
                 (Sound::Song { until_ns, .. }, Sound::Song { from_ns, .. }) => {
                     (until_ns - from_ns).abs() > 15_000
@@ -205,10 +225,12 @@ mod tests {
             });
             assert_eq!(broken.count(), 1, "{heard:?}");
         }
-        let (mut ear, mut silent) = (ear(), sound.clone());
+
+        let mut decoder = decoder();
+        let mut silent = sound.clone();
         silent[40_000..40_002].fill(0.0);
-        ear.hear(0.0, FRAME_NS, &silent);
-        ear.end();
-        assert_eq!(kinds(&ear.heard()), ["song", "silence", "song"]);
+        decoder.hear(0.0, FRAME_NS, &silent);
+        decoder.end();
+        assert_eq!(kinds(&decoder.heard()), ["song", "silence", "song"]);
     }
 }

@@ -22,12 +22,12 @@ use super::WorkloadContext;
 use super::collector::{Mount, MusicFile, with_tags};
 use crate::promises::play_order::{COMPARED, Step, TOPIC};
 
-/// The lengths of the albums; two hours in all.
+/// The number of songs on each album. Together they play for two hours.
 const ALBUMS: [usize; 3] = [1, 4, 15];
 const SONG_SECS: u32 = 360;
-/// The lowest that a node takes.
+/// The lowest sample rate that a node accepts.
 const SONG_RATE: u32 = 1000;
-/// A song that has played for this long could end while a control is on its way.
+/// A room is used for at most this long. After that, a song could end while a control is in flight.
 const ROOM_NS_MAX: i64 = SONG_SECS as i64 / 2 * 1_000_000_000;
 const OWNER: Person = DJS[0];
 
@@ -35,92 +35,112 @@ struct Djs {
     context: WorkloadContext,
     calls: Calls,
     random: Random,
-    /// By id.
+    /// All songs, sorted by id.
     library: Vec<Row>,
-    /// Songs are queued there to have them copied.
+    /// A song is queued in this room to make the cluster copy it.
     spare_room: RoomCode,
     room: RoomCode,
+    /// The room's order as it was last read. Its revision is raised by each change, so that the
+    /// next read waits for that change.
     page: OrderPage,
 }
 
-/// Runs until it is time to rest.
+/// Runs until the workload ends.
 pub(crate) async fn run(world: World, context: WorkloadContext, mount: Mount) {
     let albums = (0..).zip(ALBUMS).flat_map(|(album, songs)| vec![album; songs]);
     mount(&Vec::from_iter((0..).zip(albums).map(|(number, album)| file(number, album))));
+
     let rooms = async {
-        let (mut calls, random) = (Calls::new(&world, &context), Random::new(context.seed));
+        let mut calls = Calls::new(&world, &context);
+        let random = Random::new(context.seed);
         let mut library = calls.songs(ALBUMS.iter().sum()).await;
         library.sort_by_key(song);
-        let (room, page, context) =
-            (calls.create(OWNER).await, OrderPage::default(), context.clone());
-        let mut djs = Djs { context, calls, random, library, spare_room: room.clone(), room, page };
+
+        let room = calls.create(OWNER).await;
+        let mut djs = Djs {
+            context: context.clone(),
+            calls,
+            random,
+            library,
+            spare_room: room.clone(),
+            room,
+            page: OrderPage::default(),
+        };
         loop {
             djs.play_in_new_room().await;
         }
     };
-    let left_ns = context.until_ns - context.recorder.now_ns();
-    let _: Result<(), _> = timeout(Duration::from_nanos(left_ns.max(0) as u64), rooms).await;
+    // The loop never returns, so the timeout is its normal end.
+    let _: Result<(), _> = timeout(context.time_left(), rooms).await;
+
     context
         .recorder
         .note_as(TOPIC, &Step::Ended { healed_ns: context.healed_ns, at_ns: context.until_ns });
 }
 
 impl Djs {
-    /// Ends at the first difference, since all later ones would follow from it.
+    /// Sends random controls to a new room. Stops at the first difference from the reference, since
+    /// all later ones would follow from it.
     async fn play_in_new_room(&mut self) {
         self.room = self.calls.create(OWNER).await;
-        self.send(
-            OWNER,
-            Command::Member { person: DJS[1].into(), change: MemberChange::Role(Role::Dj) },
-        )
-        .await;
+        let promote =
+            Command::Member { person: DJS[1].into(), change: MemberChange::Role(Role::Dj) };
+        self.send(OWNER, promote).await;
         self.send(OWNER, Command::Configure(Setting::Visitors(Role::Guest))).await;
+
         let albums = self.library.chunk_by(|a, b| a.album_id == b.album_id);
         let albums: Vec<Vec<Song>> = albums.map(|rows| rows.iter().map(song).collect()).collect();
         let mut opening = [Control::FairTurns(true), self.random.start(&albums)].into_iter();
-        let (mut player, recorder) = (Player::default(), self.context.recorder.clone());
+        let mut player = Player::default();
+        let recorder = self.context.recorder.clone();
         let until_ns = recorder.now_ns() + ROOM_NS_MAX;
+
         while recorder.now_ns() < until_ns {
             let (by, mut control) = match opening.next() {
                 Some(control) => (OWNER, control),
                 None => self.random.control(&player, &albums),
             };
-            // Nodes choose picks and count listeners. A refusal is not remembered, so a late copy
-            // of the call could still apply.
+            // Radios, scans and votes are skipped, because the nodes choose the songs and count the
+            // listeners. So are controls that would be refused: a refusal is not remembered, so a
+            // late copy of the call could still apply.
             if matches!(control, Control::Radio(..) | Control::Scan(_) | Control::Vote(_))
                 || player.after(by, &control).is_none()
             {
                 continue;
             }
-            let room = self.room.to_string();
-            recorder.note_as(
-                TOPIC,
-                &Step::Sent {
-                    room,
-                    control: format!("{by}: {control:?}"),
-                    at_ns: recorder.now_ns(),
-                },
-            );
+
+            let sent = Step::Sent {
+                room: self.room.to_string(),
+                control: format!("{by}: {control:?}"),
+                at_ns: recorder.now_ns(),
+            };
+            recorder.note_as(TOPIC, &sent);
+
             self.control(by, &control).await;
             self.wait_for(|page| page.current.iter().all(|row| row.entry != 0)).await;
-            // Nodes also draw the seeds.
+
+            // The nodes draw the seed of a shuffle, so the reference adopts theirs.
             if let Control::Shuffle(seed @ 1..) | Control::Start { seed: seed @ 1.., .. } =
                 &mut control
             {
                 *seed = self.page.list.as_ref().map_or(*seed, |list| list.seed.max(1));
             }
             player = player.after(by, &control).expect("it took the control with another seed");
-            let (expected, shown) = (expected(&player), shown(&self.page));
+
+            let expected = expected(&player);
+            let shown = shown(&self.page);
             let is_same = expected == shown;
             recorder.note_as(TOPIC, &Step::Compared { expected, shown });
             if !is_same {
                 return;
             }
+
             recorder.sometimes(COMPARED);
             sleep(Duration::from_millis(self.random.below(150) as u64)).await;
         }
     }
 
+    /// Sends a control to the cluster, as a command, a queue request or an edit of the order.
     async fn control(&mut self, by: Person, control: &Control) {
         let current = self.page.current.as_ref().map(|row| EntryId(row.entry));
         let entry = current.unwrap_or(EntryId(0));
@@ -149,28 +169,22 @@ impl Djs {
                     self.calls.queue(&self.spare_room, OWNER, request(&[songs[first]])).await;
                 }
                 let when = if now { "now" } else { "end" }.to_owned();
-                return self
-                    .queue(
-                        by,
-                        QueueRequest {
-                            when,
-                            shuffle: seed != 0,
-                            ..self.list(source, songs, first)
-                        },
-                    )
-                    .await;
+                let list = self.list(source, songs, first);
+                return self.queue(by, QueueRequest { when, shuffle: seed != 0, ..list }).await;
             }
             _ => return self.edit(by, control).await,
         };
         self.send(by, command).await;
     }
 
+    /// The request that starts playing a list at its song with the index `first`.
     fn list(&self, source: Source, songs: &[Song], first: usize) -> QueueRequest {
         let id = match source {
             Source::Library => "library".to_owned(),
-            Source::Album => self.library[self.library.partition_point(|row| song(row) < songs[0])]
-                .album_id
-                .clone(),
+            Source::Album => {
+                let index = self.library.partition_point(|row| song(row) < songs[0]);
+                self.library[index].album_id.clone()
+            }
             Source::Chosen => {
                 return QueueRequest {
                     ids: ids(songs),
@@ -196,8 +210,11 @@ impl Djs {
             Control::UndoClear => ("undo_clear", None, None),
             _ => unreachable!("{control:?} is no edit"),
         };
-        let [row, before] =
-            [row, before].map(|at| at.map(|at| self.page.rows[at].row.clone()).unwrap_or_default());
+
+        let row_id =
+            |at: Option<usize>| at.map(|at| self.page.rows[at].row.clone()).unwrap_or_default();
+        let row = row_id(row);
+        let before = row_id(before);
         let edit = EditOrderRequest { action: action.into(), row, before, ..Default::default() };
         self.page.revision = self.calls.edit(&self.room, by, edit).await;
     }
@@ -207,11 +224,13 @@ impl Djs {
         self.wait_for(|page| page.rows.first().is_none_or(|row| row.entry != 0)).await;
         let position = Flicks::from_secs(SONG_SECS.into()) - Flicks::from_millis(1);
         self.send(OWNER, Command::Seek { entry, position }).await;
+
         let has_ended = |page: &OrderPage| page.current.iter().all(|row| row.entry != entry.0);
         while !has_ended(&self.page) {
             self.send(OWNER, Command::Play { entry: Some(entry) }).await;
             self.wait_for(|_| true).await;
         }
+
         // Without a later event, a new clock epoch could go back to before the end.
         self.send(OWNER, Command::Rename { name: format!("after {}", self.page.revision) }).await;
         self.wait_for(has_ended).await;
@@ -225,6 +244,7 @@ impl Djs {
         self.page.revision = self.calls.queue(&self.room, by, request).await;
     }
 
+    /// Reads the order until it includes the last change and satisfies `is_wanted`.
     async fn wait_for(&mut self, is_wanted: impl Fn(&OrderPage) -> bool) {
         let revision = self.page.revision;
         self.page =
@@ -232,11 +252,13 @@ impl Djs {
     }
 }
 
+/// Describes the current and upcoming songs of the reference player.
 fn expected(player: &Player) -> Vec<String> {
     let rows = player.current.clone().into_iter().chain(player.upcoming());
     rows.map(|row| describe(row.song, row.key.is_some(), row.by, row.upvotes.len())).collect()
 }
 
+/// Describes the current and upcoming songs of the room.
 fn shown(page: &OrderPage) -> Vec<String> {
     let row = |row: &OrderRow| {
         describe(
@@ -268,7 +290,7 @@ fn request(songs: &[Song]) -> QueueRequest {
     }
 }
 
-/// A sawtooth with a period of its own.
+/// Generates a song's file: a sawtooth whose period is unique to the song.
 fn file(number: u32, album: u32) -> MusicFile {
     let spec = hound::WavSpec {
         channels: 1,
@@ -276,14 +298,18 @@ fn file(number: u32, album: u32) -> MusicFile {
         bits_per_sample: 8,
         sample_format: hound::SampleFormat::Int,
     };
+
     let mut bytes = Cursor::new(Vec::new());
     let written = hound::WavWriter::new(&mut bytes, spec).and_then(|mut writer| {
-        (0..SONG_SECS * SONG_RATE)
-            .try_for_each(|at| writer.write_sample((at % (number + 4)) as i8))?;
+        for at in 0..SONG_SECS * SONG_RATE {
+            writer.write_sample((at % (number + 4)) as i8)?;
+        }
         writer.finalize()
     });
     written.expect("memory takes everything");
-    let (title, album) = (format!("side {number:02}"), format!("album {album}"));
+
+    let title = format!("side {number:02}");
+    let album = format!("album {album}");
     let tags = [("INAM", title.as_str()), ("IPRD", &album), ("IART", "the djs")];
     MusicFile { name: format!("{title}.wav"), bytes: with_tags(bytes.into_inner(), &tags) }
 }

@@ -1,4 +1,4 @@
-//! Several people edit one playlist, each from a view that the others have outdated.
+//! Several people edit one playlist concurrently, each from a view that may be out of date.
 
 use std::time::Duration;
 
@@ -22,29 +22,37 @@ const TIMEOUT: Duration = Duration::from_millis(1500);
 const RETRY_AFTER: Duration = Duration::from_millis(150);
 /// A short playlist makes editors choose the same entries.
 const ENTRIES_WANTED: u64 = 8;
+/// The most entries that one page has.
+const ROWS: u32 = 500;
+/// The longest time between an editor's read and its edit.
+const THINK_MS_MAX: u64 = 1500;
+/// One in this many attempts is abandoned within [`ABANDONED_WITHIN_MS`].
+const ABANDONED_ONE_IN: u64 = 3;
+const ABANDONED_WITHIN_MS: u64 = 40;
 
 struct Editor {
     user: String,
     context: WorkloadContext,
     nodes: Nodes,
-    draws: Stream,
+    random: Stream,
 }
 
-/// Runs until it is time to rest.
+/// Runs until the workload ends.
 pub(crate) async fn run(world: World, context: WorkloadContext) {
     let mut editors = NAMES.map(|name| {
-        let mut draws = Stream::new(context.seed, name);
+        let mut random = Stream::new(context.seed, name);
         Editor {
             user: name.to_owned(),
-            nodes: Nodes::of(&world, &context, &mut draws),
+            nodes: Nodes::of(&world, &context, &mut random),
             context: context.clone(),
-            draws,
+            random,
         }
     });
+
     let song = Selection::Track(TrackId(context.concert[0].track)).to_string();
-    let left_ns = context.until_ns - context.recorder.now_ns();
+    let time_left = context.time_left();
     let editing = async {
-        // Refused until the song is uploaded, and until the cluster has the feature level.
+        // This is refused until the song is uploaded and the cluster has the feature level.
         let playlist = loop {
             match editors[0].create(&song).await {
                 Ok(playlist) => break playlist,
@@ -53,28 +61,36 @@ pub(crate) async fn run(world: World, context: WorkloadContext) {
         };
         join_all(editors.map(|editor| editor.keep_editing(playlist.clone(), song.clone()))).await;
     };
-    let _ = timeout(Duration::from_nanos(left_ns.max(0) as u64), editing).await;
+
+    // The editors never stop, so the timeout is their normal end.
+    let _ = timeout(time_left, editing).await;
 }
 
 impl Editor {
-    /// The like keeps the song from being collected.
+    /// Creates the playlist, shares it with all editors, and returns its id.
     async fn create(&mut self, song: &str) -> Result<String, Status> {
         let user = self.user.clone();
+
+        // The like keeps the song from being garbage collected.
         let like = wire::LikeRequest {
             ids: vec![song.to_owned()],
             user: user.clone(),
             ..Default::default()
         };
-        self.settle(like, |mut node, it| async move { node.like(it).await }).await?;
+        self.call_until_final(like, |mut node, message| async move { node.like(message).await })
+            .await?;
+
         let create = wire::CreatePlaylistRequest {
             name: "shared".into(),
             request: "create".into(),
             user: user.clone(),
             ..Default::default()
         };
-        let created =
-            self.settle(create, |mut node, it| async move { node.create(it).await }).await?;
-        let playlist = created.playlist.and_then(|it| it.row).unwrap_or_default().id;
+        let created = self
+            .call_until_final(create, |mut node, message| async move { node.create(message).await })
+            .await?;
+        let playlist = created.playlist.and_then(|playlist| playlist.row).unwrap_or_default().id;
+
         let add_editors = NAMES.map(String::from).into();
         let share = wire::ChangePlaylistRequest {
             playlist: playlist.clone(),
@@ -82,27 +98,21 @@ impl Editor {
             user,
             ..Default::default()
         };
-        self.settle(share, |mut node, it| async move { node.change(it).await }).await?;
+        self.call_until_final(share, |mut node, message| async move { node.change(message).await })
+            .await?;
         Ok(playlist)
     }
 
     async fn keep_editing(mut self, playlist: String, song: String) {
         for number in 0u64.. {
             let seen = self.read(&playlist).await;
-            sleep(Duration::from_millis(self.draws.below(1500))).await;
-            let mut pick =
-                || seen.get(self.draws.below(seen.len() as u64 + 1) as usize).copied().unwrap_or(0);
-            let (entry, before) = (pick(), pick());
-            let edit = match self.draws.below(2 * ENTRIES_WANTED) {
-                draw if entry == 0 || draw >= ENTRIES_WANTED / 2 + seen.len() as u64 => {
-                    Edit::Add { before }
-                }
-                draw if draw % 2 == 0 => Edit::Remove { entry },
-                _ => Edit::Move { entry, before },
-            };
+            sleep(Duration::from_millis(self.random.below(THINK_MS_MAX))).await;
+            let edit = self.random_edit(&seen);
+
             let editor = self.user.clone();
             self.note(&Step::Asked { editor: editor.clone() });
-            let step = match self.send(edit, playlist.clone(), &song, number.to_string()).await {
+            let result = self.send(edit, playlist.clone(), &song, number.to_string()).await;
+            let step = match result {
                 Ok(done) => Step::Done {
                     editor,
                     edit,
@@ -111,6 +121,7 @@ impl Editor {
                 },
                 Err(status) => Step::Refused { editor, why: status.message().to_owned() },
             };
+
             if matches!(step, Step::Done { .. }) {
                 self.context.recorder.sometimes("playlist edited");
             }
@@ -118,21 +129,43 @@ impl Editor {
         }
     }
 
-    /// Empty from a node that is cut off and has not heard of the playlist.
+    /// Draws an edit of the entries in `seen`. The longer the playlist is, the less likely is an
+    /// add.
+    fn random_edit(&mut self, seen: &[u32]) -> Edit {
+        // One draw past the last entry gives 0, which stands for the end of the playlist.
+        let mut pick =
+            || seen.get(self.random.below(seen.len() as u64 + 1) as usize).copied().unwrap_or(0);
+        let entry = pick();
+        let before = pick();
+
+        match self.random.below(2 * ENTRIES_WANTED) {
+            draw if entry == 0 || draw >= ENTRIES_WANTED / 2 + seen.len() as u64 => {
+                Edit::Add { before }
+            }
+            draw if draw % 2 == 0 => Edit::Remove { entry },
+            _ => Edit::Move { entry, before },
+        }
+    }
+
+    /// Reads the playlist and returns its entry ids. They are empty if the node is partitioned and
+    /// does not know the playlist yet.
     async fn read(&mut self, playlist: &str) -> Vec<u32> {
         let show = wire::ShowPlaylistRequest {
             playlist: playlist.to_owned(),
             offset: 0,
-            limit: 500,
+            limit: ROWS,
             user: self.user.clone(),
         };
-        let Ok(page) = self.settle(show, |mut node, it| async move { node.show(it).await }).await
+        let Ok(page) = self
+            .call_until_final(show, |mut node, message| async move { node.show(message).await })
+            .await
         else {
             return Vec::new();
         };
-        let entries = page.entries.iter().map(|it| (it.entry, it.added_by.clone())).collect();
+
+        let entries = page.entries.iter().map(|row| (row.entry, row.added_by.clone())).collect();
         self.note(&Step::Read { revision: page.playlist.unwrap_or_default().revision, entries });
-        page.entries.iter().map(|it| it.entry).collect()
+        page.entries.iter().map(|row| row.entry).collect()
     }
 
     async fn send(
@@ -143,6 +176,7 @@ impl Editor {
         request: String,
     ) -> Result<wire::PlaylistEdit, Status> {
         let user = self.user.clone();
+
         match edit {
             Edit::Add { before } => {
                 let add = wire::AddToPlaylistRequest {
@@ -152,8 +186,13 @@ impl Editor {
                     request,
                     user,
                 };
-                self.settle(add, |mut node, it| async move { node.add(it).await }).await
+                self.call_until_final(
+                    add,
+                    |mut node, message| async move { node.add(message).await },
+                )
+                .await
             }
+
             Edit::Remove { entry } => {
                 let remove = wire::RemoveFromPlaylistRequest {
                     playlist,
@@ -161,8 +200,12 @@ impl Editor {
                     request,
                     user,
                 };
-                self.settle(remove, |mut node, it| async move { node.remove(it).await }).await
+                self.call_until_final(remove, |mut node, message| async move {
+                    node.remove(message).await
+                })
+                .await
             }
+
             Edit::Move { entry, before } => {
                 let reorder = wire::MoveInPlaylistRequest {
                     playlist,
@@ -171,29 +214,33 @@ impl Editor {
                     request,
                     user,
                 };
-                self.settle(reorder, |mut node, it| async move { node.r#move(it).await }).await
+                self.call_until_final(reorder, |mut node, message| async move {
+                    node.r#move(message).await
+                })
+                .await
             }
         }
     }
 
     /// Repeats a request at one node after the other until it is answered or refused. Some attempts
     /// are abandoned early, as by a client whose connection breaks.
-    async fn settle<Asked: Clone, T, Call>(
+    async fn call_until_final<Message: Clone, T, Call>(
         &mut self,
-        asked: Asked,
-        call: fn(PlaylistsClient<Channel>, Asked) -> Call,
+        message: Message,
+        call: fn(PlaylistsClient<Channel>, Message) -> Call,
     ) -> Result<T, Status>
     where
         Call: Future<Output = Result<Response<T>, Status>>,
     {
         loop {
             self.nodes.go_on();
-            let wait = if self.draws.one_in(3) {
-                Duration::from_millis(self.draws.below(40))
+            let wait = if self.random.one_in(ABANDONED_ONE_IN) {
+                Duration::from_millis(self.random.below(ABANDONED_WITHIN_MS))
             } else {
                 TIMEOUT
             };
-            match timeout(wait, call(PlaylistsClient::new(self.nodes.current()), asked.clone()))
+
+            match timeout(wait, call(PlaylistsClient::new(self.nodes.current()), message.clone()))
                 .await
             {
                 Ok(Ok(reply)) => return Ok(reply.into_inner()),
@@ -201,6 +248,7 @@ impl Editor {
                     return Err(status);
                 }
                 Ok(Err(_)) => sleep(RETRY_AFTER).await,
+                // The attempt timed out, so the next node is tried at once.
                 Err(_) => {}
             }
         }
@@ -211,7 +259,7 @@ impl Editor {
     }
 }
 
-/// A full disk is one node's refusal, not the cluster's.
+/// Whether a retry is pointless. A full disk is one node's refusal, not the cluster's.
 fn is_final(code: ErrorCode) -> bool {
     code.kind() == ErrorKind::Refused && code != ErrorCode::DiskFull
 }

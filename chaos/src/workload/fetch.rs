@@ -1,4 +1,4 @@
-//! Fetches songs from nodes, and looks whether they are the right ones.
+//! Fetches songs from nodes, and verifies their hashes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,26 +13,26 @@ use tonic::transport::Channel;
 use crate::harness::reach;
 use crate::history::{Answer, Hex, History, Request, What};
 
-/// For one song.
+/// The time allowed for fetching one song.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Songs that are kept, by what clients were told.
+/// The ids of the songs whose uploads were acknowledged.
 pub fn kept(history: &History) -> BTreeSet<Vec<u8>> {
-    let mut asked = std::collections::BTreeMap::new();
+    let mut uploads = std::collections::BTreeMap::new();
     let mut kept = BTreeSet::new();
     for record in &history.records {
         match &record.what {
             What::Invoked { op, request: Request::Upload { track }, .. } => {
-                asked.insert(*op, track.0.clone());
+                uploads.insert(*op, track.0.clone());
             }
-            What::Answered { op, answer: Answer::Stored } => kept.extend(asked.remove(op)),
+            What::Answered { op, answer: Answer::Stored } => kept.extend(uploads.remove(op)),
             _ => {}
         }
     }
     kept
 }
 
-/// Fetches all of them from a node; tells of each.
+/// Fetches each of `tracks` from a node, and returns a [`What::Fetched`] for each.
 pub async fn fetch_all(
     world: &World,
     node: u64,
@@ -40,7 +40,8 @@ pub async fn fetch_all(
     tracks: &BTreeSet<Vec<u8>>,
 ) -> Vec<What> {
     let channel = reach::node(world, address, Options::default());
-    let mut told = Vec::new();
+    let mut results = Vec::new();
+
     for track in tracks {
         let fetched = timeout(TIMEOUT, fetch(channel.clone(), track)).await;
         let wrong = match fetched {
@@ -51,14 +52,16 @@ pub async fn fetch_all(
             }
             Ok(Ok(_)) => None,
         };
-        told.push(What::Fetched { node, track: Hex(track.clone()), wrong });
+        results.push(What::Fetched { node, track: Hex(track.clone()), wrong });
     }
-    told
+    results
 }
 
+/// Downloads a song, and returns the hash of its bytes.
 async fn fetch(channel: Channel, track: &[u8]) -> Result<blake3::Hash, tonic::Status> {
     let request = FetchRequest { id: track.to_vec(), offset: 0, length: 0 };
     let mut stream = SongsClient::new(channel).fetch(request).await?.into_inner();
+
     let mut hasher = blake3::Hasher::new();
     while let Some(chunk) = stream.message().await? {
         hasher.update(&chunk.data);

@@ -1,5 +1,5 @@
-//! Invites, and coming in by one. Whoever invites is unverified: the clusters of runs are open on
-//! their own machines.
+//! Creates invites, and logs guests in with them. The inviter needs no login, because test clusters
+//! are open to clients on their own machines.
 
 use std::path::Path;
 use std::time::Duration;
@@ -16,31 +16,33 @@ use crate::history::seed::Stream;
 
 const LIFETIME: Duration = Duration::from_secs(24 * 3600);
 
-/// Bytes that are drawn.
-pub fn drawn<const N: usize>(draws: &mut Stream) -> [u8; N] {
-    std::array::from_fn(|_| draws.draw() as u8)
+/// Draws `N` random bytes.
+pub fn drawn<const N: usize>(random: &mut Stream) -> [u8; N] {
+    std::array::from_fn(|_| random.draw() as u8)
 }
 
-/// An invite for one person, and what that person comes in with, but for a password.
+/// Creates an invite for one person, and that person's credentials without a password.
 pub fn invitation(
     name: &str,
     purpose: &Purpose,
-    draws: &mut Stream,
+    random: &mut Stream,
 ) -> (InviteRequest, Credentials) {
-    let secret = drawn::<16>(draws).to_vec();
+    let secret = drawn::<16>(random).to_vec();
     let credentials = Credentials {
         name: name.to_owned(),
         password: String::new(),
         invite: secret.clone(),
         device: "jam-chaos".to_owned(),
-        refresh_token: drawn::<48>(draws).to_vec(),
+        refresh_token: drawn::<48>(random).to_vec(),
     };
-    let (purpose, lifetime_secs) = (Some(purpose.to_wire()), LIFETIME.as_secs() as u32);
+
+    let purpose = Some(purpose.to_wire());
+    let lifetime_secs = LIFETIME.as_secs() as u32;
     (InviteRequest { secret, purpose, lifetime_secs, uses: 1 }, credentials)
 }
 
-/// How a guest of a room reaches nodes. The login is kept in `home`, and a later life of the guest
-/// takes it up.
+/// Returns a dialer that is logged in as a guest of `room`. The login is saved in `home`, and later
+/// incarnations of the guest reuse it.
 pub async fn dialer(
     cluster: &ClusterConnection,
     name: &str,
@@ -48,14 +50,18 @@ pub async fn dialer(
     home: &Path,
     seed: u64,
 ) -> Result<Dialer, Failure> {
-    let (world, path) = (cluster.dialer().world().clone(), home.join(format!("{name}.json")));
+    let world = cluster.dialer().world().clone();
+    let path = home.join(format!("{name}.json"));
+
     let saved = match Saved::read(world.disk.as_ref(), &path) {
         Ok(saved) => saved,
+        // Without a readable login, the guest enters with a new invite.
         Err(_) => {
-            let mut draws = Stream::new(seed, &format!("login of {name}"));
+            let mut random = Stream::new(seed, &format!("login of {name}"));
             let (invite, guest) =
-                invitation(name, &Purpose::Room(room.clone(), Role::Listener), &mut draws);
+                invitation(name, &Purpose::Room(room.clone(), Role::Listener), &mut random);
             let token = RefreshToken::from_wire(&guest.refresh_token)?;
+
             let node = cluster.door();
             let entering = async {
                 node.accounts().invite(invite).await?;
@@ -63,6 +69,7 @@ pub async fn dialer(
             };
             let reply =
                 entering.await.map_err(|status| Failure::Usage(status.message().to_owned()))?;
+
             let saved =
                 Saved::new(Reach::default(), token, reply.into_inner(), world.clock.unix_secs());
             saved
@@ -71,5 +78,6 @@ pub async fn dialer(
             saved
         }
     };
+
     Ok(Dialer::new(world.clone(), Credential::Login(Login::new(&world, path, saved))))
 }

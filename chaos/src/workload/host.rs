@@ -1,10 +1,9 @@
-//! The host of the room where listeners are: keeps its queue filled, and does something with it now
-//! and then.
+//! The host of the listeners' room. It keeps the queue filled, and occasionally controls playback.
 //!
-//! It edits as `jam` does, by the real client's session: numbered, written down before it is sent,
-//! and taken up again after an unknown outcome by another claim of the same intent, as if the
-//! command line had been typed once more. Now and then it is killed in mid-command, and its next
-//! process takes up what is written down.
+//! It edits as `jam` does, through the real client's session. Each command is numbered and saved
+//! before it is sent. After an unknown outcome, the host claims the same intent again, as if the
+//! command line had been typed once more. Occasionally it is killed in the middle of a command, and
+//! its next process resumes the saved command.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -25,54 +24,64 @@ use super::{Client, WorkloadContext};
 use crate::history::seed::Stream;
 use crate::history::{Answer, Hex, Request};
 
-/// A command line has one step here.
+/// The name of the only step of each command line.
 const STEP: &str = "edit";
-/// Entries that it keeps in the queue.
+/// The host keeps at least this many entries in the queue.
 const QUEUED_MIN: usize = 4;
-/// What a command line may take.
+/// How long a command line may take.
 const TIMEOUT: Duration = Duration::from_secs(4);
-const AGAIN_AFTER: Duration = Duration::from_millis(300);
-/// One in so many runs of a command line is killed, within the time below: most have asked
-/// something by then, and few have ended.
+const RETRY_AFTER: Duration = Duration::from_millis(300);
+/// One in this many runs of a command line is killed, within [`KILLED_WITHIN_MS`]. By then most
+/// have sent a request, and few have finished.
 const KILLED_ONE_IN: u64 = 8;
 const KILLED_WITHIN_MS: u64 = 60;
 
-/// The host.
+/// The workload that edits the listeners' room.
 pub struct Host {
     name: String,
     world: World,
     context: WorkloadContext,
-    /// Reads and uploads.
+    /// Used for reads and uploads, which need no session.
     client: Client,
-    draws: Stream,
+    random: Stream,
     kills: Stream,
+    /// The number of the current command line.
     intents: u64,
 }
 
 impl Host {
-    /// Of the context's last room.
+    /// Creates the host of the context's last room.
     pub fn new(name: &str, world: &World, context: WorkloadContext) -> Self {
         let client = Client::new(name, 1, world, context.clone());
-        let draws = Stream::new(context.seed, name);
+        let random = Stream::new(context.seed, name);
         let kills = Stream::new(context.seed, &format!("{name} is killed"));
-        let (name, world) = (name.to_owned(), world.clone());
-        Self { name, world, context, client, draws, kills, intents: 0 }
+        Self {
+            name: name.to_owned(),
+            world: world.clone(),
+            context,
+            client,
+            random,
+            kills,
+            intents: 0,
+        }
     }
 
-    /// Hosts until it is time to rest.
+    /// Uploads the songs, creates the room, and edits it until the workload ends.
     pub async fn run(mut self) {
         let songs = self.context.concert.clone();
         for song in songs.iter() {
-            while !self.client.upload(song).await && !self.client.rests() {
-                sleep(AGAIN_AFTER).await;
+            while !self.client.upload(song).await && !self.client.is_finished() {
+                sleep(RETRY_AFTER).await;
             }
         }
         self.edit(Kind::Create(wire::CreateRoom { name: "concert".into() })).await;
+
         let mut has_begun = false;
-        while !self.client.rests() {
+        while !self.client.is_finished() {
             let queue = self.client.read(self.context.rooms.len() - 1).await;
             let is_filled = queue.len() >= QUEUED_MIN;
-            let kind = match (queue.first().copied(), self.draws.below(12)) {
+
+            let kind = match (queue.first().copied(), self.random.below(12)) {
                 (Some(entry), _) if is_filled && !has_begun => {
                     has_begun = true;
                     Kind::Play(wire::Play { entry })
@@ -80,66 +89,72 @@ impl Host {
                 (Some(entry), 0) if is_filled => Kind::Skip(wire::Skip { entry }),
                 (Some(entry), 1) => Kind::Pause(wire::Pause { entry }),
                 (Some(entry), 2) => {
-                    let position = Flicks::from_nanos(self.draws.within(0..=2_500_000_000)).0;
+                    let position = Flicks::from_nanos(self.random.within(0..=2_500_000_000)).0;
                     Kind::Seek(wire::Seek { entry, position })
                 }
                 (Some(entry), 3) => Kind::Back(wire::Back { entry }),
                 (Some(entry), 4..=7) if is_filled => Kind::Play(wire::Play { entry }),
                 _ => {
-                    let song = self.draws.below(songs.len() as u64) as usize;
+                    let song = self.random.below(songs.len() as u64) as usize;
                     let track = songs[song].track.to_vec();
                     Kind::Enqueue(wire::Enqueue { track, next: false, ..Default::default() })
                 }
             };
+
             self.edit(kind).await;
             if is_filled {
-                sleep(Duration::from_millis(self.draws.below(5_000) + 500)).await;
+                sleep(Duration::from_millis(self.random.below(5_000) + 500)).await;
             }
         }
     }
 
-    /// Types a command line until it has an outcome.
+    /// Repeats a command line until its outcome is known.
     async fn edit(&mut self, kind: Kind) {
         self.intents += 1;
         let command = wire::Command { kind: Some(kind) };
-        while !self.client.rests() && !self.run_once(&command).await {
-            sleep(AGAIN_AFTER).await;
+        while !self.client.is_finished() && !self.run_once(&command).await {
+            sleep(RETRY_AFTER).await;
         }
     }
 
-    /// One run of the command line, which may be killed. Whether it has an outcome.
+    /// Runs the command line once, and may kill it. Returns whether its outcome is known.
     async fn run_once(&mut self, command: &wire::Command) -> bool {
         let killed = self.kills.one_in(KILLED_ONE_IN);
         let after = Duration::from_millis(self.kills.below(KILLED_WITHIN_MS) + 1);
         if !killed {
             return self.attempt(command).await.is_ok();
         }
-        // What it asked stays without an answer in the recorder, as for any process that ended.
+
+        // As with any process that dies, the requests of a killed run have no answer in the
+        // history.
         matches!(timeout(after, self.attempt(command)).await, Ok(Ok(())))
     }
 
-    /// One run of the command line. An error: the outcome is not known, or nobody was reached.
+    /// Runs the command line once. Fails if the outcome is unknown or no node was reached.
     async fn attempt(&mut self, command: &wire::Command) -> Result<(), Failure> {
         let dialer = Dialer::new(self.world.clone(), Bearer::default());
         let servers: Result<Vec<Address>, _> =
             self.context.addresses.iter().map(|address| Address::parse(address)).collect();
         let servers = servers.map_err(|error| Failure::Usage(error.to_string()))?;
         let mut cluster = ClusterConnection::find(dialer, servers, TIMEOUT).await?;
+
         let intent = format!("intent {}", self.intents);
         let mut session =
             Session::claim(&self.world, &self.context.home, cluster.id(), &self.name, &intent)?;
         let room = self.context.rooms.last().expect("there is the host's").clone();
-        let asked = self.writes_down(&mut session, &room, command);
+
+        let ops = self.record_requests(&mut session, &room, command);
         let settled = match session.resume(&mut cluster, STEP).await {
             Ok(Some(settled)) => Ok(settled),
             Ok(None) => session.submit(&mut cluster, STEP, &room, command.clone()).await,
             Err(failure) => Err(failure),
         };
-        let mut asked = std::mem::take(&mut *lock(&asked));
-        let last = asked.pop();
-        // The cluster had closed the sessions of those before, and the command went into another
-        // one.
-        for earlier in asked {
+
+        let mut ops = std::mem::take(&mut *lock(&ops));
+        let last = ops.pop();
+        // The cluster had closed the sessions of the earlier requests, so the command was sent
+        // again in a new session.
+        for earlier in ops {
             self.context.recorder.answered(earlier, Answer::Unknown);
         }
         let answer = |answer| {
@@ -147,6 +162,7 @@ impl Host {
                 self.context.recorder.answered(op, answer);
             }
         };
+
         match settled {
             Ok(settled) => {
                 answer(Answer::Reply(Hex(settled.reply.encode_to_vec())));
@@ -157,8 +173,8 @@ impl Host {
                 Err(unknown)
             }
             Err(failure) => {
-                // Refused by a node, or judged by the room: both are final, and which one it was is
-                // not told.
+                // Either a node refused the command or the room rejected it. Both are final, and
+                // the failure does not say which it was.
                 answer(Answer::Unknown);
                 session.finish()?;
                 match failure {
@@ -169,18 +185,21 @@ impl Host {
         }
     }
 
-    /// Has all that the session asks written down before it is sent. The numbers of its commands'
-    /// requests, in order.
-    fn writes_down(
+    /// Makes the session record each request in the history before sending it. Returns a list that
+    /// collects the operation numbers of its commands, in order.
+    fn record_requests(
         &self,
         session: &mut Session,
         room: &RoomCode,
         command: &wire::Command,
     ) -> Arc<Mutex<Vec<u64>>> {
         let requests = Arc::<Mutex<Vec<u64>>>::default();
-        let asked = Arc::clone(&requests);
-        let (recorder, user) = (self.context.recorder.clone(), self.name.clone());
-        let (room, command) = (room.as_str().to_owned(), command.encode_to_vec());
+        let ops = Arc::clone(&requests);
+        let recorder = self.context.recorder.clone();
+        let user = self.name.clone();
+        let room = room.as_str().to_owned();
+        let command = command.encode_to_vec();
+
         session.record(move |what| match what {
             Asked::Session(id) => {
                 let request = Request::Open { session: Hex(id.to_wire()), user: user.clone() };
@@ -188,9 +207,13 @@ impl Host {
                 recorder.answered(opening, Answer::Unknown);
             }
             Asked::Command(id, number) => {
-                let (session, command) = (Hex(id.to_wire()), Hex(command.clone()));
-                let request = Request::Command { session, number, room: room.clone(), command };
-                lock(&asked).push(recorder.invoked(&user, request));
+                let request = Request::Command {
+                    session: Hex(id.to_wire()),
+                    number,
+                    room: room.clone(),
+                    command: Hex(command.clone()),
+                };
+                lock(&ops).push(recorder.invoked(&user, request));
             }
         });
         requests

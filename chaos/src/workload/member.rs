@@ -1,5 +1,5 @@
-//! Somebody with an account, who logs in, rotates the token, forges it, and ends the login in one
-//! of three ways, again and again.
+//! A person with an account, who repeatedly logs in, rotates the token, tries a forged token, and
+//! ends the login in one of three ways.
 
 use std::time::Duration;
 
@@ -26,16 +26,16 @@ use crate::history::{LoginStep, What};
 use crate::promises::sometimes;
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
-/// Before each call: a node's limits leave room for that.
+/// The pause before each call, which keeps the calls within a node's rate limits.
 const PAUSE: Duration = Duration::from_millis(120);
-/// Of one login, at most.
+/// The most token rotations in one login.
 const ROTATIONS_MAX: u64 = 8;
 
-/// One person. Each call goes to another node than the one before.
+/// The workload of one person. It switches nodes between calls.
 pub struct Member {
     context: WorkloadContext,
     nodes: Nodes,
-    draws: Stream,
+    random: Stream,
     /// The number of the current login.
     login: u64,
     access: String,
@@ -43,75 +43,100 @@ pub struct Member {
 }
 
 impl Member {
-    /// On a machine.
+    /// Creates the member on the machine of `world`.
     pub fn new(world: &World, context: WorkloadContext) -> Self {
-        let mut draws = Stream::new(context.seed, "member");
-        let nodes = Nodes::of(world, &context, &mut draws);
+        let mut random = Stream::new(context.seed, "member");
+        let nodes = Nodes::of(world, &context, &mut random);
         Self {
             context,
             nodes,
-            draws,
+            random,
             login: 0,
             access: String::new(),
             refresh: RefreshToken([0; 48]),
         }
     }
 
-    /// Until it is time to rest.
+    /// Runs until the workload ends.
     pub async fn run(mut self) {
-        let left_ns = self.context.until_ns - self.context.recorder.now_ns();
-        let _ = timeout(Duration::from_nanos(left_ns.max(0) as u64), self.live()).await;
+        let time_left = self.context.time_left();
+        // The cycle never stops, so the timeout is its normal end.
+        let _ = timeout(time_left, self.cycle_logins()).await;
     }
 
-    async fn live(&mut self) {
-        let (invite, own) = invitation("Member", &Purpose::Account, &mut self.draws);
-        let own = Credentials { password: "chaos password".to_owned(), ..own };
-        while within(AccountsClient::new(self.next().await).invite(invite.clone())).await.is_err() {
-        }
-        while within(AuthClient::new(self.next().await).register(own.clone())).await.is_err() {}
+    async fn cycle_logins(&mut self) {
+        let credentials = self.register().await;
         loop {
-            self.log_in(&own).await;
+            self.log_in(&credentials).await;
             let first = self.refresh;
-            for _ in 0..2 + self.draws.below(ROTATIONS_MAX - 1) {
+            for _ in 0..2 + self.random.below(ROTATIONS_MAX - 1) {
                 self.rotate().await;
-                self.look().await;
-                self.forge().await;
+                self.check_access().await;
+                self.try_forged_token().await;
             }
+
             self.note(LoginStep::Ending);
-            match self.draws.below(3) {
-                0 => self.steal(first).await,
+            match self.random.below(3) {
+                0 => self.reuse_old_token(first).await,
                 way => self.log_out(way == 1).await,
             }
-            self.look().await;
+
+            // Neither the access token nor the refresh token may be accepted any more.
+            self.check_access().await;
             self.rotate().await;
         }
     }
 
-    async fn log_in(&mut self, own: &Credentials) {
-        (self.login, self.refresh) = (self.login + 1, RefreshToken(drawn(&mut self.draws)));
-        let asked = Credentials { refresh_token: self.refresh.0.to_vec(), ..own.clone() };
+    /// Creates the account, and returns its credentials.
+    async fn register(&mut self) -> Credentials {
+        let (invite, credentials) = invitation("Member", &Purpose::Account, &mut self.random);
+        let credentials = Credentials { password: "chaos password".to_owned(), ..credentials };
+
+        loop {
+            let mut node = AccountsClient::new(self.next_node().await);
+            if with_timeout(node.invite(invite.clone())).await.is_ok() {
+                break;
+            }
+        }
+
+        loop {
+            let mut node = AuthClient::new(self.next_node().await);
+            if with_timeout(node.register(credentials.clone())).await.is_ok() {
+                return credentials;
+            }
+        }
+    }
+
+    async fn log_in(&mut self, credentials: &Credentials) {
+        self.login += 1;
+        self.refresh = RefreshToken(drawn(&mut self.random));
+
+        let request = Credentials { refresh_token: self.refresh.0.to_vec(), ..credentials.clone() };
         self.access = loop {
-            if let Ok(login) =
-                within(AuthClient::new(self.next().await).log_in(asked.clone())).await
-            {
+            let mut node = AuthClient::new(self.next_node().await);
+            if let Ok(login) = with_timeout(node.log_in(request.clone())).await {
                 break login.access_token;
             }
         };
     }
 
-    /// Sends the same request until it is settled.
+    /// Rotates the refresh token. Repeats the same request until it succeeds or the login has
+    /// ended.
     async fn rotate(&mut self) {
-        let (next, mut was_lost) = (self.refresh.successor(drawn(&mut self.draws)), false);
+        let next = self.refresh.successor(drawn(&mut self.random));
+        let mut was_lost = false;
+
         loop {
             match self.refresh(self.refresh, next).await {
                 Ok(access) => {
-                    (self.access, self.refresh) = (access, next);
+                    self.access = access;
+                    self.refresh = next;
                     if was_lost {
                         self.context.recorder.sometimes(sometimes::ROTATION_REPEATED);
                     }
                     return self.note(LoginStep::Taken);
                 }
-                Err(status) if self.is_over(&status) => return,
+                Err(status) if self.record_if_ended(&status) => return,
                 Err(status) => {
                     was_lost |=
                         ErrorCode::of(&status).is_none_or(|code| code.kind() == ErrorKind::Unknown)
@@ -127,50 +152,64 @@ impl Member {
             next: next.0.to_vec(),
             ..Default::default()
         };
-        Ok(within(AuthClient::new(self.next().await).refresh(request)).await?.access_token)
+        let mut node = AuthClient::new(self.next_node().await);
+        let reply = with_timeout(node.refresh(request)).await?;
+        Ok(reply.access_token)
     }
 
-    async fn look(&mut self) {
-        let mut node = AccountsClient::new(signed(self.next().await, &self.access));
-        match within(node.me(MeRequest::default())).await {
+    /// Uses the access token, and records whether the node accepts it or reports the login as
+    /// ended.
+    async fn check_access(&mut self) {
+        let channel = self.next_node().await;
+        let mut node = AccountsClient::new(with_bearer(channel, &self.access));
+        match with_timeout(node.me(MeRequest::default())).await {
             Ok(_) => self.note(LoginStep::Taken),
-            Err(status) => drop(self.is_over(&status)),
+            Err(status) => {
+                self.record_if_ended(&status);
+            }
         }
     }
 
-    /// A command that names nothing is `invalid`, unless its token has expired: so this learns what
-    /// the node thinks of the token.
+    /// Counts the case that a node without a quorum allows a read with an expired token. An empty
+    /// command fails as `invalid` unless its token has expired, so it reveals how the node sees the
+    /// token.
     async fn read_without_quorum(&self) {
-        let mut node = RoomsClient::new(signed(self.nodes.current(), &self.access));
-        let written = within(node.submit(jam_proto::wire::v1::SubmitRequest::default())).await;
+        let mut node = RoomsClient::new(with_bearer(self.nodes.current(), &self.access));
+        let written =
+            with_timeout(node.submit(jam_proto::wire::v1::SubmitRequest::default())).await;
         let has_expired =
             written.is_err_and(|status| ErrorCode::of(&status) == Some(ErrorCode::NoQuorum));
-        if has_expired && within(node.stale_rooms(ListRoomsRequest {})).await.is_ok() {
+        if has_expired && with_timeout(node.stale_rooms(ListRoomsRequest {})).await.is_ok() {
             self.context.recorder.sometimes(sometimes::READ_IN_GRACE);
         }
     }
 
     /// Changes one character anywhere in the access token: in its algorithm, one of its claims or
     /// its signature.
-    async fn forge(&mut self) {
-        let (mut token, at) =
-            (self.access.clone(), self.draws.below(self.access.len() as u64) as usize);
+    async fn try_forged_token(&mut self) {
+        let mut token = self.access.clone();
+        let at = self.random.below(self.access.len() as u64) as usize;
         token.replace_range(at..=at, if token[at..].starts_with('A') { "Q" } else { "A" });
-        let mut node = AccountsClient::new(signed(self.next().await, &token));
-        // Without a name, this fails for whoever is taken for an unverified person.
-        if within(node.me(MeRequest::default())).await.is_ok() {
+
+        let channel = self.next_node().await;
+        let mut node = AccountsClient::new(with_bearer(channel, &token));
+        // The request has no name, so it also fails if the node treats the caller as unverified.
+        if with_timeout(node.me(MeRequest::default())).await.is_ok() {
             self.note(LoginStep::Deceived(format!("an access token that was changed at {at}")));
         }
     }
 
-    async fn steal(&mut self, old: RefreshToken) {
-        let next = old.successor(drawn(&mut self.draws));
+    /// Presents a refresh token that was already replaced, as a thief would. That must end the
+    /// login.
+    async fn reuse_old_token(&mut self, old: RefreshToken) {
+        let next = old.successor(drawn(&mut self.random));
         loop {
             match self.refresh(old, next).await {
                 Ok(_) => return self.note(LoginStep::Deceived("an old refresh token".to_owned())),
-                Err(status) if self.is_over(&status) => {
+                Err(status) if self.record_if_ended(&status) => {
                     return self.context.recorder.sometimes(sometimes::THEFT_NOTICED);
                 }
+                // Any other error is retried at the next node.
                 Err(_) => {}
             }
         }
@@ -178,34 +217,41 @@ impl Member {
 
     async fn log_out(&mut self, everywhere: bool) {
         loop {
-            let mut node = AccountsClient::new(signed(self.next().await, &self.access));
-            match within(node.log_out(LogOutRequest { everywhere, device: Vec::new() })).await {
+            let channel = self.next_node().await;
+            let mut node = AccountsClient::new(with_bearer(channel, &self.access));
+            match with_timeout(node.log_out(LogOutRequest { everywhere, device: Vec::new() })).await
+            {
                 Ok(_) => return self.note(LoginStep::Ended),
-                Err(status) if self.is_over(&status) => return,
+                Err(status) if self.record_if_ended(&status) => return,
                 Err(status) if ErrorCode::of(&status) == Some(ErrorCode::TokenExpired) => {
                     self.rotate().await
                 }
+                // Any other error is retried at the next node.
                 Err(_) => {}
             }
         }
     }
 
-    /// Whether an error says that the login has ended. That is written down.
-    fn is_over(&self, status: &Status) -> bool {
-        let is_over = matches!(
+    /// Returns whether an error says that the login has ended, and records it if so.
+    fn record_if_ended(&self, status: &Status) -> bool {
+        let has_ended = matches!(
             ErrorCode::of(status),
             Some(ErrorCode::LoggedOut | ErrorCode::Unauthenticated)
         );
-        if is_over {
+        if has_ended {
             self.note(LoginStep::Refused(status.message().to_owned()));
         }
-        is_over
+        has_ended
     }
 
-    async fn next(&mut self) -> Channel {
+    /// Pauses, and then switches to another node.
+    async fn next_node(&mut self) -> Channel {
         sleep(PAUSE).await;
-        // By one or two, so that no kind of call always meets the same node.
-        (0..=self.draws.below(2)).for_each(|_| self.nodes.go_on());
+
+        // It advances by one or two nodes, so that no kind of call always meets the same node.
+        for _ in 0..=self.random.below(2) {
+            self.nodes.go_on();
+        }
         self.nodes.current()
     }
 
@@ -214,11 +260,14 @@ impl Member {
     }
 }
 
-fn signed(channel: Channel, token: &str) -> InterceptedService<Channel, Bearer> {
+/// Sends `token` with each call. A token that is not a valid header is left out.
+fn with_bearer(channel: Channel, token: &str) -> InterceptedService<Channel, Bearer> {
     InterceptedService::new(channel, Bearer::new(Some(token)).unwrap_or_default())
 }
 
-async fn within<T>(call: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, Status> {
+async fn with_timeout<T>(
+    call: impl Future<Output = Result<Response<T>, Status>>,
+) -> Result<T, Status> {
     let answer = timeout(TIMEOUT, call).await;
     Ok(answer.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner())
 }

@@ -1,5 +1,5 @@
-//! An owner and three guests who try everything in a room with rules, one after the other, each
-//! time at another node.
+//! An owner and three guests try random actions in a room with rules. They act one at a time, each
+//! time at a random node.
 
 use std::time::Duration;
 
@@ -24,28 +24,33 @@ use crate::history::{Attempt, What};
 use crate::promises::sometimes;
 
 const TIMEOUT: Duration = Duration::from_millis(1500);
-/// Before each call.
+/// The pause before each call.
 const PAUSE: Duration = Duration::from_millis(80);
 const GUESTS: [&str; 3] = ["Ida", "Jo", "Kim"];
 /// Each room takes three of the hundred invites that unverified people have together.
 const ROOMS: u64 = 8;
-/// In one room, before its owner closes it.
+/// The number of attempts in one room before its owner closes it.
 const ATTEMPTS: usize = 120;
-/// An entry that is nobody's own.
+/// The id of an entry that does not exist, and so belongs to nobody.
 const NO_ENTRY: EntryId = EntryId(1 << 40);
 
-/// The people of one room after another.
+/// The owner's index in [`Party::people`].
+const OWNER: usize = 0;
+/// The first guest's index in [`Party::people`].
+const FIRST_GUEST: usize = 1;
+
+/// The workload that tests permissions, in one room after another.
 pub struct Party {
     world: World,
     context: WorkloadContext,
     addresses: Vec<Address>,
-    draws: Stream,
+    random: Stream,
     room: RoomCode,
-    /// The owner first.
+    /// The owner, followed by the guests.
     people: Vec<Person>,
     /// The number of the last command, in whichever session.
     number: u64,
-    /// As somebody saw it last.
+    /// The room as it was last read.
     seen: Option<Room>,
 }
 
@@ -62,16 +67,17 @@ enum Request {
 }
 
 impl Party {
-    /// On a machine.
+    /// Creates the party on the machine of `world`.
     pub fn new(world: &World, context: WorkloadContext) -> Self {
         Self {
             world: world.clone(),
+            // The harness generates these addresses, so all of them parse.
             addresses: context
                 .addresses
                 .iter()
                 .flat_map(|address| Address::parse(address))
                 .collect(),
-            draws: Stream::new(context.seed, "party"),
+            random: Stream::new(context.seed, "party"),
             context,
             room: RoomCode::from_random(0),
             people: Vec::new(),
@@ -80,37 +86,47 @@ impl Party {
         }
     }
 
-    /// Until it is time to rest.
+    /// Runs until all rooms are used or the workload ends.
     pub async fn run(mut self) {
-        let left_ns = self.context.until_ns - self.context.recorder.now_ns();
+        let time_left = self.context.time_left();
         let rooms = async {
             for number in 0..ROOMS {
                 self.use_room(number).await;
             }
         };
-        let _ = timeout(Duration::from_nanos(left_ns.max(0) as u64), rooms).await;
+        // A timeout is a normal end of the workload.
+        let _ = timeout(time_left, rooms).await;
     }
 
-    /// `None`: the room was given up, since the outcome of a command is not known.
+    /// Creates a room, makes random attempts in it, and closes it. Returns `None` if the room was
+    /// abandoned because the outcome of a command is unknown.
     async fn use_room(&mut self, number: u64) -> Option<()> {
-        (self.room, self.people) = (RoomCode::from_random(self.draws.draw()), Vec::new());
+        self.room = RoomCode::from_random(self.random.draw());
+        self.people = Vec::new();
         self.add(Attempt::OWNER, Dialer::new(self.world.clone(), Bearer::default())).await?;
-        self.settle(0, &Request::Send(Command::Create { name: "party".into() })).await?;
-        self.settle(0, &Request::Send(Command::Configure(Setting::Visitors(Role::Listener))))
+        self.call_until_final(OWNER, &Request::Send(Command::Create { name: "party".into() }))
             .await?;
+        let admit_visitors = Command::Configure(Setting::Visitors(Role::Listener));
+        self.call_until_final(OWNER, &Request::Send(admit_visitors)).await?;
+
         for name in GUESTS.map(|name| format!("{name}{number}")) {
             let dialer = self.invite(&name).await;
             self.add(&name, dialer).await?;
         }
-        self.attempt(0, "look").await?;
+
+        // Each guest adopts the identity under which the room lists them.
+        self.attempt(OWNER, "look").await?;
         for (member, _) in self.seen.as_ref()?.members() {
-            self.people.iter_mut().find(|it| it.author.name() == member.name())?.author =
-                member.clone();
+            let person =
+                self.people.iter_mut().find(|person| person.author.name() == member.name())?;
+            person.author = member.clone();
         }
+
         for _ in 0..ATTEMPTS {
-            let who = self.pick(&[0, 0, 1, 2, 3]);
-            let verb = match (who, self.draws.below(2)) {
-                (0, _) => self.pick(&["look", "add", "set", "member", "member"]),
+            // An item that is listed more than once is picked more often.
+            let who = self.pick(&[OWNER, OWNER, 1, 2, 3]);
+            let verb = match (who, self.random.below(2)) {
+                (OWNER, _) => self.pick(&["look", "add", "set", "member", "member"]),
                 (_, 0) => self.pick(&["look", "vote", "vote", "member"]),
                 _ => self.pick(&[
                     "add", "add-next", "skip", "pause", "seek", "move", "remove", "clear",
@@ -119,18 +135,22 @@ impl Party {
             };
             self.attempt(who, verb).await?;
         }
-        self.attempt(0, "close").await?;
-        self.attempt(1, "look").await?;
-        self.attempt(0, "add").await
+
+        // A closed room must refuse both a guest and its owner.
+        self.attempt(OWNER, "close").await?;
+        self.attempt(FIRST_GUEST, "look").await?;
+        self.attempt(OWNER, "add").await
     }
 
+    /// Invites a guest to the room, and returns a dialer with their login. Retries until it
+    /// succeeds.
     async fn invite(&self, name: &str) -> Dialer {
         let WorkloadContext { home, seed, .. } = &self.context;
         loop {
             sleep(PAUSE).await;
             let inviting = async {
                 let cluster = ClusterConnection::find(
-                    self.people[0].dialer.clone(),
+                    self.people[OWNER].dialer.clone(),
                     self.addresses.clone(),
                     TIMEOUT,
                 )
@@ -143,36 +163,44 @@ impl Party {
         }
     }
 
+    /// Adds a person to the party, and opens their session.
     async fn add(&mut self, name: &str, dialer: Dialer) -> Option<()> {
-        // The judges of order leave these sessions to the judge of rules.
-        let session =
-            SessionId::from_wire(&[SESSION_MARK, &self.draws.draw().to_be_bytes()].concat())
-                .ok()?;
+        // The checkers of order ignore sessions with this mark. The checker of rules covers them.
+        let session = [SESSION_MARK, &self.random.draw().to_be_bytes()].concat();
+        let session = SessionId::from_wire(&session).ok()?;
+
         self.people.push(Person { author: name.into(), dialer, session });
-        self.settle(self.people.len() - 1, &Request::Open).await.map(drop)
+        self.call_until_final(self.people.len() - 1, &Request::Open).await.map(drop)
     }
 
+    /// Lets a person try an action, and records the outcome.
     async fn attempt(&mut self, who: usize, verb: &str) -> Option<()> {
         let request = self.command(verb).map_or(Request::Look, Request::Send);
         let what = match &request {
-            Request::Send(Command::Configure(it)) => format!("{verb} {} {}", it.name(), it.value()),
+            Request::Send(Command::Configure(setting)) => {
+                format!("{verb} {} {}", setting.name(), setting.value())
+            }
             Request::Send(Command::Member { person, change }) => {
                 format!("{verb} {person} {}", change.as_str())
             }
             _ => verb.to_owned(),
         };
-        let outcome = self.settle(who, &request).await?;
+        let outcome = self.call_until_final(who, &request).await?;
+
         let recorder = &self.context.recorder;
         match (verb, outcome.as_str()) {
             ("vote", "ok") => recorder.sometimes(sometimes::VOTED),
             (_, "not_member") => recorder.sometimes(sometimes::KEPT_OUT),
             _ => {}
         }
-        let (room, who) = (self.room.to_string(), self.people[who].author.to_string());
+
+        let room = self.room.to_string();
+        let who = self.people[who].author.to_string();
         recorder.note(What::Tried(Box::new(Attempt { room, who, what, outcome })));
         Some(())
     }
 
+    /// Builds the command for a verb. Returns `None` for `look`, which is a read.
     fn command(&mut self, verb: &str) -> Option<Command> {
         let track = TrackId(self.context.songs.first().map_or([0; 32], |song| song.track));
         Some(match verb {
@@ -182,28 +210,31 @@ impl Party {
             "skip" => Command::Skip { entry: NO_ENTRY },
             "pause" => Command::Pause { entry: None },
             "seek" => Command::Seek { entry: NO_ENTRY, position: Flicks::ZERO },
-            "move" => Command::Shuffle { seed: self.draws.draw() },
+            "move" => Command::Shuffle { seed: self.random.draw() },
             "remove" => Command::Remove { entry: NO_ENTRY },
             "clear" => Command::Clear,
             "rename" => Command::Rename { name: "mine".into() },
             "close" => Command::Close,
+
             "set" => Command::Configure(Setting::Switch(
                 self.pick(&Switch::ALL),
                 self.pick(&[true, true, false]),
             )),
+
             "vote" => {
                 let current =
                     self.seen.as_ref().and_then(|room| room.at(room.last_effective()).entry);
                 Command::Vote { entry: current.map_or(NO_ENTRY, |entry| entry.id), present: 1 }
             }
+
             "member" => {
                 let change = self.pick(&[
                     "listener", "guest", "guest", "guest", "dj", "kick", "ban", "unban", "unban",
                     "unban",
                 ]);
-                let whom = self.pick(&[1, 2, 3]);
+                let target = self.pick(&[1, 2, 3]);
                 Command::Member {
-                    person: self.people[whom].author.clone(),
+                    person: self.people[target].author.clone(),
                     change: MemberChange::parse(change)?,
                 }
             }
@@ -211,17 +242,19 @@ impl Party {
         })
     }
 
-    /// Repeats a request until it is settled. Returns `ok` or the code of its refusal.
-    async fn settle(&mut self, who: usize, request: &Request) -> Option<String> {
+    /// Repeats a request until it succeeds or is refused. Returns `ok` or the code of the refusal,
+    /// or `None` if an earlier attempt may still be applied.
+    async fn call_until_final(&mut self, who: usize, request: &Request) -> Option<String> {
         self.number += 1;
         let mut may_be_under_way = false;
         loop {
             sleep(PAUSE).await;
-            let code = match timeout(TIMEOUT, self.ask(who, request)).await {
+            let code = match timeout(TIMEOUT, self.call_once(who, request)).await {
                 Ok(Ok(outcome)) => return Some(outcome),
                 Ok(Err(status)) => ErrorCode::of(&status).unwrap_or(ErrorCode::Unknown),
                 Err(_) => ErrorCode::Unknown,
             };
+
             match code.kind() {
                 // A kick that was lost may be applied later, when its sender has become a DJ.
                 ErrorKind::Unknown => {
@@ -238,11 +271,14 @@ impl Party {
         }
     }
 
-    async fn ask(&mut self, who: usize, request: &Request) -> Result<String, Status> {
-        let address = &self.addresses[self.draws.below(self.addresses.len() as u64) as usize];
-        let (Person { author, dialer, session }, room) = (&self.people[who], self.room.clone());
+    /// Sends a request once, to a random node. Returns `ok` or the code of the room's rejection.
+    async fn call_once(&mut self, who: usize, request: &Request) -> Result<String, Status> {
+        let address = &self.addresses[self.random.below(self.addresses.len() as u64) as usize];
+        let Person { author, dialer, session } = &self.people[who];
+        let room = self.room.clone();
         let mut node =
             dialer.dial(address).await.map_err(|why| Status::unavailable(why.to_string()))?.rooms();
+
         match request {
             Request::Open => {
                 node.open_session(OpenSessionRequest {
@@ -252,11 +288,13 @@ impl Party {
                 })
                 .await?;
             }
+
             Request::Look => {
                 let status =
                     node.status(StatusRequest { room: room.to_string() }).await?.into_inner();
                 self.seen = status.room.and_then(|room| Room::from_wire(&room).ok());
             }
+
             Request::Send(command) => {
                 let sent = RoomCommand {
                     session: *session,
@@ -264,17 +302,17 @@ impl Party {
                     room,
                     command: command.clone(),
                 };
-                if let Some(rejection) =
-                    node.submit(sent.to_request(0)).await?.into_inner().rejection
-                {
+                let reply = node.submit(sent.to_request(0)).await?.into_inner();
+                if let Some(rejection) = reply.rejection {
                     return Ok(rejection.code);
                 }
             }
         }
+
         Ok("ok".to_owned())
     }
 
     fn pick<T: Copy>(&mut self, among: &[T]) -> T {
-        among[self.draws.below(among.len() as u64) as usize]
+        among[self.random.below(among.len() as u64) as usize]
     }
 }

@@ -1,4 +1,4 @@
-//! Looks at what a cluster has that was founded on a backup.
+//! Reads the rooms and songs of a cluster that was restored from a backup.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,12 +18,12 @@ use super::fetch::fetch_all;
 use crate::harness::reach;
 use crate::history::{Hex, Restored, RestoredRoom, What};
 
-/// For a new cluster to form and to answer.
+/// The time allowed for a new cluster to form and to answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Reads all rooms of the nodes at `addresses`, whose founder comes first, and fetches `songs` from
-/// each.
+/// Reads all rooms from the nodes at `addresses`, and fetches `songs` from each. The first address
+/// must be that of the founding node.
 ///
 /// # Errors
 /// If the nodes don't form a cluster that answers.
@@ -41,7 +41,7 @@ async fn rooms_and_songs(
     addresses: &[String],
     songs: &BTreeSet<Vec<u8>>,
 ) -> anyhow::Result<Restored> {
-    // Nodes answer errors until they have formed and caught up.
+    // Nodes return errors until the cluster has formed and they have caught up.
     let give_up = Instant::now() + TIMEOUT / 2;
     let rooms = loop {
         match rooms(world, addresses).await {
@@ -49,23 +49,27 @@ async fn rooms_and_songs(
             rooms => break rooms?,
         }
     };
-    let mut whole = songs.clone();
+
+    let mut intact = songs.clone();
     for (node, address) in (1..).zip(addresses) {
         for fetched in fetch_all(world, node, address, songs).await {
             if let What::Fetched { track, wrong: Some(_), .. } = fetched {
-                whole.remove(&track.0);
+                intact.remove(&track.0);
             }
         }
     }
-    Ok(Restored { rooms, songs: whole.into_iter().map(Hex).collect() })
+    Ok(Restored { rooms, songs: intact.into_iter().map(Hex).collect() })
 }
 
 async fn rooms(world: &World, addresses: &[String]) -> anyhow::Result<Vec<RestoredRoom>> {
     let client = |at: &String| RoomsClient::new(reach::node(world, at, Options::default()));
     let mut nodes: Vec<_> = addresses.iter().map(client).collect();
+
     let mut rooms = Vec::new();
-    for summary in nodes[0].list_rooms(ListRoomsRequest {}).await?.into_inner().rooms {
-        let (code, mut snapshots, mut events) = (summary.code, Vec::new(), Vec::new());
+    let summaries = nodes[0].list_rooms(ListRoomsRequest {}).await?.into_inner().rooms;
+    for summary in summaries {
+        let code = summary.code;
+        let mut snapshots = Vec::new();
         let mut revision = 0;
         for node in &mut nodes {
             if let Kind::Snapshot(room) = first_after(node, &code, 0).await? {
@@ -74,8 +78,10 @@ async fn rooms(world: &World, addresses: &[String]) -> anyhow::Result<Vec<Restor
             }
         }
         ensure!(snapshots.len() == nodes.len(), "a node sends no snapshot of room {code}");
-        // The founder keeps the events that it has applied itself, and sends a snapshot for all
-        // before.
+
+        // The founding node keeps only the events that it has applied itself, and sends a snapshot
+        // for anything older. So this walks back until it gets a snapshot.
+        let mut events = Vec::new();
         while let Kind::Events(batch) = first_after(&mut nodes[0], &code, revision - 1).await? {
             events.splice(..0, batch.events.iter().map(|event| Hex(event.encode_to_vec())));
             revision -= 1;
@@ -85,7 +91,7 @@ async fn rooms(world: &World, addresses: &[String]) -> anyhow::Result<Vec<Restor
     Ok(rooms)
 }
 
-/// What a watcher with this revision is sent first of a room.
+/// The first snapshot or batch of events that a watcher at `after_revision` receives.
 async fn first_after(
     node: &mut RoomsClient<Channel>,
     room: &str,

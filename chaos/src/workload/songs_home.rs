@@ -17,15 +17,16 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 
 pub(crate) async fn run(world: World, context: WorkloadContext) {
-    let mut draws = Stream::new(context.seed, "songs-home");
+    let mut random = Stream::new(context.seed, "songs-home");
     let mut nodes = Nodes::new(&world, &context.addresses, 0);
     set(&mut nodes, &context, "store").await;
-    if draws.one_in(3) {
-        sleep(Duration::from_millis(10_000 + draws.below(20_000))).await;
+    if random.one_in(3) {
+        sleep(Duration::from_millis(10_000 + random.below(20_000))).await;
         set(&mut nodes, &context, "nodes").await;
     }
 }
 
+/// Changes the setting, and retries at one node after another until that succeeds.
 async fn set(nodes: &mut Nodes, context: &WorkloadContext, home: &str) {
     let request = ClusterSettingsRequest { name: SONGS_HOME.to_owned(), value: Some(home.into()) };
     loop {

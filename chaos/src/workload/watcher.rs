@@ -17,33 +17,34 @@ use crate::history::seed::Stream;
 use crate::history::{Got, Hex, What};
 use crate::promises::sometimes;
 
-/// A node says something about each second.
+/// A node sends a message about once a second, so a longer silence means that the stream is dead.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(4);
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// One watcher.
+/// A workload that records every message of a room's stream.
 pub struct Watcher {
     id: u64,
     context: WorkloadContext,
     nodes: Nodes,
-    draws: Stream,
-    /// Goes on where it was, or begins anew each time.
+    random: Stream,
+    /// Whether it resumes from its revision on a new stream. Otherwise it starts with a snapshot
+    /// each time.
     resumes: bool,
     revision: u64,
-    /// Of one that watches as a web page does, and not by gRPC.
+    /// Set if it watches through a WebSocket, as a web page does, instead of through gRPC.
     page: Option<World>,
 }
 
 impl Watcher {
-    /// The `id`th watcher, in its `life`th life.
+    /// Creates the watcher `id` in its incarnation `life`.
     pub fn new(id: u64, life: u32, world: &World, context: WorkloadContext) -> Self {
-        let mut draws = Stream::new(context.seed, &format!("watcher {id}, life {life}"));
-        let nodes = Nodes::of(world, &context, &mut draws);
-        let resumes = !draws.one_in(4);
-        Self { id, context, nodes, draws, resumes, revision: 0, page: None }
+        let mut random = Stream::new(context.seed, &format!("watcher {id}, life {life}"));
+        let nodes = Nodes::of(world, &context, &mut random);
+        let resumes = !random.one_in(4);
+        Self { id, context, nodes, random, resumes, revision: 0, page: None }
     }
 
-    /// One that watches as a web page does.
+    /// Creates a watcher that behaves like a web page.
     pub fn page(id: u64, life: u32, world: &World, context: WorkloadContext) -> Self {
         Self { resumes: false, page: Some(world.clone()), ..Self::new(id, life, world, context) }
     }
@@ -53,9 +54,11 @@ impl Watcher {
         let room = self.context.rooms[self.id as usize % self.context.rooms.len()].clone();
         loop {
             let after = if self.resumes { self.revision } else { 0 };
-            let (watcher, node) = (self.id, self.nodes.place());
+            let watcher = self.id;
+            let node = self.nodes.place();
             let code = room.as_str().to_owned();
             self.context.recorder.note(What::Watch { watcher, node, room: code.clone(), after });
+
             let why = match self.page.clone() {
                 Some(world) => {
                     self.follow_as_page(&world, &code).await.unwrap_or_else(|why| why.to_string())
@@ -63,26 +66,32 @@ impl Watcher {
                 None => self.watch(code, after).await,
             };
             self.context.recorder.note(What::WatchEnded { watcher, why });
+
             self.nodes.go_on();
-            sleep(Duration::from_millis(self.draws.below(400) + 20)).await;
+            sleep(Duration::from_millis(self.random.below(400) + 20)).await;
         }
     }
 
-    /// Whether it still stays with its node. Some leave a healthy one, too, but not in the end: by
-    /// then all must have everything.
-    fn stay(&mut self) -> impl Fn() -> bool + use<> {
-        let (context, wait_ms) = (self.context.clone(), self.draws.below(20_000) + 2_000);
+    /// Returns a test of whether to stay with the current node. After a random time, the watcher
+    /// leaves even a healthy node. It stays once all faults are healed, because it must then catch
+    /// up.
+    fn stay_condition(&mut self) -> impl Fn() -> bool + use<> {
+        let context = self.context.clone();
+        let wait_ms = self.random.below(20_000) + 2_000;
         let until_ns = context.recorder.now_ns() + wait_ms as i64 * 1_000_000;
         move || !(until_ns..context.healed_ns).contains(&context.recorder.now_ns())
     }
 
+    /// Records the messages of a page's socket, and returns why it ended.
     async fn follow_as_page(&mut self, world: &World, code: &str) -> anyhow::Result<String> {
         let address = &self.context.addresses[self.nodes.place() as usize - 1];
         let opening = async {
             WebSocket::open(world, address, "/web/room").await?.hello(code, "", "page").await
         };
-        let (mut socket, stays) = (timeout(FIRST_ANSWER_TIMEOUT, opening).await??, self.stay());
-        while stays() {
+        let mut socket = timeout(FIRST_ANSWER_TIMEOUT, opening).await??;
+
+        let should_stay = self.stay_condition();
+        while should_stay() {
             let message = timeout(SILENCE_TIMEOUT, socket.next()).await??;
             match message["type"].as_str() {
                 Some("room") => {
@@ -97,6 +106,7 @@ impl Watcher {
         Ok("it had enough".to_owned())
     }
 
+    /// Opens a gRPC stream and records its messages. Returns why it ended.
     async fn watch(&mut self, room: String, after_revision: u64) -> String {
         let request = wire::WatchRequest {
             cluster_id: Vec::new(),
@@ -113,14 +123,15 @@ impl Watcher {
     }
 
     async fn follow(&mut self, mut stream: Streaming<wire::WatchMessage>) -> String {
-        let stays = self.stay();
-        while stays() {
+        let should_stay = self.stay_condition();
+        while should_stay() {
             let message = match timeout(SILENCE_TIMEOUT, stream.message()).await {
                 Ok(Ok(Some(message))) => message,
                 Ok(Ok(None)) => return "the node ended it".to_owned(),
                 Ok(Err(status)) => return status.message().to_owned(),
                 Err(_) => return "silence".to_owned(),
             };
+
             let got = match message.kind {
                 Some(Kind::Snapshot(snapshot)) => {
                     self.revision = snapshot.revision;
@@ -129,7 +140,9 @@ impl Watcher {
                 Some(Kind::Events(events)) => {
                     self.revision =
                         events.events.last().map_or(self.revision, |last| last.revision);
-                    Got::Events(events.events.iter().map(|one| Hex(one.encode_to_vec())).collect())
+                    Got::Events(
+                        events.events.iter().map(|event| Hex(event.encode_to_vec())).collect(),
+                    )
                 }
                 Some(Kind::Progress(mark)) => {
                     Got::Progress { revision: mark.revision, applied: mark.applied }

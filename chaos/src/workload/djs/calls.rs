@@ -1,5 +1,5 @@
-//! Calls that are repeated at one node after another until one answers. Changes return the room's
-//! revision.
+//! The calls of the DJs. Each is retried at one node after another until it succeeds. A call that
+//! changes a room returns the room's new revision.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -24,38 +24,44 @@ use crate::history::seed::Stream;
 use crate::promises::play_order::{Step, TOPIC};
 use crate::workload::{Nodes, WorkloadContext};
 
-/// Each further attempt waits this much longer, up to three times as long.
+/// The timeout of the first attempt. Each timeout extends the next by as much, up to
+/// [`TIMEOUT_MAX`].
 const TIMEOUT: Duration = Duration::from_millis(1500);
+const TIMEOUT_MAX: Duration = TIMEOUT.saturating_mul(3);
 const PAUSE: Duration = Duration::from_millis(100);
-/// The most that one page has.
+/// The most rows that one page has.
 const ROWS: u32 = 500;
 
 pub(super) struct Calls {
     nodes: Nodes,
-    draws: Stream,
+    random: Stream,
     recorder: HistoryRecorder,
     sessions: BTreeMap<Person, SessionId>,
+    /// The number of the last command, in whichever session.
     sent: u64,
 }
 
 impl Calls {
     pub fn new(world: &World, context: &WorkloadContext) -> Self {
-        let mut draws = Stream::new(context.seed, TOPIC);
-        let (nodes, recorder) = (Nodes::of(world, context, &mut draws), context.recorder.clone());
-        Self { nodes, draws, recorder, sessions: BTreeMap::new(), sent: 0 }
+        let mut random = Stream::new(context.seed, TOPIC);
+        let nodes = Nodes::of(world, context, &mut random);
+        let recorder = context.recorder.clone();
+        Self { nodes, random, recorder, sessions: BTreeMap::new(), sent: 0 }
     }
 
-    /// Waits until the library has so many.
+    /// Scans the music folder, and returns the songs once the library has `count` of them.
     pub async fn songs(&mut self, count: usize) -> Vec<wire::Row> {
-        self.call(wire::ScanRequest::default(), |node, it| async {
-            SourcesClient::new(node).scan(it).await
+        self.call(wire::ScanRequest::default(), |node, request| async {
+            SourcesClient::new(node).scan(request).await
         })
         .await;
+
         loop {
             let list =
                 wire::ListRequest { r#type: "song".into(), limit: ROWS, ..Default::default() };
-            let page =
-                self.call(list, |node, it| async { CatalogClient::new(node).list(it).await }).await;
+            let page = self
+                .call(list, |node, request| async { CatalogClient::new(node).list(request).await })
+                .await;
             if page.rows.len() == count {
                 return page.rows;
             }
@@ -64,20 +70,24 @@ impl Calls {
     }
 
     pub async fn create(&mut self, by: Person) -> RoomCode {
-        let room = RoomCode::from_random(self.draws.draw());
+        let room = RoomCode::from_random(self.random.draw());
         self.send(&room, by, Command::Create { name: TOPIC.into() }).await;
         room
     }
 
+    /// Submits a command. It first opens a session for `by` if there is none.
     pub async fn send(&mut self, room: &RoomCode, by: Person, command: Command) -> u64 {
         if !self.sessions.contains_key(by) {
-            // The checkers of commands leave sessions with this mark alone.
-            let session = [SESSION_MARK, &self.draws.draw().to_be_bytes()].concat();
+            // The checkers of commands ignore sessions with this mark.
+            let session = [SESSION_MARK, &self.random.draw().to_be_bytes()].concat();
             self.sessions.insert(by, SessionId::from_wire(&session).expect("16 bytes"));
             let open = wire::OpenSessionRequest { session, user: by.into(), deadline_ms: 0 };
-            self.call(open, |node, it| async { RoomsClient::new(node).open_session(it).await })
-                .await;
+            self.call(open, |node, request| async {
+                RoomsClient::new(node).open_session(request).await
+            })
+            .await;
         }
+
         self.sent += 1;
         let command = RoomCommand {
             session: self.sessions[by],
@@ -86,20 +96,22 @@ impl Calls {
             command,
         };
         let reply = self
-            .call(command.to_request(0), |node, it| async {
-                RoomsClient::new(node).submit(it).await
+            .call(command.to_request(0), |node, request| async {
+                RoomsClient::new(node).submit(request).await
             })
             .await;
+
         if let Some(rejection) = reply.rejection {
             self.recorder.note_as(TOPIC, &Step::Failed { error: rejection.message });
         }
         reply.revision
     }
 
-    pub async fn queue(&mut self, room: &RoomCode, by: Person, asked: wire::QueueRequest) -> u64 {
-        let (room, request) = (room.to_string(), self.draws.draw().to_string());
-        let asked = wire::QueueRequest { room, request, user: by.into(), ..asked };
-        self.call(asked, |node, it| async { LibraryClient::new(node).queue(it).await })
+    pub async fn queue(&mut self, room: &RoomCode, by: Person, message: wire::QueueRequest) -> u64 {
+        let room = room.to_string();
+        let request = self.random.draw().to_string();
+        let message = wire::QueueRequest { room, request, user: by.into(), ..message };
+        self.call(message, |node, request| async { LibraryClient::new(node).queue(request).await })
             .await
             .revision
     }
@@ -108,26 +120,31 @@ impl Calls {
         &mut self,
         room: &RoomCode,
         by: Person,
-        asked: wire::EditOrderRequest,
+        message: wire::EditOrderRequest,
     ) -> u64 {
-        let (room, request) = (room.to_string(), self.draws.draw().to_string());
-        let asked = wire::EditOrderRequest { room, request, user: by.into(), ..asked };
-        self.call(asked, |node, it| async { OrderClient::new(node).edit(it).await }).await.revision
+        let room = room.to_string();
+        let request = self.random.draw().to_string();
+        let message = wire::EditOrderRequest { room, request, user: by.into(), ..message };
+        self.call(message, |node, request| async { OrderClient::new(node).edit(request).await })
+            .await
+            .revision
     }
 
+    /// Reads a room's order at one node after another, until it satisfies `is_wanted`.
     pub async fn show(
         &mut self,
         room: &RoomCode,
         is_wanted: impl Fn(&wire::OrderPage) -> bool,
     ) -> wire::OrderPage {
         loop {
-            let asked = wire::ShowOrderRequest {
+            let message = wire::ShowOrderRequest {
                 room: room.to_string(),
                 limit: ROWS,
                 ..Default::default()
             };
-            let page =
-                self.call(asked, |node, it| async { OrderClient::new(node).show(it).await }).await;
+            let page = self
+                .call(message, |node, request| async { OrderClient::new(node).show(request).await })
+                .await;
             if is_wanted(&page) {
                 return page;
             }
@@ -139,14 +156,14 @@ impl Calls {
     where
         F: Future<Output = Result<Response<T>, Status>>,
     {
-        let mut patience = TIMEOUT;
+        let mut attempt_timeout = TIMEOUT;
         loop {
-            match timeout(patience, call(self.nodes.current(), request.clone())).await {
+            match timeout(attempt_timeout, call(self.nodes.current(), request.clone())).await {
                 Ok(Ok(answer)) => return answer.into_inner(),
                 Ok(Err(status)) => {
                     self.recorder.note_as(TOPIC, &Step::Failed { error: status.message().into() })
                 }
-                Err(_) => patience = (patience + TIMEOUT).min(3 * TIMEOUT),
+                Err(_) => attempt_timeout = (attempt_timeout + TIMEOUT).min(TIMEOUT_MAX),
             }
             self.next_node().await;
         }

@@ -1,5 +1,5 @@
-//! Three real speakers, without outputs, that give each other the sound at random. A fourth
-//! attaches and is never heard of again.
+//! Three real speakers, without outputs, that hand playback to each other at random. A fourth
+//! speaker attaches and then never responds again.
 
 use std::time::Duration;
 
@@ -16,75 +16,117 @@ use super::{Account, NAME};
 use crate::history::listening::{SPEAKERS, SpeakersNote};
 use crate::history::seed::Stream;
 
+/// The id of the speaker that never responds.
 const DEAD: &str = "000000000000dead";
-const LOOK_EVERY: Duration = Duration::from_millis(25);
-/// For the last hand-off to end.
+const SPEAKER_COUNT: u64 = 3;
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
+/// The time allowed for the last hand-off to finish.
 const QUIET: Duration = Duration::from_secs(4);
-/// A healthy cluster has noticed a dead speaker by then, and the living have found it again.
+/// Within this time, a healthy cluster has noticed a dead speaker, and the live speakers have
+/// reconnected.
 const SETTLED_NS: i64 = 10_000_000_000;
+/// The longest time between two hand-offs.
+const HANDOFF_INTERVAL_MS_MAX: u64 = 1_200;
+/// In one of this many hand-offs, the other speakers keep playing.
+const KEEP_OTHERS_ONE_IN: u64 = 5;
+const CACHE_BYTES: u64 = 8 << 20;
+const FULL_VOLUME: u8 = 100;
+
+/// One running speaker with its listener.
+struct Device {
+    listener: Listener,
+    speaker: Speaker,
+}
 
 impl Account {
-    pub(super) async fn pass_sound_around(&self, draws: Stream) {
-        let (speaker, room) = (DEAD.to_owned(), self.room.to_string());
-        let dead = &wire::AttachSpeakerRequest { speaker, room, ..Default::default() };
-        self.insist(|node| async move { node.speakers().attach(dead.clone()).await }).await;
-        let asked = wire::ClusterStatusRequest::default;
-        let status = self.insist(|node| async move { node.cluster().status(asked()).await }).await;
-        let devices = (0..3).map(|number| self.device(number, &status.cluster_id)).collect();
-        join(self.drive(devices, draws), self.note_list()).await;
+    pub(super) async fn run_speakers(&self, random: Stream) {
+        let dead = &wire::AttachSpeakerRequest {
+            speaker: DEAD.to_owned(),
+            room: self.room.to_string(),
+            ..Default::default()
+        };
+        self.retry(|node| async move { node.speakers().attach(dead.clone()).await }).await;
+
+        let request = wire::ClusterStatusRequest::default;
+        let status = self.retry(|node| async move { node.cluster().status(request()).await }).await;
+        let devices =
+            (0..SPEAKER_COUNT).map(|number| self.device(number, &status.cluster_id)).collect();
+        join(self.drive(devices, random), self.record_listed_speakers()).await;
     }
 
-    async fn drive(&self, mut devices: Vec<(Listener, Speaker)>, mut draws: Stream) {
-        let (mut noted, mut acts_at) = (None, Instant::now());
+    /// Runs the speakers, starts random hand-offs, and records each change of the set that is
+    /// playing.
+    async fn drive(&self, mut devices: Vec<Device>, mut random: Stream) {
+        let mut noted = None;
+        let mut next_handoff = Instant::now();
+
         loop {
             select_all(devices.iter_mut().map(|device| wait(device).boxed_local())).await;
-            if acts_at <= Instant::now() && !self.time_left().is_zero() {
-                let to = devices[draws.below(3) as usize].1.id().to_owned();
-                devices[draws.below(3) as usize].1.send(&to, draws.one_in(5));
-                acts_at = Instant::now() + Duration::from_millis(draws.below(1_200));
+
+            if next_handoff <= Instant::now() && !self.context.time_left().is_zero() {
+                let target = random.below(SPEAKER_COUNT) as usize;
+                let sender = random.below(SPEAKER_COUNT) as usize;
+                let keeps_others = random.one_in(KEEP_OTHERS_ONE_IN);
+                let target_id = devices[target].speaker.id().to_owned();
+                devices[sender].speaker.send(&target_id, keeps_others);
+                next_handoff =
+                    Instant::now() + Duration::from_millis(random.below(HANDOFF_INTERVAL_MS_MAX));
             }
+
             let mut now = None;
-            for (listener, speaker) in &mut devices {
-                let look = listener.look();
-                now = now.max(look.now);
-                if let Err(refusal) = speaker.step(listener, &look) {
+            for Device { listener, speaker } in &mut devices {
+                let snapshot = listener.look();
+                now = now.max(snapshot.now);
+                if let Err(refusal) = speaker.step(listener, &snapshot) {
                     tracing::debug!(%refusal, "a hand-off was refused");
                 }
             }
+
             let Some(now) = now else { continue };
-            let sounding = devices.iter().filter(|(_, speaker)| speaker.sounds_at(now));
-            let sounding: Vec<_> = sounding.map(|(_, speaker)| speaker.id().to_owned()).collect();
-            if noted.replace(sounding.clone()).as_ref() != Some(&sounding) {
+            let sounding = devices.iter().filter(|device| device.speaker.sounds_at(now));
+            let sounding: Vec<_> = sounding.map(|device| device.speaker.id().to_owned()).collect();
+            let previous = noted.replace(sounding.clone());
+            if previous.as_ref() != Some(&sounding) {
                 self.context.recorder.note_as(SPEAKERS, &SpeakersNote::Sounding(sounding));
             }
         }
     }
 
-    async fn note_list(&self) {
+    /// Records which speakers the cluster lists after the workload has ended, provided that it has
+    /// had time to settle.
+    async fn record_listed_speakers(&self) {
         let recorder = &self.context.recorder;
         let settled_ns = recorder.now_ns().max(self.context.healed_ns) + SETTLED_NS;
-        sleep(self.time_left() + QUIET).await;
-        let asked = wire::ListSpeakersRequest {};
-        let list = self.insist(|node| async move { node.speakers().list(asked).await }).await;
+        sleep(self.context.time_left() + QUIET).await;
+
+        let request = wire::ListSpeakersRequest {};
+        let list = self.retry(|node| async move { node.speakers().list(request).await }).await;
         let has_dead = list.speakers.iter().any(|speaker| speaker.id == DEAD);
-        let mut sounding: Vec<_> =
-            list.speakers.into_iter().filter(|it| it.sounds).map(|it| it.id).collect();
+        let mut sounding: Vec<_> = list
+            .speakers
+            .into_iter()
+            .filter(|speaker| speaker.sounds)
+            .map(|speaker| speaker.id)
+            .collect();
         sounding.sort();
+
         if recorder.now_ns() >= settled_ns {
             recorder.note_as(SPEAKERS, &SpeakersNote::Listed { sounding, has_dead });
         }
     }
 
-    fn device(&self, number: u64, cluster: &[u8]) -> (Listener, Speaker) {
-        let (dialer, folder) =
-            (self.nodes.dialer(), self.context.home.join(format!("lou{number}")));
+    /// Starts a speaker. Only speaker 0 is playing at first.
+    fn device(&self, number: u64, cluster: &[u8]) -> Device {
+        let dialer = self.nodes.dialer();
+        let folder = self.context.home.join(format!("lou{number}"));
+
         let listener = Listener::start(ListenerConfig {
             dialer: dialer.clone(),
             cluster: cluster.to_vec(),
             addresses: self.nodes.all().to_vec(),
             room: self.room.clone(),
             user: NAME.into(),
-            cache: DiskCache::open(dialer.world(), folder, 8 << 20)
+            cache: DiskCache::open(dialer.world(), folder, CACHE_BYTES)
                 .expect("this disk has no faults"),
             quality: QualityLimit::Original,
             player: PlayerConfig {
@@ -100,16 +142,19 @@ impl Account {
             },
         })
         .expect("a player without an output always starts");
+
         let start = if number == 0 { Start::Sounding } else { Start::Silent };
-        let speaker = Speaker::new(&listener, number, "", 100, start);
-        (listener, speaker)
+        let speaker = Speaker::new(&listener, number, "", FULL_VOLUME, start);
+        Device { listener, speaker }
     }
 }
 
-async fn wait((listener, speaker): &mut (Listener, Speaker)) {
+/// Waits until the speaker or its listener has news, or for one poll interval.
+async fn wait(device: &mut Device) {
+    let Device { listener, speaker } = device;
     tokio::select! {
         biased;
         () = speaker.changed() => {}
-        _ = listener.next(LOOK_EVERY) => {}
+        _ = listener.next(POLL_INTERVAL) => {}
     }
 }
