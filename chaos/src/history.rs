@@ -1,15 +1,15 @@
-//! What happened in a run, as it is written down: by the simulation and by the runner of real
-//! clusters alike.
+//! The record of what happened in a run. The simulation and the runner of real clusters write the
+//! same format.
 //!
-//! A history is a list of records in the order in which things happened, one JSON object a line on
-//! disk. Whoever records keeps to this:
+//! A history is a list of records in the order in which things happened, stored as one JSON object
+//! per line. Every recorder follows these rules:
 //!
-//! - A client's request is recorded before it is sent, its answer after it came. Nothing that
-//!   changes a room or opens a session goes unrecorded.
-//! - Session ids, room codes and commands stand as the log holds them.
-//! - What a node applies is recorded from its first entry (or snapshot) on. It may be added at the
-//!   end, from the nodes' logs; then it is only less telling.
-//! - Times are true time, which no node's own clock has a part in.
+//! - A client's request is recorded before it is sent, and its answer after it has arrived. Every
+//!   request that changes a room or opens a session is recorded.
+//! - Session ids, room codes and commands have the same form as in the log.
+//! - The entries that a node applies are recorded from its first entry or snapshot on. They may be
+//!   appended at the end, from the nodes' logs, which only makes the checks weaker.
+//! - All times are true time, which is independent of every node's clock.
 
 mod attempt;
 mod digest;
@@ -40,47 +40,47 @@ pub use restore::{Restore, Restored, RestoredRoom};
 pub(crate) use show::reply_text;
 pub(crate) use words::{Voting, command_name};
 
-/// What happened, in order.
+/// Everything that happened in a run, in order.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct History {
-    /// `at_ns` never falls from one to the next. Judges name records by their place in here.
+    /// The records, with `at_ns` never decreasing. Checkers refer to a record by its index here.
     pub records: Vec<Record>,
 }
 
 /// One thing that happened.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Record {
-    /// True time since the run began, ns.
+    /// The true time since the run began, in ns.
     pub at_ns: i64,
-    /// What.
+    /// What happened.
     pub what: What,
 }
 
-/// What can happen.
+/// The kinds of record.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum What {
-    /// A client asks the cluster for something.
+    /// A client sends a request.
     Invoked {
-        /// The client's process; each has one request in flight.
+        /// The client's process. Each has at most one request in flight.
         client: String,
-        /// A number of this request's own. A retry is a request too, with the same command number.
+        /// The request's unique number. A retry has a new one, but the same command number.
         op: u64,
-        /// What for.
+        /// The request.
         request: Request,
     },
-    /// It was answered. A request without an answer has an unknown outcome.
+    /// A request was answered. A request without an answer has an unknown outcome.
     Answered {
-        /// The request.
+        /// The number of the request.
         op: u64,
-        /// What came back.
+        /// The answer.
         answer: Answer,
     },
     /// A node's state machine applied a log entry.
     Applied {
-        /// The node's id. A replaced node is another node.
+        /// The node's Raft id. The replacement of a node has a new one.
         node: u64,
-        /// Which start of the process, from 1.
+        /// The incarnation of the process, which counts its starts from 1.
         life: u32,
         /// Log index.
         index: u64,
@@ -89,163 +89,163 @@ pub enum What {
         /// The entry.
         entry: Entry,
     },
-    /// A node's state machine took over a snapshot, its own after a start or another node's.
+    /// A node's state machine installed a snapshot, either its own after a start or another node's.
     Installed {
         /// The node's id.
         node: u64,
-        /// Which start of the process.
+        /// The incarnation of the process.
         life: u32,
-        /// The last log index that is in it.
+        /// The last log index that the snapshot covers.
         index: u64,
         /// That entry's term.
         term: u64,
     },
-    /// What a node's whole state was when `index` was the last one applied.
+    /// The digest of a node's whole state after it applied `index`.
     Digest {
         /// The node's id.
         node: u64,
-        /// Which start of the process.
+        /// The incarnation of the process.
         life: u32,
         /// Log index.
         index: u64,
         /// [`Digest::of_shard`].
         digest: Digest,
     },
-    /// A node's process runs.
+    /// A node's process started.
     Started {
         /// The node's id.
         node: u64,
-        /// Which start of the process, from 1.
+        /// The incarnation of the process, which counts its starts from 1.
         life: u32,
     },
     /// A node's process ended.
     Stopped {
         /// The node's id.
         node: u64,
-        /// Which start of the process.
+        /// The incarnation of the process.
         life: u32,
-        /// How.
+        /// How it ended.
         how: Stop,
     },
     /// A node was elected.
     Leads {
         /// The node's id.
         node: u64,
-        /// Which start of the process.
+        /// The incarnation of the process.
         life: u32,
         /// Its term.
         term: u64,
     },
     /// A watcher asks for a room's events, for the first time or again.
     Watch {
-        /// The watcher: all its streams count as one.
+        /// The watcher's id, which is the same for all its streams.
         watcher: u64,
         /// The node that it asks.
         node: u64,
         /// The room's code.
         room: String,
-        /// The revision that it has; 0: nothing.
+        /// The revision that it already has, or 0 if it has nothing.
         after: u64,
     },
-    /// A message came to a watcher.
+    /// A watcher received a message.
     Watched {
         /// The watcher.
         watcher: u64,
-        /// What it holds.
+        /// The content of the message.
         got: Got,
     },
     /// A watcher's stream ended.
     WatchEnded {
         /// The watcher.
         watcher: u64,
-        /// Why, for people.
+        /// A human-readable reason.
         why: String,
     },
-    /// What a node says of shared time.
+    /// A node reported its shared time.
     Time(TimeSample),
-    /// What left a listener's device. The record may come later than the sound.
+    /// A listener's device played this. The record may come later than the sound.
     Heard(Stretch),
-    /// What a listener says of itself.
+    /// A listener reported its state.
     Listens(ListenerSample),
-    /// Somebody fetched a song from a node, all of it, once nothing was broken any more.
+    /// A whole song was fetched from a node after all faults were healed.
     Fetched {
         /// The node's id.
         node: u64,
         /// BLAKE3 of the song's bytes, 32 bytes.
         track: Hex,
-        /// What was wrong, for people; `None`: the bytes are those.
+        /// A human-readable description of the failure, or `None` if the bytes were correct.
         wrong: Option<String>,
     },
-    /// A process said that it has a bug: a panic.
+    /// A process panicked.
     Panicked {
-        /// Which one.
+        /// The name of the process.
         process: String,
-        /// What it said.
+        /// The panic message.
         said: String,
     },
     /// Files of a node were damaged while it was down.
     Damaged {
-        /// The node's place, which is that of a node that takes over from it, too.
+        /// The node id (`--id`), which a replacement node inherits.
         place: u64,
-        /// What was done.
+        /// A description of the damage.
         what: String,
     },
-    /// A process that ran on a copy of a node's data folder, or on that of a node that was
-    /// replaced.
+    /// The fate of a process that ran on a copy of a node's data folder, or on the folder of a
+    /// replaced node.
     Impostor {
-        /// Which one, for people.
+        /// A human-readable name of the process.
         what: String,
-        /// Its last words, if it ended by itself; `None`: it still ran when all was over.
+        /// Its last message if it exited by itself, or `None` if it was still running at the end.
         said: Option<String>,
     },
     /// A backup was restored into a new cluster.
     Restore(Box<Restore>),
-    /// Something happened to the login of this number.
+    /// Something happened to the login with this number.
     Login(u64, LoginStep),
-    /// Somebody tried something in a room with rules.
+    /// A person attempted an action in a room with rules.
     Tried(Box<Attempt>),
-    /// The machine that all ran on had no time to give, so that nobody could have played.
+    /// The test machine itself stalled, so that no listener could have played.
     Stalled {
-        /// True time, ns.
+        /// The true time at which the stall began, in ns.
         from_ns: i64,
-        /// True time, ns.
+        /// The true time at which it ended, in ns.
         until_ns: i64,
     },
-    /// A fault is in effect.
+    /// A fault was injected.
     FaultBegun {
-        /// A number of its own.
+        /// The fault's unique number.
         fault: u64,
-        /// What it is, for people.
+        /// A human-readable description.
         text: String,
-        /// What it affects, for people: nodes, links, disks, clocks.
+        /// The names of the nodes, links, disks or clocks that it affects.
         affects: Vec<String>,
     },
-    /// A fault has no effect any more.
+    /// A fault was healed.
     FaultHealed {
         /// Its number.
         fault: u64,
     },
     /// A phase of the run begins.
     Phase(Phase),
-    /// Something that a batch of runs must reach now and then.
+    /// The run reached a situation that a batch of runs must reach at least sometimes.
     Sometimes {
         /// Its name.
         name: String,
     },
 }
 
-/// What a client asks for.
+/// A client's request.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
-    /// To open a session.
+    /// Opens a session.
     Open {
         /// Its id, 16 bytes.
         session: Hex,
-        /// Whose.
+        /// The user who owns the session.
         user: String,
     },
-    /// To apply a command.
+    /// Applies a command.
     Command {
         /// Its session, 16 bytes.
         session: Hex,
@@ -256,27 +256,27 @@ pub enum Request {
         /// An encoded `jam.v1.Command`.
         command: Hex,
     },
-    /// To keep a song.
+    /// Stores a song.
     Upload {
         /// BLAKE3 of its bytes, 32 bytes.
         track: Hex,
     },
-    /// To tell the state of a room, linearizably.
+    /// Reads the state of a room, linearizably.
     Read {
         /// The room's code.
         room: String,
     },
 }
 
-/// What a client is told.
+/// The answer to a client's request.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
     /// The session is open.
     Opened,
-    /// An encoded `jam.v1.SubmitReply`: the command was applied, or judged and rejected.
+    /// An encoded `jam.v1.SubmitReply`. The command was either applied or rejected by validation.
     Reply(Hex),
-    /// The song is kept.
+    /// The song is stored.
     Stored,
     /// The room that was asked for.
     Room {
@@ -287,20 +287,20 @@ pub enum Answer {
     },
     /// There is no such room.
     NoRoom,
-    /// It was not served and never will be.
+    /// The request was not applied and never will be.
     Refused {
         /// The refusal's stable code.
         code: String,
     },
-    /// It may have been served, or may yet be.
+    /// The request may have been applied, or may yet be.
     Unknown,
 }
 
-/// What a log entry holds.
+/// The content of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Entry {
-    /// Nothing: a leader's first one.
+    /// The empty entry with which a leader begins its term.
     Blank,
     /// A membership, as text. Equal memberships have equal texts.
     Membership(String),
@@ -312,11 +312,11 @@ pub enum Entry {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Stop {
-    /// It was told to.
+    /// It was asked to shut down.
     Stop,
-    /// It could not go on.
+    /// It exited with an error.
     Failed {
-        /// What it said.
+        /// Its error message.
         why: String,
     },
     /// It was killed; its disk has all that was written.
@@ -327,7 +327,7 @@ pub enum Stop {
     Wiped,
 }
 
-/// What a watcher gets in one message.
+/// The content of one message to a watcher.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Got {
@@ -335,7 +335,7 @@ pub enum Got {
     Snapshot(Hex),
     /// Encoded `jam.v1.Event`s, in the message's order.
     Events(Vec<Hex>),
-    /// A mark that nothing was missed.
+    /// A progress mark, which confirms that the watcher has missed nothing.
     Progress {
         /// The room's revision.
         revision: u64,
@@ -346,50 +346,53 @@ pub enum Got {
     Page(PageRoom),
 }
 
-/// What a node said of shared time. It was true somewhen between `asked_ns` and the record's time.
+/// A node's report of shared time. The clock was read at some instant between `asked_ns` and the
+/// time of the record.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimeSample {
     /// The node's id.
     pub node: u64,
-    /// Which start of the process.
+    /// The incarnation of the process.
     pub life: u32,
     /// The node's term.
     pub term: u64,
-    /// The clock epoch; 0: none yet.
+    /// The clock epoch, or 0 if there is none yet.
     pub epoch: u64,
-    /// It leads and holds a live lease.
+    /// Whether the node is the leader and holds a valid lease.
     pub leads: bool,
-    /// Shared time, flicks.
+    /// The shared time, in flicks.
     pub shared: i64,
-    /// Its distance from the leader's time is at most this, ns; `i64::MAX`: nothing is known.
+    /// The bound on its offset from the leader's time in ns, or `i64::MAX` if it is unknown.
     pub bound_ns: i64,
-    /// The term of the leader that `bound_ns` is about: the last one that the node heard of; 0:
-    /// none.
+    /// The term of the leader that `bound_ns` refers to. That is the last leader that the node
+    /// heard of, or 0 if there was none.
     pub bound_term: u64,
-    /// True time when it was asked, ns. The record's own time if the clock was read directly.
+    /// The true time of the request, in ns. It equals the record's time if the clock was read
+    /// directly.
     pub asked_ns: i64,
 }
 
-/// The parts of a run.
+/// The phases of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Phase {
-    /// Faults of any kind. Nothing wrong may happen, but nothing at all is fine.
+    /// Any fault may occur. Nothing incorrect may happen, but no progress is required.
     Safety,
-    /// A connected majority is healthy and stays so, the rest stays broken. Things must happen.
+    /// A connected majority stays healthy, while the other faults remain. Progress is required.
     Liveness,
-    /// Nothing is broken any more. All must come together again.
+    /// All faults are healed. All nodes and clients must converge.
     Healed,
 }
 
 impl History {
-    /// Notes that something happened.
+    /// Appends a record.
     pub fn push(&mut self, at_ns: i64, what: What) {
         self.records.push(Record { at_ns, what });
     }
 
-    /// One history of several, each in order by itself. What happened in the same nanosecond is put
-    /// so that it proves least: requests first, so that none comes after an answer for no reason.
+    /// Merges several histories, each of which is in order. Within one nanosecond, requests come
+    /// first. That order proves the least, because it never places a request after an answer
+    /// without evidence.
     pub fn merge(parts: impl IntoIterator<Item = Self>) -> Self {
         let mut records: Vec<Record> = parts.into_iter().flat_map(|part| part.records).collect();
         records.sort_by_key(|record| (record.at_ns, !matches!(record.what, What::Invoked { .. })));
@@ -401,9 +404,9 @@ impl History {
         self.records.last().map_or(0, |record| record.at_ns)
     }
 
-    /// When a phase began first: its record's place, and its time in ns.
+    /// The index and the time in ns of the record with which a phase first began.
     pub fn phase(&self, phase: Phase) -> Option<(usize, i64)> {
-        let place = self.records.iter().position(|record| record.what == What::Phase(phase))?;
-        Some((place, self.records[place].at_ns))
+        let index = self.records.iter().position(|record| record.what == What::Phase(phase))?;
+        Some((index, self.records[index].at_ns))
     }
 }

@@ -1,17 +1,17 @@
-//! What somebody tried in a room with rules.
+//! An action that a person attempted in a room with rules.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// One request, once it is settled. The attempts in a room come one after the other.
+/// One request with its final outcome. The attempts in a room never overlap.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attempt {
     /// The room's code.
     pub room: String,
-    /// [`Attempt::OWNER`], or a person who came in as a listener.
+    /// [`Attempt::OWNER`], or the name of a person who entered as a listener.
     pub who: String,
-    /// In words: `look`, `skip`, `set guests-skip on`, `member Ida kick`.
+    /// The action in words, such as `look`, `skip`, `set guests-skip on` or `member Ida kick`.
     pub what: String,
     /// `ok`, or the code of the refusal.
     pub outcome: String,

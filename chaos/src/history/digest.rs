@@ -1,4 +1,4 @@
-//! Digests of states: equal states have equal ones.
+//! Digests of states, by which states are compared.
 
 use std::fmt;
 
@@ -8,22 +8,25 @@ use jam_proto::wire::v1::RoomSnapshot;
 use prost::Message;
 use serde::{Deserialize, Serialize};
 
-/// BLAKE3 of an encoded state.
+/// How many bytes of a digest are displayed. They suffice to tell two digests apart.
+const SHOWN_BYTES: usize = 4;
+
+/// The BLAKE3 hash of an encoded state.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Digest(#[serde(with = "hex")] pub [u8; 32]);
 
 impl Digest {
-    /// Of all that a node has.
+    /// The digest of a node's whole replicated state.
     pub fn of_shard(shard: &Shard) -> Self {
         Self::of(&shard.to_wire().encode_to_vec())
     }
 
-    /// Of a room.
+    /// The digest of a room.
     pub fn of_room(room: &Room) -> Self {
         Self::of_snapshot(&room.to_wire())
     }
 
-    /// Of a room as it came over the wire.
+    /// The digest of a room in its wire format.
     pub fn of_snapshot(snapshot: &RoomSnapshot) -> Self {
         Self::of(&snapshot.encode_to_vec())
     }
@@ -34,9 +37,8 @@ impl Digest {
 }
 
 impl fmt::Display for Digest {
-    /// Enough to tell two apart.
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&hex::encode(&self.0[..4]))
+        out.write_str(&hex::encode(&self.0[..SHOWN_BYTES]))
     }
 }
 

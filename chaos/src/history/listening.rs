@@ -1,4 +1,4 @@
-//! What one account's devices note of their hand-offs and plays.
+//! The notes in which one account's devices record their hand-offs and plays.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,20 +8,22 @@ pub(crate) const PLAYS: &str = "plays";
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum SpeakersNote {
-    /// The running speakers that have the sound from now on.
+    /// The ids of the running speakers that are playing from now on.
     Sounding(Vec<String>),
-    /// Those that the cluster lists as sounding, once all is quiet, and whether it still lists one
-    /// that is long dead.
+    /// The speakers that the cluster lists as playing after the last hand-off, and whether it still
+    /// lists the speaker that stopped responding long ago.
     Listed { sounding: Vec<String>, has_dead: bool },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum PlaysNote {
-    /// One more second of an entry is reported, by two devices and until a node answers.
+    /// One more second of this entry is being reported, by two devices that retry until a node
+    /// answers.
     Sent(u64),
-    /// It was acknowledged, and the room had played it.
+    /// One second of this entry was acknowledged, and the room had really played it.
     Acknowledged(u64),
-    /// At the end: each entry with its seconds and its plays.
+    /// The stored plays at the end, each as an entry id, its seconds and its play count. They are
+    /// tuples because histories store them as arrays.
     Stored(Vec<(u64, u64, u32)>),
 }

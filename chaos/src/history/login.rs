@@ -1,4 +1,4 @@
-//! What happens to a login.
+//! The records of a login.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,14 +6,15 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LoginStep {
-    /// A node took one of its tokens, for a call that needs a quorum.
+    /// A node accepted one of its tokens, for a call that needs a quorum.
     Taken,
-    /// A node said that it has ended, in these words.
+    /// A node reported that the login has ended, with this message.
     Refused(String),
-    /// Something is sent that ends it: a logout, or a token that was replaced.
+    /// A request that ends the login is about to be sent: a logout, or a refresh with a replaced
+    /// token.
     Ending,
     /// The logout was acknowledged.
     Ended,
-    /// A node took what was forged or stolen of it.
+    /// A node accepted a forged or stolen token, which the text describes.
     Deceived(String),
 }

@@ -27,7 +27,8 @@ impl HistoryRecorder {
 }
 
 impl History {
-    /// The notes of a topic, each with the index of its record.
+    /// The notes of a topic, each with the index of its record. Notes that do not parse as `T` are
+    /// skipped.
     pub(crate) fn notes<T: DeserializeOwned>(
         &self,
         topic: &str,
@@ -35,7 +36,9 @@ impl History {
         let prefix = format!("@{topic} ");
         self.records.iter().enumerate().filter_map(move |(index, record)| {
             let What::Sometimes { name } = &record.what else { return None };
-            Some((index, serde_json::from_str(name.strip_prefix(&prefix)?).ok()?))
+            let json = name.strip_prefix(&prefix)?;
+            let note = serde_json::from_str(json).ok()?;
+            Some((index, note))
         })
     }
 }

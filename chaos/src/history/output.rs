@@ -5,46 +5,50 @@ use std::path::Path;
 
 use serde_json::Value;
 
-/// Where results go.
+/// Prints results in the chosen format.
 #[derive(Clone, Copy, Debug)]
 pub struct Output {
     is_json: bool,
 }
 
 impl Output {
-    /// Text, or JSON.
+    /// Chooses between JSON and text.
     pub fn new(is_json: bool) -> Self {
         Self { is_json }
     }
 
-    /// Whether it is text.
+    /// Whether the format is text.
     pub fn is_text(self) -> bool {
         !self.is_json
     }
 
-    /// Lines for people.
+    /// Prints human-readable lines, unless the format is JSON.
     pub fn say(self, text: impl Display) {
-        let text = if self.is_json { String::new() } else { text.to_string() };
+        if self.is_json {
+            return;
+        }
+
+        let text = text.to_string();
         if !text.is_empty() {
             println!("{}", text.trim_end_matches('\n'));
         }
     }
 
-    /// A result for programs.
+    /// Prints a result object, if the format is JSON.
     pub fn result(self, object: impl FnOnce() -> Value) {
         if self.is_json {
             println!("{}", object());
         }
     }
 
-    /// The same, as it was written to `result.json` in the folder of a run.
+    /// Prints the `result.json` in the folder of a run, if the format is JSON.
     ///
     /// # Errors
-    /// If there is none.
+    /// If the file cannot be read or parsed.
     pub fn result_of(self, folder: &Path) -> anyhow::Result<()> {
         if self.is_json {
-            let mut result: Value =
-                serde_json::from_slice(&std::fs::read(folder.join("result.json"))?)?;
+            let bytes = std::fs::read(folder.join("result.json"))?;
+            let mut result: Value = serde_json::from_slice(&bytes)?;
             result["folder"] = folder.display().to_string().into();
             self.result(|| result);
         }
@@ -52,12 +56,12 @@ impl Output {
     }
 }
 
-/// The command line can't be meant: no fault of the harness, which has an exit code of its own.
+/// A mistake in the command line. It has a different exit code than a failure of the harness.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct WrongUsage(pub String);
 
-/// Marks an error as one of the command line: a file or a name that it gives is wrong.
+/// Marks an error as a mistake in the command line, such as a wrong file or name.
 pub fn wrong_usage(error: anyhow::Error) -> anyhow::Error {
     WrongUsage(format!("{error:#}")).into()
 }

@@ -4,29 +4,30 @@ use jam_proto::room::Span;
 use jam_proto::time::SharedTime;
 use serde::{Deserialize, Serialize};
 
-/// The parts of the message `room` that a page plays and shows by. It is read from that message.
+/// The parts of the `room` message that a page uses for playback and display. It is deserialized
+/// from that message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PageRoom {
-    /// The room's.
+    /// The room's revision.
     pub revision: u64,
-    /// What sounds from a moment ago on.
+    /// The timeline, starting a moment ago.
     pub spans: Vec<PageSpan>,
     /// The head of the queue.
     pub entries: Vec<PageEntry>,
 }
 
-/// As [`Span`], in nanoseconds.
+/// A [`Span`] with its times in nanoseconds.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PageSpan {
-    /// When it begins; 0: since ever.
+    /// When it begins, or 0 if it has no beginning.
     pub from_ns: i64,
     /// When it ends.
     pub until_ns: Option<i64>,
-    /// Whether the clock runs.
+    /// Whether the room is playing.
     pub playing: bool,
-    /// In the song, at its begin.
+    /// The position in the song at the start of the span.
     pub position_ns: i64,
-    /// What is current.
+    /// The current entry.
     pub song: Option<PageEntry>,
 }
 

@@ -1,27 +1,27 @@
-//! Histories on disk: a line a record.
+//! Reads and writes history files, which have one record per line.
 
 use std::io::{self, BufRead, Write};
 
 use super::{History, Record};
 
-/// A history that can't be read.
+/// Why a history cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
-    /// The file can't be.
+    /// Reading the file failed.
     #[error("the history can't be read")]
     Io(#[from] io::Error),
-    /// A line is no record.
+    /// A line is not a valid record.
     #[error("line {line} of the history is not a record")]
     Line {
-        /// From 1.
+        /// The line number, from 1.
         line: usize,
-        /// Why.
+        /// The parse error.
         source: serde_json::Error,
     },
-    /// Time goes back.
+    /// A record has an earlier time than the one before it.
     #[error("line {line} of the history happened before the line above it")]
     Order {
-        /// From 1.
+        /// The line number, from 1.
         line: usize,
     },
 }
@@ -35,7 +35,7 @@ pub struct Reader<R> {
 }
 
 impl<R: BufRead> Reader<R> {
-    /// From its first line.
+    /// Creates a reader that starts at the first line.
     pub fn new(from: R) -> Self {
         Self { from, line: 0, text: String::new(), at_ns: i64::MIN }
     }
@@ -50,12 +50,14 @@ impl<R: BufRead> Reader<R> {
             if self.text.trim().is_empty() {
                 continue;
             }
+
             let record: Record = match serde_json::from_str(&self.text) {
                 Ok(record) => record,
                 // A kill may cut the last line short.
                 Err(_) if !self.text.ends_with('\n') => return Ok(None),
                 Err(source) => return Err(HistoryError::Line { line: self.line, source }),
             };
+
             if record.at_ns < self.at_ns {
                 return Err(HistoryError::Order { line: self.line });
             }
@@ -74,7 +76,7 @@ impl<R: BufRead> Iterator for Reader<R> {
 }
 
 impl Record {
-    /// Writes its line.
+    /// Writes the record as one line.
     pub fn write(&self, to: &mut impl Write) -> io::Result<()> {
         serde_json::to_writer(&mut *to, self)?;
         to.write_all(b"\n")
@@ -82,14 +84,17 @@ impl Record {
 }
 
 impl History {
-    /// Reads a whole one.
+    /// Reads a whole history.
     pub fn read(from: impl BufRead) -> Result<Self, HistoryError> {
         Ok(Self { records: Reader::new(from).collect::<Result<_, _>>()? })
     }
 
-    /// Writes all of it.
+    /// Writes the whole history.
     pub fn write(&self, to: &mut impl Write) -> io::Result<()> {
-        self.records.iter().try_for_each(|record| record.write(to))
+        for record in &self.records {
+            record.write(to)?;
+        }
+        Ok(())
     }
 }
 
@@ -99,7 +104,9 @@ mod tests {
     use crate::history::{Answer, Digest, Entry, Got, Hex, Phase, Request, Stop, TimeSample, What};
 
     fn sample() -> History {
-        let (node, life, digest) = (2, 1, Digest([7; 32]));
+        let node = 2;
+        let life = 1;
+        let digest = Digest([7; 32]);
         let sample = TimeSample {
             node,
             life,
@@ -117,7 +124,7 @@ mod tests {
             room: "ABCD-EFGH-JKMN".to_owned(),
             command: Hex(vec![1, 2]),
         };
-        let whats = vec![
+        let events = vec![
             What::Started { node, life },
             What::Phase(Phase::Safety),
             What::Invoked { client: "ann".to_owned(), op: 1, request: command },
@@ -130,32 +137,35 @@ mod tests {
             What::Stopped { node, life, how: Stop::Power },
             What::Sometimes { name: "conflict".to_owned() },
         ];
+
         let mut history = History::default();
-        for (at, what) in whats.into_iter().enumerate() {
+        for (at, what) in events.into_iter().enumerate() {
             history.push(at as i64, what);
         }
         history
     }
 
     #[test]
-    fn there_and_back() {
+    fn a_history_round_trips_and_tolerates_a_truncated_last_line() {
         let mut text = Vec::new();
         sample().write(&mut text).expect("into memory");
         assert_eq!(History::read(text.as_slice()).expect("the same"), sample());
-        // Cut short by a kill: all but the last record.
+
+        // If a kill has truncated the file, only the last record is lost.
         let cut = History::read(&text[..text.len() - 3]).expect("all but the last");
         assert_eq!(cut.records[..], sample().records[..sample().records.len() - 1]);
     }
 
     #[test]
-    fn time_does_not_go_back() {
+    fn unordered_and_invalid_records_are_rejected() {
         let mut history = sample();
         history.records.swap(1, 2);
         let mut text = Vec::new();
         history.write(&mut text).expect("into memory");
         let error = History::read(text.as_slice()).expect_err("out of order");
         assert_eq!(error.to_string(), "line 3 of the history happened before the line above it");
-        let rubbish = History::read("{}\n".as_bytes()).expect_err("rubbish");
-        assert_eq!(rubbish.to_string(), "line 1 of the history is not a record");
+
+        let invalid = History::read("{}\n".as_bytes()).expect_err("rubbish");
+        assert_eq!(invalid.to_string(), "line 1 of the history is not a record");
     }
 }

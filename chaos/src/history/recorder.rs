@@ -1,13 +1,13 @@
-//! Where everybody in a run writes down what happened.
+//! The recorder through which all workloads of a run write its history.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::history::{Answer, History, Request, What};
 
-/// True time.
+/// A source of true time, which is independent of the nodes' clocks.
 pub trait TrueTime: std::fmt::Debug + Send + Sync {
-    /// Since the run began, ns.
+    /// The time since the run began, in ns.
     fn now_ns(&self) -> i64;
 }
 
@@ -20,46 +20,46 @@ pub struct HistoryRecorder {
 }
 
 impl HistoryRecorder {
-    /// An empty one.
+    /// Creates a recorder with an empty history.
     pub fn new(time: Arc<dyn TrueTime>) -> Self {
         Self { time, history: Arc::default(), ops: Arc::default() }
     }
 
-    /// True time, ns.
+    /// The current true time, in ns.
     pub fn now_ns(&self) -> i64 {
         self.time.now_ns()
     }
 
-    /// Writes down what happens now.
+    /// Appends a record with the current time.
     pub fn note(&self, what: What) {
-        // Stamped under the lock: a history is in order.
+        // The time is read under the lock, so that the records stay in order.
         let mut history = self.lock();
         history.push(self.now_ns(), what);
     }
 
-    /// A client asks; the number of the request.
+    /// Records a client's request, and returns its operation number.
     pub fn invoked(&self, client: &str, request: Request) -> u64 {
         let op = self.ops.fetch_add(1, Ordering::Relaxed) + 1;
         self.note(What::Invoked { client: client.to_owned(), op, request });
         op
     }
 
-    /// It was answered.
+    /// Records the answer to the request `op`.
     pub fn answered(&self, op: u64, answer: Answer) {
         self.note(What::Answered { op, answer });
     }
 
-    /// Something that a batch of runs must reach was reached.
+    /// Records that the run reached a situation that a batch of runs must reach.
     pub fn sometimes(&self, name: &str) {
         self.note(What::Sometimes { name: name.to_owned() });
     }
 
-    /// Looks at what there is so far.
-    pub fn look<T>(&self, look: impl FnOnce(&History) -> T) -> T {
-        look(&self.lock())
+    /// Calls `inspect` with the history so far.
+    pub fn look<T>(&self, inspect: impl FnOnce(&History) -> T) -> T {
+        inspect(&self.lock())
     }
 
-    /// All of it; the recorder is empty afterwards.
+    /// Takes the whole history, and leaves the recorder empty.
     pub fn take(&self) -> History {
         std::mem::take(&mut *self.lock())
     }

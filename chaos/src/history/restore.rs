@@ -1,4 +1,4 @@
-//! A backup that was taken during a run, and what a new cluster made of it.
+//! The record of a backup that was taken during a run, and of the cluster restored from it.
 
 use std::fmt;
 
@@ -9,20 +9,20 @@ use super::Hex;
 /// One backup and its restore.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Restore {
-    /// True time before the backup was asked for, ns.
+    /// The true time just before the backup was requested, in ns.
     pub began_ns: i64,
-    /// The last log entry in it, as it says itself.
+    /// The last log index that the backup claims to contain.
     pub index: u64,
-    /// What the new cluster has; an error: why there is none, for people.
+    /// The contents of the new cluster, or a human-readable reason why the restore failed.
     pub restored: Result<Restored, String>,
 }
 
-/// What a restored cluster has.
+/// The contents of a restored cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Restored {
     /// Its rooms.
     pub rooms: Vec<RestoredRoom>,
-    /// Of the songs that were acknowledged, those that each of its nodes gave whole.
+    /// The acknowledged songs that each of its nodes served intact.
     pub songs: Vec<Hex>,
 }
 
@@ -31,7 +31,7 @@ pub struct Restored {
 pub struct RestoredRoom {
     /// Its code.
     pub code: String,
-    /// What each node has: an encoded `jam.v1.RoomSnapshot`.
+    /// The room at each node, as an encoded `jam.v1.RoomSnapshot`.
     pub snapshots: Vec<Hex>,
     /// The encoded `jam.v1.Event`s that the new cluster has made itself, in order.
     pub events: Vec<Hex>,

@@ -1,4 +1,4 @@
-//! Draws.
+//! Deterministic random numbers, derived from the seed of a run.
 
 use std::ops::RangeInclusive;
 
@@ -6,16 +6,16 @@ use std::ops::RangeInclusive;
 /// pseudorandom number generators", 2014).
 const GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// A stream of draws for one purpose. It depends on the seed and the name of the purpose only: a
-/// draw more elsewhere changes nothing here. Its numbers will never change, since a seed must mean
-/// the same history for ever; that is why it is no generator of a library.
+/// A stream of random numbers for one purpose. It depends only on the seed and the name of the
+/// purpose, so an additional draw elsewhere changes nothing here. A seed must produce the same
+/// history for ever, which is why this is not a library's generator.
 #[derive(Clone, Debug)]
 pub struct Stream {
     state: u64,
 }
 
 impl Stream {
-    /// The stream of a purpose.
+    /// Creates the stream for a purpose.
     pub fn new(seed: u64, purpose: &str) -> Self {
         let mut hasher = blake3::Hasher::new();
         hasher.update(&seed.to_le_bytes()).update(purpose.as_bytes());
@@ -24,25 +24,25 @@ impl Stream {
         Self { state: u64::from_le_bytes(state) }
     }
 
-    /// 64 bits.
+    /// Draws 64 random bits.
     pub fn draw(&mut self) -> u64 {
         self.state = self.state.wrapping_add(GAMMA);
         mix(self.state)
     }
 
-    /// A number below `bound`; 0 if that is 0.
+    /// Draws a number below `bound`, or 0 if `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
-        // The bias, 2^-64 of the bound, is nothing to a simulation.
+        // The bias, 2^-64 of the bound, is negligible in a simulation.
         ((u128::from(self.draw()) * u128::from(bound)) >> 64) as u64
     }
 
-    /// A number of a range that does not span all 64 bits.
+    /// Draws a number from a range, which must not span all 64 bits.
     pub fn within(&mut self, range: RangeInclusive<i64>) -> i64 {
         let span = range.end().wrapping_sub(*range.start()) as u64;
         range.start().wrapping_add(self.below(span.wrapping_add(1)) as i64)
     }
 
-    /// True once in `n` draws.
+    /// Returns true with a probability of one in `n`.
     pub fn one_in(&mut self, n: u64) -> bool {
         self.below(n) == 0
     }
@@ -55,7 +55,7 @@ pub fn mix(z: u64) -> u64 {
     z ^ (z >> 31)
 }
 
-/// The `count`th number of the plain sequence from `seed`, from 1.
+/// The `count`th output of plain SplitMix64 with this seed, counted from 1.
 pub fn nth(seed: u64, count: u64) -> u64 {
     mix(seed.wrapping_add(count.wrapping_mul(GAMMA)))
 }
@@ -72,7 +72,7 @@ mod tests {
         assert_ne!(first(1, "disk of n1"), first(1, "disk of n2"));
     }
 
-    /// A seed means the same history for ever.
+    /// A seed must produce the same history for ever.
     #[test]
     fn the_numbers_never_change() {
         // The reference implementation's first outputs for seed 1234567.

@@ -1,4 +1,4 @@
-//! Records as people read them, and the part of a history that shows something.
+//! Formats records for people, and prints the excerpt of a history that shows a finding.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -10,28 +10,30 @@ use prost::Message;
 use super::words::{command_text, members_text};
 use super::{
     Answer, Entry, Got, Hex, History, ListenerSample, Phase, Record, Request, Sound, Stop, Stretch,
-    What,
+    TimeSample, What,
 };
 
 impl History {
-    /// The records at `places` and `around` more before and after each, a line a record; those that
-    /// were named are marked.
-    pub fn excerpt(&self, places: &[usize], around: usize) -> String {
-        let named: BTreeSet<usize> = places.iter().copied().collect();
+    /// Formats the records at `indexes`, with `around` more before and after each, one per line.
+    /// The requested records are marked.
+    pub fn excerpt(&self, indexes: &[usize], around: usize) -> String {
+        let named: BTreeSet<usize> = indexes.iter().copied().collect();
         let end = self.records.len();
         let shown: BTreeSet<usize> = named
             .iter()
-            .flat_map(|&place| place.saturating_sub(around)..(place + around + 1).min(end))
+            .flat_map(|&index| index.saturating_sub(around)..(index + around + 1).min(end))
             .collect();
+
         let mut text = String::new();
-        let mut before = None;
-        for place in shown {
-            if before.is_some_and(|before: usize| before + 1 != place) {
+        let mut previous = None;
+        for index in shown {
+            if previous.is_some_and(|previous: usize| previous + 1 != index) {
                 text.push_str("  …\n");
             }
-            before = Some(place);
-            let mark = if named.contains(&place) { '>' } else { ' ' };
-            text.push_str(&format!("{mark} #{place} {}\n", self.records[place]));
+            previous = Some(index);
+
+            let mark = if named.contains(&index) { '>' } else { ' ' };
+            text.push_str(&format!("{mark} #{index} {}\n", self.records[index]));
         }
         text
     }
@@ -50,6 +52,7 @@ impl fmt::Display for What {
                 write!(out, "{client} asks {request} (op {op})")
             }
             Self::Answered { op, answer } => write!(out, "op {op} is answered: {answer}"),
+
             Self::Applied { node, life, index, term, entry } => {
                 write!(out, "node {node} (life {life}) applied {index} of term {term}: {entry}")
             }
@@ -69,6 +72,7 @@ impl fmt::Display for What {
             Self::Leads { node, life, term } => {
                 write!(out, "node {node} (life {life}) leads in term {term}")
             }
+
             Self::Watch { watcher, node, room, after } => {
                 write!(
                     out,
@@ -79,44 +83,11 @@ impl fmt::Display for What {
             Self::WatchEnded { watcher, why } => {
                 write!(out, "watcher {watcher}'s stream ends: {why}")
             }
-            Self::Time(sample) => {
-                let leads = if sample.leads { ", leading" } else { "" };
-                let (node, term, epoch) = (sample.node, sample.term, sample.epoch);
-                write!(
-                    out,
-                    "node {node} says {} (term {term}, epoch {epoch}{leads})",
-                    sample.shared
-                )
-            }
-            Self::Heard(stretch) => {
-                let Stretch { listener, from_ns, until_ns, sound, .. } = stretch;
-                let secs = |ns: &i64| *ns as f64 * 1e-9;
-                write!(
-                    out,
-                    "{listener} heard from {:.6} to {:.6} s ",
-                    secs(from_ns),
-                    secs(until_ns)
-                )?;
-                match sound {
-                    Sound::Silence => out.write_str("nothing"),
-                    Sound::Other => out.write_str("something"),
-                    Sound::Song { track, from_ns, until_ns } => {
-                        let (from, until) = (secs(from_ns), secs(until_ns));
-                        write!(out, "song {track} from {from:.6} to {until:.6} s")
-                    }
-                }
-            }
-            Self::Listens(sample) => {
-                let ListenerSample { listener, state, revision, shared, bound_ns, epoch, .. } =
-                    sample;
-                write!(out, "{listener} says: {state} at revision {revision}, ")?;
-                match shared {
-                    Some(shared) => {
-                        write!(out, "it is {shared} in epoch {epoch}, to {bound_ns} ns")
-                    }
-                    None => out.write_str("no time"),
-                }
-            }
+
+            Self::Time(sample) => write_time_sample(out, sample),
+            Self::Heard(stretch) => write_stretch(out, stretch),
+            Self::Listens(sample) => write_listener_sample(out, sample),
+
             Self::Fetched { node, track, wrong } => {
                 let wrong = wrong.as_deref().unwrap_or("whole");
                 write!(out, "song {} from node {node}: {wrong}", track.short())
@@ -127,6 +98,7 @@ impl fmt::Display for What {
             Self::Restore(restore) => write!(out, "{restore}"),
             Self::Tried(attempt) => write!(out, "{attempt}"),
             Self::Login(number, step) => write!(out, "login {number}: {step:?}"),
+
             Self::Damaged { place, what } => write!(out, "disk of n{place} damaged: {what}"),
             Self::Stalled { from_ns, until_ns } => {
                 let lasted_ms = (until_ns - from_ns) as f64 * 1e-6;
@@ -139,6 +111,36 @@ impl fmt::Display for What {
             Self::Phase(phase) => write!(out, "phase: {phase}"),
             Self::Sometimes { name } => write!(out, "sometimes: {name}"),
         }
+    }
+}
+
+fn write_time_sample(out: &mut fmt::Formatter<'_>, sample: &TimeSample) -> fmt::Result {
+    let TimeSample { node, term, epoch, shared, .. } = sample;
+    let leads = if sample.leads { ", leading" } else { "" };
+    write!(out, "node {node} says {shared} (term {term}, epoch {epoch}{leads})")
+}
+
+fn write_stretch(out: &mut fmt::Formatter<'_>, stretch: &Stretch) -> fmt::Result {
+    let Stretch { listener, from_ns, until_ns, sound, .. } = stretch;
+    let secs = |ns: &i64| *ns as f64 * 1e-9;
+    write!(out, "{listener} heard from {:.6} to {:.6} s ", secs(from_ns), secs(until_ns))?;
+
+    match sound {
+        Sound::Silence => out.write_str("nothing"),
+        Sound::Other => out.write_str("something"),
+        Sound::Song { track, from_ns, until_ns } => {
+            write!(out, "song {track} from {:.6} to {:.6} s", secs(from_ns), secs(until_ns))
+        }
+    }
+}
+
+fn write_listener_sample(out: &mut fmt::Formatter<'_>, sample: &ListenerSample) -> fmt::Result {
+    let ListenerSample { listener, state, revision, shared, bound_ns, epoch, .. } = sample;
+    write!(out, "{listener} says: {state} at revision {revision}, ")?;
+
+    match shared {
+        Some(shared) => write!(out, "it is {shared} in epoch {epoch}, to {bound_ns} ns"),
+        None => out.write_str("no time"),
     }
 }
 
@@ -244,7 +246,7 @@ impl fmt::Display for Got {
     }
 }
 
-/// A reply in a few words.
+/// Describes a reply in a few words.
 pub(crate) fn reply_text(reply: &SubmitReply) -> String {
     let revision = reply.revision;
     match &reply.rejection {
@@ -254,6 +256,7 @@ pub(crate) fn reply_text(reply: &SubmitReply) -> String {
     }
 }
 
+/// Describes a log operation in a few words.
 fn op_text(op: Option<&Op>) -> String {
     match op {
         Some(Op::OpenSession(open)) => {

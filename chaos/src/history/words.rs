@@ -1,4 +1,4 @@
-//! Commands and members in words, for people who read a report.
+//! Describes commands and memberships for the readers of a report.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +9,14 @@ use jam_proto::wire::v1::command::Kind;
 
 use super::Hex;
 
-/// What a command asks for, in a few words.
+/// Describes a command in a few words.
 pub(super) fn command_text(kind: &Kind) -> String {
     let seen = |entry: u64| match entry {
         0 => "nothing was current".to_owned(),
         entry => format!("entry {entry} was heard"),
     };
     let name = command_name(kind);
+
     match kind {
         Kind::Create(_) | Kind::Clear(_) | Kind::Rename(_) | Kind::Shuffle(_) | Kind::Close(_) => {
             name.to_owned()
@@ -25,8 +26,8 @@ pub(super) fn command_text(kind: &Kind) -> String {
         Kind::Configure(setting) => format!("{name} {} to {}", setting.name, setting.value),
         Kind::Member(member) => format!("{name}: {}", member.change),
         Kind::Enqueue(enqueue) => {
-            let place = if enqueue.next { "next" } else { "at the end" };
-            format!("{name} song {} {place}", Hex(enqueue.track.clone()).short())
+            let position = if enqueue.next { "next" } else { "at the end" };
+            format!("{name} song {} {position}", Hex(enqueue.track.clone()).short())
         }
         Kind::Remove(remove) => format!("{name} entry {}", remove.entry),
         Kind::Move(moved) if moved.before == 0 => {
@@ -47,31 +48,35 @@ pub(super) fn command_text(kind: &Kind) -> String {
     }
 }
 
-/// What a command is called.
+/// The name of a command.
 pub(crate) fn command_name(kind: &Kind) -> &'static str {
     CommandInfo::of(kind).name
 }
 
-/// Who votes, as a membership of the log says it.
+/// The voters of a membership entry in the log.
 pub(crate) struct Voting {
-    /// By place: the node that votes for it.
+    /// Maps each node id to the Raft id of its voter.
     pub places: BTreeMap<u64, u64>,
-    /// Sets of voters: two while the members change.
+    /// The number of voter sets. There are two during a membership change.
     pub sets: usize,
 }
 
 impl Voting {
-    /// Reads openraft's words for a membership: `{voters:[{1:PeerNode { …, place: 1, … },…}],
+    /// Parses openraft's text form of a membership: `{voters:[{1:PeerNode { …, place: 1, … },…}],
     /// learners:[…]}`.
     pub fn read(text: &str) -> Option<Self> {
         let (voters, _) = text.strip_prefix("{voters:[")?.split_once("], learners:[")?;
-        let digits =
-            |text: &str| text.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok();
+        let is_not_digit = |letter: char| !letter.is_ascii_digit();
+
+        // Each voter's Raft id precedes this marker, and its node id follows `place: `.
         let places = voters.match_indices(":PeerNode {").map(|(at, _)| {
             let (before, after) = voters.split_at(at);
-            let id = before.rsplit(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()?;
-            Some((digits(after.split_once("place: ")?.1)?, id))
+            let raft_id: u64 = before.rsplit(is_not_digit).next()?.parse().ok()?;
+            let (_, rest) = after.split_once("place: ")?;
+            let node_id: u64 = rest.split(is_not_digit).next()?.parse().ok()?;
+            Some((node_id, raft_id))
         });
+
         Some(Self {
             places: places.collect::<Option<_>>()?,
             sets: voters.matches("},{").count() + 1,
@@ -79,14 +84,18 @@ impl Voting {
     }
 }
 
-/// A membership in a few words.
+/// Describes a membership in a few words.
 pub(super) fn members_text(text: &str) -> String {
     let Some(Voting { places, sets }) = Voting::read(text) else {
         return "members that can't be read".to_owned();
     };
-    let voters = places.iter().map(|(place, node)| match place == node {
-        true => format!("node {node}"),
-        false => format!("node {node} for node id {place}"),
+
+    let voters = places.iter().map(|(node_id, node)| {
+        if node_id == node {
+            format!("node {node}")
+        } else {
+            format!("node {node} for node id {node_id}")
+        }
     });
     let voters = voters.collect::<Vec<_>>().join(", ");
     let changing = if sets > 1 { ", while the members change" } else { "" };
@@ -99,16 +108,22 @@ mod tests {
     use jam_proto::wire::v1::{MoveEntry, Seek, Skip};
 
     #[test]
-    fn no_command_is_shown_as_rust_shows_it() {
-        let told = |kind| command_text(&kind);
-        assert_eq!(told(Kind::Skip(Skip { entry: 7 })), "skip entry 7");
-        assert_eq!(told(Kind::Move(MoveEntry { entry: 7, before: 0 })), "move entry 7 to the end");
+    fn commands_are_described_in_words() {
+        let describe = |kind| command_text(&kind);
+        assert_eq!(describe(Kind::Skip(Skip { entry: 7 })), "skip entry 7");
+        assert_eq!(
+            describe(Kind::Move(MoveEntry { entry: 7, before: 0 })),
+            "move entry 7 to the end"
+        );
         let position = Flicks::from_secs(90).0;
-        assert_eq!(told(Kind::Seek(Seek { entry: 2, position })), "seek to 1:30.000 of entry 2");
+        assert_eq!(
+            describe(Kind::Seek(Seek { entry: 2, position })),
+            "seek to 1:30.000 of entry 2"
+        );
     }
 
     #[test]
-    fn members_are_named_with_their_places() {
+    fn voters_are_named_with_their_node_ids() {
         let node = |id: u64, place: u64| {
             format!("{id}:PeerNode {{ addresses: x, place: {place}, incarnation: y }}")
         };
