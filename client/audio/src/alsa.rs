@@ -23,8 +23,11 @@ const NO_DEVICE_ERRORS: [Errno; 6] = [
 pub(crate) fn capture_messages<T>(work: impl FnOnce() -> T) -> T {
     let printed = Output::local_error_handler();
     let done = work();
+
     if let Ok(printed) = printed {
-        printed.borrow().to_string().lines().for_each(|line| tracing::debug!("ALSA: {line}"));
+        for line in printed.borrow().to_string().lines() {
+            tracing::debug!("ALSA: {line}");
+        }
     }
     done
 }
@@ -36,6 +39,7 @@ pub(super) fn is_silent(pcm: &str) -> bool {
     if pcm.contains("CARD=") {
         return false;
     }
+
     let open = || PCM::new(pcm, Direction::Playback, true);
     // libjack prints five lines by itself if it finds no server.
     let opened = if pcm == "jack" { without_stderr(open) } else { open() };
@@ -58,9 +62,11 @@ fn without_stderr<T>(work: impl FnOnce() -> T) -> T {
     let stderr = std::io::stderr().lock();
     let null = File::options().write(true).open("/dev/null");
     let (Ok(saved), Ok(null)) = (rustix::io::dup(&stderr), null) else { return work() };
+
     // All descriptors are open, and there would be nowhere to report a failure.
     let _ = dup2_stderr(null);
     let done = work();
+    // As above, a failure could not be reported.
     let _ = dup2_stderr(saved);
     done
 }
@@ -78,6 +84,7 @@ pub(super) fn definitions() -> BTreeMap<String, String> {
 fn settings_under(dump: &str, prefix: &str) -> BTreeMap<String, String> {
     let mut path = Vec::new();
     let mut settings = BTreeMap::new();
+
     for line in dump.lines().map(str::trim) {
         let (key, value) = line.split_once(' ').unwrap_or(("", line));
         if !matches!(line, "}" | "]") {
@@ -86,6 +93,7 @@ fn settings_under(dump: &str, prefix: &str) -> BTreeMap<String, String> {
                 settings.insert(key.to_owned(), value.trim_matches(['\'', '"']).to_owned());
             }
         }
+
         if !matches!(value, "{" | "[") {
             path.pop();
         }

@@ -23,12 +23,12 @@ pub enum CaptureError {
     /// No input has this id or name.
     #[error("there is no input '{0}'; `jam live --inputs` lists them")]
     Unknown(String),
-    /// It offers only unusual samples.
+    /// The input offers no supported sample format.
     #[error(
         "the input has no sample format that Jam reads; pipe it from ffmpeg to `jam live -` instead"
     )]
     NoFormat,
-    /// It is busy, or gone.
+    /// The input is busy or gone.
     #[error(
         "the input can't be used ({0}); check that it is plugged in, and that no other program has it"
     )]
@@ -61,27 +61,31 @@ impl Capture {
             let (infos, devices): (Vec<_>, Vec<_>) = inputs().into_iter().unzip();
             let index = find(&infos, wanted).ok_or_else(|| CaptureError::Unknown(wanted.into()))?;
             let device = &devices[index];
+
             let offered = device.supported_input_configs()?;
             let (config, format) = choose(offered, &RATES, wanted, BUFFER_FRAMES)
                 .map_err(|_| CaptureError::NoFormat)?;
+
             let stream = match format {
                 SampleFormat::F32 => build::<f32>(device, config, on_sound, on_lost),
                 SampleFormat::I32 => build::<i32>(device, config, on_sound, on_lost),
                 SampleFormat::I24 => build::<I24>(device, config, on_sound, on_lost),
                 _ => build::<i16>(device, config, on_sound, on_lost),
             }?;
+
             stream.play()?;
             Ok(Self { _stream: stream })
         })
     }
 }
 
-/// The sound server's come first, because it holds the cards that it serves. Most systems lack one
-/// of the two hosts.
+/// Lists all inputs. Those of the sound server come first, because it holds the cards that it
+/// serves. Most systems lack one of the two hosts, so a host that fails is skipped.
 fn inputs() -> Vec<(OutputInfo, cpal::Device)> {
     let hosts: Vec<Arc<cpal::Host>> =
         [Some("pulseaudio"), None].iter().filter_map(|name| open_host(*name, None).ok()).collect();
     let default = hosts.iter().find_map(|host| host.default_input_device()?.id().ok());
+
     let describe = |device: cpal::Device| {
         let id = device.id().ok().filter(|id| !is_silent(id))?;
         let about = device.description();
@@ -89,14 +93,18 @@ fn inputs() -> Vec<(OutputInfo, cpal::Device)> {
         let info = OutputInfo { default: default.as_ref() == Some(&id), id: id.to_string(), name };
         Some((info, device))
     };
+
     let devices = hosts.iter().filter_map(|host| host.input_devices().ok()).flatten();
     devices.filter_map(describe).collect()
 }
 
+/// The index of the default input, or of the input with this id, or else of the first whose name
+/// contains `wanted`.
 fn find(inputs: &[OutputInfo], wanted: &str) -> Option<usize> {
     if wanted == "default" {
         return inputs.iter().position(|input| input.default);
     }
+
     let has_id = |input: &OutputInfo| {
         input.id == wanted || input.id.split_once(':').is_some_and(|(_, id)| id == wanted)
     };
@@ -105,6 +113,7 @@ fn find(inputs: &[OutputInfo], wanted: &str) -> Option<usize> {
     inputs.iter().position(has_id).or_else(|| inputs.iter().position(has_name))
 }
 
+/// Builds an input stream for samples of type `T`, which it converts to stereo floats.
 fn build<T: SizedSample>(
     device: &cpal::Device,
     config: StreamConfig,
@@ -117,6 +126,7 @@ where
     let rate = config.sample_rate;
     let channels = usize::from(config.channels.max(1));
     let mut stereo: Vec<f32> = Vec::new();
+
     device.build_input_stream::<T, _, _>(
         config,
         move |samples, _| {
@@ -154,6 +164,7 @@ mod tests {
             name: name.to_owned(),
             default,
         });
+
         for (wanted, found) in [
             ("jam.monitor", Some(1)),
             ("pulseaudio:card.monitor", Some(0)),

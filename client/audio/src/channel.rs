@@ -20,7 +20,7 @@ pub enum Channel {
 }
 
 impl Channel {
-    /// Each is at the index of its discriminant.
+    /// All channels, each at the index of its discriminant.
     pub const ALL: [Self; 4] = [Self::Stereo, Self::Left, Self::Right, Self::Mono];
 
     /// Its name on the command line.
@@ -38,12 +38,22 @@ impl Channel {
         let frames = sound.chunks_exact_mut(2);
         match self {
             Self::Stereo => {}
-            Self::Left => frames.for_each(|frame| frame[1] = frame[0]),
-            Self::Right => frames.for_each(|frame| frame[0] = frame[1]),
-            Self::Mono => frames.for_each(|frame| {
-                let mean = (frame[0] + frame[1]) / 2.0;
-                frame.fill(mean);
-            }),
+            Self::Left => {
+                for frame in frames {
+                    frame[1] = frame[0];
+                }
+            }
+            Self::Right => {
+                for frame in frames {
+                    frame[0] = frame[1];
+                }
+            }
+            Self::Mono => {
+                for frame in frames {
+                    let mean = (frame[0] + frame[1]) / 2.0;
+                    frame.fill(mean);
+                }
+            }
         }
     }
 }
@@ -61,6 +71,7 @@ mod tests {
             block.audio[..2].copy_from_slice(&[1.0, 0.5]);
             writer.push(&block);
             writer.set_channel(channel);
+
             let mut out = [0.0_f32; 2];
             reader.fill(&mut out);
             out

@@ -24,7 +24,7 @@ pub struct ClockPair {
     ahead_ns: i64,
     /// How much faster the other clock runs, as a ratio.
     slope: f64,
-    /// The reading from which the slope is measured.
+    /// The values of `mono_ns` and `ahead_ns` from which the slope is measured.
     since: (i64, i64),
 }
 
@@ -47,6 +47,7 @@ impl ClockPair {
         let (mono, ahead) = bracket(machine, other_ns);
         self.mono_ns = mono;
         self.ahead_ns = ahead;
+
         let (since_mono, since_ahead) = self.since;
         if mono - since_mono >= SLOPE_OVER_NS {
             self.slope = (ahead - since_ahead) as f64 / (mono - since_mono) as f64;
@@ -88,15 +89,19 @@ mod tests {
         fn raw_ns(&self) -> i64 {
             self.0 * 1_000_000
         }
+
         fn mono_ns(&self) -> i64 {
             self.1 * 1_000_000
         }
+
         fn boottime_ns(&self) -> i64 {
             self.2 * 1_000_000
         }
+
         fn wall(&self) -> std::time::SystemTime {
             std::time::UNIX_EPOCH
         }
+
         fn boot_id(&self) -> String {
             String::new()
         }
@@ -116,6 +121,7 @@ mod tests {
         let mut clocks = ClockPair::new(machine.as_ref(), || machine.raw_ns());
         clocks.update(machine.as_ref(), || machine.raw_ns());
         clocks.slope = 37e-6;
+
         let mono = clocks.mono_ns;
         for ahead in [0, 300_000_000, -300_000_000] {
             assert!((clocks.mono(clocks.other(mono + ahead)) - mono - ahead).abs() <= 2);

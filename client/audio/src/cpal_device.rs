@@ -115,6 +115,7 @@ impl CpalDevice {
             .description()
             .map_or_else(|_| "sound card".to_owned(), |about| about.name().to_owned());
         let id = device.id().map_or_else(|_| String::new(), |id| id.to_string());
+
         let output = Wanted {
             device: &device,
             name: &name,
@@ -130,6 +131,7 @@ impl CpalDevice {
             ));
         }
         let (stream, writer) = start_cpal(machine, &device, &name, gain)?;
+
         let rate = stream.rate();
         Ok((Self { name, id, rate, settle: CARD_SETTLES, stream: Stream::Cpal(stream) }, writer))
     }
@@ -143,6 +145,7 @@ impl CpalDevice {
     }
 }
 
+/// Starts a cpal stream with a short buffer, or with a long one if the output needs it.
 fn start_cpal(
     machine: Arc<dyn Clock>,
     device: &cpal::Device,
@@ -156,13 +159,16 @@ fn start_cpal(
         let (config, format) = choose(offered.iter().copied(), &rates, name, buffer_frames)?;
         CpalStream::start(machine.clone(), device, config, format, gain).map_err(failed)
     };
+
     if IS_MIXED || Plugin::of(device).is_some() {
         return start(LONG_BUFFER_FRAMES);
     }
+
     let (stream, writer) = start(BUFFER_FRAMES)?;
     if !stream.has_long_steps(&writer) {
         return Ok((stream, writer));
     }
+
     // A card can't be opened twice.
     drop(stream);
     start(LONG_BUFFER_FRAMES).or_else(|_| start(BUFFER_FRAMES))
@@ -181,6 +187,7 @@ pub fn open_host(name: Option<&str>, output: Option<&str>) -> Result<Arc<cpal::H
     let hosts = cpal::ALL_HOSTS;
     let is_sink = output.is_some_and(|id| id.starts_with("pulseaudio:"));
     let name = name.unwrap_or(if is_sink { "pulseaudio" } else { jam_world::system::AUDIO_HOST });
+
     match hosts.iter().find(|host| host.name().eq_ignore_ascii_case(name)) {
         Some(host) if pulse::is_host(*host) => pulse::host(*host).map_err(AudioError::Devices),
         Some(host) => cpal::host_from_id(*host).map(Arc::new).map_err(AudioError::Devices),
@@ -210,6 +217,7 @@ fn find_in(host: &cpal::Host, wanted: Option<&str>) -> Result<cpal::Device, Audi
         }
         return Ok(device);
     };
+
     let devices: Vec<_> = host.output_devices().map_err(AudioError::Devices)?.collect();
     let has_id = |device: &&cpal::Device| {
         device.id().is_ok_and(|id| id.to_string() == wanted || id.id() == wanted)
@@ -218,6 +226,7 @@ fn find_in(host: &cpal::Host, wanted: Option<&str>) -> Result<cpal::Device, Audi
     let has_name = |device: &&cpal::Device| {
         device.description().is_ok_and(|about| about.name().to_lowercase().contains(&lower))
     };
+
     let found = devices.iter().find(has_id).or_else(|| devices.iter().find(has_name));
     // ALSA's null device takes sound as fast as it is given, which keeps a processor busy.
     let found = found.filter(|device| !device.id().is_ok_and(|id| is_silent(&id)));
@@ -246,12 +255,16 @@ pub(super) fn choose(
         let rate = usual.map_or_else(|| RATES[0].clamp(least, most), |index| rates[index]);
         let format = FORMATS.iter().position(|format| *format == range.sample_format())?;
         let channels = range.channels();
-        let odd_channels =
+        let channel_penalty =
             if channels == CHANNELS as u16 { 0 } else { 1 + channels.abs_diff(CHANNELS as u16) };
-        Some(((usual.unwrap_or(rates.len()), odd_channels, format), rate, range))
+        Some(((usual.unwrap_or(rates.len()), channel_penalty, format), rate, range))
     };
+
+    // A configuration's rank is its rate's preference, its distance from stereo and its format's
+    // preference. Lower is better.
     let best = offered.filter_map(rated).min_by_key(|(rank, ..)| *rank);
     let (_, sample_rate, range) = best.ok_or_else(|| AudioError::NoFormat(name.to_owned()))?;
+
     let wanted = buffer_frames * sample_rate.div_ceil(BUFFER_RATE);
     let frames = match range.buffer_size() {
         // WASAPI reports its period as the only size, but accepts more. The size is that of both
@@ -260,6 +273,7 @@ pub(super) fn choose(
         SupportedBufferSize::Range { min, max } => wanted.clamp(*min, (*max).max(*min)),
         SupportedBufferSize::Unknown => wanted,
     };
+
     let config = StreamConfig {
         channels: range.channels(),
         sample_rate,
@@ -282,6 +296,7 @@ pub(super) fn spread<T: FromSample<f32> + Copy>(
             *mono = T::from_sample_(held(0.5 * (from[0] + from[1])));
             continue;
         }
+
         for (n, sample) in to.iter_mut().enumerate() {
             *sample = T::from_sample_(held(from.get(n).copied().unwrap_or(0.0)));
         }
@@ -326,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn at_any_rate_a_buffer_lasts_as_long() {
+    fn a_buffer_has_about_the_same_duration_at_any_rate() {
         for (rate, frames) in [(44_100, 1024), (96_000, 2048), (192_000, 4096)] {
             let sizes = SupportedBufferSize::Range { min: 64, max: 1 << 16 };
             let offered = SupportedStreamConfigRange::new(2, rate, rate, sizes, SampleFormat::I24);

@@ -50,6 +50,7 @@ impl CpalStream {
     ) -> Result<(Self, RingWriter), cpal::Error> {
         let (writer, reader) = ring(config.sample_rate, gain);
         let lost = Arc::new(AtomicU8::new(0));
+
         let stream = match format {
             SampleFormat::F32 => {
                 build::<f32>(machine, device, config, reader, &lost, f32::INFINITY)
@@ -60,6 +61,7 @@ impl CpalStream {
             SampleFormat::I24 => build::<I24>(machine, device, config, reader, &lost, I24_MAX),
             _ => build::<i16>(machine, device, config, reader, &lost, f32::INFINITY),
         }?;
+
         stream.play()?;
         Ok((Self { stream: Some(stream), rate: config.sample_rate, lost }, writer))
     }
@@ -72,6 +74,7 @@ impl CpalStream {
     /// for a few steps.
     pub fn has_long_steps(&self, ring: &RingWriter) -> bool {
         let Some(stream) = &self.stream else { return false };
+
         // The card starts just after its second callback. Until then its timestamps are always
         // fresh.
         let filled = 2 * u64::from(stream.buffer_size().unwrap_or(0));
@@ -82,6 +85,7 @@ impl CpalStream {
                 break;
             }
         }
+
         stream_clock::steps_exceed(stream, LONG_STEP_NS)
     }
 
@@ -106,6 +110,8 @@ impl Drop for CpalStream {
     }
 }
 
+/// Builds an output stream for samples of type `T`, which are clamped to ±`top`. Its callback
+/// stamps the requested frames and fills them from the ring.
 fn build<T: SizedSample + FromSample<f32>>(
     machine: Arc<dyn Clock>,
     device: &cpal::Device,
@@ -124,8 +130,10 @@ fn build<T: SizedSample + FromSample<f32>>(
     let ran_out = Arc::<AtomicBool>::default();
     let has_run_out = ran_out.clone();
     let mut raised = false;
+
     // Other hosts take the timeout as their limit for opening the device, which may need seconds.
     let timeout = device.id().is_ok_and(|id| is_alsa(id.host())).then_some(POLL_TIMEOUT);
+
     device.build_output_stream::<T, _, _>(
         config,
         move |out, info| {
@@ -136,19 +144,25 @@ fn build<T: SizedSample + FromSample<f32>>(
                 let _ = priority::raise();
                 raised = true;
             }
+
             let frames = out.len() / channels;
             let timestamp_ns = info.timestamp().callback.as_nanos() as i64;
             let delay_ns = info.timestamp().playback.as_nanos() as i64 - timestamp_ns;
             let length_ns = frames as i64 * 1_000_000_000 / i64::from(config.sample_rate);
             let callback = Callback { raw_ns, mono_ns, timestamp_ns, delay_ns, length_ns };
             let mut at_ns = time.raw_ns(callback);
+
             if let Some(limiter) = &mut limiter {
                 if has_run_out.swap(false, Ordering::Relaxed) {
                     *limiter = SlewLimiter::default();
                 }
                 at_ns = limiter.filter(at_ns, length_ns);
             }
-            reader.stamp(frames, outliers.as_mut().map_or(at_ns, |it| it.filter(at_ns, length_ns)));
+            if let Some(outliers) = &mut outliers {
+                at_ns = outliers.filter(at_ns, length_ns);
+            }
+            reader.stamp(frames, at_ns);
+
             for part in out.chunks_mut(BLOCK_FRAMES * channels) {
                 let sound = &mut stereo[..part.len() / channels * CHANNELS];
                 reader.fill(sound);

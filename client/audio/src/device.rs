@@ -43,11 +43,13 @@ impl Device {
                 let wanted = wanted.as_deref();
                 let host = config.host.as_deref();
                 let (device, writer) = CpalDevice::open(world.clock.clone(), wanted, host, gain)?;
+
                 let name = device.name.clone();
                 let id = device.id.clone();
                 if wanted.is_some() && !id.is_empty() {
                     config.output = OutputSpec::Device(Some(id.clone()));
                 }
+
                 let rate = device.rate;
                 let settle = device.settle;
                 Ok((Self { name, id, rate, settle, kind: DeviceKind::Cpal(device) }, writer))
@@ -73,6 +75,7 @@ impl Device {
         let rate = rate_for(config.sink.as_deref());
         let (writer, reader) = ring(rate, gain);
         let device = VirtualDevice::start(world, spec, reader, config.sink.take(), config.urgent)?;
+
         let kind = DeviceKind::Virtual { _device: device };
         let name = name.to_owned();
         let id = String::new();

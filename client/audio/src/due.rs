@@ -45,6 +45,7 @@ impl Due {
         if let Some(live) = room.live().filter(|live| live.sounds_at(time)) {
             return (Self::of_live(live), live.until);
         }
+
         let sounding = room.at(time);
         let song = sounding.entry.as_ref().map(Song::of);
         let state = match (sounding.playing, song) {
@@ -52,14 +53,15 @@ impl Due {
             (true, None) => PlayerState::Ended,
             (false, _) => PlayerState::Paused,
         };
+
         let reference = if state == PlayerState::Playing { time } else { SharedTime(0) };
         let live_from = room.live().map(|live| live.from).filter(|from| *from > time);
         let until = sounding.until.into_iter().chain(live_from).min();
         (Self { state, song, origin: reference - sounding.position }, until)
     }
 
-    /// It begins a chunk early. So the decoder gets its preroll, and the sound is faded in like the
-    /// middle of a song.
+    /// Treats live sound as a song that begins one chunk early. So the decoder gets its preroll,
+    /// and the sound is faded in like the middle of a song.
     fn of_live(live: &Live) -> Self {
         let first = chunk::number_at(live.from) - 1;
         let song = Song {
@@ -79,7 +81,7 @@ impl Due {
 
     /// The song that is due to sound.
     pub fn sounding(&self) -> Option<Song> {
-        self.song.filter(|_| self.state == PlayerState::Playing)
+        if self.state == PlayerState::Playing { self.song } else { None }
     }
 
     /// The position in the song at `playhead`, in fractional frames.

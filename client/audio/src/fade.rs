@@ -36,18 +36,25 @@ impl Fade {
     pub fn fade_out(&mut self, render: impl FnOnce(&mut [f32])) {
         let level = self.fade_in_at as f32 / self.frames as f32;
         let mut rest = std::mem::take(&mut self.tail);
+
         // The rest of an earlier fade-out is added to the new tail, so it needs no state of its
         // own.
         let fading = self.frames - self.tail_at;
         rest.copy_within(self.tail_at * CHANNELS.., 0);
         let (old, _) = rest.split_at(fading * CHANNELS);
         let old: Vec<f32> = old.to_vec();
+
         render(&mut rest);
         for (n, frame) in rest.chunks_exact_mut(CHANNELS).enumerate() {
             let gain = level * (1.0 - (n as f32 + 0.5) / self.frames as f32);
-            frame.iter_mut().for_each(|sample| *sample *= gain);
+            for sample in frame {
+                *sample *= gain;
+            }
         }
-        rest.iter_mut().zip(&old).for_each(|(sample, old)| *sample += old);
+        for (sample, old) in rest.iter_mut().zip(&old) {
+            *sample += old;
+        }
+
         self.tail = rest;
         self.tail_at = 0;
     }
@@ -68,14 +75,19 @@ impl Fade {
         if self.fade_in_at < self.frames {
             for frame in out.chunks_exact_mut(CHANNELS).take(self.frames - self.fade_in_at) {
                 let gain = (self.fade_in_at as f32 + 0.5) / self.frames as f32;
-                frame.iter_mut().for_each(|sample| *sample *= gain);
+                for sample in frame {
+                    *sample *= gain;
+                }
                 self.fade_in_at += 1;
             }
         }
-        let dying = frames.min(self.frames - self.tail_at);
-        let tail = &self.tail[self.tail_at * CHANNELS..(self.tail_at + dying) * CHANNELS];
-        out.iter_mut().zip(tail).for_each(|(sample, tail)| *sample += tail);
-        self.tail_at += dying;
+
+        let tail_frames = frames.min(self.frames - self.tail_at);
+        let tail = &self.tail[self.tail_at * CHANNELS..(self.tail_at + tail_frames) * CHANNELS];
+        for (sample, tail) in out.iter_mut().zip(tail) {
+            *sample += tail;
+        }
+        self.tail_at += tail_frames;
     }
 }
 
@@ -94,6 +106,7 @@ mod tests {
             fade.apply(&mut out);
             heard.extend(out);
         }
+
         assert!(heard.iter().all(|sample| (sample - 0.5).abs() < 1e-6));
     }
 
@@ -109,6 +122,7 @@ mod tests {
             fade.apply(&mut out);
             heard.extend(out.into_iter().step_by(CHANNELS));
         }
+
         assert!(heard.iter().all(|sample| (0.2..0.51).contains(sample)), "{heard:?}");
         assert!(heard.windows(2).all(|pair| (pair[1] - pair[0]).abs() < 0.01), "{heard:?}");
     }
@@ -119,6 +133,7 @@ mod tests {
         fade.fade_out(|tail| tail.fill(1.0));
         let mut out = vec![0.0; 120 * CHANNELS];
         fade.apply(&mut out);
+
         fade.fade_out(|tail| tail.fill(0.0));
         let mut after = vec![0.0; 240 * CHANNELS];
         fade.apply(&mut after);

@@ -55,9 +55,11 @@ impl SampleSource for Decoder {
     fn seek(&mut self, frame: u64) {
         Decoder::seek(self, frame);
     }
+
     fn read(&mut self, out: &mut [f32]) -> usize {
         Decoder::read(self, out)
     }
+
     fn failure(&self) -> Option<&str> {
         Decoder::failure(self)
     }

@@ -61,8 +61,8 @@ impl OpenFrames {
         Self { from: AtomicU64::new(0), until: AtomicU64::new(u64::MAX) }
     }
 
-    /// In this order, a reader never pairs a new end with an old start, which would open the gate
-    /// early.
+    /// Stores the start first, so that a reader never pairs a new end with an old start, which
+    /// would open the gate early.
     pub fn store(&self, frames: Range<u64>) {
         self.from.store(frames.start, Ordering::Relaxed);
         self.until.store(frames.end, Ordering::Release);
@@ -89,14 +89,18 @@ impl Gate {
 
     /// Scales interleaved stereo that begins at the device frame `first`.
     pub fn apply(&mut self, open: &Range<u64>, first: u64, out: &mut [f32]) {
-        let level = self.level.get_or_insert(f32::from(open.contains(&first)));
+        let initial = if open.contains(&first) { 1.0 } else { 0.0 };
+        let level = self.level.get_or_insert(initial);
         if *level == 1.0 && open.start <= first && open.end == u64::MAX {
             return;
         }
+
         for (frame, samples) in (first..).zip(out.chunks_exact_mut(2)) {
             let step = if open.contains(&frame) { self.step } else { -self.step };
             *level = (*level + step).clamp(0.0, 1.0);
-            samples.iter_mut().for_each(|sample| *sample *= *level);
+            for sample in samples {
+                *sample *= *level;
+            }
         }
     }
 }

@@ -41,6 +41,7 @@ impl RenderedBlock {
         rest.block.start = frame;
         rest.block.frames -= before as u16;
         rest.block.audio.copy_within(before * CHANNELS.., 0);
+
         self.block.frames = before as u16;
         rest
     }
@@ -56,6 +57,7 @@ impl RenderedBlock {
         if due != self.due {
             return Some(self.block.start);
         }
+
         let frames = (-self.playhead.since(until?) / self.step).ceil();
         let frame = self.block.start + frames as u64;
         (frame < self.block.end()).then_some(frame)
@@ -85,7 +87,7 @@ impl History {
         self.pieces.back()
     }
 
-    /// The piece that a device frame lies in.
+    /// The piece that contains a device frame.
     pub fn at(&self, frame: u64) -> Option<&RenderedBlock> {
         let after = self.pieces.partition_point(|piece| piece.block.end() <= frame);
         self.pieces.get(after).filter(|piece| piece.block.start <= frame)
@@ -134,6 +136,8 @@ impl TakenBack {
     pub fn sound(&self, out: &mut [f32], beyond: &[f32]) {
         out.fill(0.0);
         let samples = self.pieces.iter().flat_map(|piece| piece.block.sound()).chain(beyond);
-        out.iter_mut().zip(samples).for_each(|(to, from)| *to = *from);
+        for (to, from) in out.iter_mut().zip(samples) {
+            *to = *from;
+        }
     }
 }

@@ -15,10 +15,12 @@ struct SilentSource;
 
 impl SampleSource for SilentSource {
     fn seek(&mut self, _frame: u64) {}
+
     fn read(&mut self, out: &mut [f32]) -> usize {
         out.fill(0.0);
         out.len() / CHANNELS
     }
+
     fn failure(&self) -> Option<&str> {
         None
     }
@@ -85,9 +87,10 @@ impl Library {
         if let Some(first) = song.first_chunk {
             return self.live.here_until(self.key(song.entry), first, frame);
         }
-        match self.may_open(&song.track, now_ns) {
-            true => self.songs.here_until(&song.track, frame).min(song.frames),
-            false => frame,
+        if self.may_open(&song.track, now_ns) {
+            self.songs.here_until(&song.track, frame).min(song.frames)
+        } else {
+            frame
         }
     }
 
@@ -128,6 +131,7 @@ impl Library {
             tracing::warn!("a part of entry {id} is silence: {failure}");
             return;
         }
+
         if self.open.len() >= OPEN_MAX {
             self.open.remove(0);
         }
@@ -148,10 +152,12 @@ impl Library {
         if self.not_before.iter().any(|(failed, _)| *failed == entry.track) {
             return None;
         }
+
         let opened = self.songs.open(entry)?;
         if !self.audible {
             return Some(Box::new(SilentSource));
         }
+
         match opened {
             Ok(sound) => Some(sound),
             Err(error) => {

@@ -51,7 +51,9 @@ impl LiveChunks {
 
     /// The last chunk that is here and whose number is at most `number`.
     pub fn last_up_to(&self, key: StreamKey, number: i64) -> Option<Arc<LiveChunk>> {
-        self.held().range((key, i64::MIN)..=(key, number)).next_back().map(|(_, it)| it.clone())
+        let held = self.held();
+        let (_, chunk) = held.range((key, i64::MIN)..=(key, number)).next_back()?;
+        Some(chunk.clone())
     }
 
     /// The end of the frames that follow `frame` without a gap. Frames count from the start of the
@@ -79,7 +81,7 @@ pub(crate) struct LiveSource {
     decoder: Option<Decoder>,
     frame: u64,
     next_packet: u64,
-    /// Of the packet before `next_packet`.
+    /// The samples of the packet before `next_packet`.
     samples: Vec<f32>,
 }
 
@@ -89,14 +91,17 @@ impl LiveSource {
         Self { chunks, key, first, decoder: None, frame: 0, next_packet: 0, samples }
     }
 
-    /// A packet that is missing, damaged or of another length is silence.
+    /// Decodes the next packet into `samples`. A packet that is missing, damaged or of another
+    /// length is silence.
     fn decode_next(&mut self) {
         let number = self.first + (self.next_packet / PACKETS as u64) as i64;
         let index = (self.next_packet % PACKETS as u64) as usize;
         self.next_packet += 1;
+
         if self.decoder.is_none() {
             self.decoder = Decoder::new(Channels::Stereo, SampleRate::Hz48000).ok();
         }
+
         let chunk = self.chunks.get(self.key, number);
         let packet = chunk.as_ref().and_then(|chunk| chunk.packets.get(index));
         let frames = match (&mut self.decoder, packet) {
@@ -105,6 +110,7 @@ impl LiveSource {
             }
             _ => None,
         };
+
         if frames != Some(PACKET_FRAMES) {
             self.samples.fill(0.0);
         }
@@ -124,6 +130,7 @@ impl SampleSource for LiveSource {
             while self.next_packet <= self.frame / PACKET_FRAMES as u64 {
                 self.decode_next();
             }
+
             let rest = &self.samples[(self.frame % PACKET_FRAMES as u64) as usize * CHANNELS..];
             let count = rest.len().min(out.len() - done);
             out[done..done + count].copy_from_slice(&rest[..count]);

@@ -69,6 +69,8 @@ impl Mixer {
             self.fade_out();
             return false;
         }
+
+        // Keep the source if it already plays this song, or has it spliced in next.
         let ends = due.origin + song.length();
         let follows = self.ends == due.origin;
         if let Some(source) = &mut self.source {
@@ -83,17 +85,19 @@ impl Mixer {
                 return true;
             }
         }
+
         let seamless = follows && self.source.is_some();
         let resampler = self.resampler(song.rate);
         let upcoming = self.next.take_if(|next| seamless && next.entry == song.entry);
         // A lead-in exists only for the song that the source had looked ahead into.
-        let source = self.source.as_ref().filter(|_| upcoming.is_some());
+        let source = if upcoming.is_some() { self.source.as_ref() } else { None };
         let lead_in = source.and_then(|source| source.lead_in(&resampler));
         match lead_in {
             // The old source has already played across the seam, so it needs no fade.
             Some(_) => self.end_source(),
             None => self.fade_out(),
         }
+
         let Some(part) = upcoming.or_else(|| self.open(room, &song, playhead, now_ns)) else {
             return false;
         };
@@ -102,6 +106,7 @@ impl Mixer {
         self.source =
             Some(SplicedSource::begin(resampler, part, at, step, lead_in.unwrap_or_default()));
         self.ends = ends;
+
         // The start of a song is not faded in.
         if seamless || at < 1.0 {
             self.fade.skip_fade_in();
@@ -194,6 +199,7 @@ impl Mixer {
         Some(Part { entry: song.entry, frames: song.frames, sound, gain })
     }
 
+    /// Whether the entry's decoder is in use, for the current or the next song.
     fn plays(&self, entry: &Entry) -> bool {
         let is_next = self.next.as_ref().is_some_and(|next| next.entry == entry.id);
         let source = self.source.as_ref();
@@ -210,7 +216,11 @@ impl Mixer {
             return;
         };
         let (next, _) = Due::at(room, self.ends);
-        let Some(song) = next.sounding().filter(|_| next.origin == self.ends) else { return };
+        let Some(song) = next.sounding() else { return };
+        if next.origin != self.ends {
+            return;
+        }
+
         if let Some(entry) = room.at(self.ends).entry
             && self.library.has(&song, 0, now_ns)
             && let Some(sound) = self.library.take(&entry, now_ns)
@@ -226,6 +236,7 @@ impl Mixer {
         }
     }
 
+    /// Takes a spare resampler for songs of this rate, or creates one.
     fn resampler(&mut self, rate: u32) -> Resampler {
         match self.spare.iter().position(|spare| spare.in_rate() == rate) {
             Some(index) => self.spare.remove(index),
@@ -233,10 +244,12 @@ impl Mixer {
         }
     }
 
+    /// Ends the source without a fade, and keeps its resampler and decoders for reuse.
     fn end_source(&mut self) {
         if let Some(part) = self.next.take() {
             self.library.give_back(part.entry, part.sound);
         }
+
         let Some(source) = self.source.take() else { return };
         let (resampler, parts) = source.into_parts();
         if self.spare.len() >= SPARE_MAX {

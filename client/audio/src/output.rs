@@ -1,4 +1,4 @@
-//! Keeps a player's device open while it is needed and there.
+//! Keeps a player's device open while it is needed and available.
 //!
 //! A device that is missing is tried again until it is back. A sound card that has had nothing to
 //! play for a while is released, so that an amplifier can go to standby, and is opened again when a
@@ -34,7 +34,7 @@ pub(super) struct Output {
     world: World,
     pub config: PlayerConfig,
     state: State,
-    /// When a song was last due on this output. All times are of CLOCK_MONOTONIC.
+    /// When a song was last due on this output. All times are on CLOCK_MONOTONIC.
     needed_ns: i64,
     /// When an open device counts as hung, unless it asks for audio.
     hangs_at_ns: i64,
@@ -47,8 +47,8 @@ enum State {
 }
 
 impl Output {
-    /// Opens the device, and returns its ring. If it `waits`, a device that may still come is no
-    /// error, and there is no ring.
+    /// Opens the device, and returns its ring. With `waits`, a missing device that may still appear
+    /// is not an error, and there is no ring.
     pub fn open(
         world: World,
         mut config: PlayerConfig,
@@ -59,11 +59,12 @@ impl Output {
         let now = world.clock.mono_ns();
         let (state, ring) = match opened {
             Ok((device, ring)) => (State::Open(Box::new(device)), Some(ring)),
-            Err(error) if waits && may_pass(&error) => {
+            Err(error) if waits && is_transient(&error) => {
                 (State::Missing { trouble: error.to_string(), retry_ns: now + RETRY_NS_MIN }, None)
             }
             Err(error) => return Err(error),
         };
+
         Ok((
             Self { world, config, state, needed_ns: now, hangs_at_ns: now + STARTS_WITHIN_NS },
             ring,
@@ -107,6 +108,7 @@ impl Output {
             renderer.observe(stamp, device.raw_ns(stamp.at_ns, clocks));
             self.hangs_at_ns = now + HANGS_AFTER_NS;
         }
+
         let hangs = device.is_real() && now > self.hangs_at_ns;
         if let Some(why) = device.lost().or(hangs.then_some("the device stopped accepting audio")) {
             tracing::warn!("{}: {why}; trying again", device.name);
@@ -125,6 +127,7 @@ impl Output {
         if is_needed {
             self.needed_ns = now;
         }
+
         match &self.state {
             State::Open(device) if now - self.needed_ns >= RELEASE_AFTER_NS => {
                 tracing::info!("{}: released until there is something to play", device.name);
@@ -160,7 +163,7 @@ impl Output {
 
 /// Whether the error can end without a change of the settings, when a device or a sound server
 /// appears.
-fn may_pass(error: &AudioError) -> bool {
+fn is_transient(error: &AudioError) -> bool {
     match error {
         AudioError::NoDevice
         | AudioError::UnknownDevice(_)

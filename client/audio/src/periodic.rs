@@ -22,8 +22,13 @@ pub fn begin(
         if std::mem::take(&mut is_first) && urgent {
             priority::raise_or_log();
         }
+
         let turned = catch_unwind(AssertUnwindSafe(&mut turn));
-        turned.map_err(|_| on_panic()).ok()
+        if turned.is_err() {
+            on_panic();
+        }
+        turned.ok()
     };
+
     world.paced(name, turn).map_err(AudioError::Thread)
 }

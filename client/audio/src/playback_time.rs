@@ -84,20 +84,24 @@ impl PlaybackTime {
         origin_ns - self.origins_ns.iter().copied().fold(origin_ns, i64::min)
     }
 
+    /// Updates the regression with this callback, and returns the weight of the timestamp's age,
+    /// from 0 to 1.
     fn weight(&mut self, now: Callback) -> f64 {
         let Some(last) = self.last.replace(now) else { return 0.0 };
+
         let clipped = |ns: i64| (ns as f64).clamp(-CHANGE_NS_MAX, CHANGE_NS_MAX);
         let passed_ns = now.raw_ns - last.raw_ns;
         let older = clipped(passed_ns - (now.timestamp_ns - last.timestamp_ns));
         let later = clipped(passed_ns + now.delay_ns - last.delay_ns - last.length_ns);
+
         self.covariance = self.covariance * DECAY + older * later;
         self.variance = self.variance * DECAY + older * older;
         (self.covariance / self.variance.max(1.0)).clamp(0.0, 1.0)
     }
 
-    /// cpal does not say which clock a device stamps by, and NTP slews one against the other. The
-    /// smaller age errs towards a late result, which `DeviceClock` tolerates better than an early
-    /// one.
+    /// The age of the callback's timestamp. cpal does not say which clock a device stamps by, and
+    /// NTP slews one against the other, so both are tried. The smaller age errs towards a late
+    /// result, which `DeviceClock` tolerates better than an early one.
     fn age_ns(&mut self, now: Callback) -> i64 {
         let mut age_ns = i64::MAX;
         for (recent, clock_ns) in self.offsets_ns.iter_mut().zip([now.raw_ns, now.mono_ns]) {
@@ -140,6 +144,7 @@ mod tests {
         let step = f64::from(card.step_ms) * 1e6;
         let speed = 1.0 + card.ppm * 1e-6;
         let mut worst: f64 = 0.0;
+
         for period in 2..2800 {
             // These times are on the card's clock.
             let sounds = period as f64 * PERIOD_NS;
@@ -156,6 +161,7 @@ mod tests {
                 delay_ns: (sounds - if card.delay_runs_on { now } else { stepped }) as i64,
                 length_ns: PERIOD_NS as i64,
             });
+
             assert!(clock.observe(period * PERIOD, raw_ns), "{card:?}, period {period}");
             if sounds > 10e9 {
                 worst = worst.max((clock.raw_at(period * PERIOD) as f64 - sounds / speed).abs());

@@ -60,8 +60,8 @@ impl Player {
         Self::begin(world, config, inputs, false)
     }
 
-    /// Like [`Player::start`], but an output that is not there yet is only
-    /// [`PlayerStatus::trouble`], and plays once it is.
+    /// Like [`Player::start`], but a missing output is only reported in [`PlayerStatus::trouble`],
+    /// and plays once it appears.
     #[doc(hidden)]
     pub fn start_or_wait(
         world: &World,
@@ -90,11 +90,13 @@ impl Player {
             output_id: Mutex::default(),
             live: Arc::default(),
         });
+
         let urgent = config.urgent;
         let start = || Playing::start(world.clone(), config, inputs, shared.clone(), waits);
         // A sound system can fail in many ways, and some of them are panics.
         let started = catch_unwind(AssertUnwindSafe(start));
         let mut playing = started.unwrap_or(Err(AudioError::Broke))?;
+
         let panic_shared = shared.clone();
         let on_panic = move || {
             tracing::error!(
@@ -198,6 +200,7 @@ impl Player {
     }
 }
 
+/// The state of the player's thread.
 struct Playing {
     world: World,
     inputs: PlayerInputs,
@@ -225,8 +228,10 @@ impl Playing {
         let is_audible = config.output != OutputSpec::None;
         let mut library = Library::new(inputs.songs.clone(), is_audible, config.normalizes);
         library.live = shared.live.clone();
+
         let (output, writer) = Output::open(world.clone(), config, shared.gain(), waits)?;
         shared.status().trouble = output.trouble().map(str::to_owned);
+
         let renderer = if let Some((device, writer)) = output.device().zip(writer) {
             shared.output_id().clone_from(&device.id);
             let trim_ns = shared.trim_ns(&output.config.trims, &device.id);
@@ -237,6 +242,7 @@ impl Playing {
             renderer.detach(Absence::Missing);
             renderer
         };
+
         let now = world.clock.mono_ns();
         Ok(Self {
             clocks: ClockPair::new(world.clock.as_ref(), || world.clock.raw_ns()),
@@ -262,10 +268,12 @@ impl Playing {
             self.clocks.update(machine, || machine.raw_ns());
             self.clocks_read_ns = now;
         }
+
         if now - self.turned_ns > STALL_NS {
             self.output.extend_timeout(now);
         }
         self.turned_ns = now;
+
         self.output.poll(&mut self.renderer, &self.clocks, now);
         self.renderer.set_gain(self.shared.gain());
         self.renderer.set_channel(self.shared.channel());
@@ -274,6 +282,7 @@ impl Playing {
             self.shared.has_opened.store(true, Ordering::Relaxed);
             self.renderer.set_trim(self.shared.trim_ns(&self.output.config.trims, &device.id));
         }
+
         // Take the changes before loading the room, so that the room contains them all.
         let changes = std::mem::take(&mut *self.shared.changes());
         let room = self.inputs.room.load_full();
@@ -282,10 +291,12 @@ impl Playing {
         self.renderer.window = *self.shared.window();
         // After a suspend, silence is better than a wrong position until the time is known again.
         let view = view.filter(|view| view.holds(self.world.clock.as_ref()));
+
         let has_more = self.renderer.advance(room, view, now, self.clocks.other(now));
         self.measure(changes, now);
         let reach_ns = self.meter.response().reach_ns.unwrap_or(0);
         self.output.follow(&mut self.renderer, self.shared.gain(), reach_ns);
+
         self.publish();
         match self.traced.state {
             _ if self.output.device().is_none() => TURN_EVERY,
@@ -303,8 +314,11 @@ impl Playing {
         let expected = |absence: Absence| shared_now + Flicks::from_nanos(absence.reach_ns());
         let reach = self.renderer.reach().or(self.renderer.absence.map(expected));
         self.meter.update_reach(reach, shared_now, now);
+
         if let Some(reach) = reach {
-            changes.into_iter().for_each(|stamp| self.meter.record_change(stamp, reach, now));
+            for stamp in changes {
+                self.meter.record_change(stamp, reach, now);
+            }
         }
     }
 
@@ -319,6 +333,7 @@ impl Playing {
                 self.publish_report(report, then);
             }
         }
+
         self.publish_missed(now);
         let report = self.renderer.report(now, &self.clocks);
         if now - self.traced_ns >= TRACE_EVERY_NS || report.differs_from(&self.traced) {
@@ -349,6 +364,7 @@ impl Playing {
             };
             trace.write(&report, &context);
         }
+
         *self.shared.status() = PlayerStatus {
             state: report.state,
             entry: report.song.map(|song| song.entry),
@@ -369,6 +385,7 @@ impl Playing {
             device: self.output.name().to_owned(),
             trouble: self.output.trouble().map(str::to_owned),
         };
+
         self.traced = report;
         self.traced_ns = at;
     }

@@ -28,12 +28,14 @@ pub(super) fn host(id: cpal::HostId) -> Result<Arc<cpal::Host>, cpal::Error> {
     if let Some(host) = connection.as_ref().filter(|host| host.devices().is_ok()) {
         return Ok(host.clone());
     }
+
     let host = cpal::host_from_id(id).map_err(|error| {
         // Unlike libpulse, the client library neither creates a cookie nor looks in
         // XDG_CONFIG_HOME.
         let advice = "check that `pactl info` works, and set PULSE_COOKIE if the cookie is not ~/.config/pulse/cookie";
         cpal::Error::with_message(error.kind(), format!("{error}; {advice}"))
     })?;
+
     host.devices().map(drop)?;
     Ok(connection.insert(Arc::new(host)).clone())
 }
@@ -44,7 +46,7 @@ pub(super) struct Wanted<'a> {
     pub device: &'a cpal::Device,
     /// The display name.
     pub name: &'a str,
-    /// Otherwise it is the default output.
+    /// Whether the user named the output. Otherwise it is the default output.
     pub is_named: bool,
     pub is_host_named: bool,
 }
@@ -69,19 +71,21 @@ impl Plugin {
             let setting = |key: &str| definitions.get(&format!("{path}.{key}"));
             // Debian's definition has `$DEVICE`, an argument that is empty by default.
             let given = |key: &str| {
-                setting(key).filter(|it| !it.is_empty() && !it.starts_with('$')).cloned()
+                setting(key).filter(|value| !value.is_empty() && !value.starts_with('$')).cloned()
             };
             let table = format!("{path}.ttable");
             let remixes = setting("slave.channels").is_some()
                 || definitions.keys().any(|key| key.starts_with(&table));
+
             let next = match setting("type").map(String::as_str) {
                 Some("pulse") => {
                     return Some(Self { server: given("server"), sink: given("device") });
                 }
-                // A number is no sink's name: -1 means the default, and others are ids of
+                // A number is not a sink's name: -1 means the default, and others are ids of
                 // PipeWire's own protocol.
                 Some("pipewire") if given("server").is_none() && setting("channels").is_none() => {
-                    let sink = given("playback_node").filter(|it| it.parse::<i64>().is_err())?;
+                    let sink =
+                        given("playback_node").filter(|node| node.parse::<i64>().is_err())?;
                     return Some(Self { server: None, sink: Some(sink) });
                 }
                 Some("plug") if !remixes => format!("{path}.slave.pcm"),
@@ -121,12 +125,15 @@ impl OutlierFilter {
         self.origins_ns[0] = at_ns - played_ns;
         self.played_ns += length_ns;
         self.callbacks = self.callbacks.saturating_add(1);
+
         let count = self.callbacks.saturating_sub(FILLING_CALLBACKS).clamp(1, WINDOW);
         let mut recent = self.origins_ns;
         // With three or more samples, skip at least the lowest, so that one early time never
         // decides.
-        let rank = (count / 8).max(usize::from(count >= 3));
-        *recent[..count].select_nth_unstable(rank).1 + played_ns
+        let rank_min = if count >= 3 { 1 } else { 0 };
+        let rank = (count / 8).max(rank_min);
+        let (_, origin_ns, _) = recent[..count].select_nth_unstable(rank);
+        *origin_ns + played_ns
     }
 }
 
@@ -153,6 +160,7 @@ impl SlewLimiter {
         if self.callbacks > 2 * FILLING_CALLBACKS && shift_ns.abs() <= SLEWED_NS_MAX {
             at_ns = self.expected_ns + shift_ns.clamp(-max_ns, max_ns);
         }
+
         self.expected_ns = at_ns + length_ns;
         self.callbacks = self.callbacks.saturating_add(1);
         at_ns
@@ -189,6 +197,7 @@ mod tests {
         ];
         let definitions =
             BTreeMap::from(definitions.map(|(key, value)| (key.into(), value.into())));
+
         let sink_of = |pcm: &str| Plugin::find(&definitions, pcm).map(|plugin| plugin.sink);
         for pcm in ["pulse", "default", "duplex"] {
             assert_eq!(sink_of(pcm), Some(None), "{pcm}");

@@ -148,6 +148,7 @@ impl Renderer {
         self.silence.detach();
         self.mixer.set_rate(rate);
         self.history.clear();
+
         self.clock = DeviceClock::new(rate, settle);
         self.ring = ring;
         self.rate = rate;
@@ -155,10 +156,12 @@ impl Renderer {
         self.sounding = 0;
         self.period = 0;
         self.controller = Controller::default();
+
         self.missing_before += self.missing;
         self.xruns = 0;
         self.moves = 0;
         self.missing = 0;
+
         self.started = false;
         self.aligned = false;
         self.since_underrun = UNDERRUN_OVER_AFTER;
@@ -191,21 +194,24 @@ impl Renderer {
         self.meter_silence(stamp, raw_ns);
         let missing = self.ring.missing();
         let ran_out = stamp.xruns != self.xruns;
-        let goes_elsewhere = stamp.moves != self.moves;
+        let has_new_output = stamp.moves != self.moves;
         let whole = missing == self.missing && !ran_out;
+
         self.missing = missing;
         self.xruns = stamp.xruns;
         self.moves = stamp.moves;
         self.device_next = stamp.frame + u64::from(stamp.frames);
         self.period = self.period.max(u64::from(stamp.frames));
-        if ran_out || goes_elsewhere {
+
+        if ran_out || has_new_output {
             self.clock.restart();
         }
-        let moved = !self.clock.observe(stamp.frame, raw_ns);
-        self.count_underrun(whole && !moved);
-        if ran_out || moved || goes_elsewhere {
+        let has_shifted = !self.clock.observe(stamp.frame, raw_ns);
+        self.count_underrun(whole && !has_shifted);
+        if ran_out || has_shifted || has_new_output {
             self.stop();
         }
+
         if self.started && self.device_next > self.first {
             self.ring.set_feeding(true);
         }
@@ -232,16 +238,22 @@ impl Renderer {
         self.room = room.or(self.room.take());
         self.known_map = view.as_ref().map(|view| view.map).or(self.known_map);
         self.view = view;
+
         let (Some(room), Some(view)) = (self.room.clone(), self.view.clone()) else { return false };
         self.mixer.library.epoch = view.epoch;
         if !self.clock.ready() || self.period == 0 {
             return false;
         }
+
         self.sounding = u64::try_from(self.clock.frame_at(raw_ns)).unwrap_or(0);
         let Window { from, until } = self.window;
         self.ring.set_open(self.frame_at(&view, from)..self.frame_at(&view, until));
         self.start_or_catch_up();
-        self.absence = self.absence.filter(|_| self.sounding < self.first);
+        if self.sounding >= self.first {
+            // The device has reached the audio that was rendered for it.
+            self.absence = None;
+        }
+
         let has_more = self.revise(&room, &view, now_ns);
         let goal = self.taken() + self.frames_in(LEAD_MS);
         while !has_more && self.written < goal && self.ring.has_room(self.written) {
@@ -250,6 +262,7 @@ impl Renderer {
             self.history.push(piece);
         }
         self.history.forget_before(self.device_next.saturating_sub(self.frames_in(REMEMBER_MS)));
+
         if now_ns - self.prepared_ns > PREPARE_EVERY_NS {
             self.prepared_ns = now_ns;
             self.mixer.prepare(&room, self.playhead, now_ns);
@@ -260,7 +273,10 @@ impl Renderer {
     /// The earliest shared time at which a change that arrives now can be heard. `None` while
     /// nothing is rendered.
     pub fn reach(&self) -> Option<SharedTime> {
-        let view = self.view.as_ref().filter(|_| self.started)?;
+        if !self.started {
+            return None;
+        }
+        let view = self.view.as_ref()?;
         Some(self.shared_at(view, self.reachable()))
     }
 
@@ -284,8 +300,8 @@ impl Renderer {
         FLICKS_PER_SECOND as f64 / f64::from(self.rate)
     }
 
-    /// The state while the audio for `due` is missing. Live sound begins a delay after its start,
-    /// which is no dropout.
+    /// The state while the audio for `due` is missing. Live sound arrives some time after it
+    /// starts, and that wait is not a dropout.
     pub(super) fn lacking(&self, due: &Due) -> PlayerState {
         let has_begun = self.sounded && (!due.is_live() || self.last_sounded == Some(*due));
         if has_begun { PlayerState::Starved } else { PlayerState::Joining }
@@ -315,8 +331,11 @@ impl Renderer {
             self.since_underrun = self.since_underrun.saturating_add(1);
             return;
         }
+
         // Missing frames in consecutive callbacks count as one underrun.
-        self.underruns += u64::from(self.since_underrun >= UNDERRUN_OVER_AFTER);
+        if self.since_underrun >= UNDERRUN_OVER_AFTER {
+            self.underruns += 1;
+        }
         self.since_underrun = 0;
     }
 
@@ -352,9 +371,11 @@ impl Renderer {
         if self.started && self.written >= self.taken() {
             return;
         }
+
         self.mixer.stop();
         self.history.clear();
         self.aligned = false;
+
         self.written = self.reachable();
         self.first = self.written;
         self.ring.set_feeding(false);

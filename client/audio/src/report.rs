@@ -53,6 +53,7 @@ impl Renderer {
         if !self.clock.ready() {
             return Vec::new();
         }
+
         let key =
             |piece: &RenderedBlock| (piece.state, piece.due.song, piece.due.origin, piece.quality);
         let pieces = self.history.from(0);
@@ -73,12 +74,14 @@ impl Renderer {
         let (Some(room), Some(view)) = (&self.room, &self.view) else { return silent };
         let shared_ns = Some(view.map.at(now_raw_ns + self.trim_ns).as_nanos());
         let silent = Report { shared_ns, ..silent };
+
         if let Some(absence) = self.absence {
             return self.scheduled(silent, room, view.map.at(now_raw_ns + self.trim_ns), absence);
         }
         if !self.clock.ready() {
             return silent;
         }
+
         let frame = self.clock.frame_at(now_raw_ns);
         let piece = u64::try_from(frame)
             .ok()
@@ -92,6 +95,7 @@ impl Renderer {
                 ..silent
             };
         };
+
         let playhead = piece.playhead_at(frame);
         let report = Report {
             state: piece.state,
@@ -131,12 +135,14 @@ impl Renderer {
         let begun = position.floor().max(0.0);
         let report = Report { frame: begun as u64, ..report };
         let Some(song) = piece.due.sounding() else { return report };
+
         // How long ago the song's frame began, in device frames and then in ns.
         let ago_frames = (position - begun) / (piece.step * song.frames_per_flick());
         let ago_ns = (ago_frames * 1e9 / f64::from(self.rate)).round() as i64;
         let raw_ns = self.clock.raw_at(frame) - ago_ns;
         let shared = view.map.at(raw_ns + self.trim_ns);
         let due = piece.due.origin + Flicks::from_frames(begun as u64, song.rate);
+
         Report {
             mono_ns: clocks.mono(raw_ns),
             shared_ns: Some(shared.as_nanos()),
@@ -151,10 +157,12 @@ impl Renderer {
         else {
             return 0;
         };
+
         let now_ns = report.mono_ns;
         let library = &self.mixer.library;
         let until = library.here_until(&song, report.frame, now_ns);
         let mut flicks = until.saturating_sub(report.frame) as f64 / song.frames_per_flick();
+
         let now = SharedTime(Flicks::from_nanos(shared_ns - report.error_ns).0);
         let mut whole = until >= song.frames;
         for (_, entry) in room.next_after(now, SONGS_AHEAD) {

@@ -56,7 +56,7 @@ impl Resampler {
         self.filter.taps() as u64 / 2
     }
 
-    /// Restarts so that the next output frame lies exactly at `at`, if it is rendered with `step`.
+    /// Restarts so that the next output frame is exactly at `at`, if it is rendered with `step`.
     /// Positions count from the input's first frame, which is [`Resampler::preroll`] frames before
     /// the whole part of `at`.
     pub fn begin(&mut self, at: f64, step: f64) {
@@ -75,6 +75,7 @@ impl Resampler {
     pub fn run(&mut self, out: &mut [f32], step: f64, input: &mut dyn Input) {
         let frames = (out.len() / CHANNELS) as f64;
         self.buffer_input(self.last + step, self.last + frames * step, input);
+
         for (n, frame) in out.chunks_exact_mut(CHANNELS).enumerate() {
             let at = self.last + (n + 1) as f64 * step;
             let first = (self.first_input_frame(at) - self.from) as usize;
@@ -98,6 +99,7 @@ impl Resampler {
         self.left.drain(..past as usize);
         self.right.drain(..past as usize);
         self.from += past;
+
         let end = self.first_input_frame(until) + self.filter.taps() as i64;
         let more = (end - self.from - self.left.len() as i64).max(0) as usize;
         self.fed.resize(more * CHANNELS, 0.0);

@@ -46,6 +46,7 @@ impl ResponseMeter {
         // and decays slowly.
         let faded = self.response.reach_ns.map(|before| before - before / 64);
         self.response.reach_ns = reach_ns.map(|ns| ns.max(faded.unwrap_or(0)));
+
         if now_ns - self.at_ns > REPORTED_WITHIN_NS {
             self.response.need_ns = None;
         }
@@ -57,6 +58,7 @@ impl ResponseMeter {
         if !(0..HELD_UP_NS).contains(&need_ns) {
             return;
         }
+
         self.response.changes += 1;
         if self.response.need_ns.is_none_or(|before| before <= need_ns) {
             self.response.need_ns = Some(need_ns);
@@ -85,6 +87,7 @@ mod tests {
             meter.record_change(at(stamp), at(reach), reach * MS);
             meter.response()
         };
+
         assert_eq!(change(10_000, 10_050).need_ns, Some(50 * MS));
         assert_eq!(change(10_100, 10_170).need_ns, Some(70 * MS));
         let third = change(10_200, 10_240);
@@ -101,6 +104,7 @@ mod tests {
             meter.update_reach(reach_ms.map(at), at(0), 0);
             meter.response().reach_ns
         };
+
         assert_eq!(update_reach(None), None);
         assert_eq!(update_reach(Some(20)), Some(20 * MS));
         assert_eq!(update_reach(Some(40)), Some(40 * MS));

@@ -99,8 +99,8 @@ struct Shared {
 
 /// A circular buffer with one slot for each device frame.
 struct Bank {
-    /// Frame `n` lies at `n` modulo the length, a power of two: the bits of its left and of its
-    /// right sample, or [`NOTHING`].
+    /// Frame `n` is stored at `n` modulo the length, a power of two: the bits of its left and of
+    /// its right sample, or [`NOTHING`].
     frames: Box<[AtomicU64]>,
     /// One past the last frame that was written.
     until: AtomicU64,
@@ -151,6 +151,7 @@ pub fn ring(rate: u32, gain: f32) -> (RingWriter, RingReader) {
         channel: AtomicUsize::default(),
         open: OpenFrames::all(),
     });
+
     let writer = RingWriter { stamps, shared: Arc::clone(&shared), bank: 0 };
     let gain_step = 1.0 / (GAIN_RAMP_S * rate as f32);
     let gate = Gate::new(rate);
@@ -217,16 +218,21 @@ impl RingWriter {
         let Some(from) = blocks.clone().next().map(|block| block.start) else { return true };
         let old = &self.shared.banks[self.bank];
         let new = &self.shared.banks[1 - self.bank];
+
+        // Copy the old audio that is still to be played, and append the new audio.
         let old_until = old.until.load(Ordering::Relaxed);
         for frame in self.claimed()..from {
             new.slot(frame).store(old.read(frame, old_until), Ordering::Relaxed);
         }
+
         let mut until = from;
         for block in blocks {
             new.write(block);
             until = block.end();
         }
         new.until.store(until, Ordering::Release);
+
+        // Swap the banks by flipping bit 0 of `claimed`.
         let change = |claimed: u64| (even_late || claimed >> 1 <= from).then_some(claimed ^ 1);
         let changed =
             self.shared.claimed.fetch_update(Ordering::AcqRel, Ordering::Acquire, change).is_ok();
@@ -302,18 +308,20 @@ impl RingReader {
     pub fn stamp(&mut self, frames: usize, at_ns: i64) {
         let xruns = self.shared.xruns.load(Ordering::Relaxed);
         let moves = self.shared.moves.load(Ordering::Relaxed);
-        // A full queue means that the renderer has been stalled for a long time. It can do without
-        // these stamps.
         let frame = self.next;
         let frames = frames as u32;
+
+        // A full queue means that the renderer has been stalled for a long time. It can do without
+        // these stamps.
         let _ = self.stamps.push(Stamp { frame, frames, at_ns, xruns, empty: self.empty, moves });
     }
 
-    /// Fills interleaved stereo, with silence where nothing is there.
+    /// Fills `out` with interleaved stereo, and with silence where no audio was rendered.
     pub fn fill(&mut self, out: &mut [f32]) {
         let bank = self.claim((out.len() / CHANNELS) as u64);
         let bank = &self.shared.banks[bank];
         let until = bank.until.load(Ordering::Acquire);
+
         let first = self.next;
         let mut missing = 0;
         for sound in out.chunks_exact_mut(CHANNELS) {
@@ -328,6 +336,7 @@ impl RingReader {
             self.next += 1;
         }
         self.miss(missing);
+
         if missing < self.next - first {
             self.gate.apply(&self.shared.open.load(), first, out);
         }
@@ -351,13 +360,18 @@ impl RingReader {
         let wanted = f32::from_bits(self.shared.gain.load(Ordering::Relaxed));
         if self.gain == wanted {
             if wanted != 1.0 {
-                out.iter_mut().for_each(|sample| *sample *= wanted);
+                for sample in out {
+                    *sample *= wanted;
+                }
             }
             return;
         }
+
         for frame in out.chunks_exact_mut(CHANNELS) {
             self.gain += (wanted - self.gain).clamp(-self.gain_step, self.gain_step);
-            frame.iter_mut().for_each(|sample| *sample *= self.gain);
+            for sample in frame {
+                *sample *= self.gain;
+            }
         }
     }
 }

@@ -22,8 +22,8 @@ pub struct Seam {
 
 impl Seam {
     /// Joins a song that `ends` with these frames and one that `begins` with those. The last frame
-    /// of `ends` lies one frame period before the seam, and the first of `begins` lies on it. Rates
-    /// are in Hz.
+    /// of `ends` is one frame period before the seam, and the first of `begins` is on it. Rates are
+    /// in Hz.
     pub fn new(
         ends: &VecDeque<Frame>,
         ending_rate: u32,
@@ -60,6 +60,7 @@ impl Seam {
         if !is_known {
             return [0.0; 2];
         }
+
         let mut sum = [0.0; 2];
         for (n, (at, frame)) in around.iter().enumerate() {
             let others = around.iter().enumerate().filter(|(other, _)| *other != n);
@@ -82,10 +83,11 @@ mod tests {
     }
 
     #[test]
-    fn a_tone_goes_on_over_the_seam_at_both_rates() {
+    fn a_tone_continues_across_the_seam_at_both_rates() {
         let ends = (1..=60).rev().map(|n| tone(-f64::from(n) / 44_100.0)).collect();
         let begins: Vec<Frame> = (0..120).map(|n| tone(f64::from(n) / 96_000.0)).collect();
         let seam = Seam::new(&ends, 44_100, &begins, 96_000);
+
         for n in 0..50 {
             let off = seam.beyond(n)[0] - tone(n as f64 / 44_100.0)[0];
             assert!(off.abs() < 1e-4, "{n}: {off}");
@@ -97,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_known_is_silent() {
+    fn frames_outside_the_known_points_are_silent() {
         let seam = Seam::new(&VecDeque::from([[1.0; 2]; 4]), 8_000, &[[1.0; 2]; 4], 192_000);
         assert_eq!(seam.beyond(1), [0.0; 2]);
         assert_eq!(seam.ahead(200).filter(|frame| *frame == [0.0; 2]).count(), 200 - 96);

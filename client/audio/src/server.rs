@@ -51,11 +51,13 @@ impl ServerStream {
             }
             Err(error) => return Err(failed(error)),
         };
+
         let socket = connection.socket().map_err(|error| failed(error.into()))?;
         let sink = route.sink.as_deref().map(CString::new).transpose();
         let sink = sink.map_err(|_| failed(ProtocolError::ServerError(PulseError::NoEntity)))?;
         let (writer, reader) = ring(RATE, gain);
         let mut feeder = Feeder::start(machine, connection, sink, reader).map_err(failed)?;
+
         let stream = Self { socket, has_ended: Arc::default() };
         let has_ended = stream.has_ended.clone();
         let feed = move || {
@@ -87,6 +89,7 @@ impl Drop for ServerStream {
     }
 }
 
+/// Converts an error from the server into one for the user.
 fn explain(error: ProtocolError, device: &str, sink: Option<&str>) -> AudioError {
     match error {
         ProtocolError::ServerError(PulseError::NoEntity) => {

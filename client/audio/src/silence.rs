@@ -72,6 +72,8 @@ impl SilenceMeter {
             Some(last) => (last.frame..stamp.frame, last),
             None => (0..0, stamp),
         };
+
+        // Classify what was rendered for the frames between the two stamps.
         let mut sounding = 0;
         let mut starved = 0;
         for piece in history.from(window.start).take_while(|piece| piece.block.start < window.end) {
@@ -83,6 +85,8 @@ impl SilenceMeter {
                 PlayerState::Joining | PlayerState::Paused | PlayerState::Ended => {}
             }
         }
+
+        // Find the time that the device skipped.
         let in_ns = |frames: u64| (frames as f64 * 1e9 / f64::from(rate)) as i64;
         let length_ns = in_ns(window.end - window.start);
         // A move to another output shifts the stamps, which does not count as a gap.
@@ -90,6 +94,8 @@ impl SilenceMeter {
             if stamp.moves == last.moves { raw_ns - before.raw_ns - length_ns } else { 0 };
         let ran_out = stamp.xruns != last.xruns;
         let skipped_ns = if ran_out || late_ns > STAMPS_JITTER_NS { late_ns.max(0) } else { 0 };
+
+        // Frames without audio count only if a song was due.
         let empty = stamp.empty.saturating_sub(last.empty).min(window.end - window.start);
         let unfed_ns = in_ns(empty) + skipped_ns;
         let unfed_ns = if unfed_ns > 0 && is_due(before.raw_ns) { unfed_ns } else { 0 };
@@ -98,7 +104,9 @@ impl SilenceMeter {
 
     fn count(&mut self, silent_ns: i64, sounds: bool) {
         if self.heard && silent_ns > 0 {
-            self.silence.times += u64::from(!self.is_silent);
+            if !self.is_silent {
+                self.silence.times += 1;
+            }
             self.silence.total_ns += silent_ns;
         }
         self.is_silent = silent_ns > 0;

@@ -50,6 +50,7 @@ impl OutputSpec {
             "virtual" => return Ok(Self::Virtual(VirtualSpec::default())),
             _ => {}
         }
+
         if let Some(file) = given.strip_prefix("wav:") {
             return match file {
                 "" => Err(invalid("the file's name is missing".into())),
@@ -59,6 +60,7 @@ impl OutputSpec {
                 }
             };
         }
+
         match given.strip_prefix("virtual:").or_else(|| given.strip_prefix("virtual,")) {
             Some(options) => parse_virtual(options).map(Self::Virtual).map_err(invalid),
             None => Ok(Self::Device(Some(given.to_owned()))),
@@ -78,6 +80,7 @@ fn parse_virtual(options: &str) -> Result<VirtualSpec, String> {
             spec.wav = Some(expanded(file.into())?);
             break;
         }
+
         let (option, after) = rest.split_once(',').unwrap_or((rest, ""));
         let Some(ppm) = option.strip_prefix("drift=") else {
             return Err(format!("'{option}' is neither drift=PPM nor wav=FILE"));
@@ -94,6 +97,7 @@ fn parse_virtual(options: &str) -> Result<VirtualSpec, String> {
 
 impl FromStr for OutputSpec {
     type Err = InvalidOutput;
+
     fn from_str(given: &str) -> Result<Self, InvalidOutput> {
         Self::parse(given)
     }

@@ -67,6 +67,7 @@ impl SplicedSource {
         let preroll = resampler.preroll() as i64;
         let first = at.floor() as i64 - preroll;
         part.sound.seek(first.max(0) as u64);
+
         let input = SplicedInput {
             rate: resampler.in_rate(),
             parts: VecDeque::from([(-first, part)]),
@@ -127,6 +128,7 @@ impl SplicedSource {
         let reach = self.resampler.preroll() as f64 / f64::from(self.rate());
         let frames = (reach * f64::from(rate)).ceil() as usize + MARGIN;
         let mut begins = vec![0.0; frames * CHANNELS];
+
         part.sound.seek(0);
         let read = part.sound.read(&mut begins);
         let begins = begins.chunks_exact(CHANNELS).take(read);
@@ -187,12 +189,15 @@ impl Input for SplicedInput {
             let samples = |from: i64, count: i64| {
                 from as usize * CHANNELS..(from + count) as usize * CHANNELS
             };
+
             let playing =
                 self.parts.iter_mut().find(|(start, part)| at < start + part.frames as i64);
             let Some((start, part)) = playing else {
                 self.fill_after_end(&mut out[samples(done, left)], at);
                 break;
             };
+
+            // Before the first song, the input is silence and then the lead-in.
             if at < *start {
                 let silent = left.min(*start - at);
                 let lead_in = &self.lead_in;
@@ -206,11 +211,16 @@ impl Input for SplicedInput {
                 done += silent;
                 continue;
             }
+
             let wanted = left.min(*start + part.frames as i64 - at);
             let read = part.sound.read(&mut out[samples(done, wanted)]) as i64;
-            out[samples(done, read)].iter_mut().for_each(|sample| *sample *= part.gain);
+            for sample in &mut out[samples(done, read)] {
+                *sample *= part.gain;
+            }
             // A song that ends early is silent to its committed end.
             out[samples(done + read, wanted - read)].fill(0.0);
+
+            // Keep the latest frames for the seam to the next song.
             let fed = &out[samples(done, wanted)];
             let fed = &fed[fed.len().saturating_sub(RECENT * CHANNELS)..];
             let over = (self.recent.len() + fed.len() / CHANNELS).saturating_sub(RECENT);
@@ -218,6 +228,7 @@ impl Input for SplicedInput {
             self.recent.extend(fed.chunks_exact(CHANNELS).map(|frame| [frame[0], frame[1]]));
             done += wanted;
         }
+
         self.fed += frames;
     }
 }

@@ -84,6 +84,7 @@ impl Trace {
     pub fn create(path: &Path) -> Result<Self, AudioError> {
         let file = File::create(path)
             .map_err(|source| AudioError::File { path: path.to_owned(), source })?;
+
         let (lines, waiting) = sync_channel(WAITING_MAX);
         let writer = std::thread::Builder::new()
             .name("jam-trace".into())
@@ -129,6 +130,7 @@ impl Trace {
             stamp_sigma_ns: context.device.stamp_sigma_ns() as i64,
             coarse_stamps: context.device.is_coarse(),
         };
+
         let Some(lines) = &self.lines else { return };
         if let Err(TrySendError::Full(_)) = lines.try_send(line) {
             self.lost += 1;

@@ -28,14 +28,15 @@ impl Trims {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Self::default()),
             read => read?,
         };
+
         let trims: BTreeMap<String, f64> = serde_json::from_slice(&text)?;
-        match trims.values().all(|ms| ms.abs() <= TRIM_MS_MAX) {
-            true => Ok(Self(trims)),
-            false => Err(io::Error::new(
+        if !trims.values().all(|ms| ms.abs() <= TRIM_MS_MAX) {
+            return Err(io::Error::new(
                 io::ErrorKind::InvalidData,
                 format!("a trim is more than {TRIM_MS_MAX} ms"),
-            )),
+            ));
         }
+        Ok(Self(trims))
     }
 
     /// Replaces the file atomically.
@@ -46,6 +47,7 @@ impl Trims {
         if let Some(folder) = path.parent() {
             fs::create_dir_all(folder)?;
         }
+
         let part = path.with_extension(format!("{}.part", std::process::id()));
         let written = fs::write(&part, serde_json::to_vec_pretty(&self.0)?)
             .and_then(|()| fs::rename(&part, path));
@@ -84,11 +86,13 @@ mod tests {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let path = Trims::path(&folder.path().join("state"));
         assert_eq!(Trims::load(&path).expect("nothing there"), Trims::default());
+
         let mut trims = Trims::default();
         trims.set("alsa:default", Some(-12.5));
         trims.set("alsa:hw:1", Some(3.0));
         trims.set("alsa:hw:1", None);
         trims.save(&path).expect("saved");
+
         let loaded = Trims::load(&path).expect("loaded");
         assert_eq!((&loaded, loaded.ns("alsa:default")), (&trims, Some(-12_500_000)));
         assert_eq!(loaded.ms("alsa:hw:1"), None);

@@ -89,10 +89,12 @@ impl VirtualDevice {
             rate: rate_for(sink.as_deref()),
             drift_ppm: spec.drift_ppm,
         };
+
         let mut sinks = Vec::from_iter(sink);
         if let Some(path) = &spec.wav {
             sinks.push(Box::new(Recorder::create(path, time)?));
         }
+
         let sound = [0.0; PERIOD as usize * CHANNELS];
         let mut card = Card { machine, time, reader, sinks, sound };
         let on_panic = || tracing::error!("the virtual device crashed");
@@ -131,6 +133,7 @@ impl Card {
         let stalled = due.saturating_sub(self.reader.next_frame()) > second;
         let until = if stalled { self.reader.next_frame() + second } else { due };
         self.take_until(until);
+
         if stalled {
             let first = self.reader.next_frame();
             self.reader.skip_to(due);
@@ -189,17 +192,20 @@ mod tests {
             sinks: vec![Box::new(heard.clone())],
             sound: [0.0; PERIOD as usize * CHANNELS],
         };
+
         card.take_due(time.ns_at(PERIOD) - 1);
         assert_eq!(card.reader.next_frame(), 0);
         card.take_due(time.ns_at(3 * PERIOD) + 1);
         assert_eq!(card.reader.next_frame(), 3 * PERIOD);
         assert_eq!(writer.missing(), 3 * PERIOD);
+
         // The process was stopped for ten seconds, and the device's clock ran on.
         card.take_due(time.ns_at(480_000) + 1);
         assert_eq!(card.reader.next_frame(), 480_000);
         assert_eq!(writer.missing(), 480_000);
         let stamps: Vec<_> = std::iter::from_fn(|| writer.stamp()).collect();
         assert!(stamps.iter().all(|stamp| stamp.at_ns == time.ns_at(stamp.frame)));
+
         // The sink received every frame, in order.
         let heard = heard.0.lock().expect("nobody panicked");
         let end = heard.iter().try_fold(0, |next, (first, end)| (*first == next).then_some(*end));
@@ -218,6 +224,7 @@ mod tests {
             sinks: vec![Box::new(heard.clone())],
             sound: [0.0; PERIOD as usize * CHANNELS],
         };
+
         card.take_due(50_000_000);
         assert_eq!(*heard.0.lock().expect("nobody panicked"), [(0, 256), (256, 512)]);
     }

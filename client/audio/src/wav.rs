@@ -50,6 +50,7 @@ impl Recorder {
         let files = Files::create(path, time)?;
         let (frames, from_frames) = RingBuffer::new(WAITING_SECS * time.rate as usize);
         let (gaps, from_gaps) = RingBuffer::new(GAPS_WAITING);
+
         let done = Arc::new(AtomicBool::new(false));
         let ended = Arc::clone(&done);
         let path = path.to_owned();
@@ -69,6 +70,7 @@ impl Sink for Recorder {
             // its timing.
             return self.silence(first_frame, frames);
         }
+
         for frame in sound.chunks_exact(CHANNELS) {
             // This can't fail, because the free slots were checked above.
             let _ = self.frames.push([sample(frame[0]), sample(frame[1])]);
@@ -132,6 +134,7 @@ impl Files {
         let mut index_path = path.as_os_str().to_owned();
         index_path.push(".idx");
         let index_path = PathBuf::from(index_path);
+
         let create = |path: &Path| {
             File::create(path).map_err(|source| AudioError::File { path: path.to_owned(), source })
         };
@@ -143,6 +146,7 @@ impl Files {
             indexed: 0,
             bytes: Vec::new(),
         };
+
         files
             .wav
             .write_all(&header(time.rate, 0))
@@ -162,15 +166,18 @@ impl Files {
             let waiting = frames.slots();
             let gap = gaps.peek().ok().copied();
             if let Some(gap) = gap.filter(|gap| gap.at == self.frame) {
+                // This can't fail, because the gap was just peeked at.
                 let _ = gaps.pop();
                 self.write_silence(gap.frames)?;
                 continue;
             }
+
             let until_gap = gap.map_or(usize::MAX, |gap| (gap.at - self.frame) as usize);
             let count = waiting.min(until_gap);
             if count == 0 {
                 return Ok(());
             }
+
             self.bytes.clear();
             let Ok(chunk) = frames.read_chunk(count) else { return Ok(()) };
             self.bytes.extend(chunk.into_iter().flatten().flat_map(i16::to_le_bytes));
@@ -191,12 +198,15 @@ impl Files {
         Ok(())
     }
 
+    /// Appends samples, and then updates the header and the index.
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.wav.write_all(bytes)?;
         self.frame += bytes.len() as u64 / FRAME_BYTES;
+
         self.wav.seek(SeekFrom::Start(0))?;
         self.wav.write_all(&header(self.time.rate, self.frame * FRAME_BYTES))?;
         self.wav.seek(SeekFrom::End(0))?;
+
         let mut index = Vec::new();
         while self.indexed < self.frame {
             index.extend(self.indexed.to_le_bytes());
@@ -226,6 +236,7 @@ fn header(rate: u32, data_bytes: u64) -> [u8; HEADER_BYTES as usize] {
         (36, b"data"),
         (40, &clamp(data_bytes)),
     ];
+
     for (at, bytes) in fields {
         header[at..at + bytes.len()].copy_from_slice(bytes);
     }

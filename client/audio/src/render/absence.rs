@@ -13,8 +13,8 @@ const CHANGES_AHEAD: usize = 8;
 /// Why a renderer has no device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Absence {
-    /// It had nothing to play. A change can be heard `reach_ns` after it arrives, which includes
-    /// opening the device.
+    /// The device was released because it had nothing to play. A change can be heard `reach_ns`
+    /// after it arrives, which includes opening the device.
     Released { reach_ns: i64 },
     /// The device is gone, or has not come yet.
     Missing,
@@ -36,8 +36,9 @@ impl Renderer {
         self.stop();
         self.history.clear();
         self.clock = DeviceClock::new(self.rate, 0);
+
         if absence != Absence::Missing {
-            // The next sound is a new start, and what comes before it is no dropout.
+            // The next sound is a new start, so the silence before it is not a dropout.
             self.silence.suspend();
             self.sounded = false;
         }

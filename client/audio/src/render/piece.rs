@@ -21,12 +21,15 @@ impl Renderer {
         let sounds = self.shared_at(view, self.written);
         let estimated_ppm = self.estimated_ppm(view, sounds);
         let last_step = self.nominal_step() * (1.0 + self.last_ppm * 1e-6);
+
+        // Tune the mixer and choose the rate. After a jump, realign the playhead and try again.
         let (due, until, has_source, ppm) = loop {
             if !self.aligned {
                 self.playhead = Playhead::new(sounds);
                 self.controller.realigned();
                 self.aligned = true;
             }
+
             let (due, until) = Due::at(room, self.playhead.time());
             if !self.mixer.tune(room, &due, self.playhead, last_step, now_ns) {
                 break (due, until, false, estimated_ppm);
@@ -40,6 +43,7 @@ impl Renderer {
                 }
             }
         };
+
         let step = self.nominal_step() * (1.0 + ppm * 1e-6);
         let until_change =
             until.map_or(f64::INFINITY, |until| (-self.playhead.since(until) / step).ceil());
@@ -49,17 +53,19 @@ impl Renderer {
         block.frames = frames as u16;
         let audio = &mut block.audio[..frames * CHANNELS];
         let is_whole = self.mixer.render(audio, &due, self.playhead, step);
+
         let state = match due.state {
             // Audio that the source reported as available may be gone or damaged.
             PlayerState::Playing if has_source && is_whole => PlayerState::Playing,
             PlayerState::Playing => self.lacking(&due),
             state => state,
         };
-        let quality = self.mixer.quality().filter(|_| has_source && is_whole);
+        let quality = if has_source && is_whole { self.mixer.quality() } else { None };
         let playhead = self.playhead;
         let is_interrupted = state == PlayerState::Paused
             && (Some(playhead.time()) < self.resumes_at || room.is_interrupted_at(playhead.time()));
         let piece = RenderedBlock { block, playhead, step, due, state, quality, is_interrupted };
+
         self.written += frames as u64;
         self.playhead = self.playhead.after(frames as f64 * step);
         self.last_dt_s = frames as f64 / f64::from(self.rate);

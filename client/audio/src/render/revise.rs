@@ -24,19 +24,24 @@ impl Renderer {
             self.aligned &= !realign;
             return false;
         };
+
         // The change may come right before the end of the rendered audio, so the fade-out may need
         // audio beyond that end.
         let beyond = self.mixer.continuation();
         for tries_left in (0..TRIES).rev() {
             let old = self.history.take_back(frame);
             self.mixer.replace(|tail| old.sound(tail, &beyond));
-            let goes_on = self.render_replacement(frame, realign, room, view, now_ns);
-            // If there is never time enough, a click is better than the wrong song.
+            let was_playing = self.render_replacement(frame, realign, room, view, now_ns);
+
+            // If the device is faster in every attempt, a click is better than the wrong song.
             let blocks = self.history.from(frame).map(|piece| &piece.block);
             if self.ring.replace(blocks, tries_left == 0) {
-                self.jumps += u64::from(realign && goes_on);
+                if realign && was_playing {
+                    self.jumps += 1;
+                }
                 break;
             }
+
             self.history.restore(old);
             self.device_next = self.ring.claimed();
             frame = self.reachable();
@@ -56,15 +61,18 @@ impl Renderer {
         let playing = |piece: &&RenderedBlock| piece.state == PlayerState::Playing;
         let before = self.history.at(frame - 1).filter(playing);
         let playhead = before.map(|piece| piece.playhead_at(frame));
+
         self.written = frame;
         if realign && playhead.is_some() {
             let (due, until) = Due::at(room, self.shared_at(view, frame));
-            self.resumes_at = until.filter(|_| due.state == PlayerState::Paused);
+            self.resumes_at = if due.state == PlayerState::Paused { until } else { None };
         }
+
         // Within an epoch the timeline continues. In a new one the playhead must be set from the
         // clock.
         self.aligned = !realign && playhead.is_some();
         self.playhead = playhead.unwrap_or(self.playhead);
+
         while self.written < frame + self.frames_in(FIRST_MS) {
             let piece = self.render_piece(room, view, now_ns);
             self.history.push(piece);
@@ -79,8 +87,9 @@ impl Renderer {
             if realign || (piece.lacks_song() && self.song_is_available(piece, now_ns)) {
                 return Some(piece.block.start);
             }
-            piece.first_mismatch(room).filter(|_| changed)
+            if changed { piece.first_mismatch(room) } else { None }
         };
+
         let frame = self.history.from(reachable).find_map(wrong)?;
         Some(frame.max(reachable))
     }

@@ -144,6 +144,7 @@ impl Sim {
         entry
     }
 
+    /// Creates the file of a queued song.
     fn bring(&self, entry: &Entry) {
         let path = self.folder.path().join(format!("{}.wav", entry.id));
         write_wav(&path, entry.sample_rate, entry.frames, |seconds| song_at(entry, seconds));
@@ -173,12 +174,14 @@ impl Sim {
     fn turn(&mut self) {
         let first = self.reader.next_frame();
         let at_ns = (self.sounds(first) * 1e9).round() as i64;
+
         self.reader.stamp(PERIOD, at_ns);
         let mut out = [0.0; PERIOD * CHANNELS];
         self.reader.fill(&mut out);
         for (n, frame) in out.chunks_exact(CHANNELS).enumerate() {
             self.heard.push((self.sounds(first + n as u64), f32::midpoint(frame[0], frame[1])));
         }
+
         while let Some(stamp) = self.renderer.next_stamp() {
             self.renderer.observe(stamp, stamp.at_ns);
         }
@@ -258,6 +261,7 @@ fn songs_follow_each_other_without_a_seam() {
 fn commands_take_effect_at_their_frame() {
     let mut sim = Sim::new(0.0, &[(44_100, 9.0), (48_000, 9.0)]);
     sim.run_until(2.0);
+
     sim.event(2.5, EventKind::Sought { entry: EntryId(1), position: Flicks::from_millis(4_321) });
     sim.event(3.0, EventKind::Paused { nobody_listening: false });
     sim.event(3.4, EventKind::Played);
@@ -267,6 +271,7 @@ fn commands_take_effect_at_their_frame() {
     sim.event(5.45, EventKind::WentBack { entry: EntryId(1) });
     sim.publish();
     sim.run_until(6.0);
+
     let worst = sim.worst(1.0, 6.0, &[2.5, 3.0, 3.4, 4.0, 5.45]);
     assert!(worst < CLOSE, "{worst}");
     assert!(sim.steepest(1.0, 6.0) < 0.1, "{}", sim.steepest(1.0, 6.0));
@@ -278,19 +283,21 @@ fn a_late_command_replaces_what_was_rendered() {
     let mut sim = Sim::new(0.0, &[(44_100, 9.0), (48_000, 9.0)]);
     sim.run_until(2.0);
     // The event took effect before it arrived.
+
     sim.event(1.9, EventKind::Skipped { entry: EntryId(1) });
     sim.publish();
     sim.run_until(2.05);
     sim.event(2.04, EventKind::Sought { entry: EntryId(2), position: Flicks::from_secs(5) });
     sim.publish();
     sim.run_until(3.0);
+
     assert!(sim.worst(2.12, 3.0, &[]) < CLOSE, "{}", sim.worst(2.12, 3.0, &[]));
     assert!(sim.steepest(1.5, 3.0) < 0.1, "{}", sim.steepest(1.5, 3.0));
     assert_eq!((sim.renderer.underruns, sim.renderer.jumps), (0, 0));
 }
 
 #[test]
-fn what_the_next_song_is_may_change_until_the_end() {
+fn the_next_song_can_change_until_the_current_one_ends() {
     let mut sim = Sim::new(0.0, &[(44_100, 1.0), (44_100, 1.0), (44_100, 1.0)]);
     // The second song is spliced in and rendered already.
     sim.run_until(1.93);
@@ -350,18 +357,21 @@ fn playback_continues_into_the_next_song_without_updates() {
 }
 
 #[test]
-fn the_report_tells_what_sounds() {
+fn the_report_describes_the_audio_that_is_sounding() {
     let mut sim = Sim::new(40.0, &[(44_100, 9.0), (44_100, 9.0)]);
     sim.run_until(4.0);
+
     // In this simulation CLOCK_MONOTONIC is the raw clock.
     let machine = jam_world::World::real().clock;
     let clocks = ClockPair::new(machine.as_ref(), || machine.mono_ns());
     let now_ns = (sim.sounds(sim.reader.next_frame() - 300) * 1e9) as i64;
     let report = sim.renderer.report(now_ns, &clocks);
+
     assert_eq!(
         (report.state, report.song.map(|song| song.entry)),
         (PlayerState::Playing, Some(EntryId(1)))
     );
+
     let due = 1.0 + report.frame as f64 / 44_100.0;
     let off_ns = report.mono_ns as f64 - due * 1e9;
     assert!(off_ns.abs() < 10e3, "{off_ns} ns");

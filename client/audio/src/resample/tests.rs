@@ -34,6 +34,7 @@ fn off_db(in_rate: u32, out_rate: u32, hz: f64) -> f64 {
     let mut tone = Tone::new(hz, in_rate);
     let nominal = f64::from(in_rate) / f64::from(out_rate);
     resampler.begin(resampler.preroll() as f64 + 0.3, nominal);
+
     let mut power = 0.0;
     let mut wrong = 0.0;
     for round in 0..200 {
@@ -47,6 +48,7 @@ fn off_db(in_rate: u32, out_rate: u32, hz: f64) -> f64 {
             wrong += (f64::from(frame[0]) - sine).powi(2) + (f64::from(frame[1]) - cosine).powi(2);
         }
     }
+
     10.0 * (wrong / power).log10()
 }
 
@@ -84,6 +86,7 @@ fn output_positions_are_exact_for_any_start_and_block_size() {
             let at = resampler.preroll() as f64 + fraction;
             resampler.begin(at, nominal);
             assert!((resampler.next_position(nominal) - at).abs() < 1e-9);
+
             for round in 0..60 {
                 let frames = [128, 1, 77][round % 3];
                 let step = nominal * (1.0 + 400e-6 * (round as f64 * 0.2).sin() - 400e-6);

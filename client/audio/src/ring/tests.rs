@@ -1,4 +1,4 @@
-//! What the renderer puts onto the banks, and what the device finds there.
+//! Tests that the device reads the audio that the renderer wrote to the banks.
 
 use super::*;
 
@@ -96,6 +96,7 @@ fn a_concurrent_reader_switches_at_the_replaced_frame() {
         }
         heard
     });
+
     // The first frame and the sample value of each successful replacement.
     let mut replaced = vec![(0, 1.0)];
     while !device.is_finished() {
@@ -107,6 +108,7 @@ fn a_concurrent_reader_switches_at_the_replaced_frame() {
         }
         std::thread::yield_now();
     }
+
     let heard = device.join().expect("it did not panic");
     let mut due = vec![0.0; heard.len()];
     let mut until = heard.len();
@@ -137,6 +139,7 @@ fn stamps_name_the_frames() {
     reader.xruns().ran_out();
     reader.xruns().moved();
     reader.stamp(5, 2000);
+
     let first = writer.stamp().expect("a stamp");
     assert_eq!((first.frame, first.frames, first.at_ns, first.xruns), (0, 3, 1000, 0));
     let second = writer.stamp().expect("a stamp");

@@ -42,10 +42,12 @@ impl Connection {
             outgoing: Vec::new(),
             incoming: Vec::new(),
         };
+
         let auth =
             AuthParams { version: protocol::MAX_VERSION, cookie: cookie(), ..Default::default() };
         let reply: AuthReply = connection.call(&Command::Auth(auth))?;
         connection.version = reply.version.min(protocol::MAX_VERSION);
+
         let mut props = Props::new();
         props.set(Prop::ApplicationName, c"Jam");
         connection.call::<SetClientNameReply>(&Command::SetClientName(props))?;
@@ -94,10 +96,12 @@ impl Connection {
             }
             self.incoming.resize(length as usize, 0);
             self.socket.read_exact(&mut self.incoming)?;
+
             let mut rest = self.incoming.as_slice();
             let decoded = Command::read_tag_prefixed(&mut rest, self.version);
             let decoded_bytes = self.incoming.len() - rest.len();
             self.incoming.drain(..decoded_bytes);
+
             match decoded {
                 Ok((_, Command::Error(error))) => return Err(ProtocolError::ServerError(error)),
                 Ok((_, command)) => return Ok(command),
@@ -113,10 +117,15 @@ impl Connection {
     }
 }
 
-/// The library does not look in XDG_CONFIG_HOME, where the server puts the cookie if that is set.
+/// Reads the authentication cookie, or returns zeros if there is none. The library does not look in
+/// XDG_CONFIG_HOME, where the server puts the cookie if that is set.
 fn cookie() -> Vec<u8> {
-    let in_config = env::var_os("XDG_CONFIG_HOME").map(|it| Path::new(&it).join("pulse/cookie"));
-    let in_config = in_config.filter(|_| env::var_os("PULSE_COOKIE").is_none());
+    let in_config = if env::var_os("PULSE_COOKIE").is_none() {
+        env::var_os("XDG_CONFIG_HOME").map(|folder| Path::new(&folder).join("pulse/cookie"))
+    } else {
+        None
+    };
+
     let mut paths = in_config.into_iter().chain(pulseaudio::cookie_path_from_env());
     let mut cookie = paths.find_map(|path| fs::read(path).ok()).unwrap_or_default();
     cookie.resize(COOKIE_BYTES, 0);

@@ -55,10 +55,12 @@ impl Feeder {
         let name = sink.clone().unwrap_or_else(|| DEFAULT_SINK.to_owned());
         let query = GetSinkInfo { index: None, name: Some(name) };
         let found: SinkInfo = connection.call(&Command::GetSinkInfo(query))?;
+
         let params = stream_params(sink.map(|_| found.name));
         let created: CreatePlaybackStreamReply =
             connection.call(&Command::CreatePlaybackStream(params))?;
         connection.end_setup()?;
+
         Ok(Self {
             machine,
             connection,
@@ -74,6 +76,7 @@ impl Feeder {
     pub fn run(&mut self) -> Result<(), ProtocolError> {
         let xruns = self.reader.xruns();
         self.send_audio(None)?;
+
         loop {
             match self.connection.receive()? {
                 Command::Request(request) => {
@@ -85,6 +88,8 @@ impl Feeder {
                     let origin_ns = self.measure(&latency);
                     self.send_audio(origin_ns)?;
                 }
+
+                // These events shift the stream in time, so its origin is measured anew.
                 Command::Underflow(_) => {
                     let before = std::mem::take(&mut self.origin);
                     if before.is_settled() {
@@ -112,10 +117,15 @@ impl Feeder {
 
     /// When the stream's first frame sounded by the raw clock, once that is known.
     fn measure(&mut self, latency: &PlaybackLatency) -> Option<i64> {
-        let queried_ns = self.queried_ns.take().filter(|_| latency.playing)?;
+        let queried_ns = self.queried_ns.take()?;
+        if !latency.playing {
+            return None;
+        }
+
         // The reply has the server's time of day. The limits guard against a step of that clock.
         let waited = latency.remote_time.duration_since(latency.local_time).unwrap_or_default();
         let measured_ns = (queried_ns + waited.as_nanos() as i64).min(self.machine.raw_ns());
+
         let latency_us = (latency.sink_usec as i64).clamp(-LATENCY_US_MAX, LATENCY_US_MAX);
         let read_frames = u64::try_from(latency.read_offset).ok()? / FRAME_BYTES as u64;
         self.origin.filter(measured_ns + latency_us * 1000 - length_ns(read_frames))
@@ -130,6 +140,7 @@ impl Feeder {
                 let at_ns = origin_ns + length_ns(self.reader.next_frame());
                 self.reader.stamp(frames, at_ns);
             }
+
             let samples = &mut period[..frames * CHANNELS];
             self.reader.fill(samples);
             self.connection.send_samples(self.channel, samples)?;

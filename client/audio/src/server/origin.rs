@@ -31,6 +31,7 @@ impl OriginFilter {
         self.recent_ns.rotate_right(1);
         self.recent_ns[0] = origin_ns;
         self.count = (self.count + 1).min(WINDOW);
+
         if !self.is_settled {
             if !agrees && self.count < UNSETTLED_MAX {
                 return None;
@@ -39,6 +40,7 @@ impl OriginFilter {
             self.count = (self.count - 1).max(2);
             self.is_settled = true;
         }
+
         self.recent_ns[..self.count].iter().copied().min()
     }
 }

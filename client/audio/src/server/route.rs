@@ -27,6 +27,7 @@ impl Route {
                 has_plugin: false,
             });
         }
+
         let Plugin { server, sink } = Plugin::of(wanted.device)?;
         let sink = sink.or_else(|| variable("PULSE_SINK")).filter(|sink| sink != "@DEFAULT_SINK@");
         // `--host alsa` asks for the plugin, but that would let the server move the stream off its
@@ -34,6 +35,7 @@ impl Route {
         if (wanted.is_host_named && sink.is_none()) || is_redirected() {
             return None;
         }
+
         let socket = match server.or_else(|| variable("PULSE_SERVER")) {
             Some(server) => local_socket(&server)?,
             None => pulseaudio::socket_path_from_env()?,

@@ -42,6 +42,7 @@ fn keys_pressed_in_a_row_are_each_heard_in_time() {
     for apart in [0.005, 0.02, 0.05, 0.09] {
         let mut sim = Sim::new(0.0, &[(44_100, 9.0), (48_000, 9.0), (44_100, 9.0), (32_000, 9.0)]);
         sim.run_until(3.0);
+
         let mut changes = Vec::new();
         for entry in 1..4 {
             changes.push(sim.press(EventKind::Skipped { entry: EntryId(entry) }));
@@ -51,6 +52,7 @@ fn keys_pressed_in_a_row_are_each_heard_in_time() {
         sim.run_until(3.0 + apart * 4.0);
         changes.push(sim.press(EventKind::Played));
         changes.push(sim.press(EventKind::WentBack { entry: EntryId(3) }));
+
         sim.run_until(5.0);
         assert_followed(&sim, &changes);
     }
@@ -156,12 +158,13 @@ impl SampleSource for SlowSound {
 }
 
 #[test]
-fn a_device_that_is_quicker_than_the_player_plays_on_until_there_is_new_sound() {
+fn a_device_that_overtakes_the_player_plays_old_audio_until_the_new_is_ready() {
     let mut sim = Sim::new(0.0, &[(48_000, 30.0)]);
     let busy = Arc::new(Mutex::new(Busy { reader: None, periods: 0, heard: Vec::new() }));
     let songs = SlowSongs(sim.songs.clone(), busy.clone());
     sim.renderer.mixer.library = Library::new(Arc::new(songs), true, true);
     sim.run_until(3.0);
+
     // The seek has already taken effect. While its first audio is decoded, the device consumes
     // three periods of the old audio.
     sim.event(3.0, EventKind::Sought { entry: EntryId(1), position: Flicks::from_secs(9) });
@@ -173,15 +176,18 @@ fn a_device_that_is_quicker_than_the_player_plays_on_until_there_is_new_sound() 
         periods: 3,
         heard: Vec::new(),
     };
+
     let room = sim.published.clone();
     let now_ns = (sim.sounds(first) * 1e9) as i64;
     sim.renderer.advance(room, Some(Arc::new(sim.view)), now_ns, now_ns);
+
     let mut busy = busy.lock().expect("nobody panicked");
     assert_eq!(busy.periods, 0);
     sim.reader = busy.reader.take().expect("it was given back");
     let heard: Vec<f32> = std::mem::take(&mut busy.heard);
     drop(busy);
     sim.heard.extend((first..).zip(heard).map(|(n, heard)| (n as f64 / 48_000.0, heard)));
+
     sim.run_until(4.0);
     let changed = sim.heard.iter().find(|(at, heard)| {
         *at > 3.0

@@ -8,6 +8,7 @@ fn a_small_correction_of_the_clock_is_not_heard() {
     sim.run_until(3.0);
     sim.view.map.shared = SharedTime(Flicks::from_nanos(1_000_000).0);
     sim.run_until(12.0);
+
     assert!(sim.steepest(1.0, 12.0) < 0.05, "{}", sim.steepest(1.0, 12.0));
     assert_eq!((sim.renderer.underruns, sim.renderer.jumps), (0, 0));
     // The audio is 1 ms ahead, apart from a remaining error of less than 0.1 ms.
@@ -35,6 +36,7 @@ fn a_new_epoch_is_followed_at_once() {
     sim.view.map.shared = SharedTime(Flicks::from_millis(-500).0);
     sim.view.epoch = 2;
     sim.run_until(4.0);
+
     let late = sim.heard.iter().filter(|(at, _)| *at > 3.1);
     let worst =
         late.map(|(at, heard)| (f64::from(*heard) - sim.due(at - 0.5)).abs()).fold(0.0, f64::max);
@@ -70,10 +72,12 @@ fn a_new_epoch_of_a_running_clock_sets_the_music_back_by_its_lead() {
         let floor = SharedTime(Flicks::from_secs(3).0);
         let position = |sim: &Sim| sim.room.at(floor + Flicks::from_secs(1)).position.as_secs_f64();
         let without = position(&sim);
+
         sim.event(3.0 + lead, EventKind::EpochBumped { epoch: 2, floor });
         sim.publish();
         sim.view.epoch = 2;
         sim.run_until(4.0);
+
         assert_eq!(sim.renderer.silence().times, silences);
         assert!((without - position(&sim) - lead).abs() < 1e-6);
         assert!(sim.worst(3.5, 4.0, &[]) < CLOSE);

@@ -49,6 +49,7 @@ fn any_device_rate_plays_in_sync() {
             let entry = sim.add(u64::from(song_rate) * 2, song_rate);
             sim.bring(&entry);
         }
+
         sim.event(1.0, EventKind::Played);
         sim.publish();
         sim.run_until(2.2);
@@ -56,6 +57,7 @@ fn any_device_rate_plays_in_sync() {
         sim.event(2.6, EventKind::Skipped { entry: EntryId(1) });
         sim.publish();
         sim.run_until(4.4);
+
         let worst = sim.worst(1.5, 4.4, &[2.6]);
         assert!(worst < 2.0 * CLOSE, "{rate}: {worst}");
         assert_eq!((sim.renderer.underruns, sim.renderer.jumps), (0, 0), "{rate}");
@@ -69,6 +71,7 @@ fn a_new_device_resumes_at_the_current_position() {
     let pulled = sim.sounds(sim.reader.next_frame());
     sim.plug(44_100, -90.0);
     sim.run_until(9.0);
+
     // Audio returns within a tenth of a second, and the controller removes the drift that the first
     // stamp can't reveal.
     assert!(sim.worst(pulled + 0.1, pulled + 3.0, &[]) < 4.0 * CLOSE);
@@ -84,19 +87,23 @@ fn a_device_is_needed_from_the_announcement_of_a_song_to_its_end() {
     sim.publish();
     sim.pass_without_device(0.1);
     assert!(!sim.is_needed(), "the room is empty");
+
     sim.add(44_100 * 4, 44_100);
     sim.event(1.0, EventKind::Played);
     sim.publish();
     sim.pass_without_device(0.8);
     assert!(sim.is_needed(), "the song is about to begin");
+
     sim.event(2.0, EventKind::Paused { nobody_listening: false });
     sim.publish();
     sim.pass_without_device(2.1);
     assert!(!sim.is_needed(), "the room is paused");
+
     sim.event(3.0, EventKind::Played);
     sim.publish();
     sim.pass_without_device(4.0);
     assert!(sim.is_needed());
+
     sim.renderer.window = Window::NEVER;
     assert!(!sim.is_needed(), "the sound is on another speaker");
     sim.renderer.window = Window::ALWAYS;
@@ -111,10 +118,12 @@ fn a_released_device_comes_back_in_step_and_without_a_dropout() {
     sim.event(3.0, EventKind::Paused { nobody_listening: false });
     sim.publish();
     sim.run_until(4.0);
+
     sim.renderer.detach(Absence::Released { reach_ns: 0 });
     let paused = sim.pass_without_device(40.0);
     assert_eq!(paused.state, PlayerState::Paused);
     assert!(paused.frame.abs_diff(2 * 44_100) <= 1, "{}", paused.frame);
+
     // The device is too slow for the first notes.
     sim.event(50.0, EventKind::Played);
     sim.publish();
@@ -156,12 +165,14 @@ fn a_move_to_another_output_realigns_without_an_underrun() {
 fn after_a_sleep_it_is_silent_until_the_time_is_known() {
     let mut sim = Sim::new(20.0, &[(44_100, 30.0)]);
     sim.run_until(3.0);
+
     // While the machine slept the others played on for 10 seconds, and its clocks stood still.
     let woke = sim.sounds(sim.reader.next_frame());
     sim.knows_time = false;
     sim.run_until(4.0);
     // What the device had taken already can't be taken back.
     assert!(sim.is_silent(woke + 0.05, 4.0));
+
     sim.view.map.shared = SharedTime(Flicks::from_secs(10).0);
     sim.knows_time = true;
     sim.run_until(6.0);
@@ -177,14 +188,17 @@ fn every_silence_is_counted_whatever_causes_it() {
     let mut sim = Sim::new(0.0, &[(44_100, 30.0)]);
     sim.run_until(3.0);
     assert_eq!(sim.renderer.silence(), Silence::default(), "the start is none");
+
     // The device runs on while the player is stalled.
     sim.reader.skip_to(sim.reader.next_frame() + u64::from(DEVICE_RATE) / 2);
     sim.run_until(6.0);
+
     // Shared time is unknown.
     sim.knows_time = false;
     sim.run_until(7.0);
     sim.knows_time = true;
     sim.run_until(9.0);
+
     // The song is gone for a while.
     let missing = sim.songs.remove(&TrackId([1; 32])).expect("it was there");
     sim.renderer.mixer.stop();
@@ -192,6 +206,7 @@ fn every_silence_is_counted_whatever_causes_it() {
     sim.run_until(10.0);
     sim.songs.add(TrackId([1; 32]), missing);
     sim.run_until(12.0);
+
     let silence = sim.renderer.silence();
     let frames = |from: f64, to: f64| {
         let heard = sim.heard.iter().filter(|(at, _)| (from..to).contains(at));

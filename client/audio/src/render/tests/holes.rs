@@ -62,11 +62,12 @@ impl SampleSource for HoledSound {
 }
 
 #[test]
-fn a_hole_in_a_song_is_called_starved() {
+fn a_hole_in_a_song_is_reported_as_starved() {
     let mut sim = Sim::new(0.0, &[(48_000, 9.0)]);
     // It sounds from second 1 on, so the hole is from second 3 to 4.
     let holed = Holed { files: sim.songs.clone(), hole: 96_000..144_000 };
     sim.renderer.mixer.library = Library::new(Arc::new(holed), true, true);
+
     let machine = jam_world::World::real().clock;
     let clocks = ClockPair::new(machine.as_ref(), || machine.mono_ns());
     let state = |sim: &mut Sim, at: f64| {
@@ -74,11 +75,13 @@ fn a_hole_in_a_song_is_called_starved() {
         let now_ns = (sim.sounds(sim.reader.next_frame() - 300) * 1e9) as i64;
         sim.renderer.report(now_ns, &clocks).state
     };
+
     assert_eq!(state(&mut sim, 2.8), PlayerState::Playing);
     assert_eq!(state(&mut sim, 3.5), PlayerState::Starved);
     assert_eq!(state(&mut sim, 4.5), PlayerState::Playing);
     assert!(sim.worst(1.0, 2.99, &[]) < CLOSE);
     assert!(sim.worst(4.02, 4.5, &[]) < CLOSE, "{}", sim.worst(4.02, 4.5, &[]));
+
     let silence = sim.renderer.silence();
     let off_ns = (silence.total_ns - 1_000_000_000).abs();
     assert!(silence.times == 1 && off_ns < 20_000_000, "{silence:?}");

@@ -25,6 +25,7 @@ fn encode(numbers: Range<i64>, epoch: u64) -> Vec<LiveChunk> {
         .expect("an encoder");
     encoder.set_bitrate(Bitrate::Value(160_000)).expect("a bitrate");
     let look_ahead = encoder.get_look_ahead().expect("its look-ahead");
+
     let mut chunks = Vec::new();
     for number in numbers {
         let first = number * chunk::FRAMES as i64 + i64::from(look_ahead);
@@ -104,6 +105,7 @@ fn a_missing_chunk_is_silence_and_shifts_nothing() {
     sim.receive(encode(0..14, 1).into_iter().filter(|chunk| chunk.number != 6));
     sim.change_live(1.0, Change::Started, 1.0, None);
     sim.run_until(6.0);
+
     sim.assert_live(1.01..2.94);
     sim.assert_silent(3.0..3.499);
     // Without the chunk before, the decoder needs a moment to converge.
@@ -122,6 +124,7 @@ fn a_chunk_that_comes_after_its_silence_was_rendered_is_still_played() {
     sim.run_until(2.85);
     sim.receive(late);
     sim.run_until(4.0);
+
     // The new audio is cross-faded in where the old had begun to fade out.
     sim.assert_live(1.01..2.945);
     sim.assert_live(2.965..4.0);
@@ -129,7 +132,7 @@ fn a_chunk_that_comes_after_its_silence_was_rendered_is_still_played() {
 }
 
 #[test]
-fn a_song_waits_for_live_sound_and_the_delay_is_no_dropout() {
+fn a_song_waits_for_live_sound_and_the_delay_is_not_a_dropout() {
     let mut sim = Sim::new(0.0, &[(44_100, 9.0)]);
     sim.run_until(1.5);
     sim.change_live(2.0, Change::Started, 2.0, None);
@@ -137,6 +140,7 @@ fn a_song_waits_for_live_sound_and_the_delay_is_no_dropout() {
     sim.run_until(4.5);
     sim.change_live(4.6, Change::Ended, 2.0, None);
     sim.run_until(6.0);
+
     assert!(sim.worst(1.1, 1.999, &[]) < CLOSE);
     sim.assert_silent(2.01..2.999);
     sim.assert_live(3.2..4.5);
@@ -153,11 +157,13 @@ fn a_pause_frees_the_device_and_play_returns_to_the_present() {
     sim.run_until(2.0);
     assert!(sim.renderer.is_needed(2_000_000_000));
     assert!(sim.renderer.is_needed(100_000_000_000), "also while the sender is silent");
+
     sim.change_live(2.2, Change::Held, 1.0, Some(2.2));
     sim.run_until(3.5);
     assert!(!sim.renderer.is_needed(3_500_000_000));
     sim.change_live(3.7, Change::Resumed, 3.7, None);
     sim.run_until(5.0);
+
     sim.assert_live(1.01..2.199);
     sim.assert_silent(2.21..3.699);
     sim.assert_live(3.71..5.0);
@@ -182,6 +188,7 @@ fn a_packet_of_the_wrong_length_shifts_nothing() {
     chunks[4].packets[0] = vec![0xf4, 0xff, 0xfe];
     chunks[4].packets[1] = Vec::new();
     chunks[4].packets.pop();
+
     sim.receive(chunks);
     sim.change_live(1.0, Change::Started, 1.0, None);
     sim.run_until(4.0);

@@ -24,10 +24,12 @@ fn heard(paths: &[PathBuf], ppm: f64) -> Heard {
         until += entry.length().as_secs_f64();
         songs.push(song);
     }
+
     sim.event(BEGIN_S, EventKind::Played);
     sim.publish();
     sim.run_until(until);
     assert_eq!((sim.renderer.underruns, sim.renderer.jumps), (0, 0));
+
     let index = |frame: usize| (frame as u64, (sim.sounds(frame as u64) * 1e9) as u64);
     let index = (0..=sim.heard.len()).step_by(2_400).map(index).collect();
     let sample = |heard: f32| (heard.clamp(-1.0, 1.0) * f32::from(i16::MAX)).round();

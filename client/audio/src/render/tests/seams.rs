@@ -44,6 +44,7 @@ impl Format {
         let raw = folder.join(format!("{from_s}.raw.wav"));
         let frames = ((to_s - from_s) * f64::from(self.rate)).round() as u64;
         write_wav(&raw, self.rate, frames, |seconds| sweep(from_s + seconds));
+
         let path = folder.join(format!("{from_s}-{}", self.name));
         let mut command = match self.name.ends_with(".mp3") {
             true => Command::new("lame"),
@@ -55,6 +56,7 @@ impl Format {
                 command.args(["-nostdin", "-v", "error", "-y", "-i"]).arg(&raw).args(self.encoder)
             }
         };
+
         let done = command.arg(&path).output().expect("scripts/test installs ffmpeg and lame");
         assert!(done.status.success(), "{}: {}", self.name, String::from_utf8_lossy(&done.stderr));
         (path, frames)
@@ -86,6 +88,7 @@ fn played(first: Format, second: Format) -> Sim {
         let entry = sim.add(frames, format.rate);
         sim.songs.add(entry.track, path);
     }
+
     sim.event(BEGIN_S, EventKind::Played);
     sim.publish();
     sim.run_until(BEGIN_S + LENGTH_S + 0.5);
@@ -117,6 +120,7 @@ fn a_sweep_that_was_cut_in_two_comes_out_whole() {
     for (first, second) in same.into_iter().chain(across) {
         let sim = played(first, second);
         let name = format!("{} at {}, {} at {}", first.name, first.rate, second.name, second.rate);
+
         // One frame too many or too few causes an error of 0.1 at the seam, which grows towards the
         // end.
         let (_, before) = error(&sim, 0.5, CUT_S - 0.02);
@@ -125,6 +129,7 @@ fn a_sweep_that_was_cut_in_two_comes_out_whole() {
         assert!(before < first.rms, "{name}: {before} before the seam");
         assert!(after < second.rms, "{name}: {after} after the seam");
         assert!(seam < first.edge.max(second.edge), "{name}: {seam} at the seam");
+
         // The sweep also ends on time.
         let beyond = sim.heard.iter().filter(|(at, _)| *at > BEGIN_S + LENGTH_S + 0.02);
         assert!(beyond.clone().all(|(_, heard)| *heard == 0.0), "{name}");
