@@ -12,22 +12,28 @@ use tokio::task::JoinHandle;
 use crate::config::Config;
 use crate::error::Error;
 
-/// For each port.
+/// The limit for each port.
 const CONNECTIONS_MAX: usize = 64;
 pub(crate) const CONNECTIONS_PER_ADDRESS_MAX: usize = 32;
-/// For a connection's first message, and for each write.
+/// The time limit for a connection's first message, and for each write.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 /// The system's own limit would hide a stalled reader for minutes.
 const SEND_BUFFER_BYTES: usize = 64 << 10;
+/// How many connections may wait to be accepted.
+const LISTEN_BACKLOG: i32 = 128;
+/// The pause after a failure to accept a connection.
+const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
 /// This machine's addresses with their prefixes, without tunnels. Read each time, because a laptop
 /// changes networks.
 pub(crate) fn subnets() -> Vec<IpNet> {
-    jam_lan::addresses().iter().filter(|it| !it.is_p2p).map(|it| it.subnet).collect()
+    let addresses = jam_lan::addresses();
+    addresses.iter().filter(|address| !address.is_p2p).map(|address| address.subnet).collect()
 }
 
-/// A public IPv4 subnet is not trusted, because a rented server shares it with other customers.
-/// With IPv6, homes have public prefixes too.
+/// Whether a peer is on a local network, or on one that the settings allow. A public IPv4 subnet is
+/// not trusted, because a rented server shares it with other customers. With IPv6, homes have
+/// public prefixes too.
 pub(crate) fn is_allowed(config: &Config, subnets: &[IpNet], peer: IpAddr) -> bool {
     let peer = peer.to_canonical();
     let within = |networks: &[IpNet]| networks.iter().any(|network| network.contains(&peer));
@@ -55,7 +61,7 @@ pub(crate) struct Listener {
 }
 
 impl Listener {
-    /// For port 0, the last run's port is preferred to any other.
+    /// Listens on `port`. For port 0, the last run's port is preferred to any other.
     pub fn open(config: &Config, port: u16, last: Option<u16>) -> Result<Self, Error> {
         let main = listen(config.bind, port, last)?;
         let port = main.local_addr()?.port();
@@ -80,6 +86,7 @@ fn listen(address: IpAddr, port: u16, last: Option<u16>) -> Result<TcpListener, 
             Err(_) => tracing::warn!("port {last} is taken, so players need the new address"),
         }
     }
+
     let address = SocketAddr::new(address, port);
     let bind = || {
         let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
@@ -87,7 +94,7 @@ fn listen(address: IpAddr, port: u16, last: Option<u16>) -> Result<TcpListener, 
         socket.set_reuse_address(cfg!(unix))?;
         socket.set_nonblocking(true)?;
         socket.bind(&address.into())?;
-        socket.listen(128)?;
+        socket.listen(LISTEN_BACKLOG)?;
         TcpListener::from_std(socket.into())
     };
     bind().map_err(|error| Error::Listen(address, error))
@@ -102,21 +109,24 @@ where
     let mut warned = false;
     loop {
         let Ok((socket, peer)) = listener.accept().await else {
-            // Out of file descriptors, most likely.
-            tokio::time::sleep(Duration::from_millis(100)).await;
+            // The most likely cause is a lack of file descriptors.
+            tokio::time::sleep(ACCEPT_RETRY).await;
             continue;
         };
+
         let peer = peer.ip();
         open.retain(|(_, task)| !task.is_finished());
         let full = open.len() >= CONNECTIONS_MAX
             || open.iter().filter(|(ip, _)| *ip == peer).count() >= CONNECTIONS_PER_ADDRESS_MAX;
         if full || !is_allowed(config, &subnets(), peer) {
-            if !std::mem::replace(&mut warned, true) {
+            if !warned {
+                warned = true;
                 let why = if full { "too many connections" } else { "its network is not allowed" };
                 tracing::warn!("refused {peer}: {why}; further refusals are not logged");
             }
             continue;
         }
+
         let tuned = SockRef::from(&socket).set_send_buffer_size(SEND_BUFFER_BYTES);
         if tuned.and(socket.set_nodelay(true)).is_ok() {
             let served = serve(socket);

@@ -1,4 +1,4 @@
-//! The sound in each codec. An encoder runs on its own thread, and only while somebody reads it.
+//! The sound in each codec. An encoder runs on its own thread, and only while it has readers.
 
 mod feed;
 pub(crate) mod flac;
@@ -24,7 +24,7 @@ pub(crate) const BLOCK_BYTES: usize = BLOCK_FRAMES * CHANNELS * 2;
 
 pub(crate) struct Audio {
     pcm: Arc<Feed>,
-    /// By format. Only readers keep a feed alive.
+    /// The encoded feeds, indexed by format. Only readers keep a feed alive.
     encoded: Mutex<[Weak<Feed>; Format::ALL.len()]>,
     ffmpeg: Option<PathBuf>,
     /// Whether the sound has been silent for so long that speakers may sleep.
@@ -70,27 +70,36 @@ impl Audio {
             }
             io::Result::Ok(())
         };
+
         // The caller's own reader reports the end of the sound.
         let _ = tokio::time::timeout(Duration::from_secs(1), filled).await;
     }
 
-    /// Packets without a container, from about a second ago on.
+    /// Returns a reader of packets without a container, which starts about a second in the past.
+    /// Starts the format's encoder if it is not running.
     pub fn read(&self, format: Format) -> io::Result<Reader> {
         if format == Format::Wav {
             return self.pcm.read();
         }
+
         let mut encoded = self.encoded.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(Ok(reader)) = encoded[format as usize].upgrade().map(|feed| feed.read()) {
             return Ok(reader);
         }
+
         let feed = Feed::new();
-        let (reader, pcm) = (feed.read()?, self.pcm.read()?);
-        let (output, ffmpeg) = (Arc::downgrade(&feed), self.ffmpeg.clone());
+        let reader = feed.read()?;
+        let pcm = self.pcm.read()?;
+        let output = Arc::downgrade(&feed);
+        let ffmpeg = self.ffmpeg.clone();
+
         std::thread::Builder::new().name(format!("jam-{}", format.extension())).spawn(
             move || {
                 let result = match (format, ffmpeg) {
                     (Format::Flac, _) => encode(pcm, &output, flac::encoder()),
-                    (Format::Opus, _) => opus::encoder().and_then(|it| encode(pcm, &output, it)),
+                    (Format::Opus, _) => {
+                        opus::encoder().and_then(|encoder| encode(pcm, &output, encoder))
+                    }
                     (Format::Mp3, Some(ffmpeg)) => mp3::encode(&ffmpeg, pcm, &output),
                     _ => Err(io::ErrorKind::Unsupported.into()),
                 };
@@ -104,11 +113,13 @@ impl Audio {
                 }
             },
         )?;
+
         encoded[format as usize] = Arc::downgrade(&feed);
         Ok(reader)
     }
 }
 
+/// Encodes blocks until `output` has no readers.
 fn encode(
     mut pcm: Reader,
     output: &Weak<Feed>,
@@ -123,7 +134,10 @@ fn encode(
 
 /// A WAV header with the largest sizes, which players take for an unknown length.
 pub(crate) fn wav_header() -> Vec<u8> {
-    let (integer_pcm, frame_bytes, bits) = (1, 4, 16);
+    let integer_pcm: u16 = 1;
+    let frame_bytes: u16 = 4;
+    let bits: u16 = 16;
+
     [
         &b"RIFF\xff\xff\xff\xffWAVEfmt \x10\0\0\0"[..],
         [integer_pcm, CHANNELS as u16].map(u16::to_le_bytes).as_flattened(),

@@ -1,4 +1,4 @@
-//! What a bridge serves, and to whom.
+//! A bridge's settings: its protocols, ports, formats and allowed networks.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;

@@ -116,7 +116,8 @@ pub enum Change {
     Forget,
 }
 
-/// Foreign text on one line, without control characters or overrides of the writing direction.
+/// Puts untrusted text on one line, without control characters or overrides of the writing
+/// direction.
 pub(crate) fn printable(text: &str, chars_max: usize) -> String {
     let hidden = |c: &char| {
         c.is_control()

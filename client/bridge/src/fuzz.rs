@@ -1,5 +1,5 @@
-//! What must hold for any input to each parser. The property tests and the fuzz targets share these
-//! checks.
+//! The invariants of each parser, which hold for any input. The property tests and the fuzz targets
+//! share these checks.
 
 use crate::device::{Kind, NAME_CHARS_MAX};
 use crate::registry::Live;
@@ -35,8 +35,10 @@ pub fn stream_request(bytes: &[u8]) {
 pub fn upnp(bytes: &[u8]) {
     let origin = Location::parse("http://192.0.2.1:1400/description.xml").expect("a URL");
     assert!(ssdp::parse(bytes, origin.ip()).is_none_or(|found| found.ip() == origin.ip()));
+
     let xml = String::from_utf8_lossy(bytes);
     assert_ne!(description::volume_max(&xml), Some(0));
+
     let Some(found) = Description::parse(&xml, &origin) else { return };
     check_device(Kind::Upnp, &found.id, &found.name);
     for service in [Some(found.transport), found.rendering, found.connections].iter().flatten() {

@@ -11,7 +11,7 @@ use crate::audio::{Audio, BLOCK_BYTES, CHANNELS, Packet, RATE};
 pub(crate) const IDLE_AFTER_BLOCKS: usize = 1500;
 static SILENCE: [u8; BLOCK_BYTES] = [0; BLOCK_BYTES];
 
-/// Where a bridge's sound goes in. Feed it all the time, with silence during a pause.
+/// The input for a bridge's sound. Feed it all the time, with silence during a pause.
 pub struct Input {
     audio: Arc<Audio>,
     public_audio: Arc<Audio>,
@@ -56,11 +56,13 @@ impl Input {
                 self.block.reserve_exact(BLOCK_BYTES);
                 self.block_at_ns = at_mono_ns + index as i64 * 1_000_000_000 / i64::from(RATE);
             }
+
             self.is_block_private |= self.is_private;
             for sample in frame {
                 let sample = self.quantize(*sample);
                 self.block.extend_from_slice(&sample.to_le_bytes());
             }
+
             if self.block.len() == BLOCK_BYTES {
                 self.count_silence();
                 let at_us = (self.block_at_ns + self.clock_offset_ns).div_euclid(1000);
@@ -76,6 +78,7 @@ impl Input {
     fn count_silence(&mut self) {
         let is_silent = self.block.iter().all(|byte| *byte == 0);
         self.silent_blocks = if is_silent { self.silent_blocks.saturating_add(1) } else { 0 };
+
         let is_idle = self.silent_blocks >= IDLE_AFTER_BLOCKS;
         self.audio
             .is_idle
@@ -87,6 +90,7 @@ impl Input {
         if sample == 0.0 {
             return 0;
         }
+
         // Marsaglia's xorshift32.
         self.noise ^= self.noise << 13;
         self.noise ^= self.noise >> 17;
@@ -108,11 +112,13 @@ mod tests {
         let audio = Arc::new(Audio::new(None));
         let public_audio = Arc::new(audio.sibling());
         let mut input = Input::new(audio.clone(), public_audio.clone(), 0);
+
         // Half a block each. The second and the third block are partly private.
         for is_private in [false, false, false, true, true, false, false, false] {
             input.set_private(is_private);
             input.push(0, &[0.5; BLOCK_FRAMES]);
         }
+
         let sounding = |audio: &Audio| {
             let mut reader = audio.read(Format::Wav).expect("it is open");
             [(); 4].map(|()| reader.next_blocking().expect("a block").data != SILENCE[..])

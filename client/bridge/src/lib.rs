@@ -52,12 +52,14 @@ impl Bridge {
     /// If a setting is invalid, a port is taken, or the state file or the pipe is unusable.
     pub fn start(config: Config) -> Result<(Self, Input), Error> {
         let context = Arc::new(Context::new(config)?);
+
         let mut threads = Threads::new(context.clone());
         threads.start::<snapcast::Snapcast>()?;
         threads.start::<stream::Stream>()?;
         #[cfg(unix)]
         threads.start::<pipe::Pipe>()?;
         threads.start::<upnp::Upnp>()?;
+
         let input = Input::new(
             context.audio.clone(),
             context.public_audio.clone(),

@@ -14,7 +14,7 @@ use crate::config::{Config, Format};
 use crate::error::Error;
 use crate::protocol::{Context, Protocol};
 
-/// Only an attempt to open a FIFO tells whether it has a reader.
+/// Only an attempt to open a FIFO shows whether it has a reader.
 const OPEN_INTERVAL: Duration = Duration::from_millis(200);
 /// A reader that takes nothing for this long is not listening, and continues at the present.
 const STALL: Duration = Duration::from_secs(2);
@@ -44,7 +44,8 @@ impl Protocol for Pipe {
                     tracing::debug!(%error, "the pipe's reader left");
                 }
             } else {
-                // Each time, because the FIFO may have been replaced.
+                // Reopen it each time, because the FIFO may have been replaced. A failure is
+                // retried in the next round.
                 idle_writer = open_without_reader(&self.0).ok();
             }
             tokio::time::sleep(OPEN_INTERVAL).await;
@@ -52,8 +53,8 @@ impl Protocol for Pipe {
     }
 }
 
-/// While a FIFO has no writer, snapserver reads an end of file and closes it too quickly to be
-/// noticed.
+/// Opens the writing end of a FIFO that has no reader. While a FIFO has no writer, snapserver reads
+/// an end of file and closes it too quickly to be noticed.
 fn open_without_reader(path: &Path) -> io::Result<Sender> {
     let _reader = OpenOptions::new().open_receiver(path)?;
     OpenOptions::new().open_sender(path)
@@ -67,6 +68,7 @@ fn create(path: &Path) -> io::Result<()> {
             return Err(io::Error::other(String::from_utf8_lossy(&made.stderr).trim()));
         }
     }
+
     if !path.metadata()?.file_type().is_fifo() {
         return Err(io::Error::other("it exists and is not a FIFO"));
     }
@@ -74,11 +76,13 @@ fn create(path: &Path) -> io::Result<()> {
     Ok(rustix::fs::access(path, rustix::fs::Access::WRITE_OK)?)
 }
 
+/// Writes the sound until the reader closes the pipe. After a stall, it continues at the present.
 async fn write(mut pipe: Sender, context: &Context) -> io::Result<()> {
     let mut sound = context.public_audio.read(Format::Wav)?;
     loop {
         sound.catch_up();
         let attached = context.registry.attach(None);
+
         // The sound outlasts this task, so an error means that the reader fell behind.
         while let Ok(mut block) = sound.next().await {
             let written = tokio::time::timeout(STALL, pipe.write_all_buf(&mut block.data)).await;
@@ -89,8 +93,8 @@ async fn write(mut pipe: Sender, context: &Context) -> io::Result<()> {
                 break;
             };
             if written.is_err() {
-                // Before the reader counts as gone, or the next one could get the rest of its
-                // frame.
+                // Close the pipe before the reader counts as gone, or the next reader could get the
+                // rest of its frame.
                 drop(pipe);
                 return written;
             }

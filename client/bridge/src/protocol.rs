@@ -1,5 +1,5 @@
-//! What every protocol implements and is given. Each has a thread, so that no other's work delays
-//! Snapcast's timestamps.
+//! The trait that every protocol implements, and the context that they share. Each has a thread, so
+//! that no other's work delays Snapcast's timestamps.
 
 use std::sync::{Arc, OnceLock, mpsc};
 use std::thread::JoinHandle;
@@ -20,7 +20,7 @@ pub(crate) trait Protocol: Sized {
     const THREAD: &str;
 
     fn is_enabled(config: &Config) -> bool;
-    /// Does all that can make the bridge's start fail.
+    /// Performs every step that can make the bridge's start fail.
     fn open(context: &Context) -> Result<Self, Error>;
     /// Serves devices until it is dropped, together with the tasks that it spawned.
     async fn run(self, context: Arc<Context>);
@@ -28,9 +28,9 @@ pub(crate) trait Protocol: Sized {
 
 pub(crate) struct Context {
     pub config: Config,
-    /// For devices that were turned on.
+    /// The sound for devices that were turned on.
     pub audio: Arc<Audio>,
-    /// For the stream's URLs and the pipe. It is silent while the input is private.
+    /// The sound for the stream's URLs and the pipe. It is silent while the input is private.
     pub public_audio: Arc<Audio>,
     pub registry: Registry,
     pub clock: Clock,
@@ -47,6 +47,7 @@ impl Context {
         if cfg!(windows) && config.pipe.is_some() {
             return Err(Error::Invalid("Windows has no FIFOs; use the WAV stream".into()));
         }
+
         config.name = printable(&config.name, NAME_CHARS_MAX);
         let world = World::real();
         let registry = Registry::open(&config, world.disk.clone())?;
@@ -55,6 +56,7 @@ impl Context {
             saved.clock_offset_ns = clock.offset_ns;
             saved.enter(&config.room, config.is_private);
         })?;
+
         let ffmpeg = (config.stream || config.upnp).then(|| config.ffmpeg.clone());
         let audio = Audio::new(ffmpeg);
         Ok(Self {
@@ -70,14 +72,14 @@ impl Context {
     }
 }
 
-/// The time that devices are told.
+/// The clock for the timestamps that devices receive.
 ///
 /// Snapcast clients keep their estimate of it when they reconnect, and are silent for about a
 /// minute if it has jumped. So it continues exactly after a restart, and as well as the time of day
 /// allows after a reboot.
 pub(crate) struct Clock {
     machine: Arc<dyn jam_world::Clock>,
-    /// From the monotonic clock.
+    /// The offset from the monotonic clock.
     pub offset_ns: i64,
 }
 
@@ -112,24 +114,32 @@ impl Threads {
         Self { context, stop: watch::Sender::new(false), handles: Vec::new() }
     }
 
+    /// Starts a protocol's thread if the protocol is enabled, and waits until it has opened.
     pub fn start<P: Protocol>(&mut self) -> Result<(), Error> {
         if !P::is_enabled(&self.context.config) {
             return Ok(());
         }
-        let (context, mut stop) = (self.context.clone(), self.stop.subscribe());
+
+        let context = self.context.clone();
+        let mut stop = self.stop.subscribe();
         let (report, opened) = mpsc::channel();
         let thread = std::thread::Builder::new().name(P::THREAD.into()).spawn(move || {
             let serve = async {
                 let protocol = P::open(&context)?;
-                report.send(Ok(())).ok();
+                // This can't fail, because `start` waits for the first report.
+                let _ = report.send(Ok(()));
                 tokio::select! {
                     () = protocol.run(context) => Ok(()),
                     _ = stop.changed() => Ok(()),
                 }
             };
+
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-            report.send(runtime.map_err(Error::System).and_then(|it| it.block_on(serve))).ok();
+            let result = runtime.map_err(Error::System).and_then(|runtime| runtime.block_on(serve));
+            // The receiver is gone if the protocol has opened successfully.
+            let _ = report.send(result);
         })?;
+
         self.handles.push(thread);
         opened.recv().map_err(std::io::Error::other)?
     }
@@ -148,7 +158,7 @@ impl Drop for Threads {
         self.stop.send_replace(true);
         for thread in self.handles.drain(..) {
             // A panic has already been printed.
-            thread.join().ok();
+            let _ = thread.join();
         }
         self.context.audio.close();
         self.context.public_audio.close();

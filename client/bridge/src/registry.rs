@@ -1,5 +1,5 @@
-//! Where the owner's changes and the protocols' reports meet. Protocols watch the [`Table`] and
-//! make their devices follow it.
+//! Combines the owner's changes with the protocols' reports. Protocols watch the [`Table`] and make
+//! their devices follow it.
 
 mod table;
 
@@ -47,12 +47,17 @@ impl Registry {
         self.status.subscribe()
     }
 
+    /// Edits the table, drops devices that are neither connected nor saved, and notifies watchers
+    /// of any change.
     fn update(&self, edit: impl FnOnce(&mut Table)) {
         self.table.send_if_modified(|table| {
             let before = table.clone();
             edit(table);
             let saved = &table.saved.devices;
-            table.live.retain(|id, it| it.sessions + it.streams > 0 || saved.contains_key(id));
+            table
+                .live
+                .retain(|id, live| live.sessions + live.streams > 0 || saved.contains_key(id));
+
             if *table == before {
                 return false;
             }
@@ -64,7 +69,11 @@ impl Registry {
 
     /// Records something about a device that is not saved.
     pub fn report(&self, id: &str, edit: impl FnOnce(&mut Live)) {
-        self.update(|table| table.live.get_mut(id).map_or((), edit));
+        self.update(|table| {
+            if let Some(live) = table.live.get_mut(id) {
+                edit(live);
+            }
+        });
     }
 
     /// Writes an edit to disk, and then publishes it in one step with `also`.
@@ -75,12 +84,14 @@ impl Registry {
     ) -> Result<(), Error> {
         let file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
         let file = file.as_ref().ok_or_else(|| Error::Invalid("the bridge has stopped".into()))?;
+
         let mut saved = self.table().saved.clone();
         edit(&mut saved);
         if saved.devices.len() > DEVICES_MAX {
             let text = format!("a bridge remembers {DEVICES_MAX} devices; forget one first");
             return Err(Error::Invalid(text));
         }
+
         if saved != self.table().saved {
             file.write(&saved)?;
         }
@@ -104,8 +115,11 @@ impl Registry {
                 edit(saved, live);
             }
         });
+
         let saved = self.table().saved.clone();
-        if let Some(Err(error)) = file.as_ref().map(|file| file.write(&saved)) {
+        if let Some(file) = file.as_ref()
+            && let Err(error) = file.write(&saved)
+        {
             tracing::warn!(%error, "can't save a device's state");
         }
     }
@@ -123,6 +137,7 @@ impl Registry {
 
     pub fn apply(&self, device: &Device, change: Change, request: Request) -> Result<(), Error> {
         let Device { id, kind, name, .. } = target(&self.table(), device, change)?;
+
         let edit = |saved: &mut Saved| {
             let power = Power::Undecided;
             let new = Settings { kind, name: String::new(), power, volume: None, delay_ms: 0 };
@@ -135,6 +150,7 @@ impl Registry {
                 Change::Forget => drop(saved.devices.remove(&id)),
             }
         };
+
         self.commit(edit, |table| {
             let live = table.live.entry(id.clone()).or_insert_with(|| Live::new(kind, &name));
             if matches!(change, Change::On(_) | Change::Forget) {
@@ -153,8 +169,9 @@ impl Registry {
                 && table.awaited.iter().any(|wanted| table::is_called(device, wanted))
         });
         drop(table);
-        if let Some(Err(error)) =
-            device.map(|it| self.apply(&it, Change::On(true), Request::IfIdle))
+
+        if let Some(device) = device
+            && let Err(error) = self.apply(&device, Change::On(true), Request::IfIdle)
         {
             self.report(id, |live| live.problem = Some(error.to_string()));
         }
@@ -187,7 +204,9 @@ impl Registry {
 /// The device whose settings a change edits, if the change is valid.
 fn target(table: &Table, device: &Device, change: Change) -> Result<Device, Error> {
     let fixed_volume = table.live.get(&device.id).is_some_and(|live| live.renderer.fixed_volume);
-    let (least, most) = (table.delays_ms.start(), table.delays_ms.end());
+    let least = table.delays_ms.start();
+    let most = table.delays_ms.end();
+
     Err(Error::Invalid(match change {
         Change::Volume(101..) => "the volume must be between 0 and 100".into(),
         Change::Volume(_) if fixed_volume => "set this device's volume on the device".into(),
@@ -202,6 +221,7 @@ fn target(table: &Table, device: &Device, change: Change) -> Result<Device, Erro
     }))
 }
 
+/// Lists a device as online until it is dropped.
 pub(crate) struct Online<'a> {
     registry: &'a Registry,
     id: &'a str,
@@ -217,6 +237,7 @@ impl Drop for Online<'_> {
     }
 }
 
+/// Counts a reader as receiving sound until it is dropped.
 pub(crate) struct Attached<'a> {
     registry: &'a Registry,
     id: Option<&'a str>,

@@ -28,12 +28,15 @@ impl Protocol for Snapcast {
     }
 
     fn open(context: &Context) -> Result<Self, Error> {
-        let (config, saved) = (&context.config, context.registry.table().saved.clone());
+        let config = &context.config;
+        let saved = context.registry.table().saved.clone();
         let port = config.snapcast_port.or(saved.snapcast_port).unwrap_or(DEFAULT_PORT);
         let listener = Listener::open(config, port, saved.snapcast_port)?;
+
         let port = listener.port;
         context.registry.save(|saved| saved.snapcast_port = Some(port))?;
         context.snapcast_port.get_or_init(|| port);
+
         let announcement = announce(&saved.label(), config, port);
         Ok(Self { listener, _announcement: announcement })
     }

@@ -1,4 +1,4 @@
-//! The private file with what survives a restart.
+//! The private file that holds the bridge's state across restarts.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,7 +18,8 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Saved {
-    /// Tells this bridge from others, in mDNS and in the URL that a renderer plays. Not secret.
+    /// Distinguishes this bridge from others, in mDNS and in the URL that a renderer plays. It is
+    /// not secret.
     pub instance: u32,
     pub secret: String,
     /// The room that `secret` opens. Empty in the file of a release that had one secret for all
@@ -39,7 +40,7 @@ pub(crate) struct Settings {
     pub kind: Kind,
     pub name: String,
     pub power: Power,
-    /// A renderer keeps its own volume, so it has one here only until it has been told.
+    /// A renderer keeps its own volume, so its volume is stored here only until it has been sent.
     pub volume: Option<u8>,
     pub delay_ms: i32,
 }
@@ -59,12 +60,17 @@ impl Saved {
         // serde's own message may quote the secret.
         let saved: Self = serde_json::from_slice(bytes)
             .map_err(|error| io::Error::other(format!("line {} is invalid", error.line())))?;
-        let is_secret = |it: &String| it.len() == 32 && it.bytes().all(|it| it.is_ascii_hexdigit());
+
+        let is_secret =
+            |text: &String| text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         let valid = is_secret(&saved.secret)
             && saved.other_rooms.values().all(is_secret)
             && saved.devices.len() <= DEVICES_MAX
             && saved.devices.values().all(|device| device.volume <= Some(100));
-        valid.then_some(saved).ok_or_else(|| io::Error::other("a value is out of range"))
+        if !valid {
+            return Err(io::Error::other("a value is out of range"));
+        }
+        Ok(saved)
     }
 
     /// Makes a room's secret the valid one. A secret that belongs to no room goes to the first one
@@ -72,6 +78,7 @@ impl Saved {
     pub fn enter(&mut self, room: &str, is_private: bool) {
         let left = std::mem::replace(&mut self.room, room.to_owned());
         self.other_rooms.insert(left, std::mem::take(&mut self.secret));
+
         let own = self.other_rooms.remove(room);
         let inherited = if is_private { None } else { self.other_rooms.remove("") };
         self.secret = inherited.or(own).unwrap_or_else(new_secret);
@@ -80,8 +87,8 @@ impl Saved {
         }
     }
 
-    /// The secret in one renderer's URL. Renderers tell their URL to anybody, so it must not reveal
-    /// the main secret.
+    /// The secret in one renderer's URL. Renderers report their URL to anybody, so it must not
+    /// reveal the main secret.
     pub fn secret_of(&self, id: &str) -> String {
         let key = blake3::derive_key("jam-bridge renderer URL", self.secret.as_bytes());
         format!("{:.32}", blake3::keyed_hash(&key, id.as_bytes()).to_hex())
@@ -107,8 +114,10 @@ impl StateFile {
         let failed = |error| Error::State(path.into(), error);
         let path = std::path::absolute(path).map_err(failed)?;
         path.parent().map_or(Ok(()), jam_world::system::create_private_folder).map_err(failed)?;
+
         let lock = disk.lock(&path.with_extension("lock")).map_err(failed)?;
         let lock = lock.ok_or_else(|| Error::AlreadyRunning(path.clone()))?;
+
         let saved = match disk.look(&path) {
             Ok(file) if file.len > FILE_BYTES_MAX => Err(io::ErrorKind::FileTooLarge.into()),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Saved {

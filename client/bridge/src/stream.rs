@@ -39,8 +39,10 @@ impl Protocol for Stream {
     }
 
     fn open(context: &Context) -> Result<Self, Error> {
-        let (config, last) = (&context.config, context.registry.table().saved.stream_port);
+        let config = &context.config;
+        let last = context.registry.table().saved.stream_port;
         let listener = Listener::open(config, config.stream_port.unwrap_or(0), last)?;
+
         let port = listener.port;
         context.registry.save(|saved| saved.stream_port = Some(port))?;
         context.stream_port.get_or_init(|| port);
@@ -53,17 +55,21 @@ impl Protocol for Stream {
 }
 
 pub(crate) fn urls(context: &Context) -> Vec<(Format, String)> {
-    let Some(port) = context.stream_port.get().filter(|_| context.config.stream) else {
+    if !context.config.stream {
         return Vec::new();
-    };
+    }
+    let Some(port) = context.stream_port.get() else { return Vec::new() };
+
     let address = SocketAddr::new(access::own_address(&context.config), *port);
     let secret = context.registry.table().saved.secret.clone();
     let formats = Format::ALL.into_iter().filter(|format| context.audio.offers(*format));
-    formats.map(|it| (it, format!("http://{address}/{secret}/room.{}", it.extension()))).collect()
+    let url = |format: Format| format!("http://{address}/{secret}/room.{}", format.extension());
+    formats.map(|format| (format, url(format))).collect()
 }
 
-/// Who holds a valid secret.
+/// The holder of a valid secret.
 struct Holder {
+    /// The renderer's id, or `None` for the main secret.
     renderer: Option<String>,
 }
 
@@ -72,6 +78,7 @@ fn authorize(config: &Config, saved: &Saved, secret: &str) -> Option<Holder> {
     if config.stream && matches(&saved.secret) {
         return Some(Holder { renderer: None });
     }
+
     let (id, _) = saved.devices.iter().find(|(id, device)| {
         let approved = matches!(device.power, Power::On | Power::Interrupted);
         config.upnp && device.kind == Kind::Upnp && approved && matches(&saved.secret_of(id))
@@ -84,27 +91,32 @@ async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::Result<()> {
         Ok(request) => request,
         Err(status) => return refuse(socket, status).await,
     };
+
     let config = &context.config;
     let holder = authorize(config, &context.registry.table().saved, &request.secret);
     let Some(Holder { renderer }) = holder else { return refuse(socket, request::NOT_FOUND).await };
     if !context.audio.offers(request.format) {
         return refuse(socket, "501 MP3 needs ffmpeg on the bridge's machine").await;
     }
+
     let length = request.length(config.stream_length);
     // A player that believes the length looks for tags at the end. Any other range is a reconnect,
     // and is ignored.
     if request.seeks && length == Length::Large {
         return refuse(socket, "416 Range Not Satisfiable").await;
     }
+
     let head = head(&request, length, &config.name);
     if request.head_only {
         return socket.write_all(head.as_bytes()).await;
     }
+
     // A renderer that reached WAV's limit by itself would seem to have been stopped.
     let limited = length == Length::Large || (renderer.is_some() && request.format == Format::Wav);
     let audio = if renderer.is_some() { &context.audio } else { &context.public_audio };
     let mut body = Body::new(&context, audio, &request, length, limited.then_some(LARGE_BYTES))?;
     let attached = context.registry.attach(renderer.as_deref());
+
     let send = async {
         socket.write_all(head.as_bytes()).await?;
         audio.wait_for_backlog().await;
@@ -113,19 +125,23 @@ async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::Result<()> {
         }
         io::Result::Ok(())
     };
+
+    // The stream ends as soon as its secret is no longer valid.
     let mut table = context.registry.watch();
     let result = tokio::select! {
         biased;
         _ = table.wait_for(|it| authorize(config, &it.saved, &request.secret).is_none()) => Ok(()),
         result = send => result,
     };
+
     if result.as_ref().is_err_and(|error| is_closed_by_peer(error.kind())) {
         attached.closed_by_device();
     }
     result
 }
 
-/// An abort comes from this machine, except on Windows, where it also follows the peer's close.
+/// Whether an error means that the peer closed the connection. An abort comes from this machine,
+/// except on Windows, where it also follows the peer's close.
 pub(crate) fn is_closed_by_peer(error: ErrorKind) -> bool {
     matches!(error, ErrorKind::BrokenPipe | ErrorKind::ConnectionReset)
         || (cfg!(windows) && error == ErrorKind::ConnectionAborted)
@@ -153,6 +169,7 @@ fn head(request: &Request, length: Length, name: &str) -> String {
          transferMode.dlna.org: Streaming\r\ncontentFeatures.dlna.org: {DLNA_FEATURES}\r\n",
         request.format.media_types()[0],
     );
+
     match length {
         Length::Chunked => head += "Transfer-Encoding: chunked\r\n",
         Length::Large => head += &format!("Content-Length: {LARGE_BYTES}\r\n"),

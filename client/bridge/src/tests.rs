@@ -59,7 +59,8 @@ impl Rig {
     fn new(configure: impl FnOnce(&mut Config)) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let mut config = Config::new("Rock & <Roll>\r\nX: y", folder.path().join("new/state.json"));
-        (config.bind, config.snapcast_port) = (Ipv4Addr::LOCALHOST.into(), Some(0));
+        config.bind = Ipv4Addr::LOCALHOST.into();
+        config.snapcast_port = Some(0);
         config.ffmpeg = folder.path().join("missing");
         configure(&mut config);
         Self::start(config, folder)
@@ -69,7 +70,9 @@ impl Rig {
         let (bridge, input) = Bridge::start(config).expect("it starts");
         let start_ns = jam_world::World::real().clock.mono_ns();
         let signal = Arc::new(Mutex::new(Signal { input, start_ns, frames: 0, paused: false }));
-        let (mut player, played) = (JoinSet::new(), signal.clone());
+
+        let mut player = JoinSet::new();
+        let played = signal.clone();
         player.spawn(async move {
             let mut periods = tokio::time::interval(Duration::from_micros(21_333));
             loop {
@@ -138,14 +141,17 @@ fn ffmpeg(input: &str) -> Vec<u8> {
 async fn the_state_file_is_private_locked_and_kept_when_damaged() {
     let rig = Rig::new(|_| ());
     assert!(rig.bridge.snapcast_address().is_none() && rig.bridge.stream_urls().is_empty());
+
     let config = rig.bridge.context.config.clone();
     #[cfg(unix)]
     {
         use std::os::unix::fs::MetadataExt;
         assert_eq!(config.state_file.metadata().expect("it exists").mode() & 0o077, 0);
     }
+
     assert!(matches!(Bridge::start(config.clone()), Err(Error::AlreadyRunning(_))));
     rig.bridge.shutdown().await;
+
     std::fs::write(&config.state_file, "{").expect("it is written");
     assert!(matches!(Bridge::start(config.clone()), Err(Error::State(..))));
     assert_eq!(std::fs::read(&config.state_file).expect("it exists"), b"{");

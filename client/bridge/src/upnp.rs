@@ -1,5 +1,5 @@
-//! Finds UPnP/DLNA renderers, and tells them to play the HTTP stream. Each renderer has a task of
-//! its own.
+//! Finds UPnP/DLNA renderers, and makes them play the HTTP stream. Each renderer has a task of its
+//! own.
 
 mod control;
 pub(crate) mod description;
@@ -43,6 +43,7 @@ impl Protocol for Upnp {
                 "MP3 needs ffmpeg; install it or use another format".into(),
             ));
         }
+
         let locations = context.config.renderers.iter().map(|url| {
             let advice = "give the http:// URL of the renderer's description, with its IP address";
             Location::parse(url)
@@ -54,6 +55,7 @@ impl Protocol for Upnp {
     async fn run(self, context: Arc<Context>) {
         let (found, mut answers) = mpsc::channel(RENDERERS_MAX);
         tokio::spawn(ssdp::search(context.config.clone(), found));
+
         let mut tasks: HashMap<Location, JoinHandle<()>> = HashMap::new();
         let mut untried: HashSet<_> = self.configured.iter().collect();
         let mut retry = tokio::time::interval(RETRY_INTERVAL);
@@ -62,6 +64,7 @@ impl Protocol for Upnp {
                 _ = retry.tick() => self.configured.clone(),
                 Some(location) = answers.recv() => vec![location],
             };
+
             tasks.retain(|_, task| !task.is_finished());
             for location in locations {
                 let neighbours = tasks.keys().filter(|other| other.ip() == location.ip()).count();

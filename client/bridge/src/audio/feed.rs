@@ -20,7 +20,7 @@ pub(crate) struct Packet {
     pub data: Bytes,
 }
 
-/// `None` once it is closed.
+/// Holds `None` once the feed is closed.
 pub(super) struct Feed(Mutex<Option<Ring>>);
 
 struct Ring {
@@ -44,8 +44,9 @@ impl Feed {
                 ring.backlog.pop_front();
             }
             ring.backlog.push_back(packet.clone());
-            // It fails only for want of readers.
-            ring.sender.send(packet).ok();
+
+            // Sending fails only if there are no readers.
+            let _ = ring.sender.send(packet);
         }
     }
 
@@ -56,7 +57,8 @@ impl Feed {
     pub fn read(self: &Arc<Self>) -> io::Result<Reader> {
         let ring = self.ring();
         let ring = ring.as_ref().ok_or_else(|| io::Error::other("the sound has ended"))?;
-        let (backlog, receiver) = (ring.backlog.clone(), ring.sender.subscribe());
+        let backlog = ring.backlog.clone();
+        let receiver = ring.sender.subscribe();
         Ok(Reader { backlog, receiver, _feed: self.clone() })
     }
 }
@@ -86,16 +88,18 @@ impl Reader {
         }
     }
 
-    /// For encoders. One that is far behind skips ahead, since its failure or a burst would
-    /// disconnect all of its readers.
+    /// Waits for an encoder's next packet. An encoder that is far behind skips ahead, since its
+    /// failure or a burst would disconnect all of its readers.
     pub fn next_blocking(&mut self) -> io::Result<Packet> {
         if self.receiver.len() > RING_PACKETS / 2 {
             tracing::warn!("this machine is too busy to encode the sound; some is skipped");
             self.backlog.clear();
             while self.receiver.len() > BACKLOG_PACKETS {
-                self.receiver.try_recv().ok();
+                // A packet and a notice of lag both move the reader ahead.
+                let _ = self.receiver.try_recv();
             }
         }
+
         match self.backlog.pop_front().map_or_else(|| self.receiver.blocking_recv(), Ok) {
             Err(RecvError::Lagged(_)) => self.next_blocking(),
             result => result.map_err(io::Error::other),
@@ -112,8 +116,11 @@ mod tests {
         for behind in [300, 2000] {
             let feed = Feed::new();
             let mut encoder = feed.read().expect("it is open");
-            (0..behind).for_each(|at_us| feed.publish(Packet { at_us, data: Bytes::new() }));
+            for at_us in 0..behind {
+                feed.publish(Packet { at_us, data: Bytes::new() });
+            }
             feed.close();
+
             let read = std::iter::from_fn(|| encoder.next_blocking().ok());
             assert!(read.map(|packet| packet.at_us).eq(behind - 50..behind));
         }

@@ -33,7 +33,7 @@ pub(crate) fn encoder() -> impl FnMut(&[u8]) -> std::io::Result<Vec<u8>> {
     }
 }
 
-/// One of the encoder's frames for a player of the stream.
+/// Renumbers one of the encoder's frames for a player of the stream.
 ///
 /// Players take the frame number for the position, so each player's frames count from zero. They
 /// also wait for a number of bytes before they decode, so silence is sent uncompressed.
@@ -57,12 +57,15 @@ fn frame(number: u32, subframes: &[u8]) -> Vec<u8> {
     out
 }
 
+/// Splits a block into its left and side channels, and encodes each with `write`.
 fn subframes(block: &[u8], write: fn(&mut Bits, &[i32], u32)) -> Vec<u8> {
-    let (mut left, mut side) = ([0; BLOCK_FRAMES], [0; BLOCK_FRAMES]);
+    let mut left = [0; BLOCK_FRAMES];
+    let mut side = [0; BLOCK_FRAMES];
     for (index, &[a, b, c, d]) in block.as_chunks().0.iter().enumerate() {
         left[index] = i32::from(i16::from_le_bytes([a, b]));
         side[index] = left[index] - i32::from(i16::from_le_bytes([c, d]));
     }
+
     let mut bits = Bits { bytes: Vec::with_capacity(BLOCK_BYTES), pending: 0, length: 0 };
     write(&mut bits, &left, 16);
     write(&mut bits, &side, 17);
@@ -79,7 +82,7 @@ struct Bits {
 }
 
 impl Bits {
-    /// The low `width` bits of `value`; at most 32.
+    /// Writes the low `width` bits of `value`, at most 32.
     fn put(&mut self, value: u32, width: u32) {
         self.pending = (self.pending << width) | (u64::from(value) & ((1 << width) - 1));
         self.length += width;
@@ -91,7 +94,9 @@ impl Bits {
 
     fn subframe(&mut self, kind: u32, samples: &[i32], width: u32) {
         self.put(kind, 8);
-        samples.iter().for_each(|sample| self.put(*sample as u32, width));
+        for sample in samples {
+            self.put(*sample as u32, width);
+        }
     }
 
     fn verbatim(&mut self, samples: &[i32], width: u32) {
@@ -102,20 +107,28 @@ impl Bits {
         if samples.iter().all(|sample| *sample == samples[0]) {
             return self.subframe(CONSTANT, &samples[..1], width);
         }
+
         let zigzag = |error: i32| ((error << 1) ^ (error >> 31)) as u32;
-        let residuals: Vec<u32> =
-            samples.windows(3).map(|it| zigzag(it[2] - 2 * it[1] + it[0])).collect();
+        let residuals: Vec<u32> = samples
+            .windows(3)
+            .map(|window| zigzag(window[2] - 2 * window[1] + window[0]))
+            .collect();
         let parameter = (residuals.iter().sum::<u32>() / residuals.len() as u32).max(1).ilog2();
         // From here on, Rice codes are no shorter than the samples.
         if parameter >= RICE_PARAMETER_MAX {
             return self.verbatim(samples, width);
         }
+
         self.subframe(FIXED_ORDER_2, &samples[..2], width);
         // The coding method and the partition order are six zeros.
         self.put(parameter, 6 + 4);
         for residual in residuals {
-            let (zeros, stop) = (residual >> parameter, 1 << parameter);
-            (0..zeros / 16).for_each(|_| self.put(0, 16));
+            // A Rice code is the quotient in unary, a stop bit, and the remainder.
+            let zeros = residual >> parameter;
+            let stop = 1 << parameter;
+            for _ in 0..zeros / 16 {
+                self.put(0, 16);
+            }
             self.put(stop | (residual & (stop - 1)), zeros % 16 + 1 + parameter);
         }
     }

@@ -30,19 +30,28 @@ pub(super) fn encode(ffmpeg: &Path, pcm: Reader, output: &Weak<Feed>) -> io::Res
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()?;
+
     let result = relay(&mut child, pcm, output);
     child.kill()?;
     child.wait()?;
     result
 }
 
+/// Feeds `pcm` to ffmpeg on another thread, and publishes the frames that it returns.
 fn relay(child: &mut Child, mut pcm: Reader, output: &Weak<Feed>) -> io::Result<()> {
     let mut stdin = child.stdin.take().expect("stdin is piped");
     let mut stdout = child.stdout.take().expect("stdout is piped");
+
     // When this ends, so does ffmpeg's output.
-    let write =
-        move || while pcm.next_blocking().and_then(|it| stdin.write_all(&it.data)).is_ok() {};
+    let write = move || {
+        while let Ok(block) = pcm.next_blocking() {
+            if stdin.write_all(&block.data).is_err() {
+                break;
+            }
+        }
+    };
     std::thread::Builder::new().name("jam-mp3-input".into()).spawn(write)?;
+
     loop {
         let mut frame = vec![0; FRAME_BYTES];
         stdout.read_exact(&mut frame)?;

@@ -20,6 +20,7 @@ pub(super) fn encoder() -> io::Result<impl FnMut(&[u8]) -> io::Result<Vec<u8>>> 
     encoder.set_bitrate(Bitrate::Value(BITS_PER_SECOND)).map_err(failed)?;
     // Players buffer bytes, so silence must not shrink.
     encoder.set_vbr(false).map_err(failed)?;
+
     Ok(move |block: &[u8]| {
         let samples: Vec<_> = block.as_chunks().0.iter().copied().map(u16::from_le_bytes).collect();
         let mut packet = [0; PACKET_BYTES_MAX];
@@ -38,12 +39,16 @@ pub(crate) struct Ogg {
 impl Ogg {
     /// The stream and its header pages.
     pub fn start(title: &str) -> io::Result<(Self, Vec<u8>)> {
-        let (mut writer, serial) = (PacketWriter::new(Vec::new()), rand::random());
-        let (skip, rate) = (PRE_SKIP_FRAMES.to_le_bytes(), RATE.to_le_bytes());
+        let mut writer = PacketWriter::new(Vec::new());
+        let serial = rand::random();
+
+        let skip = PRE_SKIP_FRAMES.to_le_bytes();
+        let rate = RATE.to_le_bytes();
         let head = [&b"OpusHead\x01"[..], &[CHANNELS as u8], &skip, &rate, &[0; 3]].concat();
         let title = format!("TITLE={title}");
         let length = (title.len() as u32).to_le_bytes();
         let tags = [&b"OpusTags\x03\0\0\0Jam\x01\0\0\0"[..], &length, title.as_bytes()].concat();
+
         for packet in [head, tags] {
             writer.write_packet(packet, serial, PacketWriteEndInfo::EndPage, 0)?;
         }
@@ -58,6 +63,7 @@ impl Ogg {
             0 => PacketWriteEndInfo::EndPage,
             _ => PacketWriteEndInfo::NormalPacket,
         };
+
         let position = self.packets * BLOCK_FRAMES as u64;
         self.writer.write_packet(packet.to_vec(), self.serial, end, position)?;
         Ok(std::mem::take(self.writer.inner_mut()))

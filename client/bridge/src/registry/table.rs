@@ -12,6 +12,8 @@ use crate::state::{Power, Saved};
 const INTERRUPTED: &str = "it was stopped or given another source; turn it on to play here again";
 /// How much of the buffer a delay must leave for the network and the client's sound card.
 const BUFFER_LEFT_MS: i32 = 200;
+/// The longest description of a device's problem.
+const PROBLEM_CHARS_MAX: usize = 200;
 
 #[derive(Clone, PartialEq)]
 pub(crate) struct Table {
@@ -30,7 +32,8 @@ pub(crate) struct Table {
 pub(crate) struct Live {
     pub kind: Kind,
     pub name: String,
-    /// It is online while it has any. A client may reconnect before its old connection times out.
+    /// The number of open sessions. The device is online while it has any. A client may reconnect
+    /// before its old connection times out.
     pub sessions: usize,
     /// Connections that carry sound.
     pub streams: usize,
@@ -50,7 +53,7 @@ pub(crate) struct RendererState {
     pub coordinator: Option<String>,
 }
 
-/// The owner's wish that a renderer starts, until it has been told.
+/// The owner's request to start a renderer, which is kept until it has been sent.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Request {
     Now,
@@ -65,7 +68,7 @@ pub(crate) enum StreamEnd {
     #[default]
     Broken,
     ClosedByDevice,
-    /// None has ended since it was told to play.
+    /// No stream has ended since the renderer was last started.
     None,
 }
 
@@ -80,11 +83,12 @@ impl Live {
 
 impl Table {
     pub fn new(config: &Config, saved: Saved) -> Self {
-        let live = saved.devices.iter().map(|(id, it)| {
-            let mut live = Live::new(it.kind, &it.name);
+        let live = saved.devices.iter().map(|(id, settings)| {
+            let mut live = Live::new(settings.kind, &settings.name);
             live.renderer.lost_at = Some(Instant::now());
             (id.clone(), live)
         });
+
         Self {
             live: live.collect(),
             saved,
@@ -106,8 +110,11 @@ impl Table {
     }
 
     pub fn device(&self, id: &str) -> Option<Device> {
-        let (live, settings) = (self.live.get(id)?, self.saved.devices.get(id));
-        let (player, power) = (self.live.get(self.player(id))?, self.power(self.player(id)));
+        let live = self.live.get(id)?;
+        let settings = self.saved.devices.get(id);
+        let player = self.live.get(self.player(id))?;
+        let power = self.power(self.player(id));
+
         let snapcast = live.kind == Kind::Snapcast;
         let on = power == Power::On || (power == Power::Undecided && snapcast && self.allow_all);
         let state = match (live.sessions, on, player.streams) {
@@ -116,6 +123,7 @@ impl Table {
             (_, true, 0) => State::Connecting,
             _ => State::Playing,
         };
+
         let own_volume = if snapcast { Some(100) } else { live.renderer.volume };
         let delay_ms = settings.map_or(0, |settings| settings.delay_ms);
         let interrupted = (power == Power::Interrupted).then_some(INTERRUPTED);
@@ -127,7 +135,11 @@ impl Table {
             state,
             volume: settings.and_then(|settings| settings.volume).or(own_volume),
             delay_ms: snapcast.then(|| delay_ms.min(*self.delays_ms.end())),
-            problem: player.problem.as_deref().or(interrupted).map(|text| printable(text, 200)),
+            problem: player
+                .problem
+                .as_deref()
+                .or(interrupted)
+                .map(|text| printable(text, PROBLEM_CHARS_MAX)),
         })
     }
 
@@ -137,6 +149,7 @@ impl Table {
             let player = self.player(&device.id);
             player != device.id && self.live[player].name == device.name
         };
+
         let devices = self.live.keys().filter_map(|id| self.device(id));
         let mut devices: Vec<_> = devices.filter(|device| !is_part(device)).collect();
         devices.sort_by_cached_key(|device| sort_key(&device.name));
@@ -148,6 +161,7 @@ impl Table {
         if let Some(device) = self.device(wanted) {
             return Ok(device);
         }
+
         let mut found = self.status().devices;
         found.retain(|device| is_called(device, wanted));
         if found.len() > 1 {
@@ -162,7 +176,7 @@ pub(super) fn is_called(device: &Device, wanted: &str) -> bool {
         || device.name.to_lowercase() == single_spaced(wanted).to_lowercase()
 }
 
-/// As a web page shows it.
+/// Collapses whitespace, as a web page does when it shows the name.
 fn single_spaced(name: &str) -> String {
     Vec::from_iter(name.split_whitespace()).join(" ")
 }

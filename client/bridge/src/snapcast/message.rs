@@ -10,7 +10,7 @@ use crate::audio::Packet;
 use crate::device::Kind;
 
 const HEADER_BYTES: usize = 26;
-/// A Hello has about 250.
+/// The largest accepted body. A Hello has about 250 bytes.
 pub(crate) const BODY_BYTES_MAX: usize = 4096;
 
 const CODEC_HEADER: u16 = 1;
@@ -39,13 +39,18 @@ pub(crate) enum Incoming {
 /// The first message and its length, or `None` if it is incomplete.
 pub(crate) fn parse(bytes: &[u8]) -> io::Result<Option<(Incoming, usize)>> {
     let Some((mut header, rest)) = bytes.split_at_checked(HEADER_BYTES) else { return Ok(None) };
-    let (kind, request, _refers_to) =
-        (header.get_u16_le(), header.get_u16_le(), header.get_u16_le());
-    let sent_us = i64::from(header.get_i32_le()) * 1_000_000 + i64::from(header.get_i32_le());
-    let (_received, length) = (header.get_u64_le(), header.get_u32_le() as usize);
+    let kind = header.get_u16_le();
+    let request = header.get_u16_le();
+    let _refers_to = header.get_u16_le();
+    let sent_secs = header.get_i32_le();
+    let sent_micros = header.get_i32_le();
+    let sent_us = i64::from(sent_secs) * 1_000_000 + i64::from(sent_micros);
+    let _received = header.get_u64_le();
+    let length = header.get_u32_le() as usize;
     if length > BODY_BYTES_MAX {
         return Err(io::Error::other("a Snapcast message is too large"));
     }
+
     let Some(body) = rest.get(..length) else { return Ok(None) };
     let message = match kind {
         TIME => Incoming::Time { request, sent_us },
@@ -68,9 +73,11 @@ fn json(mut body: &[u8]) -> Option<Value> {
 fn hello(request: u16, fields: &Value) -> Option<Incoming> {
     let text = |key: &str| fields[key].as_str().filter(|text| !text.is_empty());
     let id = text("ID").or(text("MAC"))?;
+
     // An id is a MAC address or UUID, unless somebody chose it with `--hostID`.
     let generated = id.len() >= 12 && id.chars().all(|c| c.is_ascii_hexdigit() || ":-".contains(c));
-    let name = text("HostName").filter(|_| generated).unwrap_or(id);
+    let name = if generated { text("HostName").unwrap_or(id) } else { id };
+
     let (id, name) = match fields["Instance"].as_u64() {
         Some(instance @ 2..) => (format!("{id}#{instance}"), format!("{name} {instance}")),
         _ => (id.into(), name.into()),
@@ -106,9 +113,12 @@ pub(super) enum Outgoing<'a> {
 }
 
 impl Outgoing<'_> {
+    /// Appends the encoded message, with `now_us` as the time at which it is sent.
     pub fn append_to(&self, out: &mut Vec<u8>, now_us: i64) {
+        // Reserve the header, which is filled in once the body's length is known.
         let start = out.len();
         out.put_bytes(0, HEADER_BYTES);
+
         let (kind, refers_to) = match *self {
             Self::Settings { request, settings } => {
                 put_sized(out, &serde_json::to_vec(&settings).expect("plain fields"));
@@ -129,6 +139,7 @@ impl Outgoing<'_> {
                 (TIME, request)
             }
         };
+
         let (mut header, body) = out[start..].split_at_mut(HEADER_BYTES);
         header.put_slice([kind, 0, refers_to].map(u16::to_le_bytes).as_flattened());
         put_time(&mut header, now_us);

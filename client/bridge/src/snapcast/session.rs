@@ -31,21 +31,27 @@ const IDLE_MAX: Duration = Duration::from_secs(30);
 const VOLUME_REST: Duration = Duration::from_millis(500);
 /// How old a client's first chunk may be. A larger burst would delay its first time replies.
 const FIRST_CHUNK_AGE_US: i64 = 100_000;
+/// How many time replies may wait to be written.
+const REPLIES_MAX: usize = 64;
 
 pub(super) async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     if let Err(error) = socket2::SockRef::from(&socket).set_tcp_notsent_lowat(4096) {
         tracing::debug!(%error, "can't limit the unsent sound in a socket");
     }
+
     let (socket, output) = socket.split();
     let mut receiver = Receiver { socket, context: &context, buffer: Vec::new(), read_at_us: 0 };
     let Incoming::Hello { request, id, name } = timeout(TIMEOUT, receiver.next()).await?? else {
         return Err(io::Error::other("a Snapcast client did not begin with Hello"));
     };
+
     let _online = context.registry.connect(&id, Live::new(Kind::Snapcast, &name));
-    let (shared, device) = (context.clone(), id.clone());
+    let shared = context.clone();
+    let device = id.clone();
     spawn_blocking(move || shared.registry.turn_on_if_awaited(&device));
-    let (reply, replies) = mpsc::channel(64);
+
+    let (reply, replies) = mpsc::channel(REPLIES_MAX);
     let (volume, volumes) = watch::channel(0);
     let sender = Sender { socket: output, context: &context, id: &id, buffer: Vec::new() };
     tokio::select! {
@@ -56,6 +62,7 @@ pub(super) async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::R
     }
 }
 
+/// Saves the volume that was set at the device, once it has stopped changing.
 async fn save_volumes(
     context: &Arc<Context>,
     id: &str,
@@ -63,11 +70,14 @@ async fn save_volumes(
 ) -> io::Result<()> {
     while volumes.changed().await.is_ok() {
         while let Ok(Ok(())) = timeout(VOLUME_REST, volumes.changed()).await {}
-        let Some(device) = context.registry.table().device(id).filter(|it| it.on) else { continue };
-        let (context, change) = (context.clone(), Change::Volume(*volumes.borrow()));
-        if let Err(error) =
-            spawn_blocking(move || context.registry.change(&device.id, change)).await?
-        {
+        let Some(device) = context.registry.table().device(id).filter(|device| device.on) else {
+            continue;
+        };
+
+        let context = context.clone();
+        let change = Change::Volume(*volumes.borrow());
+        let saved = spawn_blocking(move || context.registry.change(&device.id, change)).await?;
+        if let Err(error) = saved {
             tracing::debug!(%error, "can't save a client's volume");
         }
     }
@@ -133,17 +143,20 @@ impl Sender<'_> {
         let mut hello = Some(hello);
         let mut attached = None;
         let mut sound = None;
+
         loop {
             let settings = self.settings();
             let is_idle = *idle.borrow_and_update();
             let request = hello.take();
             self.send(&[Outgoing::Settings { request: request.unwrap_or(0), settings }]).await?;
+
             // An idle client still counts as listening.
             if settings.muted {
                 attached = None;
             } else if attached.is_none() {
                 attached = Some(self.context.registry.attach(Some(self.id)));
             }
+
             if settings.muted || is_idle {
                 sound = None;
                 // The ESP32 client asks for the time only after a header, and would be dropped
@@ -154,6 +167,8 @@ impl Sender<'_> {
             } else if sound.is_none() {
                 sound = Some(self.start_sound().await?);
             }
+
+            // Send replies and sound until the settings or the idle state change.
             loop {
                 tokio::select! {
                     biased;
@@ -179,8 +194,8 @@ impl Sender<'_> {
         }
     }
 
-    /// The header restarts the client's decoder. libFLAC would otherwise fill the gap in the frame
-    /// numbers with silence.
+    /// Opens a reader of the sound, and sends the codec header. The header restarts the client's
+    /// decoder. libFLAC would otherwise fill the gap in the frame numbers with silence.
     async fn start_sound(&mut self) -> io::Result<Sound> {
         let format = match self.context.config.snapcast_codec {
             SnapcastCodec::Flac => Format::Flac,
@@ -207,7 +222,10 @@ impl Sender<'_> {
         loop {
             self.buffer.clear();
             let now_us = self.context.clock.now_us();
-            messages.iter().for_each(|message| message.append_to(&mut self.buffer, now_us));
+            for message in messages {
+                message.append_to(&mut self.buffer, now_us);
+            }
+
             match self.socket.try_write(&self.buffer) {
                 Ok(length) if length == self.buffer.len() => return Ok(()),
                 Ok(length) => {

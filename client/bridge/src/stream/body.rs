@@ -52,6 +52,7 @@ impl Body {
             }
             Format::Mp3 => (Container::Plain, None),
         };
+
         let sound = audio.read(request.format)?;
         Ok(Self { sound, header, container, chunked: length == Length::Chunked, bytes_left })
     }
@@ -61,10 +62,13 @@ impl Body {
         if self.bytes_left == Some(0) {
             return Ok(std::mem::take(&mut self.chunked).then(|| b"0\r\n\r\n".into()));
         }
+
         let mut bytes = self.header.take().unwrap_or_default();
         while bytes.is_empty() {
-            bytes = self.container.wrap(&self.sound.next().await?.data)?;
+            let packet = self.sound.next().await?;
+            bytes = self.container.wrap(&packet.data)?;
         }
+
         if let Some(left) = &mut self.bytes_left {
             bytes.truncate(*left as usize);
             *left -= bytes.len() as u32;
@@ -81,7 +85,9 @@ impl Container {
         match self {
             Self::Plain => Ok(packet.into()),
             Self::Flac { frames } => {
-                Ok(flac::reframe(packet, std::mem::replace(frames, frames.wrapping_add(1))))
+                let number = *frames;
+                *frames = number.wrapping_add(1);
+                Ok(flac::reframe(packet, number))
             }
             Self::Ogg(ogg) => ogg.push(packet),
             Self::Icy { until_title, title } => {
@@ -89,6 +95,7 @@ impl Container {
                     *until_title -= packet.len();
                     return Ok(packet.into());
                 };
+
                 *until_title = ICY_INTERVAL - after.len();
                 let title = title.borrow_and_update();
                 let block = if title.has_changed() { icy_block(&title) } else { vec![0] };

@@ -1,4 +1,4 @@
-//! What a player asks for.
+//! Parses a player's HTTP request.
 
 use crate::config::{Format, Length};
 
@@ -28,19 +28,23 @@ impl Request {
             Ok(_) => return Err("431 Request Header Fields Too Large"),
             Err(_) => return Err("400 Bad Request"),
         }
+
         if !matches!(request.method, Some("GET" | "HEAD")) {
             return Err("405 Method Not Allowed");
         }
         let (secret, format) = request.path.and_then(target).ok_or(NOT_FOUND)?;
+
         let header = |name: &str| {
-            let header = request.headers.iter().find(|it| it.name.eq_ignore_ascii_case(name))?;
+            let header =
+                request.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name))?;
             Some(String::from_utf8_lossy(header.value))
         };
         Ok(Some(Self {
             secret: secret.into(),
             format,
             head_only: request.method == Some("HEAD"),
-            titles: format == Format::Mp3 && header("Icy-MetaData").is_some_and(|it| it == "1"),
+            titles: format == Format::Mp3
+                && header("Icy-MetaData").is_some_and(|value| value == "1"),
             seeks: header("Range").is_some_and(|range| !range.starts_with("bytes=0-")),
             sonos: header("User-Agent").is_some_and(|agent| agent.contains("Sonos")),
             http_1_0: request.version == Some(0),
@@ -58,7 +62,9 @@ impl Request {
     }
 }
 
+/// The secret and the format in a path of the form `/SECRET/NAME.EXTENSION`.
 fn target(path: &str) -> Option<(&str, Format)> {
     let (secret, file) = path.split('?').next()?.strip_prefix('/')?.split_once('/')?;
-    Some((secret, file.rsplit_once('.')?.1.parse().ok()?))
+    let (_, extension) = file.rsplit_once('.')?;
+    Some((secret, extension.parse().ok()?))
 }

@@ -11,6 +11,7 @@ async fn a_reader_comes_stalls_and_goes() {
     let path = rig.bridge.context.config.pipe.clone().expect("a pipe");
     assert_eq!(rig.attached(), 0);
     assert_eq!(path.metadata().expect("it was created").mode() & 0o077, 0);
+
     for stalls in [true, false] {
         let mut reader = OpenOptions::new().open_receiver(&path).expect("it was created");
         rig.until(|status| status.attached == 1).await;
@@ -18,17 +19,21 @@ async fn a_reader_comes_stalls_and_goes() {
         let mut sound = [0; 8001];
         eventually(reader.read_exact(&mut sound[..8000])).await.expect("sound");
         let mut frame = unbroken_from(&sound);
+
         if stalls {
             rig.until(|status| status.attached == 0).await;
-            let (present, mut skipped) = (rig.signal.lock().expect("no panic").frames, false);
+            let present = rig.signal.lock().expect("no panic").frames;
+            let mut skipped = false;
             frame += 1999;
             while frame < present {
                 eventually(reader.read_exact(&mut sound[..4])).await.expect("sound");
                 let next = unbroken_from(&sound[..4]);
-                (skipped, frame) = (skipped || next > frame + 1, next);
+                skipped |= next > frame + 1;
+                frame = next;
             }
             assert!(skipped && rig.attached() == 1);
         }
+
         eventually(reader.read_exact(&mut sound)).await.expect("sound");
         unbroken_from(&sound);
         drop(reader);

@@ -20,7 +20,8 @@ pub(super) fn description(udn: &str, name: &str) -> String {
              <controlURL>control</controlURL><SCPDURL>/schema</SCPDURL></service>"
         )
     });
-    let (name, model) = (escape(name), if udn.starts_with("RINCON_") { " - Play:1" } else { "" });
+    let name = escape(name);
+    let model = if udn.starts_with("RINCON_") { " - Play:1" } else { "" };
     format!(
         "<root><device><roomName>{name}</roomName><UDN>uuid:outer</UDN><deviceList><device>\
          <deviceType>urn:schemas-upnp-org:device:MediaRenderer:1</deviceType><UDN>uuid:{udn}</UDN>\
@@ -55,11 +56,14 @@ impl Renderer {
         let url = format!("http://{}/device.xml", listener.local_addr().expect("an address"));
         let model =
             watch::Sender::new(Model { description: description(udn, name), ..Model::default() });
-        let (mut server, shared) = (JoinSet::new(), model.clone());
+
+        let mut server = JoinSet::new();
+        let shared = model.clone();
         server.spawn(async move {
             while let Ok((socket, _)) = listener.accept().await {
                 let mut socket = BufReader::new(socket);
-                let (head, mut body) = (read_head(&mut socket).await, String::new());
+                let head = read_head(&mut socket).await;
+                let mut body = String::new();
                 let length =
                     head.lines().find_map(|it| it.strip_prefix("Content-Length: ")?.parse().ok());
                 (&mut socket).take(length.unwrap_or(0)).read_to_string(&mut body).await.ok();
@@ -77,17 +81,22 @@ impl Renderer {
 
 impl Model {
     pub fn stop(&mut self) {
-        (self.playing, self.fetch) = (false, JoinSet::new());
+        self.playing = false;
+        self.fetch = JoinSet::new();
     }
 
     pub fn switch_to(&mut self, uri: &str) {
         self.stop();
-        (self.uri, self.playing) = (uri.into(), true);
+        self.uri = uri.into();
+        self.playing = true;
     }
 
     pub fn play(&mut self, shared: &watch::Sender<Self>) {
-        (self.playing, self.plays) = (true, self.plays + 1);
-        let (uri, shared) = (self.uri.clone(), shared.clone());
+        self.playing = true;
+        self.plays += 1;
+
+        let uri = self.uri.clone();
+        let shared = shared.clone();
         self.fetch.spawn(async move {
             request("HEAD", &uri, "").await;
             let (_, mut body) = request("GET", &uri, "Range: bytes=0-\r\n").await;
@@ -101,6 +110,7 @@ impl Model {
         if let Some((_, status)) = self.fault.as_ref().filter(|fault| head.contains(fault.0)) {
             return format!("HTTP/1.0 {status}\r\n\r\n");
         }
+
         let answer = match head.split(['#', '"']).nth(4).zip(Element::parse(body)) {
             Some((action, call)) => {
                 self.act(action, &call, shared).map(|it| format!("<s:E>{it}</s:E>"))

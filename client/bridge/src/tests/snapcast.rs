@@ -76,7 +76,11 @@ impl Client {
 }
 
 fn open_to_all(codec: SnapcastCodec) -> Rig {
-    Rig::new(|it| (it.snapcast, it.allow_all, it.snapcast_codec) = (true, true, codec))
+    Rig::new(|config| {
+        config.snapcast = true;
+        config.allow_all = true;
+        config.snapcast_codec = codec;
+    })
 }
 
 #[tokio::test]
@@ -86,12 +90,15 @@ async fn chunks_are_unbroken_and_stamped_with_their_first_frame() {
         let mut client = Client::join(&rig, "den").await;
         let header = client.next(CODEC).await.1;
         assert!(header[4..].starts_with(name.as_bytes()));
-        let (mut file, mut stamps) = (header[8 + name.len()..].to_vec(), Vec::new());
+
+        let mut file = header[8 + name.len()..].to_vec();
+        let mut stamps = Vec::new();
         for _ in 0..16 {
             let chunk = client.next(CHUNK).await.1;
             stamps.push(micros(&chunk));
             file.extend(&chunk[12..]);
         }
+
         let pcm = rig.decode(&file);
         assert_eq!(pcm.len(), 16 * BLOCK_FRAMES * 4);
         let zero_ns =
@@ -105,7 +112,8 @@ async fn chunks_are_unbroken_and_stamped_with_their_first_frame() {
 #[tokio::test]
 async fn a_time_reply_has_the_arrival_and_the_departure() {
     let rig = open_to_all(SnapcastCodec::Pcm);
-    let (mut client, clock) = (Client::join(&rig, "den").await, &rig.bridge.context.clock);
+    let mut client = Client::join(&rig, "den").await;
+    let clock = &rig.bridge.context.clock;
     let before = clock.now_us();
     client.send(TIME, json!(1000)).await;
     let (header, body) = client.next(TIME).await;
@@ -122,6 +130,7 @@ async fn a_client_is_silent_until_approved_and_keeps_its_settings_across_a_resta
     client.next(CODEC).await;
     client.assert_silent(&rig).await;
     assert_eq!(rig.attached(), 0);
+
     rig.change("DEN", Change::On(true));
     client.next(CHUNK).await;
     rig.change("den", Change::Delay(40));
@@ -162,6 +171,7 @@ async fn a_long_silence_is_not_sent_and_the_sound_returns_with_a_new_header() {
     let mut rig = open_to_all(SnapcastCodec::Pcm);
     let mut client = Client::join(&rig, "den").await;
     client.next(CHUNK).await;
+
     rig.leave_real_time();
     rig.signal.lock().expect("no panic").paused = true;
     for _ in 0..IDLE_AFTER_BLOCKS - 10 {
@@ -193,12 +203,14 @@ async fn a_change_that_is_invalid_or_cannot_be_saved_changes_nothing() {
         clients.push(Client::join(&rig, id).await);
     }
     rig.until(|status| status.attached == 3).await;
+
     let off = |name| rig.bridge.change(name, Change::On(false));
     assert!(matches!(off("pi <b>"), Err(Error::AmbiguousDevice(ids)) if ids.len() == 2));
     assert!(matches!(off("attic"), Err(Error::UnknownDevice(_))));
     for change in [Change::Volume(101), Change::Delay(301), Change::Delay(-1001)] {
         assert!(matches!(rig.bridge.change("den", change), Err(Error::Invalid(_))));
     }
+
     std::fs::create_dir(rig.folder.path().join("new/state.tmp")).expect("an obstacle");
     assert!(matches!(off("den"), Err(Error::State(..))));
     let den = rig.device("den", |_| true).await;
@@ -208,9 +220,11 @@ async fn a_change_that_is_invalid_or_cannot_be_saved_changes_nothing() {
 #[tokio::test]
 async fn a_stalled_client_is_dropped_without_disturbing_another() {
     let mut rig = open_to_all(SnapcastCodec::Pcm);
-    let (mut stalled, mut good) = (Client::join(&rig, "a").await, Client::join(&rig, "b").await);
+    let mut stalled = Client::join(&rig, "a").await;
+    let mut good = Client::join(&rig, "b").await;
     stalled.next(CHUNK).await;
     good.next(CHUNK).await;
+
     let mut pcm = Vec::new();
     rig.leave_real_time();
     for _ in 0..1500 {
@@ -218,6 +232,7 @@ async fn a_stalled_client_is_dropped_without_disturbing_another() {
         good.send(TIME, json!(1000)).await;
         pcm.extend(&good.next(CHUNK).await.1[12..]);
     }
+
     unbroken_from(&pcm);
     eventually(stalled.0.read_to_end(&mut Vec::new())).await.expect("it is closed");
     assert_eq!(rig.until(|status| status.devices.len() == 1).await.devices[0].name, "b");

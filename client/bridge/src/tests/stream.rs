@@ -55,6 +55,7 @@ async fn ffmpeg_joins_each_running_stream() {
             assert!(unbroken_from(&pcm) > 0);
             continue;
         }
+
         // The left channel is a sawtooth, whose edges survive lossy coding.
         let left: Vec<_> =
             pcm.chunks(4).map(|it| i32::from(i16::from_le_bytes([it[0], it[1]]))).collect();
@@ -86,16 +87,19 @@ async fn flac_is_lossless_at_every_level_and_at_the_extremes() {
         // A lone click has the longest Rice codes.
         samples.extend((0..1920).map(|n| if n == 100 { i16::MIN >> shift } else { 0 }));
     }
-    let (low, high) = (i16::MIN, i16::MAX);
+    let low = i16::MIN;
+    let high = i16::MAX;
     for pattern in [[0; 4], [low, high, low, high], [high, low, low, high], [5, 5, -5, -5]] {
         samples.extend(pattern.repeat(480));
     }
+
     let pcm: Vec<_> = samples.into_iter().flat_map(i16::to_le_bytes).collect();
     let frames: Vec<_> = pcm.chunks(3840).flat_map(flac::encoder()).collect();
     let renumbered = frames
         .iter()
         .zip(0..)
         .map(|(frame, n)| flac::reframe(&flac::reframe(frame, 1 << (n % 31)), n));
+
     let rig = Rig::new(|_| ());
     assert!(frames.concat().len() < pcm.len() / 2);
     for body in [frames.concat(), renumbered.flatten().collect()] {
@@ -114,10 +118,11 @@ async fn a_pause_is_exact_silence_at_the_full_rate() {
 }
 
 #[tokio::test]
-async fn titles_lie_between_whole_mp3_frames_and_stay_text() {
+async fn titles_are_inserted_without_damaging_mp3_frames_and_stay_text() {
     let rig = Rig::new(|config| (config.stream, config.ffmpeg) = (true, "ffmpeg".into()));
     let (head, mut body) = request("GET", &url(&rig, Format::Mp3), "icy-metadata: 1\r\n").await;
     assert!(head.contains("icy-metaint: 16000\r\n"));
+
     let mut mp3 = Vec::new();
     for (title, shown) in [("Björk", "Björk"), ("a';StreamUrl='b\n", "a’;StreamUrl=’b")] {
         rig.bridge.set_title(title);
@@ -141,6 +146,7 @@ async fn probes_are_answered_without_counting_as_players() {
     let (head, mut body) = request("HEAD", &wav, "").await;
     assert!(head.contains("icy-name: Rock & <Roll>  X: y\r\n") && !head.contains("Length"));
     assert!(body.read_u8().await.is_err());
+
     assert_eq!(status(&wav, "Range: bytes=5000-\r\n").await, 200);
     assert_eq!(status(&wav, "User-Agent: Sonos/80\r\nRange: bytes=0-\r\n").await, 200);
     assert_eq!(status(&wav, "User-Agent: Sonos/80\r\nRange: bytes=-128\r\n").await, 416);
@@ -164,7 +170,7 @@ async fn a_revoked_secret_ends_its_streams_and_stays_revoked() {
 }
 
 #[tokio::test]
-async fn a_url_opens_one_room_and_an_earlier_one_stays_with_the_first_that_is_not_private() {
+async fn each_room_has_its_own_url_and_the_first_public_room_inherits_a_shared_one() {
     let mut rig = Rig::new(|config| config.stream = true);
     let mut urls = vec![url(&rig, Format::Wav)];
     // Each room, with the position of its URL.
@@ -186,12 +192,14 @@ async fn a_stalled_player_is_dropped_without_disturbing_another() {
     let mut rig = Rig::new(|config| config.stream = true);
     let (_, mut stalled) = request("GET", &url(&rig, Format::Wav), "").await;
     let (_, mut good) = request("GET", &url(&rig, Format::Wav), "").await;
+
     let mut file = Vec::new();
     rig.leave_real_time();
     for _ in 0..1500 {
         rig.advance(1);
         file.extend(take(&mut good, 3840).await);
     }
+
     unbroken_from(&file[44..]);
     eventually(stalled.read_to_end(&mut Vec::new())).await.expect("it is closed");
     assert_eq!(rig.attached(), 1);

@@ -7,7 +7,8 @@ use crate::upnp::policy::{Facts, Source, Transport, Verdict, decide};
 
 fn rig(renderers: &[&Renderer], configure: impl FnOnce(&mut Config)) -> Rig {
     Rig::new(|config| {
-        (config.upnp, config.to) = (true, vec!["den".into()]);
+        config.upnp = true;
+        config.to = vec!["den".into()];
         config.renderers = renderers.iter().map(|renderer| renderer.url.clone()).collect();
         configure(config);
     })
@@ -35,11 +36,13 @@ async fn a_renderer_plays_only_while_it_is_on() {
     let rig = rig(&[&den], |config| (config.to, config.allow_all) = (Vec::new(), true));
     assert_eq!(rig.device("Den", |it| it.volume == Some(20)).await.state, State::Available);
     assert!(rig.bridge.change("Den", Change::Delay(5)).is_err());
+
     rig.change("Den", Change::On(true));
     playing(&rig, &den, 1).await;
     assert_eq!(den.model.borrow().title, "Rock & <Roll>  X: y");
     let uri = den.model.borrow().uri.clone();
     assert!(!uri.contains(&rig.bridge.context.registry.table().saved.secret));
+
     rig.change("Den", Change::On(false));
     den.until(|model| !model.playing).await;
     assert_eq!(status(&uri, "").await, 404);
@@ -52,6 +55,7 @@ async fn a_renderer_is_started_again_after_a_new_secret_and_a_restart() {
     rig.device("Den", |_| true).await;
     rig.change("Den", Change::On(true));
     playing(&rig, &den, 1).await;
+
     let old = den.model.borrow().uri.clone();
     rig.bridge.revoke_secret().expect("it is saved");
     playing(&rig, &den, 2).await;
@@ -66,11 +70,15 @@ async fn a_rebooted_renderer_plays_again_no_louder_than_before() {
     playing(&rig, &den, 1).await;
     den.model.send_modify(|model| model.volume = 5);
     rig.device("Den", |device| device.volume == Some(10)).await;
+
     den.model.send_modify(|model| {
         model.stop();
-        (model.uri, model.volume, model.fault) = (String::new(), 50, Some(("", "booting".into())));
+        model.uri = String::new();
+        model.volume = 50;
+        model.fault = Some(("", "booting".into()));
     });
     rig.device("Den", |device| device.state == State::Offline).await;
+
     den.model.send_modify(|model| model.fault = None);
     den.until(|model| model.plays == 2).await;
     assert_eq!(den.model.borrow().volume, 5);
@@ -83,6 +91,7 @@ async fn a_stopped_renderer_stays_stopped_until_its_play_button_is_pressed() {
     playing(&rig, &den, 1).await;
     den.model.send_modify(Model::stop);
     rig.device("Den", |device| !device.on && device.problem.is_some()).await;
+
     let rig = rig.restart().await;
     polled(&rig, &den).await;
     assert_eq!(den.model.borrow().plays, 1);
@@ -97,8 +106,10 @@ async fn another_source_is_displaced_only_on_request() {
     let rig = rig(&[&den], |_| ());
     rig.device("Den", |device| !device.on && device.problem.is_some()).await;
     assert_eq!(den.model.borrow().uri, "tv:1");
+
     rig.change("Den", Change::On(true));
     playing(&rig, &den, 1).await;
+
     den.model.send_modify(|model| model.switch_to("tv:2"));
     rig.device("Den", |device| !device.on).await;
     rig.change("Den", Change::On(false));
@@ -115,10 +126,12 @@ async fn a_sonos_group_gets_mp3_radio_through_its_coordinator() {
     for member in [&twin, &den] {
         member.model.send_modify(|model| model.switch_to("x-rincon:RINCON_1"));
     }
+
     let rig = rig(&[&den, &twin, &hall], |config| config.ffmpeg = "ffmpeg".into());
     assert_eq!(rig.until(|status| status.attached == 3).await.devices.len(), 2);
     playing(&rig, &den, 0).await;
     assert_eq!(hall.model.borrow().volume, 0);
+
     rig.change("Den", Change::On(false));
     hall.until(|model| !model.playing).await;
     assert_eq!(den.model.borrow().uri, "x-rincon:RINCON_1");
@@ -132,6 +145,7 @@ async fn refusals_are_explained_and_redirects_are_not_followed() {
     moved.model.send_modify(|model| model.fault = Some(("GET", redirect.clone())));
     let mute = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let mute_url = format!("http://{}/", mute.local_addr().expect("an address"));
+
     for (answer, problem) in [(redirect, "error 307"), ("403 No".into(), "allow UPnP")] {
         let den = Renderer::start("2", "Den").await;
         den.model.send_modify(|model| model.fault = Some(("#Play", answer)));
@@ -160,6 +174,7 @@ fn only_evidence_of_a_fault_restarts_a_renderer() {
     let broken = Facts { stream_end: StreamEnd::Broken, ..stopped };
     let empty = Facts { source: Source::Empty, ..stopped };
     let paused = Facts { transport: Transport::Paused, ..broken };
+
     for (facts, verdict) in [
         (stopped, Verdict::Release),
         (empty, Verdict::Release),

@@ -16,7 +16,7 @@ use crate::stream::DLNA_FEATURES;
 const INSTANCE: (&str, &str) = ("InstanceID", "0");
 const MASTER: (&str, &str) = ("Channel", "Master");
 
-/// Never quotes the renderer, which might repeat its secret URL.
+/// Why an action failed. It never quotes the renderer, which might repeat its secret URL.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Failure {
     #[error("no usable answer: {0}")]
@@ -40,6 +40,7 @@ impl Control {
         let response = location.get().await?;
         let description =
             Description::parse(&response.body, location).ok_or(Failure::Invalid("GET"))?;
+
         let mut volume_max = 100;
         if let Some(Service { schema: Some(schema), .. }) = &description.rendering
             && let Ok(schema) = schema.get().await
@@ -49,7 +50,7 @@ impl Control {
         Ok(Self { description, own_ip: response.own_ip, volume_max })
     }
 
-    /// What it is doing, and with which URL.
+    /// The renderer's transport state and its current URL.
     pub async fn observe(&self) -> Result<(Transport, String), Failure> {
         let transport = self.transport().await?;
         let media = call(&self.description.transport, "GetMediaInfo", &[INSTANCE]).await?;
@@ -81,6 +82,7 @@ impl Control {
         {
             listed = info.value("Sink").unwrap_or_default().to_lowercase();
         }
+
         let name = |format: Format| format.media_types().iter().find(|it| listed.contains(**it));
         let mut formats = [Format::Flac, Format::Wav, Format::Mp3, Format::Opus];
         // Older Sonos models fail on endless lossless streams.
@@ -89,7 +91,7 @@ impl Control {
         formats.map(|format| (format, *name(format).unwrap_or(&format.media_types()[0]))).into()
     }
 
-    /// Gives it a URL to play next.
+    /// Gives the renderer a URL to play next.
     pub async fn load(&self, url: &str, media_type: &str, title: &str) -> Result<(), Failure> {
         let metadata = format!(
             "<DIDL-Lite xmlns=\"urn:schemas-upnp-org:metadata-1-0/DIDL-Lite/\" \
@@ -101,6 +103,7 @@ impl Control {
             escape(title),
             escape(url),
         );
+
         let arguments = [INSTANCE, ("CurrentURI", url), ("CurrentURIMetaData", &metadata)];
         call(&self.description.transport, "SetAVTransportURI", &arguments).await.map(drop)
     }
@@ -117,7 +120,7 @@ impl Control {
         }
     }
 
-    /// In percent, if it tells.
+    /// The volume in percent, if the renderer reports it.
     pub async fn volume(&self) -> Option<u8> {
         let service = self.description.rendering.as_ref()?;
         let answer = call(service, "GetVolume", &[INSTANCE, MASTER]).await.ok()?;
@@ -148,6 +151,7 @@ async fn call(
          s:encodingStyle=\"http://schemas.xmlsoap.org/soap/encoding/\"><s:Body>\
          <u:{action} xmlns:u=\"{urn}\">{arguments}</u:{action}></s:Body></s:Envelope>"
     );
+
     let response = service.control.post(&format!("{urn}#{action}"), envelope).await?;
     let answer = Element::parse(&response.body);
     match response.status {

@@ -1,4 +1,4 @@
-//! What a renderer says about itself (UPnP Device Architecture, section 2).
+//! Parses a renderer's device description (UPnP Device Architecture, section 2).
 
 use super::http::Location;
 use super::xml::Element;
@@ -26,15 +26,19 @@ impl Description {
         let root = Element::parse(xml)?;
         let base = root.field("URLBase").and_then(|base| location.join(base));
         let base = base.as_ref().unwrap_or(location);
+
         // A Sonos, like many receivers, nests its renderer in another device.
         let device = root.find(&|element| {
             element.field("deviceType").is_some_and(|kind| kind.contains(":MediaRenderer:"))
         })?;
+
         let udn = device.field("UDN")?.trim_start_matches("uuid:");
         // This holds for IKEA's models too. Groups name their coordinator without the suffix.
         let sonos = udn.starts_with("RINCON_");
-        let udn = udn.strip_suffix("_MR").filter(|_| sonos).unwrap_or(udn);
-        let name = root.value("roomName").filter(|_| sonos).or(device.field("friendlyName"));
+        let udn = if sonos { udn.strip_suffix("_MR").unwrap_or(udn) } else { udn };
+        let room_name = if sonos { root.value("roomName") } else { None };
+        let name = room_name.or(device.field("friendlyName"));
+
         let service = |name| Service::find(device.child("serviceList")?, name, base);
         Some(Self {
             id: Kind::Upnp.id(udn),
@@ -50,8 +54,10 @@ impl Description {
 impl Service {
     fn find(list: &Element, name: &str, base: &Location) -> Option<Self> {
         let prefix = format!("urn:schemas-upnp-org:service:{name}:");
-        let version =
-            |it: &Element| it.field("serviceType")?.strip_prefix(&prefix)?.parse::<u8>().ok();
+        let version = |element: &Element| {
+            element.field("serviceType")?.strip_prefix(&prefix)?.parse::<u8>().ok()
+        };
+
         let service = list.find(&|element| version(element).is_some())?;
         Some(Self {
             urn: format!("{prefix}{}", version(service)?),

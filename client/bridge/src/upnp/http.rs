@@ -17,6 +17,7 @@ use super::xml;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Some renderers answer `Play` only once they have left standby and filled their buffer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+const URL_BYTES_MAX: usize = 1024;
 
 /// An HTTP URL with an IP address.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -34,8 +35,9 @@ pub(super) struct Response {
 
 impl Location {
     pub fn parse(text: &str) -> Option<Self> {
-        let url =
-            Url::parse(text).ok().filter(|url| url.scheme() == "http" && text.len() <= 1024)?;
+        let url = Url::parse(text)
+            .ok()
+            .filter(|url| url.scheme() == "http" && text.len() <= URL_BYTES_MAX)?;
         let ip = match url.host()? {
             Host::Ipv4(ip) => ip.into(),
             Host::Ipv6(ip) => ip.into(),
@@ -79,6 +81,7 @@ impl Location {
             .header("Host", &self.url[Position::BeforeHost..Position::AfterPort])
             .header("User-Agent", concat!("UPnP/1.0 Jam/", env!("CARGO_PKG_VERSION")))
             .header("Connection", "close");
+
         let connect = TcpStream::connect((self.ip, self.url.port().unwrap_or(80)));
         let socket = tokio::time::timeout(CONNECT_TIMEOUT, connect).await??;
         let exchange = exchange(socket, request.body(body).map_err(io::Error::other)?);
@@ -95,13 +98,15 @@ async fn exchange(socket: TcpStream, request: Request<String>) -> io::Result<Res
         .max_buf_size(16 << 10);
     let (mut sender, connection) =
         client.handshake(TokioIo::new(socket)).await.map_err(io::Error::other)?;
+
     let response = async {
-        let (head, body) =
-            sender.send_request(request).await.map_err(io::Error::other)?.into_parts();
+        let response = sender.send_request(request).await.map_err(io::Error::other)?;
+        let (head, body) = response.into_parts();
         let body = Limited::new(body, xml::BYTES_MAX).collect().await.map_err(io::Error::other)?;
         let body = String::from_utf8_lossy(&body.to_bytes()).into_owned();
         Ok(Response { status: head.status, body, own_ip })
     };
+
     tokio::select! {
         biased;
         response = response => response,

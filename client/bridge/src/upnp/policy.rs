@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::registry::{Request, StreamEnd};
 
 /// How long a renderer may take to open the stream.
-const PATIENCE: Duration = Duration::from_secs(10);
+const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// A renderer that is away for longer was switched off, and must not start by surprise.
 const OUTAGE_MAX: Duration = Duration::from_secs(180);
 
@@ -36,12 +36,12 @@ pub(crate) struct Facts {
     pub source: Source,
     pub streaming: bool,
     pub stream_end: StreamEnd,
-    /// Whether it was told to play, and has not been seen playing since.
+    /// Whether it was started, and has not been seen playing since.
     pub starting: bool,
     /// Whether it has barely played since a restart after a broken stream. The old stream's end may
     /// still stop it.
     pub resuming: bool,
-    /// Since it was told to play, or last seen playing.
+    /// The time since it was started, or last seen playing.
     pub waited: Duration,
     /// How long it did not answer before this.
     pub outage: Option<Duration>,
@@ -64,20 +64,24 @@ pub(crate) fn decide(facts: Facts) -> Verdict {
     if transport == Playing && source != Source::Other && streaming {
         return Verdict::Healthy;
     }
+
     let occupied = source != Source::Ours && !matches!(transport, Stopped | Failed);
-    let patient = facts.waited < PATIENCE;
+    let is_within_timeout = facts.waited < START_TIMEOUT;
     match facts.request {
         Some(Request::IfIdle) if occupied => return Verdict::Occupied,
         Some(_) => return Verdict::Start,
         None => {}
     }
+
     // While it starts, it may report its previous state, and open and close the stream to probe it.
-    if facts.starting && patient && transport != Failed && stream_end != StreamEnd::Broken {
+    if facts.starting && is_within_timeout && transport != Failed && stream_end != StreamEnd::Broken
+    {
         return Verdict::Wait;
     }
     if occupied || source == Source::Other || facts.outage > Some(OUTAGE_MAX) {
         return Verdict::Release;
     }
+
     let rebooted = source == Source::Empty && facts.outage.is_some();
     let never_fetched = facts.starting && !streaming && stream_end == StreamEnd::None;
     match transport {
@@ -86,7 +90,7 @@ pub(crate) fn decide(facts: Facts) -> Verdict {
         _ if stream_end == StreamEnd::Broken || rebooted || never_fetched => Verdict::Start,
         Stopped if facts.resuming => Verdict::Start,
         Stopped => Verdict::Release,
-        Playing | Busy if streaming || patient => Verdict::Wait,
+        Playing | Busy if streaming || is_within_timeout => Verdict::Wait,
         Playing | Busy => Verdict::Start,
     }
 }

@@ -37,14 +37,18 @@ pub(super) async fn serve(context: Arc<Context>, location: Location, expected: b
         }
         Err(error) => return tracing::debug!(ip = %location.ip(), %error, "can't use a renderer"),
     };
-    let (context, id) = (&*context, control.description.id.as_str());
+    let context = &*context;
+    let id = control.description.id.as_str();
+
     // It answers at two addresses, or another device claims its id.
     if context.registry.table().live.get(id).is_some_and(|live| live.sessions > 0) {
         return;
     }
+
     let mut live = Live::new(Kind::Upnp, &control.description.name);
     live.renderer.fixed_volume = control.description.rendering.is_none();
     let _online = context.registry.connect(id, live);
+
     let now = Instant::now();
     let progress = Progress {
         starting: false,
@@ -72,18 +76,23 @@ struct Progress {
     /// When it was last started or seen playing.
     seen: Instant,
     failures: usize,
-    /// Counts through its formats.
+    /// The index of the format to try, modulo the number of formats.
     format: usize,
 }
 
 impl Renderer<'_> {
+    /// Polls the renderer until it has missed `MISSES_MAX` polls in a row.
     async fn run(mut self) {
-        let (registry, id) = (&self.context.registry, self.id);
+        let registry = &self.context.registry;
+        let id = self.id;
         let inputs = |table: &Table| {
             let live = &table.live[id];
             (table.saved.devices.get(id).cloned(), live.streams, live.renderer.request)
         };
-        let (mut table, mut misses, mut refusal) = (registry.watch(), 0, None);
+
+        let mut table = registry.watch();
+        let mut misses = 0;
+        let mut refusal = None;
         while misses < MISSES_MAX {
             let before = inputs(&registry.table());
             match self.poll().await {
@@ -93,32 +102,42 @@ impl Renderer<'_> {
                         .report(id, |live| _ = live.renderer.lost_at.get_or_insert(Instant::now()));
                 }
                 Err(failure) => {
-                    (misses, refusal) = (0, Some(failure.to_string()));
+                    misses = 0;
+                    refusal = Some(failure.to_string());
                     registry.report(id, |live| live.problem.clone_from(&refusal));
                 }
                 Ok(()) => {
                     misses = 0;
                     if let Some(past) = refusal.take() {
-                        registry.report(id, |live| _ = live.problem.take_if(|it| *it == past));
+                        registry.report(id, |live| {
+                            live.problem.take_if(|problem| *problem == past);
+                        });
                     }
                 }
             }
+
             let on = registry.table().power(id) == Power::On;
             let interval = if on { POLL_WHILE_ON } else { POLL_WHILE_OFF };
             sleep(POLL_GAP).await;
-            timeout(interval, table.wait_for(|table| inputs(table) != before)).await.ok();
+            // A change and a timeout both lead to the next poll.
+            let _ = timeout(interval, table.wait_for(|table| inputs(table) != before)).await;
         }
     }
 
     async fn poll(&mut self) -> Result<(), Failure> {
-        let (registry, id) = (&self.context.registry, self.id);
+        let registry = &self.context.registry;
+        let id = self.id;
+
         // The volume comes first, so that the renderer never starts louder than was asked.
         self.send_volume().await?;
+
         let (transport, url) = self.control.observe().await?;
-        let coordinator = url.strip_prefix("x-rincon:").filter(|_| self.control.description.sonos);
+        let coordinator =
+            if self.control.description.sonos { url.strip_prefix("x-rincon:") } else { None };
         let coordinator = coordinator.map(|udn| Kind::Upnp.id(udn));
         registry.report(id, |live| live.renderer.coordinator.clone_from(&coordinator));
         registry.turn_on_if_awaited(id);
+
         let (power, facts) = self.facts(transport, &url);
         let sounding = matches!(transport, Transport::Playing | Transport::Busy);
         match power {
@@ -136,6 +155,7 @@ impl Renderer<'_> {
             }
             _ => {}
         }
+
         let volume = self.control.volume().await;
         registry.report(id, |live| {
             live.renderer.volume = volume.or(live.renderer.volume);
@@ -171,6 +191,7 @@ impl Renderer<'_> {
         let registry = &self.context.registry;
         let wanted = registry.table().saved.devices.get(self.id).and_then(|it| it.volume);
         let Some(volume) = wanted else { return Ok(()) };
+
         let result = self.control.set_volume(volume).await;
         if !matches!(result, Err(Failure::Unreachable(_))) {
             registry.record(self.id, |settings, live| {
@@ -181,7 +202,8 @@ impl Renderer<'_> {
         result
     }
 
-    /// A member of a Sonos group would leave the group if it were given a URL.
+    /// Passes a request to play on to the group's coordinator. A member of a Sonos group would
+    /// leave the group if it were given a URL.
     fn defer_to_coordinator(&self, facts: Facts) {
         let registry = &self.context.registry;
         if let Some(request) = facts.request {
@@ -201,17 +223,24 @@ impl Renderer<'_> {
     fn turn_off(&self, facts: Facts, power: Power, problem: Option<String>) {
         self.context.registry.record(self.id, |settings, live| {
             if settings.power == Power::On && live.renderer.request == facts.request {
-                (settings.power, live.renderer.request, live.problem) = (power, None, problem);
+                settings.power = power;
+                live.renderer.request = None;
+                live.problem = problem;
             }
         });
     }
 
+    /// Carries out the policy's verdict for a renderer that is on.
     async fn keep_playing(&mut self, facts: Facts) -> Result<(), Failure> {
         match decide(facts) {
             Verdict::Healthy => {
-                (self.progress.starting, self.progress.seen) = (false, Instant::now());
-                let settle = |live: &mut Live| (live.renderer.request, live.problem) = (None, None);
-                self.context.registry.report(self.id, settle);
+                self.progress.starting = false;
+                self.progress.seen = Instant::now();
+
+                self.context.registry.report(self.id, |live| {
+                    live.renderer.request = None;
+                    live.problem = None;
+                });
             }
             Verdict::Wait => {}
             Verdict::Release => self.turn_off(facts, Power::Interrupted, None),
@@ -219,11 +248,15 @@ impl Renderer<'_> {
                 let problem = "it was playing something else; turn it on to take it over";
                 self.turn_off(facts, Power::Off, Some(problem.into()));
             }
+
             Verdict::Start if self.progress.may_start(facts) => match self.start().await {
                 Err(Failure::Unreachable(error)) => return Err(error.into()),
                 Err(failure) => self.turn_off(facts, Power::Off, Some(failure.to_string())),
-                Ok(()) => self.context.registry.report(self.id, |it| it.renderer.request = None),
+                Ok(()) => {
+                    self.context.registry.report(self.id, |live| live.renderer.request = None)
+                }
             },
+            // Too many starts in a row have failed.
             Verdict::Start => {
                 let address = self.stream_address();
                 let problem = format!(
@@ -239,13 +272,15 @@ impl Renderer<'_> {
     async fn start(&mut self) -> Result<(), Failure> {
         let Context { config, audio, registry, .. } = self.context;
         let mut formats = self.control.formats().await;
-        formats.retain(|(it, _)| {
-            audio.offers(*it) && config.upnp_format.is_none_or(|only| only == *it)
+        formats.retain(|(format, _)| {
+            audio.offers(*format) && config.upnp_format.is_none_or(|only| only == *format)
         });
+
         self.control.stop().await?;
         self.restore_volume().await;
         registry.report(self.id, |live| live.renderer.stream = StreamEnd::None);
         self.progress.starting = true;
+
         let mut result = Ok(());
         for _ in 0..formats.len() {
             let (format, media_type) = formats[self.progress.format % formats.len()];
@@ -253,6 +288,7 @@ impl Renderer<'_> {
             if attempt.is_ok() {
                 attempt = self.control.play().await;
             }
+
             if !matches!(attempt, Err(Failure::Refused(..))) {
                 result = attempt;
                 break;
@@ -263,11 +299,14 @@ impl Renderer<'_> {
             }
             self.progress.format += 1;
         }
-        (self.progress.started, self.progress.seen) = (Instant::now(), Instant::now());
+
+        self.progress.started = Instant::now();
+        self.progress.seen = Instant::now();
         result
     }
 
-    /// Some renderers reboot at full volume.
+    /// Lowers the volume to what it was before an outage, because some renderers reboot at full
+    /// volume.
     async fn restore_volume(&self) {
         let before = self.context.registry.table().live[self.id].renderer.clone();
         if let (Some(_), Some(volume)) = (before.lost_at, before.volume)
@@ -288,7 +327,8 @@ impl Renderer<'_> {
         let radio = self.control.description.sonos && format == Format::Mp3;
         let scheme = if radio { "x-rincon-mp3radio" } else { "http" };
         let saved = &self.context.registry.table().saved;
-        let (address, secret) = (self.stream_address(), saved.secret_of(self.id));
+        let address = self.stream_address();
+        let secret = saved.secret_of(self.id);
         format!("{scheme}://{address}/{secret}/{}.{}", saved.label(), format.extension())
     }
 }
@@ -300,6 +340,7 @@ impl Progress {
         let broke_while_playing = facts.stream_end == StreamEnd::Broken && !facts.starting;
         self.resumed = broke_while_playing && facts.request.is_none();
         let excused = broke_while_playing || facts.resuming || facts.outage.is_some();
+
         if facts.request.is_some() || self.seen - self.started >= STABLE {
             self.failures = 0;
         } else if !excused {

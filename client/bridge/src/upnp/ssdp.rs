@@ -20,17 +20,19 @@ const GROUP_V4: Ipv4Addr = Ipv4Addr::new(239, 255, 255, 250);
 /// The link-local group (annex A).
 const GROUP_V6: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 0xc);
 const ANSWER_BYTES_MAX: usize = 2048;
-/// For each search.
+/// The limit for each search.
 const ANSWERS_MAX: usize = 1024;
 
 /// Reports the renderers on all allowed networks, again and again.
 pub(super) async fn search(config: Config, found: mpsc::Sender<Location>) {
     // Wi-Fi loses multicast, so the first searches follow each other quickly.
     for seconds in [2, 2, 4].into_iter().chain(std::iter::repeat(10)) {
-        let (end, subnets) = (Instant::now() + Duration::from_secs(seconds), access::subnets());
+        let end = Instant::now() + Duration::from_secs(seconds);
+        let subnets = access::subnets();
         let allowed = |address| access::is_allowed(&config, &subnets, address);
         let mut sources = config.scope().per_network();
         sources.retain(|own| !own.is_p2p && allowed(own.ip()));
+
         let searches =
             sources.into_iter().map(|own| timeout_at(end, search_from(own, allowed, &found)));
         for result in join_all(searches).await {
@@ -42,6 +44,7 @@ pub(super) async fn search(config: Config, found: mpsc::Sender<Location>) {
     }
 }
 
+/// Sends one search from a local address, and reports the renderers that answer.
 async fn search_from(
     own: Address,
     allowed: impl Fn(IpAddr) -> bool,
@@ -59,11 +62,13 @@ async fn search_from(
             SocketAddr::from((GROUP_V6, PORT))
         }
     };
+
     let search = format!(
         "M-SEARCH * HTTP/1.1\r\nHOST: {group}\r\nMAN: \"ssdp:discover\"\r\nMX: 1\r\n\
          ST: urn:schemas-upnp-org:device:MediaRenderer:1\r\n\r\n"
     );
     socket.send_to(search.as_bytes(), group).await?;
+
     let mut answer = [0; ANSWER_BYTES_MAX];
     for _ in 0..ANSWERS_MAX {
         let (length, sender) = socket.recv_from(&mut answer).await?;
@@ -83,6 +88,7 @@ pub(crate) fn parse(answer: &[u8], sender: IpAddr) -> Option<Location> {
         let mut headers = answer.lines().filter_map(|line| line.split_once(':'));
         Some(headers.find(|(name, _)| name.trim().eq_ignore_ascii_case(wanted))?.1.trim())
     };
+
     header("ST").filter(|target| target.contains(":MediaRenderer:"))?;
     Location::parse(header("LOCATION")?).filter(|location| location.ip() == sender)
 }

@@ -21,10 +21,12 @@ impl Element {
         if xml.len() > BYTES_MAX {
             return None;
         }
+
         let mut reader = Reader::from_str(xml);
         reader.config_mut().expand_empty_elements = true;
         // Devices forget to escape names and URLs.
         reader.config_mut().allow_dangling_amp = true;
+
         let mut open: Vec<Self> = Vec::new();
         while open.len() <= DEPTH_MAX {
             match (reader.read_event().ok()?, open.last_mut()) {
