@@ -5,30 +5,32 @@ use serde_json::Value;
 
 use crate::{text, xml};
 
-/// Of one episode.
+/// The most chapters that one episode may have.
 pub const CHAPTERS_MAX: usize = 300;
 
 /// A point to seek to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Chapter {
-    /// From the start of the episode.
+    /// The offset from the start of the episode.
     pub start_ms: u32,
     /// May be empty.
     pub title: String,
 }
 
-/// From the JSON file that a `podcast:chapters` element links to. What can't be read is left out.
+/// Reads the JSON file that a `podcast:chapters` element links to. Invalid parts are left out.
 pub fn of_json(bytes: &[u8]) -> Vec<Chapter> {
     let file: Value = serde_json::from_str(&xml::decode(bytes)).unwrap_or_default();
-    let listed = file["chapters"].as_array().into_iter().flatten().filter(|it| it["toc"] != false);
-    let read = listed.filter_map(|it| {
-        let start_ms = time_ms(it["startTime"].to_string().trim_matches('"'))?;
-        Some(Chapter { start_ms, title: text::one_line(it["title"].as_str().unwrap_or_default()) })
+    let listed =
+        file["chapters"].as_array().into_iter().flatten().filter(|chapter| chapter["toc"] != false);
+    let read = listed.filter_map(|chapter| {
+        let start_ms = time_ms(chapter["startTime"].to_string().trim_matches('"'))?;
+        let title = text::one_line(chapter["title"].as_str().unwrap_or_default());
+        Some(Chapter { start_ms, title })
     });
     read.take(CHAPTERS_MAX).collect()
 }
 
-/// From `SS`, `MM:SS` or `HH:MM:SS`, each with an optional fraction.
+/// Parses `SS`, `MM:SS` or `HH:MM:SS`, each with an optional fraction.
 pub(crate) fn time_ms(text: &str) -> Option<u32> {
     let mut parts = text.trim().split(':');
     let secs = parts.try_fold(0.0, |sum, part| Some(sum * 60.0 + part.parse::<f64>().ok()?))?;

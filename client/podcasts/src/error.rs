@@ -15,9 +15,9 @@ pub enum Error {
     /// No answer, an error status, or a broken transfer.
     #[error("can't fetch from {host}: {why}")]
     Fetch {
-        /// Of the request that failed.
+        /// The host of the request that failed.
         host: String,
-        /// With what to do.
+        /// The cause, and what to do about it.
         why: String,
     },
     /// A limit on size, time or redirects.

@@ -40,8 +40,8 @@ pub struct Feed {
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Episode {
-    /// From its GUID, or without one from its title and date. Audio URLs change, so they are the
-    /// last resort.
+    /// Derived from its GUID, or without one from its title and date. Audio URLs change, so they
+    /// are the last resort.
     pub key: String,
     /// Never empty.
     pub title: String,
@@ -49,13 +49,13 @@ pub struct Episode {
     pub published_unix: i64,
     /// As the feed states it; 0: unknown.
     pub length_ms: u32,
-    /// It or its show is marked so.
+    /// Whether it or its show is marked as explicit.
     pub explicit: bool,
-    /// With line breaks.
+    /// The show notes, with line breaks.
     pub notes: String,
-    /// Those in the feed itself.
+    /// The chapters that the feed itself lists.
     pub chapters: Vec<Chapter>,
-    /// For [`crate::chapters::of_json`].
+    /// The URL of a file that [`crate::chapters::of_json`] reads.
     pub chapters_url: Option<String>,
     /// An http or https URL.
     pub audio_url: String,
@@ -83,12 +83,17 @@ pub fn parse_with_move(
     if feed.entries.len() > EPISODES_MAX {
         return Err(too_many());
     }
+
     if items.len() != feed.entries.len() {
         items = feed.entries.iter().map(|_| Extras::default()).collect();
     }
+
     let mut secrets = Secrets::default();
     let name = title(feed.title.as_ref(), &secrets).unwrap_or_default();
-    urls.iter().chain([base]).for_each(|url| secrets.add(url, &name));
+    for url in urls.iter().chain([base]) {
+        secrets.add(url, &name);
+    }
+
     let read = feed.entries.iter().zip(items).filter_map(|(entry, extras)| {
         let extras = Extras { explicit: extras.explicit.or(channel.explicit), ..extras };
         episode(entry, extras, base, secrets.clone())
@@ -99,12 +104,14 @@ pub fn parse_with_move(
             "no entry of this feed has audio at an http(s) URL; use the show's podcast feed";
         return Err(Error::Invalid(message.to_owned()));
     }
+
     let author = feed.authors.iter().find_map(|author| author.name.as_deref());
     // A private feed may name itself without its token.
     let moved = channel.new_url.and_then(|url| resolve(base, &url).ok()).filter(|url| {
         let is_here = url.origin() == base.origin() && url.path() == base.path();
         !(url == base || is_here && url.query().is_none()) && may_move(base, url)
     });
+
     let feed = Feed {
         title: title(feed.title.as_ref(), &secrets)
             .unwrap_or_else(|| "Untitled podcast".to_owned()),
@@ -112,7 +119,7 @@ pub fn parse_with_move(
         picture_url: feed
             .logo
             .or(feed.icon)
-            .and_then(|it| resolve(base, &it.uri).ok())
+            .and_then(|image| resolve(base, &image.uri).ok())
             .map(Into::into),
         episodes,
     };
@@ -122,20 +129,32 @@ pub fn parse_with_move(
 /// Removes what the titles of chapters reveal of these URLs.
 pub fn redact_chapters(chapters: &mut [Chapter], urls: &[&str]) {
     let mut secrets = Secrets::default();
-    urls.iter().filter_map(|url| Url::parse(url).ok()).for_each(|url| secrets.add(&url, ""));
-    chapters.iter_mut().for_each(|chapter| chapter.title = line(&chapter.title, &secrets));
+    for url in urls.iter().filter_map(|url| Url::parse(url).ok()) {
+        secrets.add(&url, "");
+    }
+
+    for chapter in chapters {
+        chapter.title = line(&chapter.title, &secrets);
+    }
 }
 
+/// Converts an entry to an episode, unless it has no audio.
 fn episode(entry: &Entry, extras: Extras, base: &Url, mut secrets: Secrets) -> Option<Episode> {
     let audio = audio_url(entry, extras.enclosures, base)?;
     secrets.add_links(&audio);
-    crate::target::parse(&entry.id).iter().for_each(|guid| secrets.add_links(guid));
+    if let Ok(guid) = crate::target::parse(&entry.id) {
+        secrets.add_links(&guid);
+    }
+
     let published_unix = entry.published.or(entry.updated).map_or(0, |date| date.timestamp());
     let title = title(entry.title.as_ref(), &secrets);
     let body = entry.content.as_ref().and_then(|content| content.body.as_ref());
     let texts = body.into_iter().chain(entry.summary.as_ref().map(|summary| &summary.content));
-    let notes =
-        texts.chain([&extras.summary]).map(|it| text::of_html(it)).find(|it| !it.is_empty());
+    let notes = texts
+        .chain([&extras.summary])
+        .map(|html| text::of_html(html))
+        .find(|plain| !plain.is_empty());
+
     Some(Episode {
         key: match (entry.id.trim(), &title) {
             ("", Some(title)) => key(&[title, &published_unix.to_string()]),
@@ -148,12 +167,13 @@ fn episode(entry: &Entry, extras: Extras, base: &Url, mut secrets: Secrets) -> O
         explicit: extras.explicit.unwrap_or(false),
         notes: text::cut(&secrets.redact(&notes.unwrap_or_default()), NOTES_BYTES_MAX).to_owned(),
         chapters: extras.chapters,
-        chapters_url: extras.chapters_url.and_then(|it| resolve(base, &it).ok()).map(Into::into),
+        chapters_url: extras.chapters_url.and_then(|url| resolve(base, &url).ok()).map(Into::into),
         audio_url: audio.into(),
     })
 }
 
-/// Media types are often missing or generic, so anything but a picture or a document may do.
+/// Chooses an entry's audio. Media types are often missing or generic, so anything but a picture or
+/// a document may do.
 fn audio_url(entry: &Entry, mut offers: Vec<(String, String)>, base: &Url) -> Option<Url> {
     for content in entry.media.iter().flat_map(|media| &media.content) {
         let typed = content.url.as_ref().zip(content.content_type.as_ref());
@@ -165,8 +185,9 @@ fn audio_url(entry: &Entry, mut offers: Vec<(String, String)>, base: &Url) -> Op
             offers.push((link.href.clone(), kind));
         }
     }
-    offers
-        .retain(|it| !["image/", "text/", "application/pdf"].iter().any(|no| it.1.starts_with(no)));
+
+    let not_audio = ["image/", "text/", "application/pdf"];
+    offers.retain(|(_, kind)| !not_audio.iter().any(|prefix| kind.starts_with(prefix)));
     offers.sort_by_key(|(_, kind)| !kind.starts_with("audio/"));
     offers.iter().find_map(|(url, _)| resolve(base, url).ok())
 }

@@ -42,7 +42,7 @@ impl Limits {
     pub const EXTRA: Self = Self { mib: 8, time: Duration::from_secs(20), is_feed: false };
 }
 
-/// What a server needs to tell that a resource has not changed.
+/// The validators from which a server can tell that a resource has not changed.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Version {
     etag: Option<String>,
@@ -55,9 +55,9 @@ pub struct Request<'a> {
     pub url: &'a str,
     /// Hosts that may be private, from [`target::parse_allowed`].
     pub allowed: &'a [String],
-    /// See there.
+    /// The limits on size and time.
     pub limits: Limits,
-    /// Of the copy that the caller has.
+    /// The version of the copy that the caller has.
     pub known: Version,
 }
 
@@ -80,7 +80,7 @@ impl Request<'_> {
         Ok(self.fetch(out).await?.changed)
     }
 
-    /// As [`Self::send`], and also tells where the resource has moved.
+    /// As [`Self::send`], and also returns where the resource has moved.
     pub async fn fetch(&self, out: &mut (dyn Write + Send)) -> Result<Fetched, Error> {
         let secs = self.limits.time.as_secs();
         let fetched = tokio::time::timeout(self.limits.time, self.follow(out)).await;
@@ -90,11 +90,13 @@ impl Request<'_> {
     async fn follow(&self, out: &mut (dyn Write + Send)) -> Result<Fetched, Error> {
         let mut url = target::parse(self.url)?;
         let mut home = url.clone();
+
         for _ in 0..=REDIRECTS_MAX {
             let response = self.hop(&url).await?;
             let header = |name| {
                 Some(String::from_utf8_lossy(response.headers().get(name)?.as_bytes()).into_owned())
             };
+
             match (response.status(), header(LOCATION)) {
                 (StatusCode::OK, _) => {
                     let version = Version { etag: header(ETAG), modified: header(LAST_MODIFIED) };
@@ -106,8 +108,13 @@ impl Request<'_> {
                 }
                 (status, Some(next)) if status.is_redirection() => {
                     let next = resolve(&url, &next)?;
-                    if matches!(status.as_u16(), 301 | 308) && url == home && may_move(&url, &next)
-                    {
+
+                    // The home address follows only an unbroken chain of permanent redirects.
+                    let is_permanent = matches!(
+                        status,
+                        StatusCode::MOVED_PERMANENTLY | StatusCode::PERMANENT_REDIRECT
+                    );
+                    if is_permanent && url == home && may_move(&url, &next) {
                         home.clone_from(&next);
                     }
                     url = next;
@@ -123,9 +130,11 @@ impl Request<'_> {
                 }
             }
         }
+
         Err(Error::Limit(format!("there were more than {REDIRECTS_MAX} redirects")))
     }
 
+    /// Resolves and checks the URL's host, and sends one request without following redirects.
     async fn hop(&self, url: &Url) -> Result<Response, Error> {
         let host = url.host_str().unwrap_or_default();
         let name = (host.trim_matches(['[', ']']), url.port_or_known_default().unwrap_or_default());
@@ -136,7 +145,8 @@ impl Request<'_> {
             })?
             .collect();
         target::check(url, &found.iter().map(SocketAddr::ip).collect::<Vec<_>>(), self.allowed)?;
-        // Fails only if there is one already.
+
+        // This fails only if a provider is installed already.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let mut client = Client::builder()
             .no_proxy()
@@ -149,6 +159,7 @@ impl Request<'_> {
             // The system may have no certificates to load.
             client = client.tls_certs_only([]);
         }
+
         let mut request = client.build().map_err(|error| broken(url, error))?.get(url.clone());
         let Version { etag, modified } = &self.known;
         for (name, value) in [(IF_NONE_MATCH, etag), (IF_MODIFIED_SINCE, modified)] {
@@ -159,6 +170,7 @@ impl Request<'_> {
         request.send().await.map_err(|error| broken(url, error))
     }
 
+    /// Writes the response's body to `out`, decompressed and within the size limit.
     async fn read(
         &self,
         url: &Url,
@@ -170,24 +182,28 @@ impl Request<'_> {
         if response.content_length().is_some_and(|stated| stated > left) {
             return Err(large());
         }
-        let unwritten = |error: io::Error| match error.kind() {
+
+        let write_failed = |error: io::Error| match error.kind() {
             ErrorKind::FileTooLarge => large(),
             ErrorKind::InvalidInput | ErrorKind::UnexpectedEof | ErrorKind::WriteZero => {
                 failed(url, "its compressed answer is damaged; try again later".to_owned())
             }
             _ => error.into(),
         };
+
         let encoding = response.headers().get(CONTENT_ENCODING);
-        let is_deflated = encoding.is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"deflate"));
+        let is_deflated =
+            encoding.is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"deflate"));
         let mut next = response.chunk().await.map_err(|error| broken(url, error))?;
         let out = Limited { out, bytes_left: left };
         let mut body = Body::new(next.as_deref().unwrap_or_default(), is_deflated, out);
+
         while let Some(chunk) = next {
             left = left.checked_sub(chunk.len() as u64).ok_or_else(large)?;
-            body.push(&chunk).map_err(unwritten)?;
+            body.push(&chunk).map_err(write_failed)?;
             next = response.chunk().await.map_err(|error| broken(url, error))?;
         }
-        body.finish().map_err(unwritten)
+        body.finish().map_err(write_failed)
     }
 }
 

@@ -19,6 +19,7 @@ pub fn unify(episode: &Path, output: &Path, limits: Limits) -> Result<bool, Erro
     if !matches!(inspected, Err(Refusal::FormatChanges(_) | Refusal::ChainedOgg)) {
         return Ok(false);
     }
+
     let mut advice = "ffmpeg can't convert it; tell its publisher";
     // Not every build of ffmpeg has libopus.
     for encoder in [["libopus", "-f", "ogg"], ["aac", "-f", "mp4"]] {
@@ -29,6 +30,7 @@ pub fn unify(episode: &Path, output: &Path, limits: Limits) -> Result<bool, Erro
         // One second more than the limit, so that a longer episode is refused rather than cut.
         command.args(encoder).args(["-t", &limits.secs_max.saturating_add(1).to_string()]);
         command.args(["-fflags", "+bitexact"]).arg(file_url(output));
+
         match command.stdout(Stdio::null()).stderr(Stdio::null()).status() {
             Ok(status) if status.success() => return Ok(true),
             Ok(_) => {}

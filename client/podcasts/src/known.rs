@@ -59,9 +59,12 @@ impl KnownEpisodes {
     /// Gives the episodes of a feed that was just read their lasting keys, which are unique among
     /// all shows.
     pub fn recognize(&mut self, show_key: &str, episodes: &mut [Episode]) {
-        let mut fresh: Vec<_> =
-            episodes.iter().map(|it| Known::of(it, key(&[show_key, &it.key]))).collect();
+        let mut fresh: Vec<_> = episodes
+            .iter()
+            .map(|episode| Known::of(episode, key(&[show_key, &episode.key])))
+            .collect();
         let matches = matches(&fresh, &self.0);
+
         let mut taken: BTreeSet<_> = self.0.iter().map(|known| known.key.clone()).collect();
         for (index, (new, episode)) in fresh.iter_mut().zip(&mut *episodes).enumerate() {
             match matches.get(&index) {
@@ -74,12 +77,14 @@ impl KnownEpisodes {
             }
             episode.key.clone_from(&new.key);
         }
-        // Without dates, only the order of arrival tells what is new.
+
+        // Without dates, only the order of arrival shows what is new.
         if fresh.iter().all(|new| new.date == 0) {
             let ranks: BTreeMap<_, _> = self.0.iter().map(|old| &old.key).zip(0..).collect();
             episodes.sort_by_key(|episode| ranks.get(&episode.key).copied());
             fresh.sort_by_key(|new| ranks.get(&new.key).copied());
         }
+
         let stayed: BTreeSet<_> = matches.into_values().collect();
         let departed = self.0.drain(..).enumerate().filter(|(index, _)| !stayed.contains(index));
         fresh.extend(departed.map(|(_, known)| known).take(DEPARTED_MAX));
@@ -120,6 +125,7 @@ fn matches(fresh: &[Known], known: &[Known]) -> BTreeMap<usize, usize> {
         let pairs = pairs.filter_map(|(values, new)| new.zip(*old.get(&values)?));
         pairs.filter(|(new, old)| also(&fresh[*new], &known[*old])).collect::<Vec<_>>()
     };
+
     let mut shifted = agreeing(&[Title], |new, old| {
         new.file == old.file || new.date.abs_diff(old.date) <= SHIFT_SECS_MAX
     });
@@ -132,14 +138,18 @@ fn matches(fresh: &[Known], known: &[Known]) -> BTreeMap<usize, usize> {
     if shifted.len() < 2 {
         shifted.retain(is_moved);
     }
+
     // A bulletin's feed has one entry, which each edition overwrites.
     let mut revised = agreeing(&[Guid, Title], |_, _| true);
     revised.retain(|pair| {
-        let (new, old) = (&fresh[pair.0], &known[pair.1]);
+        let (new_index, old_index) = *pair;
+        let new = &fresh[new_index];
+        let old = &known[old_index];
         let is_shifted = is_moved(pair) && new.date.abs_diff(old.date) <= SHIFT_SECS_MAX;
         let is_next = old.date != 0 && new.date > old.date && new.file != old.file;
         fresh.len() > 1 || is_shifted || !is_next
     });
+
     let rounds = [
         agreeing(&[Guid, Title, Date], |_, _| true),
         agreeing(&[Title, Date, File], |_, _| true),
@@ -151,7 +161,9 @@ fn matches(fresh: &[Known], known: &[Known]) -> BTreeMap<usize, usize> {
         agreeing(&[Title, File], |new, old| new.date == 0 || old.date == 0),
         shifted,
     ];
-    let (mut found, mut used) = (BTreeMap::new(), BTreeSet::new());
+
+    let mut found = BTreeMap::new();
+    let mut used = BTreeSet::new();
     for (new, old) in rounds.into_iter().flatten() {
         if !found.contains_key(&new) && used.insert(old) {
             found.insert(new, old);

@@ -7,9 +7,9 @@ use quick_xml::events::Event;
 
 use crate::{Error, text, xml};
 
-/// Of one file.
+/// The largest file that is read.
 pub const BYTES_MAX: usize = 4 << 20;
-/// In one file, and of one person.
+/// The most feeds in one file, and the most that one person can subscribe to.
 pub const FEEDS_MAX: usize = 500;
 
 /// One subscription.
@@ -25,7 +25,9 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<Outline>, Error> {
     if bytes.len() > BYTES_MAX {
         return Err(Error::Limit(format!("the OPML file is larger than {} MiB", BYTES_MAX >> 20)));
     }
-    let (mut feeds, mut seen) = (Vec::new(), BTreeSet::new());
+
+    let mut feeds = Vec::new();
+    let mut seen = BTreeSet::new();
     xml::walk(&xml::decode(bytes), "OPML file", &mut |event, _, _| {
         if let Event::Start(tag) = event
             && let Some(url) = xml::attribute(tag, "xmlUrl")
@@ -35,11 +37,13 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<Outline>, Error> {
             let title = title.filter(|title| !title.contains("://")).unwrap_or_default();
             feeds.push(Outline { title: text::one_line(&title), url });
         }
-        match feeds.len() > FEEDS_MAX {
-            true => Err(Error::Limit(format!("the OPML file has more than {FEEDS_MAX} feeds"))),
-            false => Ok(()),
+
+        if feeds.len() > FEEDS_MAX {
+            return Err(Error::Limit(format!("the OPML file has more than {FEEDS_MAX} feeds")));
         }
+        Ok(())
     })?;
+
     if feeds.is_empty() {
         let message = "the file lists no feeds; export your subscriptions as OPML";
         return Err(Error::Invalid(message.to_owned()));
@@ -52,7 +56,8 @@ pub fn write(feeds: &[Outline]) -> String {
     let mut out = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<opml version=\"2.0\">\n".to_owned();
     out += "  <head><title>Podcasts</title></head>\n  <body>\n";
     for feed in feeds {
-        let (title, url) = (escape(&feed.title), escape(&feed.url));
+        let title = escape(&feed.title);
+        let url = escape(&feed.url);
         out += &format!("    <outline type=\"rss\" text=\"{title}\" xmlUrl=\"{url}\"/>\n");
     }
     out + "  </body>\n</opml>"

@@ -18,15 +18,17 @@ pub const PART_MS_MAX: u32 = 2 * 3600 * 1000;
 /// How the system words the errors of a full disk, which ffmpeg repeats.
 const DISK_FULL: [&str; 3] =
     ["No space left on device", "Disk quota exceeded", "Disc quota exceeded"];
-/// Of ffmpeg's reason in a message.
+/// How much of ffmpeg's reason is quoted in a message.
 const REASON_BYTES_MAX: usize = 200;
+/// The shortest last part of a book that is split at chapters.
+const LAST_PART_MS_MIN: u32 = 60_000;
 
 /// A stretch of a book.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
     /// Where it is in the book.
     pub span_ms: Range<u32>,
-    /// Those that start in it, counted from its start.
+    /// The chapters that start in it, with times counted from its start.
     pub chapters: Vec<Chapter>,
 }
 
@@ -39,18 +41,23 @@ pub struct Cut {
 
 /// Parts that cover a book. Each ends at a chapter if its second half has one.
 pub fn plan(length_ms: u32, chapters: &[Chapter]) -> Vec<Part> {
-    let (mut parts, mut start) = (Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut start = 0;
     while start < length_ms {
         let left = length_ms - start;
         let mut end = start + left / left.div_ceil(PART_MS_MAX);
         if left > PART_MS_MAX {
-            // The last part gets a minute at least.
-            let late = start + PART_MS_MAX / 2..=(start + PART_MS_MAX).min(length_ms - 60_000);
+            let late =
+                start + PART_MS_MAX / 2..=(start + PART_MS_MAX).min(length_ms - LAST_PART_MS_MIN);
             let starts = chapters.iter().map(|chapter| chapter.start_ms);
             end = starts.filter(|at| late.contains(at)).max().unwrap_or(end);
         }
+
         let own = chapters.iter().filter(|chapter| (start..end).contains(&chapter.start_ms));
-        let own = own.map(|it| Chapter { start_ms: it.start_ms - start, title: it.title.clone() });
+        let own = own.map(|chapter| Chapter {
+            start_ms: chapter.start_ms - start,
+            title: chapter.title.clone(),
+        });
         parts.push(Part { span_ms: start..end, chapters: own.collect() });
         start = end;
     }
@@ -64,11 +71,13 @@ pub fn cut(book: &Path, part: &Part, is_last: bool) -> Result<Cut, Error> {
     let format = demuxer(book)?;
     // A copy of FLAC would state the length of the whole.
     let codec = if format == "flac" { "flac" } else { "copy" };
+
     let folder = TempDir::with_prefix("jam-part-").map_err(unusable_folder)?;
     if let Ok(Some(cover)) = jam_media::cover(book) {
         std::fs::write(folder.path().join("cover.jpg"), cover.bytes).map_err(unusable_folder)?;
     }
     let output = Cut { path: folder.path().join("Part"), _folder: folder };
+
     let mut command = Command::new("ffmpeg");
     command.args(["-nostdin", "-v", "error", "-y", "-protocol_whitelist", "file", "-f", format]);
     command.args(["-ss", &format!("{}ms", part.span_ms.start), "-i"]).arg(file_url(book));
@@ -77,6 +86,7 @@ pub fn cut(book: &Path, part: &Part, is_last: bool) -> Result<Cut, Error> {
     }
     command.args(["-map", "0:a:0", "-map_chapters", "-1", "-c:a", codec]);
     command.args(["-fflags", "+bitexact", "-f", format]).arg(file_url(&output.path));
+
     let ran = match command.stdout(Stdio::null()).stderr(Stdio::piped()).output() {
         Err(error) if error.kind() == ErrorKind::NotFound => {
             return Err(too_long("has to be split; install ffmpeg"));
@@ -86,7 +96,8 @@ pub fn cut(book: &Path, part: &Part, is_last: bool) -> Result<Cut, Error> {
     check_log(&String::from_utf8_lossy(&ran.stderr), ran.status.success()).map(|()| output)
 }
 
-/// ffmpeg may succeed although the end of its output was not written.
+/// Turns ffmpeg's log and exit status into an error. ffmpeg may succeed although the end of its
+/// output was not written.
 pub(crate) fn check_log(log: &str, has_succeeded: bool) -> Result<(), Error> {
     if DISK_FULL.iter().any(|words| log.contains(words)) {
         return Err(unusable_folder(io::Error::new(ErrorKind::StorageFull, "it is full")));
@@ -94,6 +105,7 @@ pub(crate) fn check_log(log: &str, has_succeeded: bool) -> Result<(), Error> {
     if has_succeeded {
         return Ok(());
     }
+
     // What precedes the colon may be the path.
     let reason = log.lines().next().and_then(|line| line.rsplit(": ").next());
     let reason = text::one_line(reason.unwrap_or("no reason given"));

@@ -4,16 +4,18 @@
 use encoding_rs::WINDOWS_1252;
 use html_escape::NAMED_ENTITIES;
 
-/// Bytes that are looked at of one text.
+/// How many bytes of one text are processed.
 const INPUT_BYTES_MAX: usize = 32 << 10;
 const BLOCKS: [&str; 13] =
     ["p", "br", "div", "li", "ul", "ol", "tr", "h1", "h2", "h3", "h4", "hr", "blockquote"];
 
-/// Tags, scripts, control characters and blank lines are dropped.
+/// Converts HTML to plain text. Tags, scripts, control characters and blank lines are dropped.
 pub(crate) fn of_html(html: &str) -> String {
     let html = cut(html, INPUT_BYTES_MAX);
     let lower = html.to_ascii_lowercase();
-    let (mut text, mut at) = (String::new(), 0);
+
+    let mut text = String::new();
+    let mut at = 0;
     while let Some(open) = html[at..].find('<').map(|found| at + found) {
         text += &html[at..open];
         let tag = &lower[open + 1..];
@@ -22,9 +24,11 @@ pub(crate) fn of_html(html: &str) -> String {
             at = open + 1;
             continue;
         }
+
         let name = tag.trim_start_matches('/').split(|c: char| !c.is_ascii_alphanumeric()).next();
         let ends = [("script", "</script>"), ("style", "</style>"), ("!--", "-->")];
-        let end = ends.iter().find(|it| tag.starts_with(it.0)).map_or(">", |it| it.1);
+        let end =
+            ends.iter().find(|(start, _)| tag.starts_with(*start)).map_or(">", |(_, end)| *end);
         let Some(length) = tag.find(end) else {
             at = open;
             break;
@@ -34,11 +38,12 @@ pub(crate) fn of_html(html: &str) -> String {
             text.push('\n');
         }
     }
+
     let text = unescape(&(text + &html[at..]));
     text.lines().map(one_line).filter(|line| !line.is_empty()).collect::<Vec<_>>().join("\n")
 }
 
-/// Single spaces, and no control characters.
+/// Joins the words with single spaces, and drops control characters.
 pub(crate) fn one_line(text: &str) -> String {
     let words = cut(text, INPUT_BYTES_MAX).split(|c: char| c.is_whitespace() || c.is_control());
     words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
@@ -57,11 +62,12 @@ pub(crate) fn unescape(text: &str) -> String {
     out
 }
 
+/// The longest prefix of whole characters that fits into `bytes_max`.
 pub(crate) fn cut(text: &str, bytes_max: usize) -> &str {
     (0..=bytes_max.min(text.len())).rev().find_map(|end| text.get(..end)).unwrap_or_default()
 }
 
-/// Only its letters and digits, in lower case.
+/// Only the letters and digits of a text, in lower case.
 pub(crate) fn letters(text: &str) -> String {
     text.to_lowercase().chars().filter(|c| c.is_alphanumeric()).collect()
 }
@@ -71,6 +77,7 @@ fn entity(name: &str) -> Option<String> {
         let found = NAMED_ENTITIES.binary_search_by_key(&name.as_bytes(), |entry| entry.0);
         return Some(NAMED_ENTITIES[found.ok()?].1.to_owned());
     };
+
     let (digits, radix) = number.strip_prefix(['x', 'X']).map_or((number, 10), |it| (it, 16));
     match u32::from_str_radix(digits, radix).ok()? {
         // HTML reads these as Windows-1252.

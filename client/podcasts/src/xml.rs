@@ -12,20 +12,28 @@ const ELEMENTS_MAX: usize = 1_000_000;
 /// Parsers compare each attribute of a tag with all before it.
 const TAG_BYTES_MAX: usize = 32 << 10;
 
-/// Valid UTF-8 overrides a declared encoding, which is often wrong.
+/// Decodes a document. Valid UTF-8 overrides a declared encoding, which is often wrong.
 pub(crate) fn decode(bytes: &[u8]) -> String {
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(100)]);
-    let label = head.split_once("encoding=").and_then(|it| it.1.split(['"', '\'']).nth(1));
+    let label = head.split_once("encoding=").and_then(|(_, rest)| rest.split(['"', '\'']).nth(1));
     let declared = label.and_then(|label| Encoding::for_label(label.as_bytes()));
-    let (mut valid, mut invalid) = (0, 0);
+
+    // Count the evidence for and against UTF-8.
+    let mut valid: usize = 0;
+    let mut invalid: usize = 0;
     for chunk in bytes.utf8_chunks() {
-        valid += usize::from(!chunk.valid().is_ascii());
-        invalid += usize::from(!chunk.invalid().is_empty());
+        if !chunk.valid().is_ascii() {
+            valid += 1;
+        }
+        if !chunk.invalid().is_empty() {
+            invalid += 1;
+        }
     }
+
     match declared.map(Encoding::output_encoding) {
         // UTF-8 with a few stray bytes stays UTF-8.
-        Some(it) if invalid > 0 && (it != UTF_8 || 2 * valid >= invalid) => {
-            it.decode(bytes).0.into_owned()
+        Some(encoding) if invalid > 0 && (encoding != UTF_8 || 2 * valid >= invalid) => {
+            encoding.decode(bytes).0.into_owned()
         }
         _ => jam_media::decode_text(bytes),
     }
@@ -41,13 +49,16 @@ pub(crate) fn walk(xml: &str, what: &str, visit: &mut Visitor<'_>) -> Result<(),
     let mut reader = Reader::from_str(xml);
     reader.config_mut().allow_dangling_amp = true;
     reader.config_mut().expand_empty_elements = true;
-    let (mut path, mut elements) = (Vec::new(), 0);
+
+    let mut path = Vec::new();
+    let mut elements = 0;
     loop {
         let start = reader.buffer_position() as usize;
         let invalid = |why: &str| {
             let line = 1 + xml.bytes().take(start).filter(|byte| *byte == b'\n').count();
             Error::Invalid(format!("the {what} {why} (line {line}); check where it came from"))
         };
+
         let event = reader.read_event().map_err(|_| invalid("is not valid XML"))?;
         match &event {
             Event::Start(tag) => {
@@ -62,13 +73,15 @@ pub(crate) fn walk(xml: &str, what: &str, visit: &mut Visitor<'_>) -> Result<(),
             _ if path.is_empty() => continue,
             _ => {}
         }
-        visit(
-            &event,
-            xml.get(start..reader.buffer_position() as usize).unwrap_or_default(),
-            &path,
-        )?;
-        if matches!(event, Event::End(_)) && path.pop().is_some() && path.is_empty() {
-            return Ok(());
+
+        let raw = xml.get(start..reader.buffer_position() as usize).unwrap_or_default();
+        visit(&event, raw, &path)?;
+
+        if matches!(event, Event::End(_)) {
+            let closed = path.pop();
+            if closed.is_some() && path.is_empty() {
+                return Ok(());
+            }
         }
     }
 }
@@ -77,6 +90,8 @@ pub(crate) fn walk(xml: &str, what: &str, visit: &mut Visitor<'_>) -> Result<(),
 pub(crate) fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
     let mut all = tag.html_attributes();
     let mut all = all.with_checks(false).flatten();
-    let found = all.find(|it| it.key.as_ref().eq_ignore_ascii_case(name.as_bytes()))?;
-    Some(text::unescape(String::from_utf8_lossy(&found.value).trim())).filter(|it| !it.is_empty())
+    let found =
+        all.find(|attribute| attribute.key.as_ref().eq_ignore_ascii_case(name.as_bytes()))?;
+    let value = text::unescape(String::from_utf8_lossy(&found.value).trim());
+    if value.is_empty() { None } else { Some(value) }
 }

@@ -19,7 +19,8 @@ const ZONES: [(&str, i64); 8] = [
     ("pdt", 7),
 ];
 
-/// A missing time is midnight. `None`: it is no date, or an ambiguous one such as 03/05/2024.
+/// Parses a date. A missing time is midnight. Returns `None` if the text is not a date, or an
+/// ambiguous one such as 03/05/2024.
 pub(crate) fn parse(text: &str) -> Option<DateTime<Utc>> {
     let text = crate::text::cut(text.trim(), BYTES_MAX).to_lowercase();
     let text = text.split('(').next()?;
@@ -29,20 +30,25 @@ pub(crate) fn parse(text: &str) -> Option<DateTime<Utc>> {
     let Some(colon) = text.find(':') else {
         return Some(day(text)?.and_hms_opt(0, 0, 0)?.and_utc());
     };
+
     let before = text[..colon].trim_end_matches(|c: char| c.is_ascii_digit());
     let rest = &text[before.len()..];
     let after = rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == ':' || c == '.');
     let mut clock = numbers(&rest[..rest.len() - after.len()]);
     let mut part = || i64::from(clock.next().unwrap_or(0));
-    let (mut hour, minute, second) = (part(), part(), part());
+    let mut hour = part();
+    let minute = part();
+    let second = part();
     if hour > 24 || minute > 59 || second > 60 {
         return None;
     }
+
     match words(&after.replace('.', "")).next() {
         Some("am") if hour == 12 => hour = 0,
         Some("pm") if hour < 12 => hour += 12,
         _ => {}
     }
+
     // The output of `date` has the year last.
     let day = day(before).or_else(|| day(&format!("{before} {}", numbers(after).last()?)))?;
     let since_midnight = TimeDelta::seconds(hour * 3600 + minute * 60 + second - east_secs(after));
@@ -50,8 +56,9 @@ pub(crate) fn parse(text: &str) -> Option<DateTime<Utc>> {
 }
 
 fn day(text: &str) -> Option<NaiveDate> {
-    let month_of = |word: &str| MONTHS.iter().zip(1..).find(|it| word.starts_with(it.0));
-    // The last word, since a weekday comes first, and `mar` is Tuesday in several languages.
+    let month_of = |word: &str| MONTHS.iter().zip(1..).find(|(name, _)| word.starts_with(**name));
+    // The month is the last word, since a weekday comes first, and `mar` is Tuesday in several
+    // languages.
     let named = words(text).filter(|word| word.len() > 2 && !is_zone(word)).last();
     let parts: Vec<u32> = numbers(text).collect();
     let (year, month, day) = match (named.and_then(month_of), &parts[..]) {
@@ -65,6 +72,7 @@ fn day(text: &str) -> Option<NaiveDate> {
         (None, &[month, day @ 13..32, year @ 1000..3000]) => (year, month, day),
         _ => return None,
     };
+
     let century = match year {
         0..50 => 2000,
         50..100 => 1900,
@@ -78,11 +86,13 @@ fn is_zone(word: &str) -> bool {
     ["gmt", "utc"].contains(&word) || ZONES.iter().any(|zone| zone.0 == word)
 }
 
+/// A time zone's offset east of UTC, from its name or its signed digits.
 fn east_secs(zone: &str) -> i64 {
     let Some(sign) = zone.find(['+', '-']) else {
         let named = ZONES.iter().find(|(name, _)| words(zone).any(|word| word == *name));
         return named.map_or(0, |(_, west)| -west * 3600);
     };
+
     let digits = zone[sign + 1..].chars().filter(|c| *c != ':');
     let digits: String = digits.take_while(char::is_ascii_digit).take(4).collect();
     let value = digits.parse::<i64>().unwrap_or(0);

@@ -6,13 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Episode;
 use crate::key;
 
-/// The newest first. An entry without a date stays beside its neighbour in the feed.
+/// Sorts the newest first. An entry without a date stays beside its neighbour in the feed.
 pub(super) fn arranged(mut episodes: Vec<Episode>) -> Vec<Episode> {
-    let dates: Vec<_> = episodes.iter().map(|it| it.published_unix).filter(|it| *it != 0).collect();
+    let dates: Vec<_> =
+        episodes.iter().map(|episode| episode.published_unix).filter(|date| *date != 0).collect();
     let trend: i64 = dates.windows(2).map(|pair| (pair[1] - pair[0]).signum()).sum();
     if trend > 0 {
         episodes.reverse();
     }
+
     let mut last = i64::MAX;
     let with_date = |episode: Episode| {
         if episode.published_unix != 0 {
@@ -25,10 +27,10 @@ pub(super) fn arranged(mut episodes: Vec<Episode>) -> Vec<Episode> {
     distinct(dated.into_iter().map(|(_, episode)| episode).collect())
 }
 
-/// Entries that agree in three of GUID, title, date and file are one episode. A shared GUID alone
-/// is a publisher's mistake.
+/// Removes duplicates, and makes the keys unique. Entries that agree in three of GUID, title, date
+/// and file are one episode. A shared GUID alone is a publisher's mistake.
 fn distinct(mut episodes: Vec<Episode>) -> Vec<Episode> {
-    let (mut seen, mut uses) = (BTreeSet::new(), BTreeMap::<String, usize>::new());
+    let mut seen = BTreeSet::new();
     episodes.retain(|episode| {
         let is_new = |left_out: &usize| {
             let date = episode.published_unix.to_string();
@@ -38,6 +40,8 @@ fn distinct(mut episodes: Vec<Episode>) -> Vec<Episode> {
         };
         (0..4).filter(is_new).count() == 4
     });
+
+    let mut uses = BTreeMap::<String, usize>::new();
     for episode in &episodes {
         *uses.entry(episode.key.clone()).or_default() += 1;
     }

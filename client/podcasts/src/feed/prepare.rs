@@ -10,7 +10,8 @@ use crate::chapters::{CHAPTERS_MAX, Chapter, time_ms};
 use crate::xml::{self, attribute};
 use crate::{Error, text};
 
-/// The extensions of RSS that feed-rs gets to see. A mistake in any other must not cost the feed.
+/// The extensions of RSS that are passed to feed-rs. A mistake in any other must not make the feed
+/// fail.
 const EXTENSIONS: [&str; 6] =
     ["content:encoded", "dc:date", "itunes:author", "itunes:image", "media:content", "media:group"];
 const DATE_PATH: [&str; 4] = ["rss", "channel", "item", "pubdate"];
@@ -59,11 +60,13 @@ pub(super) fn prepare(source: String) -> Result<Prepared, Error> {
 }
 
 fn of_xml(source: &str) -> Result<Prepared, Error> {
-    let (mut out, mut content) = (Prepared::default(), String::new());
+    let mut out = Prepared::default();
+    let mut content = String::new();
     xml::walk(source, "feed", &mut |event, raw, path| {
         if path[0] == "html" || path[0] == "opml" {
             return Err(not_a_feed());
         }
+
         let item_depth = path.iter().take(3).position(|name| name == "item" || name == "entry");
         if matches!(event, Event::Start(_)) && item_depth == Some(path.len() - 1) {
             out.items.push(Extras::default());
@@ -71,6 +74,7 @@ fn of_xml(source: &str) -> Result<Prepared, Error> {
         if matches!(event, Event::End(_)) && path == DATE_PATH {
             out.document += &minimal_escape(content.trim());
         }
+
         let extras = item_depth.and(out.items.last_mut()).unwrap_or(&mut out.channel);
         let name = path[path.len() - 1].rsplit(':').next().unwrap_or_default();
         match event {
@@ -83,6 +87,7 @@ fn of_xml(source: &str) -> Result<Prepared, Error> {
             Event::End(_) => extras.close(name, std::mem::take(&mut content).trim()),
             _ => {}
         }
+
         let is_wanted = |name: &String| !name.contains(':') || EXTENSIONS.contains(&name.as_str());
         if path[0] != "rss" || path.iter().all(is_wanted) {
             out.copy(event, raw, path);
@@ -94,7 +99,10 @@ fn of_xml(source: &str) -> Result<Prepared, Error> {
 
 /// Escapes the markup within each element of this name, outside CDATA sections.
 fn escape_within(source: &str, name: &str) -> String {
-    let (open, close, mut out) = (format!("<{name}"), format!("</{name}>"), String::new());
+    let open = format!("<{name}");
+    let close = format!("</{name}>");
+
+    let mut out = String::new();
     for piece in source.split_inclusive(&close) {
         let parts = piece.strip_suffix(&close).and_then(|piece| {
             let start = piece.rfind(&open)?;
@@ -104,9 +112,10 @@ fn escape_within(source: &str, name: &str) -> String {
             out += piece;
             continue;
         };
+
         out += before;
         for section in inner.split_inclusive("]]>") {
-            let data = section.find("<![CDATA[").filter(|_| section.ends_with("]]>"));
+            let data = if section.ends_with("]]>") { section.find("<![CDATA[") } else { None };
             let (markup, data) = section.split_at(data.unwrap_or(section.len()));
             out += &markup.replace('<', "&lt;");
             out += data;
@@ -117,6 +126,7 @@ fn escape_within(source: &str, name: &str) -> String {
 }
 
 impl Prepared {
+    /// Appends an event to the document for feed-rs, and repairs it if necessary.
     fn copy(&mut self, event: &Event<'_>, raw: &str, path: &[String]) {
         let is_in_notes =
             path.len() > 4 && matches!(path[3].as_str(), "description" | "content:encoded");

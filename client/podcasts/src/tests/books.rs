@@ -36,6 +36,7 @@ fn chapters_are_read_from_each_format_and_a_part_plays() {
         let path = book(folder.path(), output);
         let read = chapters(&fs::read(&path).expect("a book"));
         assert_eq!(read, [(0, "One".into()), (2250, "Zwölf".into())], "{output}");
+
         let part =
             cut(&path, &Part { span_ms: 2000..5000, chapters: Vec::new() }, false).expect(output);
         let file = jam_media::file(&part.path).expect("a part");
@@ -54,6 +55,7 @@ fn a_full_temporary_folder_is_named_and_the_book_is_not_blamed() {
     ffmpeg.args(["-nostdin", "-v", "error", "-y", "-i"]).arg(book(folder.path(), "a.m4b"));
     let ran = ffmpeg.args(["-map", "0:a:0", "-c:a", "copy", "-f", "mp4", "/dev/full"]).output();
     let log = String::from_utf8(ran.expect("it runs").stderr).expect("text");
+
     for has_succeeded in [false, true] {
         let said = check_log(&log, has_succeeded).expect_err("it is full").to_string();
         assert!(said.contains(&*std::env::temp_dir().to_string_lossy()), "{said}");
@@ -68,6 +70,7 @@ fn a_nero_list_is_read_and_damaged_tables_give_ordered_chapters() {
     let folder = tempfile::tempdir().expect("a folder");
     let whole = fs::read(book(folder.path(), "a.m4b")).expect("a book");
     let damaged = |at: usize, byte| chapters(&[&whole[..at], &[byte], &whole[at + 1..]].concat());
+
     let handler = whole.windows(4).rposition(|it| it == b"Subt").expect("a text track") - 16;
     assert_eq!(&whole[handler..handler + 4], b"text");
     assert_eq!(damaged(handler, b'x'), [(0, "One".into()), (2250, "Zwölf".into())]);
@@ -83,7 +86,8 @@ proptest! {
     fn parts_cover_a_book_and_keep_its_chapters(length_ms in 1..360_000_000u32, step in 600_000..20_000_000usize) {
         let starts: Vec<u32> = (0..length_ms).step_by(step).collect();
         let all: Vec<_> = starts.iter().map(|&start_ms| Chapter { start_ms, title: String::new() }).collect();
-        let (mut end, mut found) = (0, Vec::new());
+        let mut end = 0;
+        let mut found = Vec::new();
         for Part { span_ms, chapters } in plan(length_ms, &all) {
             prop_assert!(span_ms.start == end && (1..=PART_MS_MAX).contains(&(span_ms.end - end)));
             prop_assert!(step > 3_000_000 || chapters[0].start_ms == 0);

@@ -22,7 +22,9 @@ fn episodes(entries: &str) -> Vec<Episode> {
 
 /// The episodes of the last feed, numbered in the order in which they first appeared.
 fn identities(feeds: &[&str]) -> Vec<usize> {
-    let (mut known, mut keys, mut last) = (KnownEpisodes::default(), Vec::new(), Vec::new());
+    let mut known = KnownEpisodes::default();
+    let mut keys = Vec::new();
+    let mut last = Vec::new();
     for entries in feeds {
         last = episodes(entries);
         known.recognize("show", &mut last);
@@ -32,6 +34,7 @@ fn identities(feeds: &[&str]) -> Vec<usize> {
             }
         }
     }
+
     last.iter().filter_map(|episode| keys.iter().position(|key| *key == episode.key)).collect()
 }
 
@@ -76,7 +79,8 @@ fn a_new_episode_is_not_taken_for_an_old_one() {
 
 #[test]
 fn the_only_entry_of_a_feed_is_a_new_episode_with_a_later_date_and_another_file() {
-    let (first, second) = ("x News 02 a", "x News 02T01:00 b");
+    let first = "x News 02 a";
+    let second = "x News 02T01:00 b";
     for (later, identity) in [
         (&[second][..], 1),
         (&[second, second], 1),

@@ -22,6 +22,7 @@ fn rss_is_read_newest_first_with_plain_notes() {
     let feed = parse(FEED).expect("a feed");
     assert_eq!([feed.title, feed.author], ["Café & Sky", "Zoë Ann"]);
     assert_eq!(feed.picture_url.as_deref(), Some("https://feeds.example/cover.jpg"));
+
     let [comets, moons] = &feed.episodes[..] else { panic!("two have audio") };
     assert_eq!(comets.audio_url, "https://cdn.example/comets.mp3?a=1&b=2");
     assert_eq!(comets.notes, "Ice & dust: 1 < 2\nCafé\nhttps://stars.example/more");
@@ -80,6 +81,7 @@ fn incomplete_dates_and_unescaped_notes_are_read() {
         let feed = parse(FEED.replace("Mon, 12 Jan 2026 10:00:00 GMT", date)).expect(date);
         assert_eq!(feed.episodes[0].published_unix, 1_768_176_000 + hour * 3600, "{date}");
     }
+
     let notes = "Moons</title><description><p>Io<br/>and <b>Europa</b></p></description>";
     assert_eq!(
         read(FEED.replace("Moons</title>", notes))["episodes"][1]["notes"],
@@ -88,7 +90,7 @@ fn incomplete_dates_and_unescaped_notes_are_read() {
 }
 
 #[test]
-fn html_that_is_not_xml_costs_no_episode() {
+fn html_that_is_not_valid_xml_drops_no_episode() {
     for (html, plain) in [
         ("Io<br>Europa", "Io\nEuropa"),
         ("<p>Io</b><p>1 < 2<![CDATA[ <i>ok</i>]]>", "Io\n1 < 2 ok"),
@@ -102,7 +104,7 @@ fn html_that_is_not_xml_costs_no_episode() {
 }
 
 #[test]
-fn the_name_of_a_show_is_no_token() {
+fn the_name_of_a_show_is_not_redacted_as_a_token() {
     for (path, title, shown) in [
         ("Studio54.xml", "Studio54", "Studio54"),
         ("web3cast/rss", "The web3cast", "The web3cast"),
@@ -135,7 +137,7 @@ fn text_reveals_no_url_of_the_feed_and_no_token() {
 }
 
 #[test]
-fn what_is_no_usable_feed_is_refused_with_the_reason() {
+fn an_unusable_feed_is_refused_with_the_reason() {
     let rss = |inner: &str| format!("<rss><channel>{inner}</channel></rss>");
     for (text, reason) in [
         (String::new(), "is empty"),
@@ -152,6 +154,7 @@ fn what_is_no_usable_feed_is_refused_with_the_reason() {
         let message = parse(text).err().expect(reason).to_string();
         assert!(message.contains(reason), "{message}");
     }
+
     let declared =
         "<!DOCTYPE rss [<!ENTITY a 'expanded'>]>".to_owned() + &rss("<title>&a;</title>");
     assert_eq!(read(declared)["title"], "&a;");

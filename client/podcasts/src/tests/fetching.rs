@@ -41,7 +41,8 @@ async fn get(
     limits: Limits,
     known: Version,
 ) -> Result<Option<(Vec<u8>, Version)>, Error> {
-    let (url, mut body) = (format!("http://ann:s3cret@{address}/s3cret"), Vec::new());
+    let url = format!("http://ann:s3cret@{address}/s3cret");
+    let mut body = Vec::new();
     let request = Request { url: &url, allowed: &[address.to_owned()], limits, known };
     Ok(request.send(&mut body).await?.map(|(_, version)| (body, version)))
 }
@@ -59,10 +60,12 @@ async fn redirects_are_followed_and_an_unchanged_feed_is_not_sent_again() {
         "200 OK\r\nETag: v1\r\n\r\nfeed",
         "304 Same\r\n\r\n",
     ]);
+
     let first = get(&server.address, LIMITS, Version::default()).await.expect("an answer");
     let (body, version) = first.expect("a body");
     assert_eq!(body, b"feed");
     assert!(matches!(get(&server.address, LIMITS, version).await, Ok(None)));
+
     let requests: Vec<_> = server.requests.try_iter().collect();
     assert!(requests[1].starts_with("GET /new ") && requests[1].contains("Basic YW5uOnMzY3JldA=="));
     assert!(!requests[1].contains("referer") && requests[2].contains("if-none-match: v1"));
@@ -93,6 +96,7 @@ async fn limits_and_failures_are_named_without_the_url() {
         let message = refusal(&serve(&[answer]).address, LIMITS).await;
         assert!(message.contains(reason), "{message}");
     }
+
     let silent = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = silent.local_addr().expect("an address").to_string();
     let short = Limits { time: Duration::from_millis(50), ..LIMITS };
@@ -106,7 +110,9 @@ async fn a_compressed_body_is_unpacked_within_the_limit() {
         body.read_to_end(&mut answer).expect("packed");
         serve_bytes(vec![answer])
     };
-    let (text, level) = (&b"feed"[..], Compression::fast());
+
+    let text = &b"feed"[..];
+    let level = Compression::fast();
     for server in [
         packed("gzip", &mut GzEncoder::new(text, level)),
         packed("identity", &mut GzEncoder::new(text, level)),
@@ -117,6 +123,7 @@ async fn a_compressed_body_is_unpacked_within_the_limit() {
         let answer = get(&server.address, LIMITS, Version::default()).await.expect("an answer");
         assert_eq!(answer.expect("a body").0, text);
     }
+
     let large = packed("gzip", &mut GzEncoder::new(std::io::repeat(0).take(2 << 20), level));
     assert!(refusal(&large.address, LIMITS).await.contains("larger than 1 MiB"));
     let cut = packed("gzip", &mut GzEncoder::new(text, level).take(14));
