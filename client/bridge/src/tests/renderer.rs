@@ -66,9 +66,11 @@ impl Renderer {
                 let mut body = String::new();
                 let length =
                     head.lines().find_map(|it| it.strip_prefix("Content-Length: ")?.parse().ok());
-                (&mut socket).take(length.unwrap_or(0)).read_to_string(&mut body).await.ok();
+                // The bridge may hang up during its request.
+                let _ = (&mut socket).take(length.unwrap_or(0)).read_to_string(&mut body).await;
                 shared.send_modify(|model| body = model.respond(&head, &body, &shared));
-                socket.write_all(body.as_bytes()).await.ok();
+                // The bridge may have stopped waiting for the answer.
+                let _ = socket.write_all(body.as_bytes()).await;
             }
         });
         Self { url, model, _server: server }
@@ -100,7 +102,8 @@ impl Model {
         self.fetch.spawn(async move {
             request("HEAD", &uri, "").await;
             let (_, mut body) = request("GET", &uri, "Range: bytes=0-\r\n").await;
-            tokio::io::copy(&mut body, &mut tokio::io::sink()).await.ok();
+            // Playback stops however the stream ends.
+            let _ = tokio::io::copy(&mut body, &mut tokio::io::sink()).await;
             shared.send_modify(|model| model.playing = false);
         });
     }

@@ -28,9 +28,10 @@ fn serve_bytes(answers: Vec<Vec<u8>>) -> Server {
     std::thread::spawn(move || {
         for (index, mut stream) in listener.incoming().flatten().enumerate() {
             let head = BufReader::new(&stream).lines().map_while(Result::ok);
-            seen.send(head.take_while(|line| !line.is_empty()).collect()).ok();
+            // The test may have dropped its receiver.
+            let _ = seen.send(head.take_while(|line| !line.is_empty()).collect());
             // The client may hang up at a limit.
-            stream.write_all(&answers[index.min(answers.len() - 1)]).ok();
+            let _ = stream.write_all(&answers[index.min(answers.len() - 1)]);
         }
     });
     Server { address, requests }
