@@ -1,9 +1,9 @@
-//! Figures: what a cluster and its listeners can do on this machine.
+//! Benchmarks of a cluster and its listeners on this machine.
 //!
-//! Every figure comes from real processes on loopback. Nothing is asserted: a figure is recorded
-//! with its spread, and the command that repeats it stands beside it in
-//! `docs/reference/benchmarks.md`. Load on a cluster, and other systems beside it, come from
-//! `jam-load` and `scripts/bench`; what they need from Jam is here.
+//! Every figure comes from real processes on loopback. Nothing is asserted:
+//! `docs/reference/benchmarks.md` records each figure with its spread and the command that repeats
+//! it. `jam-load` and `scripts/bench` put load on a cluster and on comparable systems; the helper
+//! commands that they need are here too.
 
 mod crowd;
 pub mod curves;
@@ -64,10 +64,10 @@ pub enum Bench {
 }
 
 impl Bench {
-    /// Does it, and prints what came out.
+    /// Runs the benchmark and prints its results.
     ///
     /// # Errors
-    /// If a process can't be started, or what is waited for does not come about.
+    /// If a process can't be started, or a wait times out.
     pub fn run(&self, output: Output) -> anyhow::Result<()> {
         match self {
             Self::Listen(listen) => listen.run(output),
@@ -134,16 +134,18 @@ fn resident_kib(pid: u32) -> anyhow::Result<f64> {
     })
 }
 
+/// The first value that `find` extracts from a line of `/proc/<pid>/<file>`.
 fn proc_field(pid: u32, file: &str, find: impl Fn(&str) -> Option<f64>) -> anyhow::Result<f64> {
     let path = Path::new("/proc").join(pid.to_string()).join(file);
     let text = std::fs::read_to_string(&path).with_context(|| format!("process {pid} is gone"))?;
     text.lines().find_map(find).with_context(|| format!("{} says nothing of it", path.display()))
 }
 
-/// One line of a table; `values` in any order.
+/// Prints one table row with the median, lowest and highest of `values`, which need not be sorted.
 fn row(output: Output, what: &str, values: &[f64]) {
     let mut sorted = values.to_vec();
     sorted.sort_unstable_by(f64::total_cmp);
+
     if let (Some(low), Some(high)) = (sorted.first(), sorted.last()) {
         let median = sorted[sorted.len() / 2];
         output.say(format_args!("| {what} | {median:.1} | {low:.1} | {high:.1} |"));

@@ -1,9 +1,10 @@
-//! What thousands of settled listeners cost the nodes, and how far two real ones among them are
-//! apart.
+//! Measures what thousands of settled listeners cost the nodes, and the skew between two real
+//! listeners among them.
 
 mod simulated;
 
 use std::io::{BufRead, BufReader, Write};
+use std::ops::Range;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -22,6 +23,7 @@ use simulated::Plan;
 const PER_PROCESS: usize = 1_250;
 const SONG_RATE: u32 = 16_000;
 const SETTLE: Duration = Duration::from_secs(3);
+const KB_PER_MIB: f64 = 1048.576;
 
 #[derive(clap::Args)]
 pub(crate) struct Crowd {
@@ -45,11 +47,19 @@ pub(crate) struct Crowd {
 /// One period of measurement. CPU time is in µs a second.
 struct Step {
     listeners: usize,
-    span_ns: (i64, i64),
+    span_ns: Range<i64>,
     cpu: f64,
     leader_cpu: f64,
     memory_kb: f64,
     probes_per_sec: f64,
+}
+
+/// Running totals at one instant.
+struct Counters {
+    at_ns: i64,
+    cpu_us: f64,
+    leader_cpu_us: f64,
+    probes: f64,
 }
 
 impl Crowd {
@@ -58,41 +68,53 @@ impl Crowd {
             return super::block_on(simulated::generate(serde_json::from_str(plan)?));
         }
         anyhow::ensure!(self.listeners.is_sorted(), "give --listeners in ascending order");
+
         let dir = tempfile::tempdir()?;
-        let (mut cluster, song) = (self.cluster(dir.path())?, dir.path().join("song.wav"));
+        let mut cluster = self.cluster(dir.path())?;
+        let song = dir.path().join("song.wav");
         let secs = (self.listeners.len() + 1) as f64 * (self.secs + 30) as f64;
         std::fs::write(&song, wav(&position_coded(1, SONG_RATE, secs), 1, SONG_RATE))?;
+
         let room =
             cluster.jam(&["create", "Crowd"])?["room"].as_str().context("no room")?.to_owned();
         let added = cluster.jam(&["add", &room, &song.to_string_lossy()])?;
         let track = hex::decode(added["track"].as_str().context("no track")?)?;
         cluster.jam(&["play", &room])?;
+
         let leader = cluster.wait_for_leader()?;
         let mut real = Vec::new();
         for (user, node, ppm) in [("ann", 3 + self.edges.min(1), 80), ("bob", 3 + self.edges, -60)]
         {
             real.push(cluster.listen_at(node, user, &room, ppm)?);
         }
-        real.iter_mut().try_for_each(|listener| listener.play_on(2.0))?;
+        for listener in &mut real {
+            listener.play_on(2.0)?;
+        }
+
         let nodes = cluster.running().map(|node| cluster.address(node)).collect();
         let mut plan =
             Plan { nodes, leader: leader - 1, room, track, is_grpc: self.grpc, numbers: 0..0 };
-        let (mut generators, mut steps) = (Vec::new(), Vec::new());
+        let mut generators = Vec::new();
+        let mut steps = Vec::new();
         // If the machine is too small for a step, the earlier ones are still printed.
-        let measured =
-            [0].iter().chain(&self.listeners).try_for_each(|&listeners| -> anyhow::Result<()> {
+        let mut measure_steps = || -> anyhow::Result<()> {
+            for &listeners in [0].iter().chain(&self.listeners) {
                 while plan.numbers.end < listeners {
                     plan.numbers = plan.numbers.end..listeners.min(plan.numbers.end + PER_PROCESS);
                     generators.push(Generator::start(&plan)?);
                 }
+
                 let step = self.measure(&cluster, &plan, &mut generators)?;
                 anyhow::ensure!(
                     cluster.wait_for_leader()? == leader,
                     "the load caused an election"
                 );
                 steps.push(step);
-                Ok(())
-            });
+            }
+            Ok(())
+        };
+        let measured = measure_steps();
+
         drop(generators);
         let song = read_song(&song)?;
         let hear = |listener: JoinProcess| -> anyhow::Result<Heard> {
@@ -101,16 +123,19 @@ impl Crowd {
             let recording = Recording::open(&wav)?;
             Ok(listen(&Reference::new(vec![song.clone()], recording.sample_rate), recording))
         };
-        print(&steps, &real.into_iter().map(hear).collect::<anyhow::Result<Vec<_>>>()?, output);
+        let heard = real.into_iter().map(hear).collect::<anyhow::Result<Vec<_>>>()?;
+
+        print(&steps, &heard, output);
         measured
     }
 
     fn cluster(&self, dir: &std::path::Path) -> anyhow::Result<LocalCluster> {
         let most = self.listeners.last().copied().unwrap_or(0);
-        // The leader has one connection of each listener, and two more of a third of them. An edge
-        // may have them all.
+        // Every listener has one connection to the leader, and a third of them have two more. A
+        // single edge may get all the connections.
         let connections = 200 + if self.edges > 0 { 4 * most } else { most * 5 / 3 };
         let connections = format!("--max-connections={connections}");
+
         // Nodes and generators share the cores, which must not cause elections.
         let mut cluster = LocalCluster::start_with(
             dir,
@@ -129,24 +154,27 @@ impl Crowd {
         plan: &Plan,
         generators: &mut [Generator],
     ) -> anyhow::Result<Step> {
-        let mut counters = || -> anyhow::Result<(i64, [f64; 3])> {
+        let mut read_counters = || -> anyhow::Result<Counters> {
             let probes =
                 generators.iter_mut().map(Generator::probes).sum::<anyhow::Result<f64>>()?;
-            let leader = cpu_us(cluster.pids().nth(plan.leader))?;
-            Ok((monotonic_ns(), [cpu_us(cluster.pids())?, leader, probes]))
+            let leader_cpu_us = cpu_us(cluster.pids().nth(plan.leader))?;
+            let at_ns = monotonic_ns();
+            Ok(Counters { at_ns, cpu_us: cpu_us(cluster.pids())?, leader_cpu_us, probes })
         };
+
         std::thread::sleep(SETTLE);
-        let (from_ns, before) = counters()?;
+        let before = read_counters()?;
         std::thread::sleep(Duration::from_secs(self.secs));
-        let (to_ns, after) = counters()?;
-        let rate = |at: usize| (after[at] - before[at]) * 1e9 / (to_ns - from_ns) as f64;
+        let after = read_counters()?;
+
+        let per_sec = |growth: f64| growth * 1e9 / (after.at_ns - before.at_ns) as f64;
         Ok(Step {
             listeners: plan.numbers.end,
-            span_ns: (from_ns, to_ns),
-            cpu: rate(0),
-            leader_cpu: rate(1),
-            memory_kb: cluster.pids().map(rss_mib).sum::<anyhow::Result<f64>>()? * 1048.576,
-            probes_per_sec: rate(2),
+            span_ns: before.at_ns..after.at_ns,
+            cpu: per_sec(after.cpu_us - before.cpu_us),
+            leader_cpu: per_sec(after.leader_cpu_us - before.leader_cpu_us),
+            memory_kb: cluster.pids().map(rss_mib).sum::<anyhow::Result<f64>>()? * KB_PER_MIB,
+            probes_per_sec: per_sec(after.probes - before.probes),
         })
     }
 }
@@ -156,13 +184,20 @@ fn print(steps: &[Step], heard: &[Heard], output: Output) {
     output.say(simulated::DESCRIPTION);
     output.say("| listeners | CPU of all nodes, µs/s each | of the leader | memory of all nodes, KB each | probes/s each | skew p50, µs | p99 |");
     output.say("| --- | --- | --- | --- | --- | --- | --- |");
+
     for step in steps.iter().skip(1) {
-        let each = |of: fn(&Step) -> f64| (of(step) - of(&steps[0])) / step.listeners as f64;
-        let (cpu, leader, kb) =
-            (each(|it| it.cpu), each(|it| it.leader_cpu), each(|it| it.memory_kb));
-        let (listeners, probes) = (step.listeners, each(|it| it.probes_per_sec));
-        let (p50, p99) = skew(&heard[0], &heard[1], step.span_ns.0, step.span_ns.1)
-            .map_or((f64::NAN, f64::NAN), |it| (it.p50_ns as f64 / 1e3, it.p99_ns as f64 / 1e3));
+        let listeners = step.listeners;
+        let per_listener =
+            |figure: fn(&Step) -> f64| (figure(step) - figure(&steps[0])) / listeners as f64;
+        let cpu = per_listener(|step| step.cpu);
+        let leader = per_listener(|step| step.leader_cpu);
+        let kb = per_listener(|step| step.memory_kb);
+        let probes = per_listener(|step| step.probes_per_sec);
+        let (p50, p99) = match skew(&heard[0], &heard[1], step.span_ns.start, step.span_ns.end) {
+            Some(skew) => (skew.p50_ns as f64 / 1e3, skew.p99_ns as f64 / 1e3),
+            None => (f64::NAN, f64::NAN),
+        };
+
         output.say(format_args!(
             "| {listeners} | {cpu:.0} | {leader:.0} | {kb:.0} | {probes:.1} | {p50:.0} | {p99:.0} |"
         ));
@@ -173,7 +208,8 @@ fn print(steps: &[Step], heard: &[Heard], output: Output) {
             })
         });
     }
-    let breaks: usize = heard.iter().map(|it| it.gaps.len() + it.jumps.len()).sum();
+
+    let breaks: usize = heard.iter().map(|heard| heard.gaps.len() + heard.jumps.len()).sum();
     output.say(format_args!("\nGaps and jumps in the two recordings: {breaks}."));
 }
 
@@ -202,7 +238,9 @@ impl Generator {
 
 impl Drop for Generator {
     fn drop(&mut self) {
+        // The process may have exited already.
         let _ = self.0.kill();
+        // This only reaps it; the exit status does not matter.
         let _ = self.0.wait();
     }
 }

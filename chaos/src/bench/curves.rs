@@ -1,7 +1,8 @@
-//! How cost grows: with rooms, queues, watchers and time, on clusters of its own.
+//! Measures how cost grows with rooms, queues, watchers and time. Each benchmark starts its own
+//! clusters.
 //!
-//! Clients speak the public API themselves, one connection and one session each, opened before
-//! anything is timed, so that what is measured is the nodes and not the loader's start. Nothing is
+//! Clients call the public API directly. Each opens one connection and one session before anything
+//! is timed, so that the figures reflect the nodes and not the load generator's start. Nothing is
 //! asserted: every figure is printed, as a Markdown table and as one line of JSON, and the curves
 //! are drawn.
 
@@ -53,7 +54,7 @@ pub enum Curve {
     Screen(screen::Screen),
 }
 
-/// Measures, and prints what came of it.
+/// Runs a benchmark and prints its results.
 pub fn run(curve: &Curve, output: Output) -> anyhow::Result<()> {
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;

@@ -45,6 +45,7 @@ impl Distant {
     pub(crate) fn run(&self, output: Output) -> anyhow::Result<()> {
         output.say(format_args!("| {} |", COLUMNS.map(|(_, title)| title).join(" | ")));
         output.say(format_args!("{}|", "| --- ".repeat(COLUMNS.len())));
+
         for rtt_ms in &self.rtt_ms {
             let row = self.measure(*rtt_ms)?;
             let cells = COLUMNS.map(|(key, _)| row[key].to_string());
@@ -55,11 +56,13 @@ impl Distant {
     }
 
     fn measure(&self, rtt_ms: [u16; 3]) -> anyhow::Result<Value> {
-        let (dir, runtime) = (tempfile::tempdir()?, Runtime::new()?);
+        let dir = tempfile::tempdir()?;
+        let runtime = Runtime::new()?;
         let wires = if self.tls { Wires::Encrypted } else { Wires::OnePort };
         let mut cluster = LocalCluster::prepare(wires, dir.path(), 3, &["--renditions=none"])?;
         let links = self.start(&mut cluster, rtt_ms, &runtime)?;
         let (room, mut listener) = play(&cluster, dir.path())?;
+
         let before = settled(&cluster)?;
         for (link, delay) in &links {
             link.set(delay.clone(), delay.clone());
@@ -68,6 +71,7 @@ impl Distant {
             cluster.jam(&["rename", &room, "Delayed"])?;
             settled(&cluster)?;
         }
+
         let edit = |cluster: &LocalCluster, name: &str, began: Instant| -> anyhow::Result<u64> {
             cluster.jam(&["rename", &room, name])?;
             Ok(began.elapsed().as_millis() as u64)
@@ -81,11 +85,13 @@ impl Distant {
         let leader = cluster.wait_for_leader()?;
         cluster.kill(leader)?;
         let failover_ms = edit(&cluster, "Failed over", Instant::now())?;
+
         listener.play_on(0.5)?;
         let heard = listener.last_line().context("the listener has left no trace")?;
         let after = cluster.jam(&["cluster", "status"])?;
         let grown = |key: &str| Some(after[key].as_i64()? - before[key].as_i64()?);
-        let bound_ns = nodes(&before).iter().filter_map(|it| it["clock_error_ns"].as_i64()).max();
+        let bound_ns =
+            nodes(&before).iter().filter_map(|node| node["clock_error_ns"].as_i64()).max();
         Ok(json!({
             "rtt_ms": rtt_ms,
             "command_ms": command_ms,
@@ -107,34 +113,39 @@ impl Distant {
     ) -> anyhow::Result<Vec<(Link, LinkCondition)>> {
         let mut links = Vec::new();
         for from in 1..=3_usize {
-            let mut detours = Vec::new();
+            let mut redirects = Vec::new();
             for to in (1..=3_usize).filter(|to| *to != from) {
-                let (name, address) = (format!("{from} to {to}"), cluster.peer_address(to));
+                let name = format!("{from} to {to}");
+                let address = cluster.peer_address(to);
                 let link = runtime.block_on(Link::open(&name, address.parse()?, 1))?;
+                // The pairs 1-2, 1-3 and 2-3 have the indexes 0, 1 and 2.
                 let one_way_ms = u64::from(rtt_ms[from + to - 3] / 2);
                 let delay = LinkCondition::delay(one_way_ms, u64::from(self.jitter_ms / 2));
                 if !self.late {
                     link.set(delay.clone(), delay.clone());
                 }
-                detours.push(format!("{address}={}", link.address()));
+
+                redirects.push(format!("{address}={}", link.address()));
                 links.push((link, delay));
             }
-            cluster.start_node_with(from, &["--connect-to", &detours.join(",")])?;
+            cluster.start_node_with(from, &["--connect-to", &redirects.join(",")])?;
         }
         cluster.wait_for_leader()?;
         Ok(links)
     }
 }
 
-/// A room that plays a tone, and its listener.
+/// Creates a room that plays a tone. Returns its code and a listener.
 fn play(cluster: &LocalCluster, dir: &Path) -> anyhow::Result<(String, JoinProcess)> {
     let song = dir.join("tone.wav");
     let tone: Vec<f32> =
         (0..SONG_RATE * SONG_SECS).map(|at| (at % 20) as f32 / 40.0 - 0.25).collect();
     std::fs::write(&song, jam_ear::coded_noise::wav(&tone, 1, SONG_RATE))?;
+
     let created = cluster.jam(&["create", "Bench"])?;
     let room = created["room"].as_str().context("a room has a code")?.to_owned();
     cluster.jam(&["add", &room, &song.display().to_string()])?;
+
     let mut listener = cluster.listen("ann", &room, 0)?;
     cluster.jam(&["play", &room])?;
     listener.play_on(0.0)?;

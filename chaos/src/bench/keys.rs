@@ -1,5 +1,5 @@
-//! From a key to the sound of it: pressed at the terminal of a `jam join`, and heard in what two
-//! listeners' sound cards were given.
+//! Measures the time from a key press at the terminal of a `jam join` until its effect is in the
+//! recordings of two listeners.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -16,17 +16,17 @@ use crate::live::links::{Link, LinkCondition};
 use crate::sound::alignment::{Heard, Reference, Song, listen, read_song};
 use crate::sound::card::Card;
 
-/// Songs, and how long they are: longer than any of them plays.
+/// The number of songs and their length, which is longer than any of them gets to play.
 const SONGS: u64 = 3;
 const SONG_SECS: f64 = 30.0;
 const SONG_RATE: u32 = 48_000;
-/// Keys are pressed about a second apart, at any moment of a sound card's portions.
+/// Keys are pressed about a second apart, at a random phase of the sound card's period.
 const APART_MS: std::ops::RangeInclusive<i64> = 900..=1100;
-/// After which the leader knows what the listeners need.
+/// After this time, the leader knows how much lead the listeners need.
 const SETTLED_SECS: f64 = 8.0;
 /// The shortest silence that is a pause.
 const PAUSE_NS: i64 = 200_000_000;
-/// As a terminal sends it.
+/// The escape sequence that a terminal sends.
 const ARROW_RIGHT: &str = "\u{1b}[C";
 
 /// How often, and how far away.
@@ -49,21 +49,21 @@ pub struct Keys {
 /// What a key does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Key {
-    /// Ten seconds on.
+    /// Seeks ten seconds forward.
     Seek,
     /// The music stops.
     Pause,
-    /// It goes on.
+    /// The music resumes.
     Play,
     /// The next song.
     Skip,
-    /// By the command line, whose process is started with the key.
+    /// Skips with `jam skip`. The time includes the start of its process.
     TypedSkip,
 }
 
-/// When something was pressed.
+/// A key press.
 pub struct Press {
-    /// What.
+    /// The key.
     pub key: Key,
     /// CLOCK_MONOTONIC.
     pub at_ns: i64,
@@ -73,7 +73,7 @@ impl Keys {
     /// Starts a cluster of three and two listeners, presses keys, and prints a Markdown table.
     ///
     /// # Errors
-    /// If a process can't be started, or what is waited for does not come about.
+    /// If a process can't be started, or a wait times out.
     pub fn run(&self, output: Output) -> anyhow::Result<()> {
         let mut dir = match &self.keep {
             Some(folder) => tempfile::tempdir_in(folder),
@@ -81,31 +81,36 @@ impl Keys {
         }
         .context("can't make a temporary folder")?;
         dir.disable_cleanup(self.keep.is_some());
+
         let songs = make_songs(dir.path())?;
         let cluster = LocalCluster::start(dir.path(), 3)?;
         let room = cluster.jam(&["create", "Bench"])?;
         let room = room["room"].as_str().context("a room has a code")?.to_owned();
-        // Each skip takes one.
+        // Each skip consumes one song.
         for number in 0..2 * self.presses as usize + 2 {
             let song = songs[number % songs.len()].display().to_string();
             cluster.jam(&["add", &room, &song])?;
         }
+
         let runtime = Runtime::new()?;
-        let (_links, detours) = runtime.block_on(far_away(&cluster, self.rtt_ms))?;
+        let (_links, redirects) = runtime.block_on(delayed_links(&cluster, self.rtt_ms))?;
         fill_cache(&cluster, &room, "ann")?;
         fill_cache(&cluster, &room, "bob")?;
         cluster.jam(&["play", &room])?;
+
         let card =
             self.card.clone().map_or(Card::Virtual, |library| Card::Alsa { library, ppm: 0 });
         let join = |user: &str| {
             let mut join = cluster.command(user);
-            join.args(["--connect-to", &detours, "join", &room, "--trace"]);
+            join.args(["--connect-to", &redirects, "join", &room, "--trace"]);
             join.arg(JoinProcess::trace_path(dir.path(), user));
             card.plug_into(&mut join, &dir.path().join(format!("{user}.wav")))?;
             JoinProcess::start(at_terminal(&join), dir.path(), user)
         };
-        let (mut ann, bob) = (join("ann")?, join("bob")?);
+        let mut ann = join("ann")?;
+        let bob = join("bob")?;
         ann.play_on(SETTLED_SECS)?;
+
         let mut draws = Stream::new(1, "keys");
         let mut press = |key| {
             std::thread::sleep(Duration::from_millis(draws.within(APART_MS) as u64));
@@ -114,7 +119,9 @@ impl Keys {
                 Key::Seek => ann.press(ARROW_RIGHT)?,
                 Key::Pause | Key::Play => ann.press(" ")?,
                 Key::Skip => ann.press("n")?,
-                Key::TypedSkip => drop(cluster.jam(&["--connect-to", &detours, "skip", &room])?),
+                Key::TypedSkip => {
+                    drop(cluster.jam(&["--connect-to", &redirects, "skip", &room])?)
+                }
             }
             anyhow::Ok(Press { key, at_ns })
         };
@@ -122,13 +129,14 @@ impl Keys {
         let keys = keys.into_iter().chain([Key::TypedSkip].repeat(self.presses as usize));
         let pressed = keys.map(&mut press).collect::<anyhow::Result<Vec<_>>>()?;
         ann.play_on(1.5)?;
+
         let songs: Vec<Song> =
             songs.iter().map(|path| read_song(path)).collect::<Result<_, _>>()?;
         let wavs = [ann.wav.clone(), bob.wav.clone()];
         ann.leave()?;
         bob.leave()?;
         let [ann, bob] = wavs.map(|wav| hear(&card, &wav, &songs));
-        judge(&pressed, &ann?, &bob?, output);
+        print_table(&pressed, &ann?, &bob?, output);
         Ok(())
     }
 }
@@ -142,8 +150,8 @@ fn make_songs(dir: &Path) -> anyhow::Result<Vec<PathBuf>> {
     (1..=SONGS).map(make).collect()
 }
 
-/// Has a user fetch the songs from nearby. From far away a new WAV for each skip would take longer
-/// than the keys are apart.
+/// Fetches the songs into a user's cache without delay. Over a delayed link, fetching a WAV for
+/// each skip would take longer than the time between keys.
 fn fill_cache(cluster: &LocalCluster, room: &str, user: &str) -> anyhow::Result<()> {
     let join = ["join", room, "--headless", "--output=virtual", "--for=3"];
     let ended = cluster.command(user).args(join).output()?;
@@ -151,9 +159,11 @@ fn fill_cache(cluster: &LocalCluster, room: &str, user: &str) -> anyhow::Result<
     Ok(())
 }
 
-/// Links to all nodes that take half of `rtt_ms` each way, and the detours over them.
-async fn far_away(cluster: &LocalCluster, rtt_ms: u64) -> anyhow::Result<(Vec<Link>, String)> {
-    let (mut links, mut detours) = (Vec::new(), Vec::new());
+/// Opens a proxy to each node that adds half of `rtt_ms` each way. Also returns the `--connect-to`
+/// value that routes through them.
+async fn delayed_links(cluster: &LocalCluster, rtt_ms: u64) -> anyhow::Result<(Vec<Link>, String)> {
+    let mut links = Vec::new();
+    let mut redirects = Vec::new();
     if rtt_ms > 0 {
         for node in cluster.running() {
             let address = cluster.address(node);
@@ -162,11 +172,11 @@ async fn far_away(cluster: &LocalCluster, rtt_ms: u64) -> anyhow::Result<(Vec<Li
                 LinkCondition::delay(rtt_ms / 2, 0),
                 LinkCondition::delay(rtt_ms.div_ceil(2), 0),
             );
-            detours.push(format!("{address}={}", link.address()));
+            redirects.push(format!("{address}={}", link.address()));
             links.push(link);
         }
     }
-    Ok((links, detours.join(",")))
+    Ok((links, redirects.join(",")))
 }
 
 fn hear(card: &Card, wav: &Path, songs: &[Song]) -> anyhow::Result<Heard> {
@@ -174,13 +184,16 @@ fn hear(card: &Card, wav: &Path, songs: &[Song]) -> anyhow::Result<Heard> {
     Ok(listen(&Reference::new(songs.to_vec(), recording.sample_rate), recording))
 }
 
-fn judge(pressed: &[Press], ann: &Heard, bob: &Heard, output: Output) {
+fn print_table(pressed: &[Press], ann: &Heard, bob: &Heard, output: Output) {
     output.say("| what | median | lowest | highest |\n| --- | --- | --- | --- |");
     let heard = |heard: &Heard, index: usize| {
         let until_ns = pressed.get(index + 1).map_or(i64::MAX, |next| next.at_ns);
         heard_at(heard, &pressed[index], until_ns)
     };
-    let (mut all_ms, mut apart_us, mut unheard) = (Vec::new(), Vec::new(), 0);
+
+    let mut all_ms = Vec::new();
+    let mut apart_us = Vec::new();
+    let mut unheard = 0;
     for (key, name) in [
         (Key::Skip, "skip"),
         (Key::Pause, "pause"),
@@ -197,17 +210,20 @@ fn judge(pressed: &[Press], ann: &Heard, bob: &Heard, output: Output) {
             took_ms.push((one.max(other) - pressed[index].at_ns) as f64 / 1e6);
             apart_us.push((one - other).abs() as f64 / 1e3);
         }
+
         row(output, &format!("{name}: key to sound at both listeners, ms"), &took_ms);
         if key != Key::TypedSkip {
             all_ms.append(&mut took_ms);
         }
     }
+
     all_ms.sort_unstable_by(f64::total_cmp);
     if let Some(last) = all_ms.len().checked_sub(1) {
         row(output, "the four keys, 99th percentile, ms", &[all_ms[(last * 99).div_ceil(100)]]);
     }
     row(output, "from one listener's change to the other's, µs", &apart_us);
     row(output, "keys that one of them did not hear", &[f64::from(unheard)]);
+
     let damage = ann.damage.len() + bob.damage.len();
     for (name, heard) in [("ann", ann), ("bob", bob)] {
         for wrong in &heard.damage {

@@ -1,4 +1,4 @@
-//! Which node leads, as somebody outside sees it.
+//! Finds the leader from outside the cluster.
 
 use std::time::Duration;
 
@@ -10,8 +10,8 @@ use jam_world::World;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// A node that does not answer within this has no say. Nodes ask each other first, for half a
-/// second at most.
+/// A node that does not answer within this time is ignored. Before it answers, a node queries the
+/// others for up to half a second.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Which nodes to ask.
@@ -23,20 +23,22 @@ pub struct Leader {
 }
 
 impl Leader {
-    /// The place in the list of the node that leads, counted from 0.
+    /// The leader's index in the list of nodes.
     ///
     /// # Errors
-    /// If no node leads by the newest term that anybody knows of, or if that node does not answer
-    /// itself.
+    /// If the newest term that any node knows has no leader, or if the leader itself does not
+    /// answer.
     pub async fn find(&self) -> anyhow::Result<usize> {
         let mut asked = JoinSet::new();
         for (index, address) in self.nodes.iter().cloned().enumerate() {
             asked.spawn(async move {
+                // A node that is down or slow is ignored.
                 let answer = timeout(ANSWER_TIMEOUT, ask(address)).await.ok()?.ok()?;
                 Some((index, answer))
             });
         }
         let answers: Vec<_> = asked.join_all().await.into_iter().flatten().collect();
+
         let newest = answers.iter().map(|(_, answer)| answer.term).max();
         let leads = |answer: &ClusterStatusReply| {
             Some(answer.term) == newest && answer.leader == answer.answered_by

@@ -1,10 +1,10 @@
-//! What a listener hears and takes: how soon and how exactly it comes in, how far two are apart,
-//! what a lost leader does to it, and what it costs.
+//! Measures listeners: how soon and how accurately one joins, the skew between two, the effect of
+//! losing the leader, and what one costs.
 //!
-//! All of it is heard by the ear in recordings of real players, on sound cards in software. One
-//! listener who has settled, on a card that is not off, is what the others are compared with. What
-//! all of them have in common is not seen here: how far the cluster's clock is from anybody else's,
-//! and the delay behind a real card's own stamps.
+//! The timings come from `jam-ear`'s analysis of recordings of real players on software sound
+//! cards. The reference is a settled listener whose card has no drift. Errors that all listeners
+//! share are not visible here: the offset of the cluster's clock from other clocks, and any delay
+//! beyond what a real card's timestamps report.
 
 mod cost;
 mod joining;
@@ -19,9 +19,9 @@ use crate::harness::cluster::{JoinProcess, LocalCluster};
 use crate::history::output::Output;
 use crate::sound::alignment::{Heard, Recording, Reference, Song, listen, read_song};
 
-/// Songs are queued this often, so that none of it comes to the end of the queue.
-const LAPS: usize = 3;
-/// Seconds after which a listener is in its place.
+/// The songs are queued this many times, so that no measurement reaches the end of the queue.
+const REPEATS: usize = 3;
+/// The time that a listener needs to get in sync.
 const SETTLED_SECS: f64 = 6.0;
 
 /// What is listened to, and how often.
@@ -39,7 +39,7 @@ impl Listen {
     /// Starts a cluster of three, listens for some three minutes, and prints a Markdown table.
     ///
     /// # Errors
-    /// If a process can't be started, or what is waited for does not come about.
+    /// If a process can't be started, or a wait times out.
     pub fn run(&self, output: Output) -> anyhow::Result<()> {
         let dir = tempfile::tempdir().context("can't make a temporary folder")?;
         let mut cluster = LocalCluster::start(dir.path(), 3)?;
@@ -56,23 +56,25 @@ fn measure(
 ) -> anyhow::Result<()> {
     let room = cluster.jam(&["create", "Bench"])?;
     let room = room["room"].as_str().unwrap_or_default().to_owned();
-    for song in std::iter::repeat_n(songs, LAPS).flatten() {
+    for song in std::iter::repeat_n(songs, REPEATS).flatten() {
         cluster.jam(&["add", &room, &song.display().to_string()])?;
     }
     cluster.jam(&["play", &room])?;
     let songs: Vec<Song> = songs.iter().map(|path| read_song(path)).collect::<Result<_, _>>()?;
+
     cost::measure(cluster, &room, output)?;
     let mut settled = cluster.listen("settled", &room, 0)?;
     settled.play_on(SETTLED_SECS)?;
     let joins = joining::record(cluster, &room, trials)?;
     let recorded = together::record(cluster, &room, trials.div_ceil(3))?;
-    let settled = hear_out(settled, &songs)?;
-    joining::judge(&joins, &settled, &songs, output)?;
-    recorded.judge(&settled, &songs, output)
+
+    let settled = leave_and_hear(settled, &songs)?;
+    joining::report(&joins, &settled, &songs, output)?;
+    recorded.report(&settled, &songs, output)
 }
 
-/// Has a listener leave, and hears what it played.
-fn hear_out(listener: JoinProcess, songs: &[Song]) -> anyhow::Result<Heard> {
+/// Makes a listener leave, and analyses its recording.
+fn leave_and_hear(listener: JoinProcess, songs: &[Song]) -> anyhow::Result<Heard> {
     let wav = listener.wav.clone();
     listener.leave()?;
     hear(&wav, songs)

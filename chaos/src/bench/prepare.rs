@@ -45,22 +45,23 @@ pub struct Prepare {
 }
 
 impl Prepare {
-    /// Makes the room and opens the sessions. What is there already stays; during an election it
-    /// tries again.
+    /// Creates the room and opens the sessions, unless they exist. Retries during an election.
     ///
     /// # Errors
-    /// If a node refuses for good, or nobody acknowledges for [`TIMEOUT`].
+    /// If a node refuses permanently, or no node acknowledges within [`TIMEOUT`].
     pub async fn run(&self) -> anyhow::Result<()> {
         let nodes = Nodes::new(&self.servers)?;
         let maker = format!("{}{MAKER}", self.prefix);
         nodes.open(maker.clone()).await?;
         nodes.create(maker, &self.room).await?;
+
         let mut opening = JoinSet::new();
         for number in self.sessions.iter().cloned().flatten() {
             if opening.len() == AT_ONCE {
                 opening.join_next().await.context("some are being opened")???;
             }
-            let (nodes, key) = (nodes.clone(), format!("{}{number}", self.prefix));
+            let nodes = nodes.clone();
+            let key = format!("{}{number}", self.prefix);
             opening.spawn(async move { nodes.open(key).await });
         }
         opening.join_all().await.into_iter().collect()
@@ -90,7 +91,7 @@ impl Nodes {
             user: "bench".to_owned(),
             deadline_ms: 0,
         };
-        self.surely(|mut node| {
+        self.retry(|mut node| {
             let request = request.clone();
             async move { node.open_session(request).await }
         })
@@ -107,7 +108,7 @@ impl Nodes {
             command: Some(Command { kind: Some(create) }),
             deadline_ms: 0,
         };
-        let reply = self.surely(|mut node| {
+        let reply = self.retry(|mut node| {
             let request = request.clone();
             async move { node.submit(request).await }
         });
@@ -119,9 +120,9 @@ impl Nodes {
         }
     }
 
-    /// Asks one node after another until one does it: sessions make it harmless that it may be done
-    /// already.
-    async fn surely<T, F: Future<Output = Result<T, Status>>>(
+    /// Tries one node after another until one succeeds. Sessions make it safe to repeat a request
+    /// that was already applied.
+    async fn retry<T, F: Future<Output = Result<T, Status>>>(
         &self,
         attempt: impl Fn(RoomsClient<Channel>) -> F,
     ) -> anyhow::Result<T> {
@@ -140,7 +141,7 @@ impl Nodes {
     }
 }
 
-/// `7`, or `0-99`, both ends included.
+/// Parses `7` or `0-99` as an inclusive range.
 fn span(text: &str) -> Result<RangeInclusive<u64>, String> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     let number = |text: &str| text.parse::<u64>().map_err(|_| format!("'{text}' is not a number"));
@@ -152,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spans() {
+    fn a_span_is_one_number_or_an_inclusive_range() {
         assert_eq!(span("7"), Ok(7..=7));
         assert_eq!(span("0-99"), Ok(0..=99));
         assert!(span("0-").is_err() && span("a-b").is_err());

@@ -1,4 +1,5 @@
-//! What a segment of a song is asked for by, for a load generator that can neither hash nor cut.
+//! Prints the identifiers of a song's segment, for a load generator that can neither hash nor cut
+//! songs.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -27,6 +28,7 @@ impl Segment {
     pub fn run(&self) -> anyhow::Result<()> {
         let open = || File::open(&self.song).with_context(|| self.song.display().to_string());
         let (track, _) = songs::hash(open()?)?;
+
         let limits = Limits { secs_max: SONG_SECS_MAX };
         let info = jam_media::inspect(jam_media::file(&self.song)?, limits)?;
         let source = jam_media::file(&self.song)?;
@@ -35,6 +37,7 @@ impl Segment {
         })?;
         let segment =
             manifest.segments().get(self.index).context("the song has no such segment")?;
+
         println!(
             "{}",
             json!({

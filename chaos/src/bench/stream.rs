@@ -14,9 +14,9 @@ use tokio_stream::wrappers::UnboundedReceiverStream;
 
 use super::room_code;
 
-/// As long as the values that other systems are given.
+/// The same length as the values that are written to the systems under comparison.
 const NAME_BYTES: usize = 256;
-/// What is answered in this time is not counted.
+/// Answers during this initial period are not counted.
 const WARM_UP: Duration = Duration::from_secs(1);
 
 /// Where to write, and how much.
@@ -53,9 +53,12 @@ impl Stream {
         let (requests, queue) = mpsc::unbounded_channel();
         let called = CommandsClient::new(channel).submit(UnboundedReceiverStream::new(queue)).await;
         let mut answers = called?.into_inner();
+
         let from = Instant::now() + WARM_UP;
         let until = from + Duration::from_secs(self.secs);
-        let (mut sent, mut taken_ms, mut errors) = (Vec::new(), Vec::new(), 0);
+        let mut sent = Vec::new();
+        let mut taken_ms = Vec::new();
+        let mut errors = 0;
         let mut answered = 0;
         while Instant::now() < until {
             // Answers come in order, so the sessions take turns.
@@ -63,6 +66,7 @@ impl Stream {
                 requests.send(self.request(sent.len() as u64))?;
                 sent.push(Instant::now());
             }
+
             match answers.message().await?.and_then(|answer| answer.kind) {
                 Some(submit_answer::Kind::Reply(reply)) => match reply.rejection {
                     Some(rejection) => bail!("rejected: {}", rejection.message),
@@ -74,6 +78,7 @@ impl Stream {
             }
             answered += 1;
         }
+
         taken_ms.sort_unstable_by(f64::total_cmp);
         let last = taken_ms.len().checked_sub(1).context("nothing was acknowledged")?;
         let per_sec = taken_ms.len() as f64 / self.secs as f64;
@@ -82,7 +87,7 @@ impl Stream {
         Ok(())
     }
 
-    /// The request that follows so many others.
+    /// The request that follows `count` earlier ones.
     fn request(&self, count: u64) -> SubmitRequest {
         let rename = RenameRoom { name: format!("{count:0NAME_BYTES$}") };
         SubmitRequest {

@@ -16,9 +16,9 @@ use jam_world::World;
 use serde_json::json;
 use tokio::task::spawn_blocking;
 
-/// As `jam` has it.
+/// The same deadline as in `jam`.
 const DEADLINE: Duration = Duration::from_secs(10);
-/// As long as the values that other systems are given.
+/// The same length as the values that are written to the systems under comparison.
 const NAME_BYTES: usize = 256;
 
 /// Where to write, and how many do.
@@ -44,22 +44,28 @@ impl Writers {
     pub async fn run(&self) -> anyhow::Result<()> {
         let mut writers = try_join_all((0..self.writers).map(|id| self.writer(id))).await?;
         println!("{}", json!({"rooms": u64::from(self.writers) * u64::from(self.rooms)}));
+
         let input = spawn_blocking(|| std::io::stdin().lines().map_while(Result::ok).count());
-        let (began, goes_on) = (Instant::now(), || !input.is_finished());
-        let sent = join_all(writers.iter_mut().map(|writer| writer.rename_while(&goes_on))).await;
+        let began = Instant::now();
+        let is_running = || !input.is_finished();
+        let sent =
+            join_all(writers.iter_mut().map(|writer| writer.rename_while(&is_running))).await;
         let sent: Vec<Sent> = sent.into_iter().flatten().collect();
-        let count = |how| sent.iter().filter(|it| it.how == how).count();
-        let done = sent.iter().filter(|it| it.how == How::Acknowledged).map(|it| it.ended);
-        let mut ends: Vec<Instant> = done.chain([began, Instant::now()]).collect();
+
+        let acknowledged = sent.iter().filter(|write| write.outcome == Outcome::Acknowledged);
+        let mut ends: Vec<Instant> =
+            acknowledged.map(|write| write.ended).chain([began, Instant::now()]).collect();
         ends.sort_unstable();
+
+        let count = |outcome| sent.iter().filter(|write| write.outcome == outcome).count();
         let ms = |time: Option<Duration>| time.unwrap_or_default().as_secs_f64() * 1e3;
         let figures = json!({
-            "acknowledged": count(How::Acknowledged),
-            "refused": count(How::Refused),
-            "unknown": count(How::Unknown),
-            "repeated": sent.iter().filter(|it| it.attempts > 1).count(),
-            "pause_ms": ms(ends.windows(2).map(|two| two[1] - two[0]).max()),
-            "slowest_ms": ms(sent.iter().map(|it| it.ended - it.began).max()),
+            "acknowledged": count(Outcome::Acknowledged),
+            "refused": count(Outcome::Refused),
+            "unknown": count(Outcome::Unknown),
+            "repeated": sent.iter().filter(|write| write.attempts > 1).count(),
+            "pause_ms": ms(ends.windows(2).map(|pair| pair[1] - pair[0]).max()),
+            "slowest_ms": ms(sent.iter().map(|write| write.ended - write.began).max()),
         });
         println!("{figures}");
         Ok(())
@@ -68,24 +74,30 @@ impl Writers {
     async fn writer(&self, id: u32) -> anyhow::Result<Writer> {
         let dialer = Dialer::new(World::real(), Bearer::new(None)?);
         let mut cluster = ClusterConnection::find(dialer, self.servers.0.clone(), DEADLINE).await?;
-        let (session, user) = (format!("a-writer-of-a-bench-{id}").into_bytes(), format!("w{id}"));
+
+        let session = format!("a-writer-of-a-bench-{id}").into_bytes();
+        let user = format!("w{id}");
         let open = OpenSessionRequest { session: session.clone(), user, deadline_ms: 0 };
         cluster
-            .ask("a session", async |door, _| door.rooms().open_session(open.clone()).await)
+            .ask("a session", async |node, _| node.rooms().open_session(open.clone()).await)
             .await?;
+
         let code = |room: u32| RoomCode::from_random(u64::from(id * self.rooms + room));
         let mut writer = Writer { cluster, session, number: 0, room: code(0) };
         for room in 0..self.rooms {
             writer.room = code(room);
             let sent = writer.send(|name| Kind::Create(CreateRoom { name })).await;
-            ensure!(sent.how == How::Acknowledged, "no room was made; is the cluster a new one?");
+            ensure!(
+                sent.outcome == Outcome::Acknowledged,
+                "no room was made; is the cluster a new one?"
+            );
         }
         Ok(writer)
     }
 }
 
 #[derive(Clone, Copy, PartialEq)]
-enum How {
+enum Outcome {
     Acknowledged,
     Refused,
     Unknown,
@@ -96,7 +108,7 @@ struct Sent {
     began: Instant,
     ended: Instant,
     attempts: u32,
-    how: How,
+    outcome: Outcome,
 }
 
 struct Writer {
@@ -107,9 +119,9 @@ struct Writer {
 }
 
 impl Writer {
-    async fn rename_while(&mut self, goes_on: &impl Fn() -> bool) -> Vec<Sent> {
+    async fn rename_while(&mut self, is_running: &impl Fn() -> bool) -> Vec<Sent> {
         let mut sent = Vec::new();
-        while goes_on() {
+        while is_running() {
             sent.push(self.send(|name| Kind::Rename(RenameRoom { name })).await);
         }
         sent
@@ -126,18 +138,22 @@ impl Writer {
             }),
             deadline_ms: 0,
         };
-        let (began, attempts, mut maybe_applied) = (Instant::now(), Cell::new(0), false);
+
+        let began = Instant::now();
+        let attempts = Cell::new(0);
+        let mut maybe_applied = false;
         self.cluster.extend(DEADLINE);
-        let replied = self.cluster.edit("a write", &mut maybe_applied, async |door, give| {
+        let replied = self.cluster.edit("a write", &mut maybe_applied, async |node, time_left| {
             attempts.set(attempts.get() + 1);
-            let deadline_ms = give.as_millis() as u32;
-            door.rooms().submit(SubmitRequest { deadline_ms, ..request.clone() }).await
+            let deadline_ms = time_left.as_millis() as u32;
+            node.rooms().submit(SubmitRequest { deadline_ms, ..request.clone() }).await
         });
-        let how = match replied.await {
-            Ok(reply) if reply.rejection.is_none() => How::Acknowledged,
-            Err(Failure::Unknown { .. }) => How::Unknown,
-            Ok(_) | Err(_) => How::Refused,
+
+        let outcome = match replied.await {
+            Ok(reply) if reply.rejection.is_none() => Outcome::Acknowledged,
+            Err(Failure::Unknown { .. }) => Outcome::Unknown,
+            Ok(_) | Err(_) => Outcome::Refused,
         };
-        Sent { began, ended: Instant::now(), attempts: attempts.get(), how }
+        Sent { began, ended: Instant::now(), attempts: attempts.get(), outcome }
     }
 }

@@ -53,19 +53,34 @@ pub(super) struct Plan {
     pub track: Vec<u8>,
     /// The listeners are those of the release before the upgraded streams.
     pub is_grpc: bool,
-    /// Of its listeners.
+    /// The numbers of this process's listeners.
     pub numbers: Range<usize>,
 }
 
+/// The nodes that one listener connects to, as indexes into [`Plan::nodes`].
+struct Targets {
+    /// Serves the watches and the sound.
+    home: usize,
+    /// The source of time.
+    source: usize,
+    /// The spare source of time.
+    spare: usize,
+}
+
 impl Plan {
-    /// A listener's home node, source of time and spare.
-    fn nodes_of(&self, number: usize) -> [usize; 3] {
-        let follower = (self.leader + 1 + number % 2) % VOTERS;
+    fn targets(&self, number: usize) -> Targets {
+        let leader = self.leader;
+        let voter = number % VOTERS;
+        let follower = (leader + 1 + number % 2) % VOTERS;
+
         match self.nodes.len() - VOTERS {
-            0 if number % VOTERS == self.leader => [self.leader, self.leader, follower],
-            0 => [number % VOTERS, self.leader, number % VOTERS],
-            1 => [VOTERS, VOTERS, follower],
-            edges => [number, number, number + 1].map(|it| VOTERS + it % edges),
+            0 if voter == leader => Targets { home: leader, source: leader, spare: follower },
+            0 => Targets { home: voter, source: leader, spare: voter },
+            1 => Targets { home: VOTERS, source: VOTERS, spare: follower },
+            edges => {
+                let edge = VOTERS + number % edges;
+                Targets { home: edge, source: edge, spare: VOTERS + (number + 1) % edges }
+            }
         }
     }
 
@@ -80,15 +95,14 @@ impl Plan {
         if self.is_grpc {
             return Ok(service(self.dial(world, node, None).await?));
         }
+
         let address = Address::parse(&self.nodes[node])?;
         let mut connection = Some(Upgradable::connect(world, &address, Options::default()).await?);
         Ok(Service::new(service_fn(move |request| {
             let connection = connection.take();
             async move {
-                let called = connection
-                    .ok_or_else(|| Status::internal("a second call"))?
-                    .call(request)
-                    .await;
+                let connection = connection.ok_or_else(|| Status::internal("a second call"))?;
+                let called = connection.call(request).await;
                 called.map_err(|_| Status::unimplemented("the node has no upgrade; try --grpc"))
             }
         })))
@@ -100,12 +114,15 @@ impl Plan {
 pub(super) async fn generate(plan: Plan) -> Result<()> {
     let maximum = getrlimit(Resource::Nofile).maximum;
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
-    let (world, mut listeners) = (World::real(), JoinSet::new());
+
+    let world = World::real();
+    let mut listeners = JoinSet::new();
     let joining = stream::iter(plan.numbers.clone()).map(|number| join(&world, &plan, number));
     let mut joining = joining.buffer_unordered(JOINING_AT_ONCE);
     while let Some(joined) = joining.next().await {
         listeners.spawn(joined?.listen());
     }
+
     let (end, ended) = tokio::sync::oneshot::channel::<()>();
     std::thread::spawn(move || {
         for _ in std::io::stdin().lines().map_while(std::io::Result::ok) {
@@ -113,6 +130,7 @@ pub(super) async fn generate(plan: Plan) -> Result<()> {
         }
         drop(end);
     });
+
     tokio::select! {
         _ = ended => Ok(()),
         Some(failed) = listeners.join_next() => failed?,
@@ -131,35 +149,40 @@ struct Simulated {
 }
 
 async fn join(world: &World, plan: &Plan, number: usize) -> Result<Simulated> {
-    let [home, source, spare] = plan.nodes_of(number);
-    let shared = plan.dial(world, home, Some(if plan.is_grpc { 2_000 } else { 15_000 })).await?;
+    let Targets { home, source, spare } = plan.targets(number);
+    let ping_ms = if plan.is_grpc { 2_000 } else { 15_000 };
+    let shared = plan.dial(world, home, Some(ping_ms)).await?;
     let events = match plan.is_grpc {
         true => service(shared.clone()),
         false => plan.dial_stream(world, home).await?,
     };
+
     let request = wire::WatchRequest { room: plan.room.clone(), ..Default::default() };
     let room = wire::rooms_client::RoomsClient::new(events).watch(request).await?;
     let request = wire::StatusRequest { room: plan.room.clone() };
     let presence = wire::listeners_client::ListenersClient::new(shared).watch(request).await?;
+
     let sound = plan.dial(world, home, Some(15_000)).await?;
+    let receipt = fetch_segment(sound.clone(), &plan.track).await?;
     let report = wire::ListenerReport {
         room: plan.room.clone(),
         user: format!("listener{number}"),
         device: "simulated".to_owned(),
         state: "playing".to_owned(),
         kbps: Some(0),
-        receipt: fetch_segment(sound.clone(), &plan.track).await?,
+        receipt,
         need_ns: Some(40_000_000),
         ..Default::default()
     };
+
     let source = open_probes(world, plan.dial_stream(world, source).await?).await?;
     let spare = open_probes(world, plan.dial_stream(world, spare).await?).await?;
-    let (world, room, presence) = (world.clone(), room.into_inner(), presence.into_inner());
+
     Ok(Simulated {
         number,
-        world,
-        room,
-        presence,
+        world: world.clone(),
+        room: room.into_inner(),
+        presence: presence.into_inner(),
         source,
         spare,
         report,
@@ -167,15 +190,17 @@ async fn join(world: &World, plan: &Plan, number: usize) -> Result<Simulated> {
     })
 }
 
-/// Returns the receipt.
+/// Fetches the first segment of a track, and returns its receipt.
 async fn fetch_segment(channel: Channel, track: &[u8]) -> Result<Vec<u8>> {
     let mut client = wire::segments_client::SegmentsClient::new(channel);
     let request = wire::ManifestsRequest { track: track.to_vec(), kbps: vec![0] };
     let renditions = client.manifests(request).await?.into_inner().renditions;
     let manifest = Manifest::decode(&renditions.first().context("no manifest")?.manifest)?;
     let hash = manifest.segments().first().context("no segment")?.hash.to_vec();
+
     let request = wire::SegmentRequest { track: track.to_vec(), hash, ..Default::default() };
-    let (mut chunks, mut receipt) = (client.segment(request).await?.into_inner(), Vec::new());
+    let mut chunks = client.segment(request).await?.into_inner();
+    let mut receipt = Vec::new();
     while let Some(chunk) = chunks.message().await? {
         receipt = chunk.receipt.to_vec();
     }
@@ -204,8 +229,8 @@ async fn drain<T>(mut stream: tonic::Streaming<T>) -> Result<()> {
     bail!("a node ended a watch")
 }
 
-/// Probes by the client's own schedule: as for the source if there is a report, and otherwise as
-/// for the spare.
+/// Sends clock probes on the real client's schedule. With a `report` it follows the schedule for
+/// the source of time, and without one the schedule for the spare.
 async fn probe(
     world: &World,
     number: usize,
@@ -213,13 +238,15 @@ async fn probe(
     mut report: Option<wire::ListenerReport>,
 ) -> Result<()> {
     let policy = ProbePolicy { leader: Some(SOURCE), ..ProbePolicy::default() };
-    let (mut prober, mut pause) =
-        (Prober::new(if report.is_some() { SOURCE } else { SPARE }), Duration::ZERO);
+    let mut prober = Prober::new(if report.is_some() { SOURCE } else { SPARE });
+
     // Skips the first minutes, and spreads the listeners over the schedule.
+    let mut pause = Duration::ZERO;
     for _ in 0..200 + number % 16 {
         pause = prober.begin(policy, 0);
     }
     sleep(pause.mul_f64((number as f64 * 0.618_034).fract())).await;
+
     loop {
         let next = Instant::now() + prober.begin(policy, world.clock.raw_ns());
         loop {
@@ -227,10 +254,11 @@ async fn probe(
             let sent = wire::TimeProbe {
                 seq: 0,
                 immediate,
-                report: report.as_ref().filter(|_| !immediate).cloned(),
+                report: if immediate { None } else { report.clone() },
             };
             let (measured, reply) = probes.exchange(sent, REPLY_TIMEOUT).await?;
             PROBES.fetch_add(1, Relaxed);
+
             // Real reports differ from second to second too.
             if let Some(report) = &mut report {
                 report.offset_error_ns = Some(measured.rtt_ns() / 2);

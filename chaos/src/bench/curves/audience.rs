@@ -1,4 +1,4 @@
-//! People who watch a room: streams of events, each on a connection of its own.
+//! Watchers of a room: event streams, each on its own connection.
 
 use std::time::{Duration, Instant};
 
@@ -17,23 +17,29 @@ use tonic::Streaming;
 use super::load::{dial, seek};
 use super::stage::Stage;
 
-/// Of a room whose commands are timed.
+/// The number of watchers in a room whose commands are timed.
 pub const WATCHERS: usize = 100;
-/// Commands whose way to the watchers is timed.
+/// The number of commands whose delivery to the watchers is timed.
 const WATCHED_COMMANDS: u64 = 200;
 /// Connections that are opened at a time.
 const OPENING_MAX: usize = 32;
-/// Longer than any event takes, whatever the machine does.
+/// Longer than any event takes, even on a loaded machine.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Watchers of one room. Dropping it ends them.
 pub struct Audience {
     watchers: JoinSet<()>,
-    heard: UnboundedReceiver<(u64, Instant)>,
+    deliveries: UnboundedReceiver<Delivery>,
+}
+
+/// A watcher received a revision.
+struct Delivery {
+    revision: u64,
+    at: Instant,
 }
 
 impl Audience {
-    /// `count` watchers, shared out among the nodes, each of which has got the room.
+    /// Starts `count` watchers, spread over the nodes, and waits until each has received the room.
     pub async fn gather(
         world: &World,
         token: &Bearer,
@@ -41,46 +47,49 @@ impl Audience {
         room: &str,
         count: usize,
     ) -> anyhow::Result<Self> {
-        let (tell, heard) = unbounded_channel();
+        let (sender, deliveries) = unbounded_channel();
         let streams: Vec<_> = stream::iter(addresses.iter().cycle().take(count))
             .map(|address| watch(world, token, address, room))
             .buffer_unordered(OPENING_MAX)
             .try_collect()
             .await?;
+
         let mut watchers = JoinSet::new();
         for stream in streams {
-            watchers.spawn(listen(stream, tell.clone()));
+            watchers.spawn(listen(stream, sender.clone()));
         }
-        let mut audience = Self { watchers, heard };
-        let mut ready = 0;
-        while ready < count {
+
+        let mut audience = Self { watchers, deliveries };
+        for _ in 0..count {
             audience.next().await?;
-            ready += 1;
         }
         Ok(audience)
     }
 
-    /// When the last of them heard of a revision that nobody has heard of before.
-    async fn all_heard(&mut self, revision: u64) -> anyhow::Result<Instant> {
+    /// Waits until every watcher has received `revision`, which must be new to all of them. Returns
+    /// when the last one did.
+    async fn wait_for_all(&mut self, revision: u64) -> anyhow::Result<Instant> {
         let mut waiting = self.watchers.len();
         let mut last = None;
         while waiting > 0 {
-            let (heard, at) = self.next().await?;
-            waiting -= usize::from(heard == revision);
-            last = last.max(Some(at));
+            let delivery = self.next().await?;
+            if delivery.revision == revision {
+                waiting -= 1;
+            }
+            last = last.max(Some(delivery.at));
         }
         last.context("nobody watches")
     }
 
-    async fn next(&mut self) -> anyhow::Result<(u64, Instant)> {
+    async fn next(&mut self) -> anyhow::Result<Delivery> {
         tokio::select! {
-            heard = self.heard.recv() => heard.context("nobody watches any more"),
+            delivery = self.deliveries.recv() => delivery.context("nobody watches any more"),
             Some(_) = self.watchers.join_next() => bail!("a watcher's stream ended"),
             () = tokio::time::sleep(TIMEOUT) => bail!("a watcher did not hear of an event"),
         }
     }
 
-    /// Times commands in `room` until every watcher has heard of them: ms, in ascending order.
+    /// Times commands in `room` until every watcher has received them. Returns sorted milliseconds.
     pub async fn time_commands(
         &mut self,
         stage: &mut Stage,
@@ -91,9 +100,10 @@ impl Audience {
         for count in 0..WATCHED_COMMANDS {
             let sent = Instant::now();
             let revision = client.submit(room, seek(count)).await?.revision;
-            let heard = self.all_heard(revision).await?;
-            taken_ms.push(heard.duration_since(sent).as_secs_f64() * 1e3);
+            let delivered = self.wait_for_all(revision).await?;
+            taken_ms.push(delivered.duration_since(sent).as_secs_f64() * 1e3);
         }
+
         taken_ms.sort_unstable_by(f64::total_cmp);
         Ok(taken_ms)
     }
@@ -116,8 +126,8 @@ async fn watch(
     Ok(stream.into_inner())
 }
 
-/// Tells each revision that it hears of, and when. What it knows at first is told too.
-async fn listen(mut stream: Streaming<WatchMessage>, tell: UnboundedSender<(u64, Instant)>) {
+/// Reports each revision that the stream delivers, including that of the initial snapshot.
+async fn listen(mut stream: Streaming<WatchMessage>, deliveries: UnboundedSender<Delivery>) {
     while let Ok(Some(message)) = stream.message().await {
         let at = Instant::now();
         let revision = match message.kind {
@@ -125,13 +135,14 @@ async fn listen(mut stream: Streaming<WatchMessage>, tell: UnboundedSender<(u64,
             Some(Kind::Events(events)) => events.events.last().map_or(0, |last| last.revision),
             Some(Kind::Hello(_) | Kind::Progress(_)) | None => continue,
         };
-        if tell.send((revision, at)).is_err() {
+        if deliveries.send(Delivery { revision, at }).is_err() {
             return;
         }
     }
 }
 
-/// Times commands in `room` until all of [`WATCHERS`] have heard of them, ms, in ascending order.
+/// Times commands in `room` until [`WATCHERS`] new watchers have received them. Returns sorted
+/// milliseconds.
 pub async fn time_commands(
     stage: &mut Stage,
     token: &Bearer,

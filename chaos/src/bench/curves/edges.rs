@@ -41,7 +41,9 @@ impl Edges {
         let mut stage = Stage::start(&self.song, CLIENTS, &FLAGS).await?;
         let rooms: Arc<[String]> = stage.make_rooms(ROOMS).await?.into();
         let leader = stage.cluster.pids().nth(stage.leader - 1).context("the leader is down")?;
-        let (mut rows, mut alone_us) = (Vec::new(), 0.0);
+
+        let mut rows = Vec::new();
+        let mut without_edges_us = 0.0;
         for edges in 0..=self.edges.iter().copied().max().unwrap_or(0) {
             if edges > 0 {
                 stage.cluster.add_edge(&[])?;
@@ -49,16 +51,18 @@ impl Edges {
                     continue;
                 }
             }
+
             let before_us = cpu_us([leader])?;
             let paced = Paced::start(&mut stage.clients, &rooms, self.rate);
             sleep(Duration::from_secs(self.secs)).await;
             let written = paced.stop(&mut stage.clients).await?;
             let each_us = (cpu_us([leader])? - before_us) / written.taken_ms.len() as f64;
+
             let per_edge = if edges == 0 {
-                alone_us = each_us;
+                without_edges_us = each_us;
                 "-".to_owned()
             } else {
-                format!("{:.1}", (each_us - alone_us) / f64::from(edges))
+                format!("{:.1}", (each_us - without_edges_us) / f64::from(edges))
             };
             rows.push([
                 edges.to_string(),
@@ -69,6 +73,7 @@ impl Edges {
                 stage.leader_changes().await?.to_string(),
             ]);
         }
+
         let head = [
             "Edges",
             "Writes/s",

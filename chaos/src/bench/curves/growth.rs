@@ -1,7 +1,7 @@
 //! How cost grows with the number of rooms, the length of a queue, and the number of watchers.
 //!
-//! Every point gets a new cluster with as many log entries behind it as the others, so that what is
-//! different is only what the point is about.
+//! Every point gets a new cluster with the same number of log entries, so that points differ only
+//! in the quantity under study.
 
 mod report;
 
@@ -15,7 +15,7 @@ use jam_proto::limits::QUEUE_ENTRIES_MAX;
 use serde::Serialize;
 
 use super::audience::Audience;
-use super::load::{Edits, Rate, Script, Seeks, closed_loop, seek};
+use super::load::{Edits, Job, Rate, Script, Seeks, closed_loop, seek};
 use super::spread::{Spread, percentile};
 use super::stage::Stage;
 use super::usage::{Memory, cpu_us, memory};
@@ -50,7 +50,7 @@ pub struct Growth {
     plots: PathBuf,
 }
 
-/// All that was measured.
+/// All measurements.
 #[derive(Serialize)]
 pub struct Curves {
     /// By number of rooms.
@@ -59,52 +59,52 @@ pub struct Curves {
     pub watching: Vec<WatchPoint>,
     /// By length of the queue.
     pub queue: Vec<QueuePoint>,
-    /// In all runs together; nothing was broken, so any is one too many.
+    /// The total of all runs. No fault is injected, so it should be 0.
     pub leader_changes: u64,
 }
 
-/// Commands spread over so many rooms.
+/// The measurements for one number of rooms.
 #[derive(Serialize)]
 pub struct RoomsPoint {
     /// Rooms.
     pub rooms: usize,
-    /// What the clients saw.
+    /// Throughput and latency at the clients.
     pub load: Load,
-    /// Each node's, before any load, after a snapshot.
+    /// Each node's memory before any load, after a snapshot.
     pub at_rest: Vec<Memory>,
-    /// Each node's, after the load.
+    /// Each node's memory after the load.
     pub after_load: Vec<Memory>,
 }
 
-/// Commands in one room with a queue of this length.
+/// The measurements for one room with a given queue length.
 #[derive(Serialize)]
 pub struct QueuePoint {
     /// Entries, when the commands began.
     pub entries: usize,
     /// Seeks only.
     pub seeks: Load,
-    /// Seek, queue at the end, move to the middle, take out.
+    /// Cycles of seek, enqueue, move to the middle, and remove.
     pub edits: Load,
 }
 
-/// One room with so many watchers, beside so many rooms.
+/// The measurements for one number of watchers and one number of rooms.
 #[derive(Serialize)]
 pub struct WatchPoint {
     /// Rooms.
     pub rooms: usize,
-    /// Watchers, shared out among the nodes.
+    /// Watchers, spread over the nodes.
     pub watchers: usize,
-    /// From sending a command to the last watcher's hearing of it, median, ms.
+    /// The median time from sending a command until the last watcher receives it, ms.
     pub p50_ms: f64,
     /// The same, 99th percentile.
     pub p99_ms: f64,
-    /// Each node's, before the watchers came.
+    /// Each node's memory before the watchers connected.
     pub before: Vec<Memory>,
-    /// Each node's, while they watched.
+    /// Each node's memory while they watched.
     pub during: Vec<Memory>,
 }
 
-/// Some runs of commands.
+/// The figures of several runs under load.
 #[derive(Serialize)]
 pub struct Load {
     /// Acknowledged commands per second.
@@ -115,6 +115,13 @@ pub struct Load {
     pub p99_ms: Spread,
     /// CPU time of the three nodes together for each command, µs.
     pub cpu_us_per_command: Spread,
+}
+
+/// One run under load.
+struct Trial {
+    rate: Rate,
+    /// The CPU time of all nodes.
+    spent_us: f64,
 }
 
 /// Measures all curves, prints them and draws them.
@@ -130,6 +137,7 @@ pub async fn run(growth: &Growth, output: Output) -> anyhow::Result<()> {
         let point = growth.measure_queue(*entries, &mut curves);
         point.await.with_context(|| format!("{entries} entries"))?;
     }
+
     output.say(report::tables(&curves));
     println!("{}", serde_json::to_string(&curves)?);
     report::draw(&curves, &growth.plots)
@@ -139,25 +147,29 @@ impl Growth {
     async fn measure_rooms(&self, count: usize, curves: &mut Curves) -> anyhow::Result<()> {
         let mut stage = Stage::start(&self.song, self.clients, &[]).await?;
         let rooms: Arc<[String]> = stage.make_rooms(count).await?.into();
+
         let most = self.rooms.iter().copied().max().unwrap_or(count);
         // As many log entries as the point with the most rooms needed to make them.
-        let fill =
-            (0..2 * (most - count)).map(|at| (rooms[at % count].clone(), vec![seek(at as u64)]));
-        stage.share_out(fill.collect()).await?;
-        // One more room, in which nothing happened: a watcher gets all of the last seconds when it
-        // comes.
+        let fill = (0..2 * (most - count))
+            .map(|at| Job { room: rooms[at % count].clone(), commands: vec![seek(at as u64)] });
+        stage.distribute(fill.collect()).await?;
+        // Watchers use an extra room without activity, because a new watcher is sent all events of
+        // the last few seconds.
         let quiet = stage.make_rooms(1).await?;
         stage.settle().await?;
         let at_rest = memory(stage.cluster.pids())?;
+
         for watchers in &self.watchers {
             curves.watching.push(watch(&mut stage, count, &quiet[0], *watchers).await?);
         }
+
         let load = self.load(&mut stage, |client| Seeks {
             rooms: rooms.clone(),
             at: client,
             stride: self.clients,
         });
         let load = load.await?;
+
         let after_load = memory(stage.cluster.pids())?;
         curves.leader_changes += stage.leader_changes().await?;
         curves.rooms.push(RoomsPoint { rooms: count, load, at_rest, after_load });
@@ -170,12 +182,14 @@ impl Growth {
         // A run may end while each client has an entry of its own in the queue.
         let entries = length.min(QUEUE_ENTRIES_MAX - self.clients * self.trials as usize);
         stage.fill(&rooms[0], entries).await?;
+
         let seeks = self.load(&mut stage, |client| Seeks {
             rooms: rooms.clone(),
             at: client,
             stride: self.clients,
         });
         let seeks = seeks.await?;
+
         let track = stage.track.clone();
         let middle = if entries > 2 { entries as u64 / 2 + 1 } else { 0 };
         let edits = self.load(&mut stage, |_| Edits {
@@ -186,18 +200,19 @@ impl Growth {
             entry: 0,
         });
         let edits = edits.await?;
+
         curves.leader_changes += stage.leader_changes().await?;
         curves.queue.push(QueuePoint { entries, seeks, edits });
         Ok(())
     }
 
-    /// Runs the load some times over.
+    /// Runs the load once per trial.
     async fn load<S: Script>(
         &self,
         stage: &mut Stage,
         script: impl Fn(usize) -> S,
     ) -> anyhow::Result<Load> {
-        let mut runs: Vec<(Rate, f64)> = Vec::new();
+        let mut trials = Vec::new();
         for _ in 0..self.trials {
             let clients = std::mem::take(&mut stage.clients);
             let before_us = cpu_us(stage.cluster.pids())?;
@@ -205,19 +220,21 @@ impl Growth {
                 closed_loop(clients, Duration::from_secs(self.secs), &script).await?;
             let spent_us = cpu_us(stage.cluster.pids())? - before_us;
             stage.clients = clients;
-            runs.push((rate, spent_us));
+            trials.push(Trial { rate, spent_us });
         }
-        let spread = |figure: fn(&(Rate, f64)) -> f64| Spread::of(runs.iter().map(figure));
+
+        let spread = |figure: fn(&Trial) -> f64| Spread::of(trials.iter().map(figure));
         Ok(Load {
-            per_sec: spread(|(rate, _)| rate.per_sec),
-            p50_ms: spread(|(rate, _)| rate.p50_ms),
-            p99_ms: spread(|(rate, _)| rate.p99_ms),
-            cpu_us_per_command: spread(|(rate, spent_us)| spent_us / rate.commands as f64),
+            per_sec: spread(|trial| trial.rate.per_sec),
+            p50_ms: spread(|trial| trial.rate.p50_ms),
+            p99_ms: spread(|trial| trial.rate.p99_ms),
+            cpu_us_per_command: spread(|trial| trial.spent_us / trial.rate.commands as f64),
         })
     }
 }
 
-/// Times commands in `room`, one of `rooms` and more, until all its watchers have heard of them.
+/// Times commands in `room` until all its watchers have received them. `rooms` only labels the
+/// point.
 async fn watch(
     stage: &mut Stage,
     rooms: usize,
@@ -230,6 +247,7 @@ async fn watch(
     let mut audience =
         Audience::gather(&stage.cluster.world, &Bearer::default(), &addresses, room, watchers)
             .await?;
+
     let taken_ms = audience.time_commands(stage, room).await?;
     let during = memory(stage.cluster.pids())?;
     Ok(WatchPoint {

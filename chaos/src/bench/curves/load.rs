@@ -1,4 +1,4 @@
-//! Clients that speak the public API themselves: each has a connection and an open session before
+//! Clients that call the public API directly. Each has a connection and an open session before
 //! anything is timed, and numbers its commands.
 
 use std::sync::Arc;
@@ -21,12 +21,12 @@ use tonic::{Code, Status};
 use super::spread::percentile;
 use crate::harness::cluster::TIMEOUT;
 
-/// The song that every room here begins with, and that stays current since the room is paused.
+/// The first queue entry of every room here. It stays current because the room is paused.
 pub const FIRST_ENTRY: u64 = 1;
-/// Seeks go to the whole seconds below this: every tune is longer.
+/// Seeks go to whole seconds below this limit, which is shorter than every tune.
 const SEEK_SECS: u64 = 10;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Before an unsettled command is sent again.
+/// The delay before a command is retried.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// One client.
@@ -42,7 +42,7 @@ impl Client {
         Self::open_as(Bearer::default(), world, address, id).await
     }
 
-    /// The same with a token, which it presents as `jam` does.
+    /// Like [`Self::open`], but presents a token as `jam` does.
     pub async fn open_as(
         token: Bearer,
         world: &World,
@@ -57,8 +57,8 @@ impl Client {
         Ok(Self { rooms, session, number: 0 })
     }
 
-    /// Sends the next command until it is settled: while the outcome is unknown, or nobody leads,
-    /// the same once more. One that was judged and rejected is an error.
+    /// Sends the next command, and retries while its outcome is unknown or there is no leader. A
+    /// rejection is an error.
     pub async fn submit(&mut self, room: &str, kind: Kind) -> anyhow::Result<SubmitReply> {
         self.number += 1;
         let request = SubmitRequest {
@@ -68,6 +68,7 @@ impl Client {
             command: Some(Command { kind: Some(kind) }),
             deadline_ms: 0,
         };
+
         let give_up = Instant::now() + TIMEOUT;
         loop {
             match self.rooms.submit(request.clone()).await {
@@ -78,7 +79,7 @@ impl Client {
                         None => Ok(reply),
                     };
                 }
-                Err(status) if !is_passing(&status) || Instant::now() >= give_up => {
+                Err(status) if !is_transient(&status) || Instant::now() >= give_up => {
                     return Err(status.into());
                 }
                 Err(_) => tokio::time::sleep(PAUSE).await,
@@ -87,18 +88,18 @@ impl Client {
     }
 }
 
-/// Whether a command may be settled later: nobody leads just now, or its outcome is not known.
-pub(super) fn is_passing(status: &Status) -> bool {
+/// Whether a retry may succeed: there is no leader at the moment, or the outcome is unknown.
+pub(super) fn is_transient(status: &Status) -> bool {
     matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded)
 }
 
-/// A connection of its own.
+/// Opens a new connection.
 pub async fn dial(world: &World, address: &str) -> anyhow::Result<Channel> {
     let options = Options { connect_timeout: Some(CONNECT_TIMEOUT), ..Options::default() };
     Ok(connect(world, &Address::parse(address)?, options).await?)
 }
 
-/// What a client does next, all of which makes events.
+/// Generates a client's commands, each of which causes events.
 pub trait Script: Send + 'static {
     /// The next command and its room; `last` is the reply to the one before.
     fn next(&mut self, last: Option<&SubmitReply>) -> (&str, Kind);
@@ -106,11 +107,11 @@ pub trait Script: Send + 'static {
 
 /// Seeks in one paused room after another.
 pub struct Seeks {
-    /// Whose rooms, by all clients.
+    /// The rooms, shared by all clients.
     pub rooms: Arc<[String]>,
-    /// Where this client goes next; its own number at first.
+    /// This client's position among the rooms. It starts as the client's number.
     pub at: usize,
-    /// How far it goes each time: the number of clients, so that they are never in step.
+    /// The step between positions. It is the number of clients, so that their positions differ.
     pub stride: usize,
 }
 
@@ -121,16 +122,16 @@ impl Script for Seeks {
     }
 }
 
-/// Edits a room's queue: a seek in the current song, a song queued, moved to the middle, taken out
-/// again. So the queue keeps its length.
+/// Edits a room's queue in cycles that keep its length: seek in the current song, enqueue a song,
+/// move it to the middle, and remove it.
 pub struct Edits {
     /// The room.
     pub room: String,
-    /// What is queued.
+    /// The track to enqueue.
     pub track: Vec<u8>,
     /// Songs are moved to before this entry; 0: to the end.
     pub middle: u64,
-    /// How many commands there were.
+    /// The number of commands so far.
     pub step: u64,
     /// The entry that this client queued.
     pub entry: u64,
@@ -162,7 +163,7 @@ pub fn seek(count: u64) -> Kind {
     Kind::Seek(Seek { entry: FIRST_ENTRY, position })
 }
 
-/// What a closed loop of clients did.
+/// The throughput and latency of a closed loop of clients.
 #[derive(Debug)]
 pub struct Rate {
     /// Acknowledged commands per second.
@@ -175,20 +176,22 @@ pub struct Rate {
     pub p99_ms: f64,
 }
 
-/// Every client sends command after command for a while, each the next as soon as one is
-/// acknowledged. Gives the clients back.
+/// Runs a closed loop for `duration`: each client sends its next command as soon as the previous
+/// one is acknowledged. Returns the clients too.
 pub async fn closed_loop<S: Script>(
     clients: Vec<Client>,
-    lasts: Duration,
+    duration: Duration,
     script: impl Fn(usize) -> S,
 ) -> anyhow::Result<(Rate, Vec<Client>)> {
     let begun = Instant::now();
-    let until = begun + lasts;
+    let until = begun + duration;
+
     let mut loops = JoinSet::new();
     for (index, mut client) in clients.into_iter().enumerate() {
         let mut script = script(index);
         loops.spawn(async move {
-            let (mut taken_ms, mut last) = (Vec::new(), None);
+            let mut taken_ms = Vec::new();
+            let mut last = None;
             while Instant::now() < until {
                 let (room, kind) = script.next(last.as_ref());
                 let sent = Instant::now();
@@ -198,12 +201,15 @@ pub async fn closed_loop<S: Script>(
             Ok::<_, anyhow::Error>((client, taken_ms))
         });
     }
-    let (mut clients, mut taken_ms) = (Vec::new(), Vec::new());
+
+    let mut clients = Vec::new();
+    let mut taken_ms = Vec::new();
     while let Some(ended) = loops.join_next().await {
         let (client, taken) = ended??;
         clients.push(client);
         taken_ms.extend(taken);
     }
+
     let secs = begun.elapsed().as_secs_f64();
     taken_ms.sort_unstable_by(f64::total_cmp);
     let rate = Rate {
@@ -215,31 +221,36 @@ pub async fn closed_loop<S: Script>(
     Ok((rate, clients))
 }
 
-/// Shares work out among the clients: what is to be done in a room, in order. Gives the clients
-/// back.
-pub async fn share_out(
+/// Commands that one client sends to one room, in order.
+pub(super) struct Job {
+    pub room: String,
+    pub commands: Vec<Kind>,
+}
+
+/// Runs the jobs, assigned to the clients in turn. Returns the clients.
+pub(super) async fn distribute(
     clients: Vec<Client>,
-    work: impl IntoIterator<Item = (String, Vec<Kind>)>,
+    jobs: Vec<Job>,
 ) -> anyhow::Result<Vec<Client>> {
-    let mut shares: Vec<(Client, Vec<_>)> =
-        clients.into_iter().map(|client| (client, Vec::new())).collect();
-    let count = shares.len();
-    for (index, job) in work.into_iter().enumerate() {
-        shares[index % count].1.push(job);
+    let mut shares: Vec<Vec<Job>> = clients.iter().map(|_| Vec::new()).collect();
+    for (index, job) in jobs.into_iter().enumerate() {
+        shares[index % clients.len()].push(job);
     }
-    let mut sharers = JoinSet::new();
-    for (mut client, jobs) in shares {
-        sharers.spawn(async move {
-            for (room, kinds) in jobs {
-                for kind in kinds {
-                    client.submit(&room, kind).await?;
+
+    let mut tasks = JoinSet::new();
+    for (mut client, jobs) in clients.into_iter().zip(shares) {
+        tasks.spawn(async move {
+            for job in jobs {
+                for command in job.commands {
+                    client.submit(&job.room, command).await?;
                 }
             }
             Ok::<_, anyhow::Error>(client)
         });
     }
+
     let mut clients = Vec::new();
-    while let Some(ended) = sharers.join_next().await {
+    while let Some(ended) = tasks.join_next().await {
         clients.push(ended??);
     }
     Ok(clients)

@@ -1,9 +1,9 @@
-//! A long run: does memory or disk grow with the number of commands, and does anything ever hold
-//! them up?
+//! A long run that shows whether memory or disk grow with the number of commands, and whether
+//! anything stalls the commands.
 //!
-//! While a closed loop of clients edits some rooms, the nodes build snapshots and cut their logs.
-//! In mid-run a follower is killed, and comes back once the log that it lacks is gone: so a
-//! snapshot is sent and installed too.
+//! While a closed loop of clients edits some rooms, the nodes build snapshots and purge their logs.
+//! In mid-run a follower is killed. It is restarted once the entries that it lacks have been
+//! purged, so that a snapshot is also sent and installed.
 
 mod report;
 mod watch;
@@ -24,17 +24,17 @@ use super::usage::{Memory, cpu_us, memory};
 use crate::history::output::Output;
 use watch::{Acks, Sample, sample};
 
-/// What the nodes log of snapshots; the rest as by default.
+/// The default log filter, plus the messages about snapshots.
 const LOG: &str = "info,openraft=error,sled=warn,h2=warn,openraft::core::sm::worker=info,\
                    openraft::replication::snapshot_transmitter=info";
-/// The log's own words (openraft 0.10) for a snapshot begun, sent and installed.
+/// The messages that openraft 0.10 logs when a snapshot is started, sent and installed.
 const BUILT: &str = "worker_loop: build snapshot";
 const SENT: &str = "finished sending full_snapshot";
 const INSTALLED: &str = "Done install complete snapshot";
-/// Of all commands: how many come before the follower is killed.
+/// The share of all commands that are sent before the follower is killed.
 const KILLED_AFTER: f64 = 0.4;
-/// Log entries that the follower may have got after it was last asked.
-const FROM_THEN_ON: u64 = 1000;
+/// A margin for log entries that the follower may have received after it was last queried.
+const MARGIN_ENTRIES: u64 = 1000;
 
 /// How much to do.
 #[derive(clap::Args)]
@@ -59,9 +59,9 @@ pub struct Long {
     plots: PathBuf,
 }
 
-/// What happened.
+/// The results of a run.
 #[derive(Serialize)]
-pub struct Story {
+pub struct Results {
     /// Acknowledged commands.
     pub commands: u64,
     /// Seconds that they took.
@@ -72,7 +72,7 @@ pub struct Story {
     pub p99_ms: f64,
     /// The same, highest.
     pub max_ms: f64,
-    /// CPU time of the nodes that never fell for each command, µs.
+    /// CPU time per command of the nodes that were never killed, µs.
     pub cpu_us_per_command: f64,
     /// Snapshots begun, by all nodes together.
     pub built: usize,
@@ -80,31 +80,32 @@ pub struct Story {
     pub sent: usize,
     /// Snapshots that it installed.
     pub installed: usize,
-    /// Terms that passed; no leader was harmed, so any is one too many.
+    /// The number of new terms. No leader is disturbed, so it should be 0.
     pub leader_changes: u64,
     /// The follower that was killed.
     pub follower: usize,
-    /// When it was, and when it was started again and had caught up: seconds since the start.
+    /// When it was killed, in seconds since the start.
     pub killed_secs: Option<f64>,
     /// When it was started again.
     pub returned_secs: Option<f64>,
     /// When it had caught up.
     pub level_secs: Option<f64>,
-    /// Each node's memory when all was over.
+    /// Each node's memory at the end.
     pub memory: Vec<Memory>,
-    /// Once a second.
+    /// One sample per second.
     pub samples: Vec<Sample>,
 }
 
-/// Runs it, prints it and draws it.
+/// Runs the benchmark, prints its results and draws them.
 pub async fn run(long: &Long, output: Output) -> anyhow::Result<()> {
     let snapshot_every = long.snapshot_every.to_string();
     let flags = ["--log", LOG, "--snapshot-every", &snapshot_every];
     let mut stage = Stage::start(&long.song, long.clients, &flags).await?;
     let rooms = stage.make_rooms(long.rooms).await?;
+
     let follower = stage.cluster.running().find(|node| *node != stage.leader);
     let follower = follower.context("there is no follower")?;
-    let unharmed: Vec<u32> = stage
+    let surviving_pids: Vec<u32> = stage
         .cluster
         .running()
         .zip(stage.cluster.pids())
@@ -113,7 +114,7 @@ pub async fn run(long: &Long, output: Output) -> anyhow::Result<()> {
         .collect();
 
     let acks = Arc::new(Acks::new(long.commands));
-    let before_us = cpu_us(unharmed.iter().copied())?;
+    let before_us = cpu_us(surviving_pids.iter().copied())?;
     let mut loops = JoinSet::new();
     for (index, client) in std::mem::take(&mut stage.clients).into_iter().enumerate() {
         let script = Edits {
@@ -125,10 +126,12 @@ pub async fn run(long: &Long, output: Output) -> anyhow::Result<()> {
         };
         loops.spawn(send(client, script, acks.clone()));
     }
+
     let mut absence = Absence::new(long, follower);
     let samples = sample(&mut stage, &acks, &mut absence).await?;
     let secs = acks.begun.elapsed().as_secs_f64();
-    let spent_us = cpu_us(unharmed)? - before_us;
+    let spent_us = cpu_us(surviving_pids)? - before_us;
+
     let mut taken_ms = Vec::new();
     while let Some(ended) = loops.join_next().await {
         taken_ms.extend(ended??);
@@ -136,16 +139,18 @@ pub async fn run(long: &Long, output: Output) -> anyhow::Result<()> {
     taken_ms.sort_unstable_by(f64::total_cmp);
     stage.cluster.wait_for_all()?;
 
-    let mut logged = [0; 3];
+    let mut built = 0;
+    let mut sent = 0;
+    let mut installed = 0;
     for node in stage.cluster.running() {
         let log = stage.log(node)?;
-        for (count, words) in logged.iter_mut().zip([BUILT, SENT, INSTALLED]) {
-            *count += log.matches(words).count();
-        }
+        built += log.matches(BUILT).count();
+        sent += log.matches(SENT).count();
+        installed += log.matches(INSTALLED).count();
     }
-    let [built, sent, installed] = logged;
+
     let commands = acks.count.load(Relaxed);
-    let story = Story {
+    let results = Results {
         commands,
         secs,
         p50_ms: percentile(&taken_ms, 50),
@@ -163,25 +168,27 @@ pub async fn run(long: &Long, output: Output) -> anyhow::Result<()> {
         memory: memory(stage.cluster.pids())?,
         samples,
     };
-    output.say(report::table_of(&story));
-    println!("{}", serde_json::to_string(&story)?);
-    report::draw(&story, &long.plots)
+
+    output.say(report::table_of(&results));
+    println!("{}", serde_json::to_string(&results)?);
+    report::draw(&results, &long.plots)
 }
 
-/// Sends commands until there were enough of all clients' together. Milliseconds of each.
+/// Sends commands until all clients together have sent enough. Returns each one's latency in ms.
 async fn send(mut client: Client, mut script: Edits, acks: Arc<Acks>) -> anyhow::Result<Vec<f64>> {
-    let (mut taken_ms, mut last) = (Vec::new(), None);
-    while acks.wanted() {
+    let mut taken_ms = Vec::new();
+    let mut last = None;
+    while acks.needs_more() {
         let (room, kind) = script.next(last.as_ref());
         let sent = Instant::now();
         last = Some(client.submit(room, kind).await?);
         taken_ms.push(sent.elapsed().as_secs_f64() * 1e3);
-        acks.came();
+        acks.record();
     }
     Ok(taken_ms)
 }
 
-/// The follower's absence: from when, for how long.
+/// Kills the follower, restarts it, and records when each step happened.
 pub struct Absence {
     follower: usize,
     kill_at: u64,
@@ -204,8 +211,8 @@ impl Absence {
         }
     }
 
-    /// Does what is due once `commands` were acknowledged.
-    async fn go_on(&mut self, stage: &mut Stage, commands: u64, secs: f64) -> anyhow::Result<()> {
+    /// Takes the next step if it is due, given the number of acknowledged `commands`.
+    async fn advance(&mut self, stage: &mut Stage, commands: u64, secs: f64) -> anyhow::Result<()> {
         if self.killed_secs.is_none() {
             if commands >= self.kill_at {
                 self.applied =
@@ -214,11 +221,11 @@ impl Absence {
                 self.killed_secs = Some(secs);
             }
         } else if self.returned_secs.is_none() {
-            if stage.purged().await? > self.applied + FROM_THEN_ON {
+            if stage.purged().await? > self.applied + MARGIN_ENTRIES {
                 stage.cluster.start_node(self.follower)?;
                 self.returned_secs = Some(secs);
             }
-        } else if self.level_secs.is_none() && stage.is_level(self.follower).await? {
+        } else if self.level_secs.is_none() && stage.has_caught_up(self.follower).await? {
             self.level_secs = Some(secs);
         }
         Ok(())

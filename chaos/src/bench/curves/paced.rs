@@ -16,7 +16,7 @@ pub(super) struct Paced {
     began: Instant,
 }
 
-/// What they did.
+/// The result of the writes.
 pub(super) struct Written {
     pub secs: f64,
     /// The latency of each write, in rising order. Writes start all the time, so the last is the
@@ -34,9 +34,11 @@ impl Paced {
     /// Takes the clients. Together they send `per_sec` seeks a second, evenly spaced, and catch up
     /// after a pause.
     pub fn start(clients: &mut Vec<Client>, rooms: &Arc<[String]>, per_sec: u32) -> Self {
-        let (stride, gap) = (clients.len(), Duration::from_secs(1) / per_sec);
+        let stride = clients.len();
+        let gap = Duration::from_secs(1) / per_sec;
         let mut paced =
             Self { writers: JoinSet::new(), is_stopped: Arc::default(), began: Instant::now() };
+
         for (at, mut client) in clients.drain(..).enumerate() {
             let mut ticks = interval_at(paced.began + gap * at as u32, gap * stride as u32);
             let mut script = Seeks { rooms: rooms.clone(), at, stride };
@@ -45,7 +47,8 @@ impl Paced {
                 let mut taken_ms = Vec::new();
                 while !is_stopped.load(Ordering::Relaxed) {
                     ticks.tick().await;
-                    let ((room, kind), sent) = (script.next(None), Instant::now());
+                    let (room, kind) = script.next(None);
+                    let sent = Instant::now();
                     client.submit(room, kind).await?;
                     taken_ms.push(sent.elapsed().as_secs_f64() * 1e3);
                 }
@@ -55,15 +58,17 @@ impl Paced {
         paced
     }
 
-    /// Gives the clients back.
+    /// Stops the writes, and returns the clients to `clients`.
     pub async fn stop(mut self, clients: &mut Vec<Client>) -> anyhow::Result<Written> {
         self.is_stopped.store(true, Ordering::Relaxed);
+
         let mut taken_ms: Vec<f64> = Vec::new();
         while let Some(ended) = self.writers.join_next().await {
             let (client, taken) = ended??;
             clients.push(client);
             taken_ms.extend(taken);
         }
+
         taken_ms.sort_unstable_by(f64::total_cmp);
         Ok(Written { secs: self.began.elapsed().as_secs_f64(), taken_ms })
     }

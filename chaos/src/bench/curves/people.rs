@@ -1,4 +1,5 @@
-//! What rights cost: guests with access tokens and unverified people take turns in one cluster.
+//! Measures what access control costs. Guests with access tokens and unverified clients take turns
+//! in one cluster.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -26,10 +27,10 @@ use crate::history::seed::Stream;
 use crate::workload::guest::{drawn, invitation};
 
 const CLIENTS: usize = 64;
-/// The flood comes from so many addresses, so that their limits let through more than a node can
-/// hash.
+/// The flood comes from this many addresses, so that the per-address limits admit more attempts
+/// than a node can hash.
 const FLOOD_ADDRESSES: u8 = 64;
-/// Between two tries from one of them.
+/// The time between two attempts from one address.
 const FLOOD_PAUSE: Duration = Duration::from_millis(200);
 
 /// The sides take turns so quickly that the machine's changes of speed fall on both.
@@ -37,6 +38,9 @@ const TURN: Duration = Duration::from_millis(250);
 /// A p99 takes more commands, so there is one such turn for every few trials.
 const FLOOD_TURN: Duration = Duration::from_secs(2);
 const TRIALS_PER_FLOOD: usize = 5;
+
+/// The index of the side that has logins, or the flood. Side 0 is the baseline.
+const WITH: usize = 1;
 
 /// How much to measure.
 #[derive(clap::Args)]
@@ -57,16 +61,20 @@ pub async fn run(args: &People, output: Output) -> anyhow::Result<()> {
     let mut stage = Stage::start(&args.song, 1, &["--renditions", "none"]).await?;
     let rooms: Arc<[String]> = stage.make_rooms(1).await?.into();
     stage.settle().await?;
-    // Sessions are opened after this. One from before the feature level is raised has no origin,
-    // and the guests would take turns with it.
+    // Sessions are opened only after this. A session opened before the feature level is raised has
+    // no origin, and the guests would take turns with it.
     let tokens = invite(&stage, &rooms[0]).await?;
+
     let mut figures: BTreeMap<String, [Vec<f64>; 2]> = BTreeMap::new();
     let mut add = |what: String, side: usize, figure: f64| {
         figures.entry(what).or_default()[side].push(figure);
     };
     let trials = |what: &str| if what.contains(&args.only) { usize::from(args.trials) } else { 0 };
-    let (nobody, mut sessions) = (vec![Bearer::default(); CLIENTS], Stream::new(0, "sessions"));
-    let (leader, all) = (vec![stage.leader], stage.cluster.running().collect());
+
+    let nobody = vec![Bearer::default(); CLIENTS];
+    let mut sessions = Stream::new(0, "sessions");
+    let leader = vec![stage.leader];
+    let all: Vec<usize> = stage.cluster.running().collect();
     for (what, tokens, nodes) in [
         ("logins, 1 writing at the leader".to_owned(), &tokens[..1], &leader),
         (format!("logins, {CLIENTS} writing at the leader"), &tokens, &leader),
@@ -83,51 +91,63 @@ pub async fn run(args: &People, output: Output) -> anyhow::Result<()> {
             add(format!("{what}: CPU of all nodes a command, µs"), side, each_us);
         }
     }
+
     let watchers = [Bearer::default(), tokens[0].clone()];
     let what = format!("logins: to the last of {WATCHERS} watchers, ms");
     for side in turns(trials(&what)) {
         let taken_ms = time_commands(&mut stage, &watchers[side], &rooms[0]).await?;
         add(what.clone(), side, percentile(&taken_ms, 50));
     }
+
     let what = "wrong passwords at the leader: p99 of one writer, ms";
     for (turn, side) in (1..).zip(turns(trials(what).div_ceil(TRIALS_PER_FLOOD))) {
         let target = stage.cluster.address(stage.leader);
-        let flood = (side == 1).then(|| flood(&target, turn)).transpose()?;
+        let flood = if side == WITH { Some(flood(&target, turn)?) } else { None };
         sleep(2 * FLOOD_PAUSE).await;
         let rate = load(&mut stage.clients, &rooms, FLOOD_TURN).await?;
         add(what.to_owned(), side, rate.p99_ms);
         drop(flood);
         sleep(FLOOD_PAUSE).await;
     }
+
     anyhow::ensure!(
         !figures.is_empty(),
         "no figure has {:?} in its name; try \"leader\"",
         args.only
     );
+    print(&figures, output)
+}
+
+/// Prints each figure's trials, without and with the feature, as a table and as JSON.
+fn print(figures: &BTreeMap<String, [Vec<f64>; 2]>, output: Output) -> anyhow::Result<()> {
     let rows = figures.iter().map(|(what, [without, with])| {
         let percents = with.iter().zip(without).map(|(with, without)| 100.0 * with / without);
         let spread = |figures: &[f64]| Spread::of(figures.iter().copied()).to_string();
         [what.clone(), spread(without), spread(with), Spread::of(percents).to_string()]
     });
+
     output.say(table(["", "without", "with", "with / without, trial by trial, %"], rows));
-    println!("{}", serde_json::to_string(&figures)?);
+    println!("{}", serde_json::to_string(figures)?);
     Ok(())
 }
 
-/// Without, with, with, without: a machine that gets slower favours neither side.
+/// The side of each turn, in the order without, with, with, without, so that a machine that slows
+/// down favours neither.
 fn turns(trials: usize) -> impl Iterator<Item = usize> {
     (0..2 * trials).map(|turn| turn.div_ceil(2) % 2)
 }
 
-/// The tokens of DJs of a room.
+/// Invites one DJ per client to a room, and returns their access tokens.
 async fn invite(stage: &Stage, room: &str) -> anyhow::Result<Vec<Bearer>> {
-    let (world, address) = (&stage.cluster.world, stage.cluster.address(stage.leader));
-    let (node, mut draws) = (dial(world, &address).await?, Stream::new(0, "guests"));
+    let address = stage.cluster.address(stage.leader);
+    let node = dial(&stage.cluster.world, &address).await?;
+    let mut draws = Stream::new(0, "guests");
     let (invite, guest) =
         invitation("bench", &Purpose::Room(RoomCode::parse(room)?, Role::Dj), &mut draws);
     AccountsClient::new(node.clone())
         .invite(InviteRequest { uses: CLIENTS as u32, ..invite })
         .await?;
+
     let mut tokens = Vec::new();
     for _ in 0..CLIENTS {
         let guest =
@@ -138,8 +158,8 @@ async fn invite(stage: &Stage, room: &str) -> anyhow::Result<Vec<Bearer>> {
     Ok(tokens)
 }
 
-/// For each token an unverified client and one that presents it, shared out among `nodes`. Both
-/// sides are opened alike.
+/// Opens an unverified client and a logged-in client for each token, spread over `nodes`. Both
+/// sides are opened in the same way.
 async fn open(
     stage: &Stage,
     tokens: &[Bearer],
@@ -148,7 +168,8 @@ async fn open(
 ) -> anyhow::Result<[Vec<Client>; 2]> {
     let mut sides = [Vec::new(), Vec::new()];
     for (token, node) in tokens.iter().zip(nodes.iter().cycle()) {
-        let (world, address) = (&stage.cluster.world, stage.cluster.address(*node));
+        let world = &stage.cluster.world;
+        let address = stage.cluster.address(*node);
         for (side, token) in sides.iter_mut().zip([Bearer::default(), token.clone()]) {
             side.push(Client::open_as(token, world, &address, sessions.draw().into()).await?);
         }
@@ -156,30 +177,32 @@ async fn open(
     Ok(sides)
 }
 
-/// The clients send commands.
+/// Runs a closed loop of seeks for `duration`.
 async fn load(
     clients: &mut Vec<Client>,
     rooms: &Arc<[String]>,
-    lasts: Duration,
+    duration: Duration,
 ) -> anyhow::Result<Rate> {
     let stride = clients.len();
     let script = |at| Seeks { rooms: rooms.clone(), at, stride };
-    let (rate, lent) = closed_loop(std::mem::take(clients), lasts, script).await?;
-    *clients = lent;
+    let (rate, returned) = closed_loop(std::mem::take(clients), duration, script).await?;
+    *clients = returned;
     Ok(rate)
 }
 
-/// Strangers try passwords, each under a new name, until this is dropped. Each `turn` has new
-/// addresses: a node holds back those that it knows to be guessing, so a flood costs most when it
-/// begins.
+/// Attempts logins, each under a new name, until the result is dropped. Each `turn` uses new
+/// addresses: a node throttles addresses that it knows to be guessing, so a flood costs most when
+/// it begins.
 #[allow(clippy::disallowed_methods, reason = "attackers choose their own addresses")]
 fn flood(target: &str, turn: u16) -> anyhow::Result<JoinSet<()>> {
     let endpoint = Endpoint::from_shared(format!("http://{target}")).context("a node's address")?;
-    let (mut strangers, [high, low]) = (JoinSet::new(), turn.to_be_bytes());
+    let [high, low] = turn.to_be_bytes();
+
+    let mut attackers = JoinSet::new();
     for number in 1..=FLOOD_ADDRESSES {
         let from = endpoint.clone().local_address(Some([127, high, low, number].into()));
         let mut node = AuthClient::new(from.connect_lazy());
-        strangers.spawn(async move {
+        attackers.spawn(async move {
             sleep(FLOOD_PAUSE * u32::from(number) / u32::from(FLOOD_ADDRESSES)).await;
             loop {
                 let name = crate::harness::cluster::monotonic_ns().to_string();
@@ -190,5 +213,5 @@ fn flood(target: &str, turn: u16) -> anyhow::Result<JoinSet<()>> {
             }
         });
     }
-    Ok(strangers)
+    Ok(attackers)
 }

@@ -7,9 +7,11 @@ use plotters::coord::Shift;
 use plotters::prelude::*;
 
 const SIZE: (u32, u32) = (760, 420);
-/// On a linear horizontal axis, at most. On a logarithmic one, each power of ten has one.
+/// The most labels on a linear horizontal axis. A logarithmic axis has one per power of ten.
 const LABELS: usize = 10;
-/// Colours that colour-blind people tell apart (Okabe and Ito, 2008).
+/// A curve with at most this many points gets a dot on each.
+const DOTTED_POINTS_MAX: usize = 12;
+/// Colours that colour-blind people can distinguish (Okabe and Ito, 2008).
 const COLOURS: [RGBColor; 6] = [
     RGBColor(0, 114, 178),
     RGBColor(213, 94, 0),
@@ -23,15 +25,15 @@ const COLOURS: [RGBColor; 6] = [
 pub struct Plot {
     /// What it shows.
     pub title: String,
-    /// The horizontal axis: what and in which unit.
+    /// The label of the horizontal axis, with its unit.
     pub x: String,
     /// Whether the horizontal axis is logarithmic; then its values are above 0.
     pub log_x: bool,
-    /// The vertical axis: what and in which unit.
+    /// The label of the vertical axis, with its unit.
     pub y: String,
     /// The curves.
     pub series: Vec<Series>,
-    /// Moments worth a line: where, and what happened.
+    /// Events to mark with a vertical line: the x value and the label.
     pub marks: Vec<(f64, String)>,
 }
 
@@ -39,7 +41,7 @@ pub struct Plot {
 pub struct Series {
     /// Its name in the legend.
     pub name: String,
-    /// By x.
+    /// The (x, y) points, ordered by x.
     pub points: Vec<(f64, f64)>,
 }
 
@@ -56,6 +58,7 @@ impl Plot {
         if let Some(folder) = path.parent() {
             std::fs::create_dir_all(folder)?;
         }
+
         let failed = |error| anyhow!("can't draw {}: {error}", path.display());
         let area = SVGBackend::new(path, SIZE).into_drawing_area();
         self.fill(&area).map_err(|error| failed(error.to_string()))?;
@@ -67,7 +70,7 @@ impl Plot {
         area: &DrawingArea<B, Shift>,
     ) -> Result<(), DrawingAreaErrorKind<B::ErrorType>> {
         area.fill(&WHITE)?;
-        let (left, right) = self.width();
+        let (left, right) = self.x_range();
         let top = self.height();
         let mut chart = ChartBuilder::on(area)
             .caption(&self.title, ("sans-serif", 20))
@@ -75,6 +78,7 @@ impl Plot {
             .x_label_area_size(44)
             .y_label_area_size(72)
             .build_cartesian_2d(left..right, 0.0..top)?;
+
         chart
             .configure_mesh()
             .x_desc(&self.x)
@@ -84,15 +88,18 @@ impl Plot {
             .x_labels(if self.log_x { (right - left) as usize + 1 } else { LABELS })
             .light_line_style(TRANSPARENT)
             .draw()?;
+
         for (line, (at, what)) in self.marks.iter().enumerate() {
-            let at = self.place(*at);
+            let at = self.position(*at);
             // One below the other, since moments may be close together.
             let height = top * (0.99 - 0.05 * line as f64);
             chart.draw_series([PathElement::new([(at, 0.0), (at, top)], BLACK.mix(0.3))])?;
             chart.draw_series([Text::new(what.clone(), (at, height), ("sans-serif", 12))])?;
         }
+
         for (series, colour) in self.series.iter().zip(COLOURS.iter().cycle()) {
-            let points: Vec<_> = series.points.iter().map(|(x, y)| (self.place(*x), *y)).collect();
+            let points: Vec<_> =
+                series.points.iter().map(|(x, y)| (self.position(*x), *y)).collect();
             chart
                 .draw_series(LineSeries::new(points.clone(), colour.stroke_width(2)))?
                 .label(&series.name)
@@ -100,10 +107,11 @@ impl Plot {
                     PathElement::new([(x, y), (x + 16, y)], colour.stroke_width(2))
                 });
             // A few points were measured one by one; many are one long measurement.
-            if points.len() <= 12 {
+            if points.len() <= DOTTED_POINTS_MAX {
                 chart.draw_series(points.iter().map(|at| Circle::new(*at, 3, colour.filled())))?;
             }
         }
+
         if self.series.len() > 1 {
             chart
                 .configure_series_labels()
@@ -115,24 +123,24 @@ impl Plot {
         Ok(())
     }
 
-    /// Where a value lies on the horizontal axis.
-    fn place(&self, x: f64) -> f64 {
+    /// The position of a value on the horizontal axis.
+    fn position(&self, x: f64) -> f64 {
         if self.log_x { x.log10() } else { x }
     }
 
     fn x_label(&self, at: f64) -> String {
         match self.log_x {
-            // Between the powers of ten a label would be crooked.
+            // Only powers of ten get a label; the others would not be round numbers.
             true if at.fract().abs() > 1e-6 => String::new(),
             true => number(10_f64.powf(at)),
             false => number(at),
         }
     }
 
-    fn width(&self) -> (f64, f64) {
-        let places = self.points().map(|(x, _)| self.place(*x));
+    fn x_range(&self) -> (f64, f64) {
+        let positions = self.points().map(|(x, _)| self.position(*x));
         let (left, right) =
-            places.fold((f64::MAX, f64::MIN), |(left, right), x| (left.min(x), right.max(x)));
+            positions.fold((f64::MAX, f64::MIN), |(left, right), x| (left.min(x), right.max(x)));
         if left < right { (left, right) } else { (0.0, 1.0) }
     }
 
@@ -147,11 +155,12 @@ impl Plot {
     }
 }
 
-/// As people write it: with separated thousands, and decimals only where they tell something.
+/// Formats a number with thousands separators. Only small fractional numbers get a decimal.
 fn number(value: f64) -> String {
     if value.abs() < 10.0 && value.fract().abs() > 1e-6 {
         return format!("{value:.1}");
     }
+
     let digits = format!("{:.0}", value.abs());
     let mut text = String::from(if value < 0.0 { "-" } else { "" });
     for (index, digit) in digits.chars().enumerate() {
@@ -189,6 +198,7 @@ mod tests {
             marks: vec![(100.0, "killed".into())],
         };
         plot.draw(&path)?;
+
         let svg = std::fs::read_to_string(path)?;
         for text in ["Growth", "rooms", "commands/s", "seek", "edit", "killed", "10,000"] {
             assert!(svg.contains(text), "{text} is not in {svg}");

@@ -18,7 +18,8 @@ use crate::history::output::Output;
 /// Clients that fill the queue.
 const CLIENTS: usize = 64;
 /// The window is large, since drawing takes time in proportion to it.
-const WINDOW: (u16, u16) = (200, 50);
+const WINDOW_COLUMNS: u16 = 200;
+const WINDOW_ROWS: u16 = 50;
 const KEYS_A_SECOND: u32 = 60;
 /// A listener has fetched its songs and found its clock by then.
 const SETTLE: Duration = Duration::from_secs(5);
@@ -41,13 +42,14 @@ pub struct Screen {
 }
 
 #[derive(Serialize)]
-struct Seen {
-    /// Each for `jam join` with the screen, and for one without it at the same time.
+struct Results {
+    /// Each pair has the figure of `jam join` with the screen, then that of a headless one at the
+    /// same time.
     paused_cpu_percent: [f64; 2],
     playing_cpu_percent: [f64; 2],
     scrolling_cpu_percent: [f64; 2],
     scrolling_frames_per_sec: f64,
-    /// What the listener with the screen said when it left.
+    /// The summary that the listener with the screen printed when it left.
     heard: String,
 }
 
@@ -56,34 +58,38 @@ pub async fn run(args: &Screen, output: Output) -> anyhow::Result<()> {
     let mut stage = Stage::start(&args.song, CLIENTS, &["--renditions", "none"]).await?;
     let room = stage.make_rooms(1).await?.remove(0);
     stage.fill(&room, args.entries).await?;
-    let seen = tokio::task::block_in_place(|| measure(args, &stage, &room))?;
+    let results = tokio::task::block_in_place(|| measure(args, &stage, &room))?;
+
     let cpu = |what: &str, [screen, headless]: [f64; 2]| {
         [format!("CPU {what}, % of a core"), format!("{screen:.1}"), format!("{headless:.1}")]
     };
-    let frames = format!("{:.0}", seen.scrolling_frames_per_sec);
+    let frames = format!("{:.0}", results.scrolling_frames_per_sec);
     let figures = [
-        cpu("while paused", seen.paused_cpu_percent),
-        cpu("while playing", seen.playing_cpu_percent),
-        cpu("while the queue scrolls", seen.scrolling_cpu_percent),
+        cpu("while paused", results.paused_cpu_percent),
+        cpu("while playing", results.playing_cpu_percent),
+        cpu("while the queue scrolls", results.scrolling_cpu_percent),
         ["frames a second while it scrolls".to_owned(), frames, String::new()],
-        ["in all that time".to_owned(), seen.heard.clone(), String::new()],
+        ["in all that time".to_owned(), results.heard.clone(), String::new()],
     ];
+
     output.say(table(["what", "with the screen", "headless"], figures));
-    println!("{}", serde_json::to_string(&seen)?);
+    println!("{}", serde_json::to_string(&results)?);
     Ok(())
 }
 
-fn measure(args: &Screen, stage: &Stage, room: &str) -> anyhow::Result<Seen> {
+fn measure(args: &Screen, stage: &Stage, room: &str) -> anyhow::Result<Results> {
     let mut join = stage.cluster.command("ann");
-    let mut ann =
-        Terminal::open(join.args(["join", room, "--output", "virtual"]), WINDOW.0, WINDOW.1)?;
+    join.args(["join", room, "--output", "virtual"]);
+    let mut ann = Terminal::open(&join, WINDOW_COLUMNS, WINDOW_ROWS)?;
     let bob = stage.cluster.listen_unrecorded("bob", room)?;
     ann.shows("in sync")?;
-    let (pids, lasts) = ([ann.pid()?, bob.pid()], Duration::from_secs(args.secs.into()));
+
+    let pids = [ann.pid()?, bob.pid()];
+    let duration = Duration::from_secs(args.secs.into());
     let at_rest = || {
         std::thread::sleep(SETTLE);
         cpu_percent(pids, || {
-            std::thread::sleep(lasts);
+            std::thread::sleep(duration);
             Ok(())
         })
     };
@@ -93,23 +99,27 @@ fn measure(args: &Screen, stage: &Stage, room: &str) -> anyhow::Result<Seen> {
 
     keep_on_one_core(pids[0])?;
     let loops = (0..args.loops).map(|_| BusyLoop::start()).collect::<anyhow::Result<Vec<_>>>()?;
-    // To the lower edge of the window, from where each key moves all rows.
-    ann.press(&format!("2{}", "j".repeat(WINDOW.1.into())))?;
-    let (before, begun) = (ann.frames(), Instant::now());
+    // Moves the cursor to the bottom of the window, where each further key scrolls all rows.
+    ann.press(&format!("2{}", "j".repeat(WINDOW_ROWS.into())))?;
+
+    let before = ann.frames();
+    let begun = Instant::now();
     let scrolling_cpu_percent = cpu_percent(pids, || {
-        (1..=args.secs * KEYS_A_SECOND).try_for_each(|key| {
+        for key in 1..=args.secs * KEYS_A_SECOND {
             let due = begun + Duration::from_secs(key.into()) / KEYS_A_SECOND;
             std::thread::sleep(due.saturating_duration_since(Instant::now()));
-            ann.press("j")
-        })
+            ann.press("j")?;
+        }
+        Ok(())
     })?;
     let scrolling_frames_per_sec = (ann.frames() - before) as f64 / begun.elapsed().as_secs_f64();
     drop(loops);
+
     ann.press("q")?;
     let left = ann.shows("ended with 0")?;
     let heard = left.lines().find_map(|line| line.strip_prefix("left the room: "));
     let heard = heard.context("the listener did not say how it went")?.trim().to_owned();
-    Ok(Seen {
+    Ok(Results {
         paused_cpu_percent,
         playing_cpu_percent,
         scrolling_cpu_percent,
@@ -118,26 +128,31 @@ fn measure(args: &Screen, stage: &Stage, room: &str) -> anyhow::Result<Seen> {
     })
 }
 
-/// What two processes take of a core while something is done.
+/// The CPU usage of two processes while `meanwhile` runs, in percent of a core.
 fn cpu_percent(
     pids: [u32; 2],
     meanwhile: impl FnOnce() -> anyhow::Result<()>,
 ) -> anyhow::Result<[f64; 2]> {
     let spent_us = || anyhow::Ok([cpu_us([pids[0]])?, cpu_us([pids[1]])?]);
-    let (before_us, begun) = (spent_us()?, Instant::now());
+    let before_us = spent_us()?;
+    let begun = Instant::now();
+
     meanwhile()?;
-    let (after_us, secs) = (spent_us()?, begun.elapsed().as_secs_f64());
-    Ok([0, 1].map(|one| (after_us[one] - before_us[one]) / secs / 1e4))
+
+    let after_us = spent_us()?;
+    let secs = begun.elapsed().as_secs_f64();
+    Ok([0, 1].map(|process| (after_us[process] - before_us[process]) / secs / 1e4))
 }
 
-/// All threads of a process share one core from now on: those that draw, and those that play.
+/// Pins all threads of a process to one core, so that drawing competes with playback.
 fn keep_on_one_core(pid: u32) -> anyhow::Result<()> {
     let mut core = CpuSet::new();
     core.set(sched_getcpu());
+
     for thread in std::fs::read_dir(format!("/proc/{pid}/task"))? {
         let thread = Pid::from_raw(thread?.file_name().to_string_lossy().parse()?);
         match sched_setaffinity(thread, &core) {
-            // It has ended meanwhile.
+            // The thread may have exited in the meantime.
             Ok(()) | Err(rustix::io::Errno::SRCH) => {}
             Err(error) => return Err(error).context("can't keep the listener on one core"),
         }

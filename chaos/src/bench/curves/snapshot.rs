@@ -17,7 +17,7 @@ use jam_proto::wire::v1::{Credentials, ForgetRequest, InviteRequest, SnapshotReq
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
 
-use super::load::{dial, is_passing, seek};
+use super::load::{Job, dial, is_transient, seek};
 use super::paced::Paced;
 use super::spread::{Spread, percentile, table};
 use super::stage::Stage;
@@ -64,6 +64,19 @@ enum Event {
     Deletion,
 }
 
+/// What a node uses after a snapshot, in bytes.
+#[derive(Clone, Copy)]
+struct Footprint {
+    /// The median over the nodes.
+    memory: f64,
+    /// The median over the nodes.
+    peak_memory: f64,
+    /// The leader's snapshot.
+    snapshot: f64,
+    /// The leader's data folder.
+    disk: f64,
+}
+
 impl Snapshot {
     /// Measures, and prints three tables.
     pub(crate) async fn run(&self, output: Output) -> anyhow::Result<()> {
@@ -73,8 +86,10 @@ impl Snapshot {
         for cap in ["rooms", "guests"] {
             stage.cluster.jam(&["cluster", "settings", cap, "1000000"])?;
         }
+
         output.say(self.song_cost(&stage).await?);
         let rooms = self.fill(&mut stage, output).await?;
+
         let mut rows = Vec::new();
         for (name, event) in [
             ("Nothing", Event::Nothing),
@@ -86,6 +101,7 @@ impl Snapshot {
             event.cause(&stage).await?;
             sleep(Duration::from_secs(self.secs)).await;
             let written = paced.stop(&mut stage.clients).await?;
+
             rows.push([
                 name.to_owned(),
                 format!("{:.1}", written.secs),
@@ -95,6 +111,7 @@ impl Snapshot {
                 (stage.leader_changes().await? - elections).to_string(),
             ]);
         }
+
         let head = [
             "Beside the writes",
             "Seconds",
@@ -107,6 +124,7 @@ impl Snapshot {
         Ok(())
     }
 
+    /// A table of the disk space per minute of the song, for its file and for its renditions.
     async fn song_cost(&self, stage: &Stage) -> anyhow::Result<String> {
         let rendered = async {
             while stage.gauge("jam_songs_unrendered").await? > 0 {
@@ -115,6 +133,7 @@ impl Snapshot {
             anyhow::Ok(())
         };
         timeout(RENDER_TIMEOUT, rendered).await.context("the song got no renditions")??;
+
         let added = stage.cluster.jam(&["add", &self.song.to_string_lossy()])?;
         let number = |name: &str| added[name].as_f64().context("`jam add` tells the length");
         let minutes = number("frames")? / number("sample_rate")? / 60.0;
@@ -128,22 +147,35 @@ impl Snapshot {
     async fn fill(&self, stage: &mut Stage, output: Output) -> anyhow::Result<Arc<[String]>> {
         let guests = self.guests as usize;
         let parties = stage.make_rooms(guests.div_ceil(GUESTS_PER_ROOM)).await?;
+
         // Fills the log's caches, which would otherwise be charged to the guests.
-        let seeks =
-            (0..guests).map(|at| (parties[at % parties.len()].clone(), vec![seek(at as u64)]));
-        stage.share_out(seeks.collect()).await?;
+        let seeks = (0..guests).map(|at| Job {
+            room: parties[at % parties.len()].clone(),
+            commands: vec![seek(at as u64)],
+        });
+        stage.distribute(seeks.collect()).await?;
         let empty = footprint(stage).await?;
+
         let mut draws = Stream::new(0, "guests");
         for (at, room) in parties.iter().enumerate() {
             let count = GUESTS_PER_ROOM.min(guests - at * GUESTS_PER_ROOM);
-            admit(connect(stage, stage.leader).await?, room, count, &mut draws).await?;
+            let leader = connect(stage, stage.leader).await?;
+            admit(leader, room, count, &mut draws).await?;
         }
         let with_guests = footprint(stage).await?;
+
         let rooms = stage.make_rooms(self.rooms as usize).await?;
         let with_rooms = footprint(stage).await?;
-        let row = |what: &str, count: u32, before: [f64; 4], after: [f64; 4]| {
-            let each = |at: usize| format!("{:.0}", (after[at] - before[at]) / f64::from(count));
-            [format!("{what}, of {count}"), each(0), each(1), each(2), each(3)]
+
+        let row = |what: &str, count: u32, before: Footprint, after: Footprint| {
+            let each = |growth: f64| format!("{:.0}", growth / f64::from(count));
+            [
+                format!("{what}, of {count}"),
+                each(after.memory - before.memory),
+                each(after.peak_memory - before.peak_memory),
+                each(after.snapshot - before.snapshot),
+                each(after.disk - before.disk),
+            ]
         };
         let rows = [
             row("Guest", self.guests, empty, with_guests),
@@ -168,7 +200,8 @@ impl Event {
             }
             Self::Deletion => {
                 let request = ForgetRequest { who: Some(Who::Unverified("host".to_owned())) };
-                AccountsClient::new(connect(stage, stage.leader).await?).forget(request).await?;
+                let leader = connect(stage, stage.leader).await?;
+                AccountsClient::new(leader).forget(request).await?;
             }
         }
         Ok(())
@@ -179,25 +212,25 @@ async fn connect(stage: &Stage, node: usize) -> anyhow::Result<Channel> {
     dial(&stage.cluster.world, &stage.cluster.address(node)).await
 }
 
-/// After a snapshot, in bytes: the median node's memory and peak memory, and the leader's snapshot
-/// and data folder.
-async fn footprint(stage: &Stage) -> anyhow::Result<[f64; 4]> {
+async fn footprint(stage: &Stage) -> anyhow::Result<Footprint> {
     stage.settle().await?;
     let nodes = memory(stage.cluster.pids())?;
-    Ok([
-        Spread::of(nodes.iter().map(|node| node.rss_mib)).median * MIB,
-        Spread::of(nodes.iter().map(|node| node.peak_mib)).median * MIB,
-        stage.gauge("jam_snapshot_bytes").await? as f64,
-        disk_mib(&stage.data(stage.leader))? * MIB,
-    ])
+    Ok(Footprint {
+        memory: Spread::of(nodes.iter().map(|node| node.rss_mib)).median * MIB,
+        peak_memory: Spread::of(nodes.iter().map(|node| node.peak_mib)).median * MIB,
+        snapshot: stage.gauge("jam_snapshot_bytes").await? as f64,
+        disk: disk_mib(&stage.data(stage.leader))? * MIB,
+    })
 }
 
+/// Invites `count` guests to a room, and logs them in.
 async fn admit(node: Channel, room: &str, count: usize, draws: &mut Stream) -> anyhow::Result<()> {
     let purpose = Purpose::Room(RoomCode::parse(room)?, Role::Guest);
     let (invite, guest) = invitation("A guest", &purpose, draws);
     AccountsClient::new(node.clone())
         .invite(InviteRequest { uses: count as u32, ..invite })
         .await?;
+
     let tokens: Vec<_> = (0..count).map(|_| drawn::<48>(draws)).collect();
     for together in tokens.chunks(CLIENTS) {
         let logins = together.iter().map(|token| {
@@ -209,11 +242,11 @@ async fn admit(node: Channel, room: &str, count: usize, draws: &mut Stream) -> a
     Ok(())
 }
 
-/// Repeats the login through an election.
+/// Logs a guest in, and retries during an election.
 async fn enter(mut node: AuthClient<Channel>, guest: Credentials) -> anyhow::Result<()> {
     loop {
         match node.enter(guest.clone()).await {
-            Err(status) if is_passing(&status) => sleep(POLL_INTERVAL).await,
+            Err(status) if is_transient(&status) => sleep(POLL_INTERVAL).await,
             answer => return Ok(answer.map(drop)?),
         }
     }

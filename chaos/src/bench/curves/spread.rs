@@ -16,7 +16,7 @@ pub struct Spread {
 }
 
 impl Spread {
-    /// Of figures in any order; at least one.
+    /// Summarizes figures in any order. There must be at least one.
     pub fn of(figures: impl IntoIterator<Item = f64>) -> Self {
         let mut sorted: Vec<f64> = figures.into_iter().collect();
         sorted.sort_unstable_by(f64::total_cmp);
@@ -33,7 +33,7 @@ impl fmt::Display for Spread {
     }
 }
 
-/// The figure that `percent` of them do not exceed; 0 if there is none. `sorted` goes upwards.
+/// The nearest-rank percentile of figures in ascending order, or 0 if there are none.
 pub fn percentile(sorted: &[f64], percent: usize) -> f64 {
     let rank = (sorted.len() * percent).div_ceil(100).max(1);
     sorted.get(rank - 1).copied().unwrap_or(0.0)
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn percentiles_are_of_the_nearest_rank() {
+    fn percentiles_use_the_nearest_rank() {
         let hundred: Vec<f64> = (1..=100).map(f64::from).collect();
         assert_eq!((percentile(&hundred, 50), percentile(&hundred, 99)), (50.0, 99.0));
         assert_eq!((percentile(&[7.0], 99), percentile(&[], 50)), (7.0, 0.0));

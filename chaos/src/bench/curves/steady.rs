@@ -1,4 +1,4 @@
-//! What a cluster does that nothing happens to: the CPU it takes, and that it keeps its leader.
+//! Measures a cluster without faults: its CPU usage, and whether it keeps its leader.
 
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -50,7 +50,7 @@ struct AtRest {
 }
 
 #[derive(Serialize)]
-struct Beside {
+struct BesideBusyLoops {
     loops: usize,
     secs: u64,
     idle_leader_changes: u64,
@@ -64,26 +64,32 @@ struct Beside {
 pub async fn idle(idle: &Idle, output: Output) -> anyhow::Result<()> {
     let stage = Stage::start(&idle.song, 0, &[]).await?;
     stage.settle().await?;
-    let each = || stage.cluster.pids().map(|pid| cpu_us([pid])).collect::<anyhow::Result<Vec<_>>>();
-    let (before_us, begun) = (each()?, Instant::now());
+
+    let cpu_of_each =
+        || stage.cluster.pids().map(|pid| cpu_us([pid])).collect::<anyhow::Result<Vec<_>>>();
+    let before_us = cpu_of_each()?;
+    let begun = Instant::now();
     tokio::time::sleep(Duration::from_secs(idle.secs)).await;
-    let (after_us, secs) = (each()?, begun.elapsed().as_secs_f64());
+    let after_us = cpu_of_each()?;
+    let secs = begun.elapsed().as_secs_f64();
+
     let spent = before_us.iter().zip(after_us);
-    let seen = AtRest {
+    let results = AtRest {
         secs,
         cpu_percent_of_a_core: spent.map(|(from, to)| (to - from) / secs / 1e4).collect(),
         memory: memory(stage.cluster.pids())?,
         leader_changes: stage.leader_changes().await?,
     };
-    let cpu = Spread::of(seen.cpu_percent_of_a_core.iter().copied());
-    let rss = Spread::of(seen.memory.iter().map(|node| node.rss_mib));
+
+    let cpu = Spread::of(results.cpu_percent_of_a_core.iter().copied());
+    let rss = Spread::of(results.memory.iter().map(|node| node.rss_mib));
     let figures = [
         ["CPU of an idle node, % of a core".to_owned(), cpu.to_string()],
         ["its memory, MiB".to_owned(), rss.to_string()],
-        [format!("leader changes in {secs:.0} s"), seen.leader_changes.to_string()],
+        [format!("leader changes in {secs:.0} s"), results.leader_changes.to_string()],
     ];
     output.say(table(["what", "figure"], figures));
-    println!("{}", serde_json::to_string(&seen)?);
+    println!("{}", serde_json::to_string(&results)?);
     Ok(())
 }
 
@@ -92,14 +98,16 @@ pub async fn busy(busy: &Busy, output: Output) -> anyhow::Result<()> {
     let mut stage = Stage::start(&busy.song, busy.clients, &[]).await?;
     let rooms = stage.make_rooms(busy.clients).await?;
     let _loops = (0..busy.loops).map(|_| BusyLoop::start()).collect::<anyhow::Result<Vec<_>>>()?;
+
     let before = stage.leader_changes().await?;
     tokio::time::sleep(Duration::from_secs(busy.secs)).await;
     let idle_leader_changes = stage.leader_changes().await? - before;
+
     let clients = std::mem::take(&mut stage.clients);
     let rooms: std::sync::Arc<[String]> = rooms.into();
     let script = |at| Seeks { rooms: rooms.clone(), at, stride: busy.clients };
     let (rate, _clients) = closed_loop(clients, Duration::from_secs(busy.secs), script).await?;
-    let seen = Beside {
+    let results = BesideBusyLoops {
         loops: busy.loops,
         secs: busy.secs,
         idle_leader_changes,
@@ -108,20 +116,21 @@ pub async fn busy(busy: &Busy, output: Output) -> anyhow::Result<()> {
         loaded_p50_ms: rate.p50_ms,
         loaded_p99_ms: rate.p99_ms,
     };
-    let Beside { loops, secs, .. } = seen;
+
+    let BesideBusyLoops { loops, secs, .. } = results;
     let figures = [
         [
             format!("leader changes of an idle cluster in {secs} s"),
-            seen.idle_leader_changes.to_string(),
+            results.idle_leader_changes.to_string(),
         ],
-        ["the same, loaded".to_owned(), seen.loaded_leader_changes.to_string()],
+        ["the same, loaded".to_owned(), results.loaded_leader_changes.to_string()],
         ["its commands/s".to_owned(), format!("{:.0}", rate.per_sec)],
         ["their p50, ms".to_owned(), format!("{:.1}", rate.p50_ms)],
         ["their p99, ms".to_owned(), format!("{:.1}", rate.p99_ms)],
     ];
     let head = format!("beside {loops} busy loops");
     output.say(table([&head, "figure"], figures));
-    println!("{}", serde_json::to_string(&seen)?);
+    println!("{}", serde_json::to_string(&results)?);
     Ok(())
 }
 
@@ -139,8 +148,9 @@ impl BusyLoop {
 
 impl Drop for BusyLoop {
     fn drop(&mut self) {
-        // It ends only by this; either way it is gone.
+        // A destructor cannot report a failure, and the loop ends in no other way.
         let _ = self.0.kill();
+        // This only reaps it; the exit status does not matter.
         let _ = self.0.wait();
     }
 }

@@ -80,8 +80,10 @@ impl Summaries {
         // exist.
         let commanded: Arc<[String]> = stage.make_rooms(1).await?.into();
         let leader = stage.cluster.pids().nth(stage.leader - 1).context("the leader is down")?;
-        let (rooms, each, before_kib) =
-            (self.listeners / size, size / spread, resident_kib(leader)?);
+        let rooms = self.listeners / size;
+        let each = size / spread;
+        let before_kib = resident_kib(leader)?;
+
         let mut edges = Vec::new();
         for node in 0..self.edges {
             let channel = dial(&stage.cluster.world, &stage.cluster.address(stage.leader)).await?;
@@ -92,15 +94,17 @@ impl Summaries {
             let numbers = (node..rooms * spread).step_by(self.edges as usize);
             let rooms =
                 numbers.map(|number| Room { code: code(number), number, version: 0 }).collect();
-            let (client, cluster_id) =
-                (ForwardClient::new(channel), stage.standing().await?.cluster_id);
+            let client = ForwardClient::new(channel);
+            let cluster_id = stage.status().await?.cluster_id;
             edges.push(Edge { client, cluster_id, node, rooms, each, sequence: 0 });
         }
+
         let began = Instant::now();
         try_join_all(edges.iter_mut().map(|edge| edge.round(0))).await?;
         let first_secs = began.elapsed().as_secs_f64();
 
-        let (before_us, began) = (cpu_us([leader])?, Instant::now());
+        let before_us = cpu_us([leader])?;
+        let began = Instant::now();
         let paced = Paced::start(&mut stage.clients, &commanded, WRITES_PER_SEC);
         let gap = SECOND / self.edges as u32;
         let sent =
@@ -109,6 +113,7 @@ impl Summaries {
         // Divided by the planned time, so that falling behind does not lower the figure.
         let cores = (cpu_us([leader])? - before_us) / 1e6 / self.secs as f64;
         let written = paced.stop(&mut stage.clients).await?;
+
         let counted = stage.gauge("jam_listeners_at_edges").await?;
         ensure!(counted == rooms * spread * each, "the leader counts {counted} listeners");
         Ok([
@@ -130,7 +135,7 @@ struct Edge {
     cluster_id: Vec<u8>,
     node: u64,
     rooms: Vec<Room>,
-    /// Its listeners in each room.
+    /// The number of its listeners in each room.
     each: u64,
     sequence: u64,
 }
@@ -156,17 +161,21 @@ impl Edge {
 
     /// Sends what is due in one second, and asks for the pages of all its rooms.
     async fn round(&mut self, second: u64) -> anyhow::Result<usize> {
-        let (mut report, mut sent, each) = (EdgePresence::default(), 0, self.each);
+        let each = self.each;
+        let mut report = EdgePresence::default();
+        let mut sent = 0;
         for nth in 0..self.rooms.len() {
             let room = &self.rooms[nth];
             // The room's listeners are `each` consecutive numbers, from this one on.
             let first_at =
                 |second: u64| (room.number << 32) + (second + nth as u64) * each / STAY_SECS;
-            let (before, first) = (first_at(second.saturating_sub(1)), first_at(second));
+            let before = first_at(second.saturating_sub(1));
+            let first = first_at(second);
             let is_due = scatter(nth as u64) % REFRESH_SECS == second % REFRESH_SECS;
             if second > 0 && before == first && !is_due {
                 continue;
             }
+
             let arrived = if second == 0 { first } else { before + each };
             report.guests.extend((arrived..first + each).map(person));
             report.guests_gone.extend((before..first).map(person));
@@ -177,6 +186,7 @@ impl Edge {
             }
         }
         self.send(report).await?;
+
         for rooms in self.rooms.chunks_mut(ROOMS_PER_CALL) {
             let request = PagesRequest {
                 cluster_id: self.cluster_id.clone().into(),
@@ -203,6 +213,7 @@ impl Edge {
     }
 }
 
+/// The summary of a room whose listeners have the `count` numbers from `first` on.
 fn summary(room: &str, first: u64, count: u64) -> PresenceSummary {
     let mut people: Vec<u64> = (first..first + count).map(scatter).collect();
     people.sort_unstable();
@@ -219,11 +230,13 @@ fn summary(room: &str, first: u64, count: u64) -> PresenceSummary {
             ..Listener::default()
         }),
     };
+
     let delay = |nth: u64| SiteDelay {
         rtt_ns: 20_000_000,
         need_ns: 50_000_000 + nth as i64 * 1_000_000,
         is_unsteady: false,
     };
+
     PresenceSummary {
         room: room.to_owned(),
         devices: count as u32,
@@ -238,7 +251,7 @@ fn person(number: u64) -> bytes::Bytes {
     scatter(number).to_be_bytes().repeat(2).into()
 }
 
-/// Maps different numbers to different ones that lie far apart.
+/// Maps distinct numbers to distinct numbers that are far apart.
 fn scatter(number: u64) -> u64 {
     number.wrapping_mul(0x9E37_79B9_7F4A_7C15)
 }

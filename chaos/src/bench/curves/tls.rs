@@ -20,12 +20,12 @@ use super::usage::cpu_us;
 use crate::harness::cluster::Wires;
 use crate::history::output::Output;
 
-/// Clients that send commands, in turns.
+/// The numbers of clients to measure with.
 const CLIENTS: [usize; 3] = [1, 16, 64];
 /// Times that a leader is killed in each trial.
 const KILLS: usize = 2;
-/// The first session of those who write while a leader is killed.
-const SURVIVOR: u128 = 1 << 64;
+/// The first session id of the clients that write while a leader is killed.
+const FAILOVER_SESSION: u128 = 1 << 64;
 
 /// How much to measure.
 #[derive(clap::Args)]
@@ -63,11 +63,12 @@ impl Figures {
 pub async fn run(tls: &Tls, output: Output) -> anyhow::Result<()> {
     let mut pairs: Vec<Pair> = Vec::new();
     for trial in 0..tls.trials {
-        // What one cluster leaves to the disk falls on the next one.
+        // The order alternates, because one cluster's pending disk writes slow down the next.
         let mut turns = [Wires::TwoPorts, Wires::Encrypted];
         turns.rotate_left((trial % 2) as usize);
         for wires in turns {
-            for (what, figure) in tls.measure(wires).await?.0 {
+            let Figures(figures) = tls.measure(wires).await?;
+            for (what, figure) in figures {
                 let at = pairs.iter().position(|pair| pair.what == what).unwrap_or(pairs.len());
                 if at == pairs.len() {
                     pairs.push(Pair { what, plain: Vec::new(), encrypted: Vec::new() });
@@ -79,9 +80,11 @@ pub async fn run(tls: &Tls, output: Output) -> anyhow::Result<()> {
             }
         }
     }
+
     let rows = pairs.iter().map(|pair| {
         let spread = |figures: &[f64]| Spread::of(figures.iter().copied());
-        let (plain, encrypted) = (spread(&pair.plain), spread(&pair.encrypted));
+        let plain = spread(&pair.plain);
+        let encrypted = spread(&pair.encrypted);
         let ratio = format!("{:.2}", encrypted.median / plain.median);
         [pair.what.clone(), plain.to_string(), encrypted.to_string(), ratio]
     });
@@ -97,9 +100,11 @@ impl Tls {
         let mut stage = Stage::start_on(wires, &self.song, most, &[]).await?;
         let rooms: Arc<[String]> = stage.make_rooms(2).await?.into();
         stage.settle().await?;
-        let idle_us = self.spent_us(&stage, tokio::time::sleep(self.lasts())).await?.1;
-        let share = idle_us / self.lasts().as_micros() as f64 / stage.nodes() as f64;
+
+        let ((), idle_us) = self.spent_us(&stage, tokio::time::sleep(self.duration())).await?;
+        let share = idle_us / self.duration().as_micros() as f64 / stage.nodes() as f64;
         figures.add("an idle node, % of a core", share * 100.0);
+
         for count in CLIENTS {
             let (rate, spent_us) = self.load(&mut stage, &rooms[..1], count).await?;
             let who = format!("{count} client{}", if count == 1 { "" } else { "s" });
@@ -109,16 +114,22 @@ impl Tls {
             let each_us = spent_us / rate.commands as f64;
             figures.add(format!("{who}: CPU of all nodes a command, µs"), each_us);
         }
+
         let taken_ms = time_commands(&mut stage, &Bearer::default(), &rooms[1]).await?;
         let what = format!("to the last of {WATCHERS} watchers, ms");
         figures.add(what, percentile(&taken_ms, 50));
+
         let (megabytes, spent_us) = self.fetch(&stage).await?;
-        figures.add("a song's bytes, MB/s", megabytes / self.lasts().as_secs_f64());
+        figures.add("a song's bytes, MB/s", megabytes / self.duration().as_secs_f64());
         figures.add("CPU of the node that sends them, s/GB", spent_us / megabytes / 1e3);
-        let (rate, strangers_per_sec) = self.flooded(&mut stage, &rooms[..1]).await?;
-        figures
-            .add("connections opened and dropped a second, as fast as they can", strangers_per_sec);
+
+        let (rate, connections_per_sec) = self.flooded(&mut stage, &rooms[..1]).await?;
+        figures.add(
+            "connections opened and dropped a second, as fast as they can",
+            connections_per_sec,
+        );
         figures.add("1 client beside that: p99, ms", rate.p99_ms);
+
         for kill in 0..KILLS {
             let taken_ms = fail_over(&mut stage, &rooms[0], kill).await?;
             figures.add("kill -9 of the leader to the next acknowledgement, ms", taken_ms);
@@ -126,11 +137,11 @@ impl Tls {
         Ok(figures)
     }
 
-    fn lasts(&self) -> Duration {
+    fn duration(&self) -> Duration {
         Duration::from_secs(self.secs)
     }
 
-    /// What comes of something, and the CPU time that the nodes took meanwhile, µs.
+    /// Runs a task. Returns its output and the CPU time that the nodes used meanwhile, µs.
     async fn spent_us<T>(
         &self,
         stage: &Stage,
@@ -141,7 +152,7 @@ impl Tls {
         Ok((done, cpu_us(stage.cluster.pids())? - before_us))
     }
 
-    /// So many of the clients send commands.
+    /// Runs a closed loop of `count` clients. Also returns the nodes' CPU time, µs.
     async fn load(
         &self,
         stage: &mut Stage,
@@ -163,7 +174,8 @@ impl Tls {
         let world = &stage.cluster.world;
         let mut songs = SongsClient::new(dial(world, &stage.cluster.address(stage.leader)).await?);
         let request = FetchRequest { id: stage.track.clone(), offset: 0, length: 0 };
-        let until = Instant::now() + self.lasts();
+
+        let until = Instant::now() + self.duration();
         let fetching = async {
             let mut bytes = 0;
             while Instant::now() < until {
@@ -178,27 +190,30 @@ impl Tls {
         Ok((fetched? as f64 / 1e6, spent_us))
     }
 
-    /// One client sends commands, while somebody at another address opens connections as fast as
-    /// the node takes them.
+    /// Runs one client while connections are opened from another address as fast as the node
+    /// accepts them. Also returns the connections per second.
     async fn flooded(&self, stage: &mut Stage, rooms: &[String]) -> anyhow::Result<(Rate, f64)> {
         let target = stage.cluster.address(stage.leader);
         let flood = flood::Flood::begin(&stage.cluster.world, &target)?;
         let (rate, _) = self.load(stage, rooms, 1).await?;
-        Ok((rate, flood.end() as f64 / self.lasts().as_secs_f64()))
+        Ok((rate, flood.end() as f64 / self.duration().as_secs_f64()))
     }
 }
 
-/// Kills the node that leads, and starts it again: the time until another one acknowledges a
-/// command, ms.
+/// Kills the leader and restarts it. Returns the time from the kill until another node acknowledges
+/// a command, ms.
 async fn fail_over(stage: &mut Stage, room: &str, kill: usize) -> anyhow::Result<f64> {
     let leader = tokio::task::block_in_place(|| stage.cluster.wait_for_leader())?;
     let other = stage.cluster.running().find(|node| *node != leader).context("there are three")?;
-    let (world, address) = (&stage.cluster.world, stage.cluster.address(other));
-    let mut client = Client::open(world, &address, SURVIVOR + kill as u128).await?;
+    let world = &stage.cluster.world;
+    let address = stage.cluster.address(other);
+    let mut client = Client::open(world, &address, FAILOVER_SESSION + kill as u128).await?;
+
     let killed = Instant::now();
     stage.cluster.kill(leader)?;
     client.submit(room, seek(0)).await?;
     let taken_ms = killed.elapsed().as_secs_f64() * 1e3;
+
     stage.cluster.start_node(leader)?;
     tokio::task::block_in_place(|| stage.cluster.wait_for_all())?;
     Ok(taken_ms)

@@ -1,4 +1,4 @@
-//! What a node's process takes: memory, CPU and disk.
+//! The memory, CPU time and disk space that a node's process uses.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -9,6 +9,8 @@ use serde::Serialize;
 
 /// A clock tick of `/proc`, in microseconds: Linux shows CPU time in hundredths of a second.
 const TICK_US: f64 = 10_000.0;
+/// `stat` counts blocks of 512 bytes.
+const BLOCKS_PER_MIB: f64 = 2048.0;
 
 /// Memory of a process, MiB.
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -26,7 +28,7 @@ pub fn memory(pids: impl IntoIterator<Item = u32>) -> anyhow::Result<Vec<Memory>
     pids.into_iter().map(memory_of).collect()
 }
 
-/// Memory of a process. PSS walks all its pages, so this is not for every second.
+/// Memory of a process. Computing PSS walks all its pages, which is too slow to do every second.
 fn memory_of(pid: u32) -> anyhow::Result<Memory> {
     let rollup = proc_text(pid, "smaps_rollup")?;
     let status = proc_text(pid, "status")?;
@@ -71,12 +73,12 @@ fn proc_text(pid: u32, file: &str) -> anyhow::Result<String> {
     fs::read_to_string(path).with_context(|| format!("process {pid} is gone"))
 }
 
-/// What the files below a folder take on the disk, MiB, as `du` counts it.
+/// The disk space of the files below a folder, MiB, as `du` counts it.
 pub fn disk_mib(folder: &Path) -> anyhow::Result<f64> {
-    Ok(blocks(folder)? as f64 / 2048.0)
+    Ok(blocks(folder)? as f64 / BLOCKS_PER_MIB)
 }
 
-/// In blocks of 512 bytes. A file that goes while we look counts as gone.
+/// The size in blocks of 512 bytes. A file that is deleted during the walk counts as 0.
 fn blocks(path: &Path) -> anyhow::Result<u64> {
     let Ok(meta) = fs::symlink_metadata(path) else { return Ok(0) };
     let mut sum = meta.blocks();

@@ -1,4 +1,4 @@
-//! Joining in mid-song: how soon the right sound comes, and how right it is.
+//! Joining in mid-song: how soon the right sound plays, and how accurate its phase is.
 
 use std::path::PathBuf;
 
@@ -10,13 +10,14 @@ use crate::harness::cluster::{LocalCluster, monotonic_ns};
 use crate::history::output::Output;
 use crate::sound::alignment::{Heard, Recording, Song};
 
-/// When the phase is looked at: as soon as the ear can tell it, and when it shall have settled.
+/// The phase is read as soon as the analysis can determine it, and again when it should have
+/// settled.
 const FIRST_NS: i64 = 25_000_000;
 const LATER_NS: i64 = 3_000_000_000;
-/// Seconds that are recorded of each.
+/// How long each listener is recorded.
 const RECORDED_SECS: f64 = 3.5;
 
-/// Somebody who joined.
+/// A listener that joined and was recorded.
 pub(super) struct Join {
     begun_ns: i64,
     wav: PathBuf,
@@ -40,24 +41,29 @@ pub(super) fn record(
     (0..trials).map(join).collect()
 }
 
-/// Compares them with a listener who had settled.
-pub(super) fn judge(
+/// Compares the joins with a settled listener, and prints the rows.
+pub(super) fn report(
     joins: &[Join],
     settled: &Heard,
     songs: &[Song],
     output: Output,
 ) -> anyhow::Result<()> {
-    let (mut sounds_ms, mut right_ms, mut first, mut later) = (vec![], vec![], vec![], vec![]);
+    let mut sounds_ms = Vec::new();
+    let mut right_ms = Vec::new();
+    let mut first = Vec::new();
+    let mut later = Vec::new();
     for join in joins {
         let since_ms = |ns: i64| (ns - join.begun_ns) as f64 / 1e6;
         let sounds_ns = Recording::open(&join.wav)?.first_sound_ns().context("nothing sounded")?;
         let heard = hear(&join.wav, songs)?;
         let (right_ns, _) = heard.span_ns().context("nothing that is known sounded")?;
+
         sounds_ms.push(since_ms(sounds_ns));
         right_ms.push(since_ms(right_ns));
         first.extend(apart_ns(&heard, settled, right_ns + FIRST_NS));
         later.extend(apart_ns(&heard, settled, right_ns + LATER_NS));
     }
+
     row(output, "`jam join` in mid-song, process start to the first sound, ms", &sounds_ms);
     row(output, "to the first sound that the ear knows, ms", &right_ms);
     row_us(output, "from its right place there, µs", &first);
@@ -65,8 +71,9 @@ pub(super) fn judge(
     Ok(())
 }
 
-/// How far two listeners are apart; none where they don't play one song, as across a seam.
+/// The skew between two listeners, or `None` if they play different songs, as at a song boundary.
 fn apart_ns(a: &Heard, b: &Heard, at_ns: i64) -> Option<i64> {
-    let ((song_a, at_a), (song_b, at_b)) = (a.position_at(at_ns)?, b.position_at(at_ns)?);
+    let (song_a, at_a) = a.position_at(at_ns)?;
+    let (song_b, at_b) = b.position_at(at_ns)?;
     (song_a == song_b).then(|| ((at_a - at_b) * 1e9).abs() as i64)
 }

@@ -1,5 +1,5 @@
-//! Two listeners at once, on cards that are off: how far apart they are, and how a lost leader
-//! moves them.
+//! Two listeners on sound cards with drift: the skew between them, and how the loss of the leader
+//! shifts their phase.
 
 use crate::harness::cluster::{JoinProcess, LocalCluster, monotonic_ns};
 use crate::history::output::Output;
@@ -7,13 +7,13 @@ use crate::promises::phase::phase_change;
 use crate::promises::skew::skew;
 use crate::sound::alignment::{Heard, Song};
 
-use super::{SETTLED_SECS, hear_out, row_us};
+use super::{SETTLED_SECS, leave_and_hear, row_us};
 
 const TOGETHER_SECS: f64 = 30.0;
-/// What is judged of a failover, and some more.
+/// A little longer than the period after a failover that is analysed.
 const AFTER_SECS: f64 = 6.0;
 
-/// What was recorded, and when what happened.
+/// Two recorded listeners, the undisturbed period, and the times at which the leader was killed.
 pub(super) struct Together {
     ann: JoinProcess,
     bob: JoinProcess,
@@ -28,12 +28,15 @@ pub(super) fn record(
     room: &str,
     kills: usize,
 ) -> anyhow::Result<Together> {
-    let (mut ann, mut bob) = (cluster.listen("ann", room, 80)?, cluster.listen("bob", room, -60)?);
+    let mut ann = cluster.listen("ann", room, 80)?;
+    let mut bob = cluster.listen("bob", room, -60)?;
     ann.play_on(SETTLED_SECS)?;
     bob.play_on(0.0)?;
+
     let from_ns = monotonic_ns();
     ann.play_on(TOGETHER_SECS)?;
     let to_ns = monotonic_ns();
+
     let mut lost_ns = Vec::new();
     for _ in 0..kills {
         let leader = cluster.wait_for_leader()?;
@@ -42,21 +45,22 @@ pub(super) fn record(
         ann.play_on(AFTER_SECS)?;
         cluster.start_node(leader)?;
         cluster.wait_for_all()?;
-        // A failover is judged against where the phase was going before.
+        // The next failover is compared with the trend of the phase before it.
         ann.play_on(AFTER_SECS)?;
     }
     Ok(Together { ann, bob, from_ns, to_ns, lost_ns })
 }
 
 impl Together {
-    /// Hears them, and prints how it was.
-    pub(super) fn judge(
+    /// Analyses the recordings, and prints the rows.
+    pub(super) fn report(
         self,
         settled: &Heard,
         songs: &[Song],
         output: Output,
     ) -> anyhow::Result<()> {
-        let (ann, bob) = (hear_out(self.ann, songs)?, hear_out(self.bob, songs)?);
+        let ann = leave_and_hear(self.ann, songs)?;
+        let bob = leave_and_hear(self.bob, songs)?;
         if let Some(skew) = skew(&ann, &bob, self.from_ns, self.to_ns) {
             row_us(
                 output,
@@ -66,6 +70,7 @@ impl Together {
             row_us(output, "the same, p99, µs", &[skew.p99_ns]);
             row_us(output, "the same, highest, µs", &[skew.max_ns]);
         }
+
         let all = [&ann, &bob, settled];
         let changes: Vec<i64> = self
             .lost_ns
@@ -74,6 +79,7 @@ impl Together {
             .map(|change| change.max_ns)
             .collect();
         row_us(output, "phase change of three listeners when the leader is killed, µs", &changes);
+
         let gaps: usize = all.iter().map(|heard| heard.gaps.len()).sum();
         let jumps: usize = all.iter().map(|heard| heard.jumps.len()).sum();
         let broken = [(gaps + jumps) as f64];

@@ -7,7 +7,7 @@ use super::super::spread::{Spread, table};
 use super::super::usage::Memory;
 use super::{Curves, Load, WatchPoint};
 
-/// Rooms and watchers that memory is stated for.
+/// Memory is reported per this many rooms and watchers.
 const PER_ROOMS: f64 = 10_000.0;
 const PER_WATCHERS: f64 = 1000.0;
 
@@ -36,6 +36,7 @@ pub fn tables(curves: &Curves) -> String {
             ]
         }),
     );
+
     let queue = table(
         ["entries queued", "what", "commands/s", "p50, ms", "p99, ms", "server CPU, µs/command"],
         curves.queue.iter().flat_map(|point| {
@@ -45,6 +46,7 @@ pub fn tables(curves: &Curves) -> String {
             })
         }),
     );
+
     let watching = table(
         [
             "rooms",
@@ -64,15 +66,17 @@ pub fn tables(curves: &Curves) -> String {
             ]
         }),
     );
-    let said = |mib: Option<f64>| mib.map_or("-".to_owned(), |mib| format!("{mib:.1}"));
+
+    let cell = |mib: Option<f64>| mib.map_or("-".to_owned(), |mib| format!("{mib:.1}"));
     let summary = table(
         ["what", "figure"],
         [
-            ["a node's memory per 10,000 rooms, MiB".to_owned(), said(per_rooms(curves))],
-            ["a node's memory per 1,000 watchers, MiB".to_owned(), said(per_watchers(curves))],
+            ["a node's memory per 10,000 rooms, MiB".to_owned(), cell(per_rooms(curves))],
+            ["a node's memory per 1,000 watchers, MiB".to_owned(), cell(per_watchers(curves))],
             ["leader changes in all runs".to_owned(), curves.leader_changes.to_string()],
         ],
     );
+
     [rooms, queue, watching, summary].join("\n")
 }
 
@@ -93,7 +97,7 @@ fn mean_rss(nodes: &[Memory]) -> f64 {
     mean(nodes, |node| node.rss_mib)
 }
 
-/// What a node's memory grows by from the fewest rooms to the most, for each 10,000 of them.
+/// A node's memory growth per 10,000 rooms, between the points with the fewest and the most rooms.
 fn per_rooms(curves: &Curves) -> Option<f64> {
     let few = curves.rooms.iter().min_by_key(|point| point.rooms)?;
     let many = curves.rooms.iter().max_by_key(|point| point.rooms)?;
@@ -101,8 +105,8 @@ fn per_rooms(curves: &Curves) -> Option<f64> {
     Some((mean_rss(&many.at_rest) - mean_rss(&few.at_rest)) / more * PER_ROOMS)
 }
 
-/// What a node's memory grows by for each 1,000 watchers that it serves, where the most came to the
-/// fewest rooms.
+/// A node's memory growth per 1,000 watchers that it serves, at the point with the most watchers
+/// and the fewest rooms.
 fn per_watchers(curves: &Curves) -> Option<f64> {
     let point = curves
         .watching
@@ -122,6 +126,7 @@ pub fn draw(curves: &Curves, folder: &Path) -> anyhow::Result<()> {
             .map(move |point| (point.rooms as f64, figure(point)))
             .collect::<Vec<_>>()
     };
+
     let by_entries = |figure: fn(&super::QueuePoint) -> f64| {
         curves
             .queue
@@ -129,11 +134,13 @@ pub fn draw(curves: &Curves, folder: &Path) -> anyhow::Result<()> {
             .map(move |point| (point.entries as f64, figure(point)))
             .collect::<Vec<_>>()
     };
+
     let plot = |name: &str, title: &str, x: &str, y: &str, series: Vec<Series>| {
         let [title, x, y] = [title, x, y].map(str::to_owned);
         let marks = Vec::new();
         Plot { title, x, log_x: true, y, series, marks }.draw(&folder.join(name))
     };
+
     plot(
         "rooms-commands.svg",
         "Commands spread over rooms",
@@ -141,6 +148,7 @@ pub fn draw(curves: &Curves, folder: &Path) -> anyhow::Result<()> {
         "acknowledged commands/s",
         vec![Series::new("seeks", by_rooms(|point| point.load.per_sec.median))],
     )?;
+
     plot(
         "rooms-latency.svg",
         "Time to the acknowledgement, by rooms",
@@ -151,6 +159,7 @@ pub fn draw(curves: &Curves, folder: &Path) -> anyhow::Result<()> {
             Series::new("p99", by_rooms(|point| point.load.p99_ms.median)),
         ],
     )?;
+
     plot(
         "rooms-memory.svg",
         "Memory of a node, by rooms",
@@ -161,6 +170,7 @@ pub fn draw(curves: &Curves, folder: &Path) -> anyhow::Result<()> {
             Series::new("after the load", by_rooms(|point| mean_rss(&point.after_load))),
         ],
     )?;
+
     plot(
         "queue-commands.svg",
         "Commands in one room, by the length of its queue",
@@ -171,6 +181,7 @@ pub fn draw(curves: &Curves, folder: &Path) -> anyhow::Result<()> {
             Series::new("edits of the queue", by_entries(|point| point.edits.per_sec.median)),
         ],
     )?;
+
     plot(
         "cpu.svg",
         "CPU of the three nodes together, for one command",
@@ -188,6 +199,7 @@ pub fn draw(curves: &Curves, folder: &Path) -> anyhow::Result<()> {
             ),
         ],
     )?;
+
     plot(
         "watchers-latency.svg",
         "From sending a command to the last watcher's hearing of it",
@@ -199,18 +211,21 @@ pub fn draw(curves: &Curves, folder: &Path) -> anyhow::Result<()> {
 
 type Figure = fn(&WatchPoint) -> f64;
 
+/// A p50 and a p99 curve for each number of rooms.
 fn watch_series(curves: &Curves) -> Vec<Series> {
     let figures: [(&str, Figure); 2] =
         [("p50", |point| point.p50_ms), ("p99", |point| point.p99_ms)];
-    let series = curves.rooms.iter().flat_map(|of| {
-        figures.map(|(name, figure)| {
-            let points = curves.watching.iter().filter(|point| point.rooms == of.rooms);
-            let plural = if of.rooms == 1 { "room" } else { "rooms" };
-            Series::new(
-                format!("{name}, {} {plural}", of.rooms),
+
+    let mut series = Vec::new();
+    for rooms in curves.rooms.iter().map(|point| point.rooms) {
+        let noun = if rooms == 1 { "room" } else { "rooms" };
+        for (name, figure) in figures {
+            let points = curves.watching.iter().filter(|point| point.rooms == rooms);
+            series.push(Series::new(
+                format!("{name}, {rooms} {noun}"),
                 points.map(|point| (point.watchers as f64, figure(point))),
-            )
-        })
-    });
-    series.collect()
+            ));
+        }
+    }
+    series
 }

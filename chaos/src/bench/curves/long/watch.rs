@@ -1,4 +1,4 @@
-//! Looks at a long run once a second.
+//! Samples a long run once a second.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
@@ -11,14 +11,14 @@ use super::super::usage::{disk_mib, rss_mib};
 use super::Absence;
 
 const EVERY: Duration = Duration::from_secs(1);
-/// How often the loader looks whether it is held up itself.
+/// How often the load generator checks whether it is stalled itself.
 const STALL_EVERY: Duration = Duration::from_millis(5);
 
-/// What all clients' acknowledgements have in common.
+/// Counters of acknowledgements, shared by all clients.
 pub struct Acks {
     /// When the run began.
     pub begun: Instant,
-    /// How many came.
+    /// The number of acknowledgements so far.
     pub count: AtomicU64,
     wanted: u64,
     last_us: AtomicU64,
@@ -26,7 +26,7 @@ pub struct Acks {
     stall_us: AtomicU64,
 }
 
-/// One look. A node that is down has nothing but its disk.
+/// One sample. For a node that is down, only the disk usage is known.
 #[derive(Serialize)]
 pub struct Sample {
     /// Since the start.
@@ -35,8 +35,8 @@ pub struct Sample {
     pub commands: u64,
     /// The longest time without any acknowledgement that ended, or went on, in this second.
     pub pause_ms: f64,
-    /// How long the loader itself was held up, at most: pauses below that are not the nodes' for
-    /// certain.
+    /// The longest stall of the load generator itself. A pause up to this long may not be the
+    /// nodes' fault.
     pub stall_ms: f64,
     /// Each node's memory, MiB.
     pub rss_mib: Vec<Option<f64>>,
@@ -58,25 +58,25 @@ impl Acks {
         }
     }
 
-    /// Whether there is more to do.
-    pub fn wanted(&self) -> bool {
+    /// Whether more commands have to be sent.
+    pub fn needs_more(&self) -> bool {
         self.count.load(Relaxed) < self.wanted
     }
 
-    /// A command was acknowledged.
-    pub fn came(&self) {
+    /// Records that a command was acknowledged.
+    pub fn record(&self) {
         self.count.fetch_add(1, Relaxed);
         let now_us = self.now_us();
         let before_us = self.last_us.fetch_max(now_us, Relaxed);
         self.pause_us.fetch_max(now_us.saturating_sub(before_us), Relaxed);
     }
 
-    /// The longest pause since the last call, ms. One that still goes on counts as far as it has
-    /// come; what comes after the last command is none.
+    /// The longest pause since the last call, ms. An ongoing pause counts with its length so far,
+    /// but the time after the last command does not.
     fn take_pause_ms(&self) -> f64 {
         let since_us = self.now_us().saturating_sub(self.last_us.load(Relaxed));
-        let going_on_us = if self.wanted() { since_us } else { 0 };
-        self.pause_us.swap(0, Relaxed).max(going_on_us) as f64 / 1e3
+        let ongoing_us = if self.needs_more() { since_us } else { 0 };
+        self.pause_us.swap(0, Relaxed).max(ongoing_us) as f64 / 1e3
     }
 
     fn now_us(&self) -> u64 {
@@ -84,27 +84,30 @@ impl Acks {
     }
 }
 
-/// Looks once a second until all commands are acknowledged and the follower is back and level.
+/// Takes a sample every second until all commands are acknowledged, and advances the follower's
+/// absence.
 pub async fn sample(
     stage: &mut Stage,
     acks: &std::sync::Arc<Acks>,
     absence: &mut Absence,
 ) -> anyhow::Result<Vec<Sample>> {
     let watched = acks.clone();
-    let _stalls = Stalls(tokio::spawn(async move { note_stalls(&watched).await }).abort_handle());
+    let _stalls =
+        AbortOnDrop(tokio::spawn(async move { note_stalls(&watched).await }).abort_handle());
+
     let mut ticks = tokio::time::interval(EVERY);
-    let mut samples = vec![look(stage, acks)?];
+    let mut samples = vec![take_sample(stage, acks)?];
     ticks.tick().await;
-    while acks.wanted() {
+    while acks.needs_more() {
         ticks.tick().await;
-        let seen = look(stage, acks)?;
-        absence.go_on(stage, seen.commands, seen.secs).await?;
-        samples.push(seen);
+        let latest = take_sample(stage, acks)?;
+        absence.advance(stage, latest.commands, latest.secs).await?;
+        samples.push(latest);
     }
     Ok(samples)
 }
 
-fn look(stage: &mut Stage, acks: &Acks) -> anyhow::Result<Sample> {
+fn take_sample(stage: &mut Stage, acks: &Acks) -> anyhow::Result<Sample> {
     stage.cluster.check_running()?;
     let nodes = 1..=stage.nodes();
     let pids: Vec<(usize, u32)> = stage.cluster.running().zip(stage.cluster.pids()).collect();
@@ -112,6 +115,7 @@ fn look(stage: &mut Stage, acks: &Acks) -> anyhow::Result<Sample> {
         let found = pids.iter().find(|(running, _)| *running == node);
         found.map(|(_, pid)| rss_mib(*pid)).transpose()
     };
+
     Ok(Sample {
         secs: acks.begun.elapsed().as_secs_f64(),
         commands: acks.count.load(Relaxed),
@@ -133,9 +137,9 @@ async fn note_stalls(acks: &Acks) {
 }
 
 /// Ends the task when it is dropped.
-struct Stalls(AbortHandle);
+struct AbortOnDrop(AbortHandle);
 
-impl Drop for Stalls {
+impl Drop for AbortOnDrop {
     fn drop(&mut self) {
         self.0.abort();
     }
