@@ -1,14 +1,14 @@
 //! The report of a run: a page for people, JSON for scripts, JUnit for CI systems.
 //!
-//! | what | file |
+//! | Part | Module |
 //! | --- | --- |
-//! | what a history does not tell of its run | [`facts`] |
-//! | the page: verdict, promises, lanes, what broke, tables | [`html`], [`explain`], [`tables`] |
-//! | its picture: all that happened along one time axis | [`lanes`] |
+//! | Facts about a run that are not in its history | [`facts`] |
+//! | The page: verdict, promises, lanes, findings, tables | [`html`], [`explain`], [`tables`] |
+//! | The page's picture of all events along one time axis | [`lanes`] |
 //! | `result.json` | [`result`](mod@result) |
 //! | JUnit | [`junit`](mod@junit) |
 //!
-//! All text of a history is foreign: it goes into a page through [`text::escape`] only.
+//! All text in a history is untrusted, and must pass through [`text::escape`] to get into a page.
 
 mod explain;
 mod facts;

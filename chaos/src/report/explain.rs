@@ -1,20 +1,19 @@
-//! What broke a promise: in words, with what went on just then and the events around it.
+//! Explains each broken promise, with the cluster's state at the time and the events around it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write;
 
 use super::text::{escape, moment, span};
 use super::words;
 use crate::history::{History, Phase, Stop, What};
-use crate::promises::all::{Judged, Judgement};
+use crate::promises::all::Judged;
 use crate::promises::verdict::{Finding, Verdict};
 
 /// Records shown before and after each one that a finding names.
 const AROUND: usize = 4;
-/// Lines of an excerpt are cut here: songs' and sessions' ids make long ones, and the history has
-/// them whole.
+/// Lines of an excerpt are cut to this length. Song and session ids make them long, and the history
+/// has them in full.
 pub(super) const CUT_CHARS: usize = 260;
-/// A finding may name more records than anybody reads.
+/// The most records of one finding that are shown.
 const SHOWN_MAX: usize = 12;
 
 /// The first finding of a broken promise.
@@ -22,62 +21,62 @@ pub(super) struct First<'a> {
     pub promise: &'static str,
     /// From 1, in the order of the promises.
     pub number: usize,
-    /// True time of the record by which it was evident, ns. None: nothing shows it.
+    /// The true time of the record that made it evident, ns. `None` if no record shows it.
     pub at_ns: Option<i64>,
     pub finding: &'a Finding,
-    /// The others of the same promise.
+    /// The other findings of the same promise.
     pub more: &'a [Finding],
 }
 
-/// Of each broken promise.
+/// The first finding of each broken promise.
 pub(super) fn firsts<'a>(history: &History, judged: &'a Judged) -> Vec<First<'a>> {
-    let broken =
-        judged.promises.iter().filter_map(|Judgement { promise, verdict }| match verdict {
-            Verdict::Violated(findings) => {
-                findings.split_first().map(|(finding, more)| (*promise, finding, more))
-            }
-            _ => None,
+    let mut firsts = Vec::new();
+    for judgement in &judged.promises {
+        let Verdict::Violated(findings) = &judgement.verdict else { continue };
+        let Some((finding, more)) = findings.split_first() else { continue };
+
+        let last = finding.shown_by.last().and_then(|&index| history.records.get(index));
+        firsts.push(First {
+            promise: judgement.promise,
+            number: firsts.len() + 1,
+            at_ns: last.map(|record| record.at_ns),
+            finding,
+            more,
         });
-    (1..)
-        .zip(broken)
-        .map(|(number, (promise, finding, more))| {
-            let last = finding.shown_by.last().and_then(|&place| history.records.get(place));
-            First { promise, number, at_ns: last.map(|record| record.at_ns), finding, more }
-        })
-        .collect()
+    }
+    firsts
 }
 
-/// A section for each, as HTML.
+/// An HTML section for each finding.
 pub(super) fn sections(history: &History, firsts: &[First<'_>]) -> String {
     let mut html = String::new();
     for first in firsts {
         let (title, means) = words::promise(first.promise);
-        // Writing into a string never fails.
-        let _ = write!(
-            html,
+        html.push_str(&format!(
             "<article class=\"finding\" id=\"finding-{0}\"><h3><span class=\"flag\">{0}</span> {1}: broken</h3>\
              <p class=\"soft\">{2}</p><p class=\"what\">{3}</p>",
             first.number,
             escape(&title),
             escape(means),
             escape(&first.finding.what),
-        );
-        if let Some(&place) = first.finding.shown_by.last()
-            && place < history.records.len()
+        ));
+
+        if let Some(&index) = first.finding.shown_by.last()
+            && index < history.records.len()
         {
-            let _ = write!(html, "<p>{}</p>", escape(&Then::at(history, place).text()));
-            let _ = write!(
-                html,
+            html.push_str(&format!("<p>{}</p>", escape(&Context::at(history, index).text())));
+            html.push_str(&format!(
                 "<h4>The events around it</h4><pre class=\"events\">{}</pre>",
                 marked(&events(history, first.finding))
-            );
+            ));
         }
+
         if !first.more.is_empty() {
             html.push_str(
                 "<details><summary>All that was found against this promise</summary><ul>",
             );
             for finding in first.more {
-                let _ = write!(html, "<li>{}</li>", escape(&finding.to_string()));
+                html.push_str(&format!("<li>{}</li>", escape(&finding.to_string())));
             }
             html.push_str("</ul></details>");
         }
@@ -97,7 +96,7 @@ pub(super) fn events(history: &History, finding: &Finding) -> String {
     text
 }
 
-/// The begin of a text.
+/// The first `chars` characters of a text, with an ellipsis if it is longer.
 pub(super) fn cut(text: &str, chars: usize) -> String {
     match text.char_indices().nth(chars) {
         Some((end, _)) => format!("{}…", &text[..end]),
@@ -105,6 +104,7 @@ pub(super) fn cut(text: &str, chars: usize) -> String {
     }
 }
 
+/// Escapes an excerpt, and highlights the lines that start with `>`.
 fn marked(text: &str) -> String {
     let mut html = String::new();
     for line in text.lines() {
@@ -117,52 +117,67 @@ fn marked(text: &str) -> String {
     html
 }
 
-/// What went on when something happened.
-struct Then<'a> {
+/// The state of the run at one record.
+struct Context<'a> {
     at_ns: i64,
     phase: Option<Phase>,
-    leader: Option<(u64, u64)>,
+    leader: Option<Leader>,
     down: BTreeSet<u64>,
-    /// What is in effect: since when, and what.
-    faults: BTreeMap<u64, (i64, &'a str)>,
+    /// The faults in effect, by number.
+    faults: BTreeMap<u64, ActiveFault<'a>>,
     healed_ns: Option<i64>,
 }
 
-impl<'a> Then<'a> {
-    fn at(history: &'a History, place: usize) -> Self {
-        let mut then = Self {
-            at_ns: history.records[place].at_ns,
+#[derive(Clone, Copy)]
+struct Leader {
+    node: u64,
+    term: u64,
+}
+
+struct ActiveFault<'a> {
+    since_ns: i64,
+    text: &'a str,
+}
+
+impl<'a> Context<'a> {
+    fn at(history: &'a History, index: usize) -> Self {
+        let mut context = Self {
+            at_ns: history.records[index].at_ns,
             phase: None,
             leader: None,
             down: BTreeSet::new(),
             faults: BTreeMap::new(),
             healed_ns: None,
         };
+
         // Nodes that never come back.
         let mut gone = BTreeSet::new();
-        for record in &history.records[..=place] {
+        for record in &history.records[..=index] {
             match &record.what {
-                What::Phase(phase) => then.phase = Some(*phase),
-                What::Leads { node, term, .. } => then.leader = Some((*node, *term)),
-                What::Started { node, .. } => drop(then.down.remove(node)),
+                What::Phase(phase) => context.phase = Some(*phase),
+                What::Leads { node, term, .. } => {
+                    context.leader = Some(Leader { node: *node, term: *term });
+                }
+                What::Started { node, .. } => drop(context.down.remove(node)),
                 What::Stopped { node, how: Stop::Wiped, .. } => {
                     gone.insert(*node);
-                    then.down.remove(node);
+                    context.down.remove(node);
                 }
                 What::Stopped { node, .. } if !gone.contains(node) => {
-                    then.down.insert(*node);
+                    context.down.insert(*node);
                 }
+
                 What::FaultBegun { fault, text, .. } => {
-                    then.faults.insert(*fault, (record.at_ns, text));
+                    context.faults.insert(*fault, ActiveFault { since_ns: record.at_ns, text });
                 }
                 What::FaultHealed { fault } => {
-                    then.faults.remove(fault);
-                    then.healed_ns = Some(record.at_ns);
+                    context.faults.remove(fault);
+                    context.healed_ns = Some(record.at_ns);
                 }
                 _ => {}
             }
         }
-        then
+        context
     }
 
     fn text(&self) -> String {
@@ -174,33 +189,35 @@ impl<'a> Then<'a> {
             None => {}
         }
         text.push_str(". ");
+
         match self.leader {
-            Some((node, term)) => {
-                let _ = write!(text, "The last one elected was node {node}, in term {term}. ");
+            Some(Leader { node, term }) => {
+                text.push_str(&format!("The last one elected was node {node}, in term {term}. "));
             }
             None => text.push_str("Nobody had been elected. "),
         }
+
         if !self.down.is_empty() {
             let down: Vec<String> = self.down.iter().map(u64::to_string).collect();
-            let _ = write!(text, "Not running: node {}. ", down.join(", node "));
+            text.push_str(&format!("Not running: node {}. ", down.join(", node ")));
         }
+
         if self.faults.is_empty() {
             match self.healed_ns {
                 Some(healed_ns) => {
                     let since = span(self.at_ns - healed_ns);
-                    let _ = write!(
-                        text,
+                    text.push_str(&format!(
                         "No fault was in effect; the last one was healed {since} before."
-                    );
+                    ));
                 }
                 None => text.push_str("No fault had been in effect yet."),
             }
         } else {
             let faults = self.faults.values();
             let faults: Vec<String> = faults
-                .map(|(since_ns, what)| format!("{what} (for {})", span(self.at_ns - since_ns)))
+                .map(|fault| format!("{} (for {})", fault.text, span(self.at_ns - fault.since_ns)))
                 .collect();
-            let _ = write!(text, "In effect: {}.", faults.join("; "));
+            text.push_str(&format!("In effect: {}.", faults.join("; ")));
         }
         text
     }

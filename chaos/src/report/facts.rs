@@ -1,8 +1,8 @@
-//! What a history does not tell of its run.
+//! Facts about a run that are not in its history.
 
 use serde::{Deserialize, Serialize};
 
-/// What the report tells beside the history and its verdicts.
+/// The input of a report, besides the history and its verdicts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Facts {
@@ -10,11 +10,11 @@ pub struct Facts {
     pub scenario: String,
     /// What it is for, one sentence.
     pub purpose: String,
-    /// Of all that was drawn.
+    /// The seed of all random draws.
     pub seed: u64,
     /// How long the run was, s.
     pub seconds: f64,
-    /// When it began, RFC 3339. None: it has no date, as a simulation.
+    /// When it began, in RFC 3339. `None` for a run without a date, such as a simulation.
     pub started_at: Option<String>,
     /// The one command that repeats it.
     pub again: String,
@@ -24,45 +24,46 @@ pub struct Facts {
     pub clients: u64,
     /// Clients that listen.
     pub listeners: u64,
-    /// Of programs and machines: a name and its version.
+    /// The name and version of each program and machine.
     pub versions: Vec<(String, String)>,
     /// Files beside the report.
     pub links: Vec<Link>,
-    /// What the machine could not do, a sentence each. The run did without.
+    /// Capabilities that the machine lacked and the run did without, one sentence each.
     pub could_not: Vec<String>,
-    /// What should have been judged beside the history and could not be, a sentence each: no pass.
+    /// Checks outside the history that could not be made, one sentence each. With any of them, the
+    /// run does not pass.
     pub untold: Vec<String>,
-    /// What was measured beside the history.
+    /// Measurements that are not part of the history.
     pub figures: Vec<Figure>,
 }
 
 /// A file beside the report.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Link {
-    /// What it is, for people.
+    /// The text of the link.
     pub text: String,
-    /// Its path from the report's folder on, parts with `/` between.
+    /// The path relative to the report's folder, with `/` as the separator.
     pub path: String,
 }
 
 /// Something that was measured.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Figure {
-    /// What.
+    /// The name of the quantity.
     pub name: String,
-    /// How much, in `unit`.
+    /// The value, in `unit`.
     pub value: f64,
     /// Such as `ms`; may be empty.
     pub unit: String,
-    /// How much is allowed, for people. None: no budget.
+    /// The allowed value as text for display, if there is a budget.
     pub budget: Option<String>,
-    /// Whether that was kept. A budget that was not kept breaks the run as a promise would. None:
-    /// not judged.
+    /// Whether the budget was met, or `None` if it was not checked. A missed budget fails the run
+    /// like a broken promise.
     pub held: Option<bool>,
 }
 
 impl Figure {
-    /// It is over its budget.
+    /// Whether the figure is over its budget.
     pub(super) fn missed(&self) -> bool {
         self.held == Some(false)
     }

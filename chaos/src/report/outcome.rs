@@ -1,22 +1,22 @@
-//! How a whole run stands.
+//! The outcome of a whole run.
 
 use super::Facts;
 use crate::promises::all::Judged;
 use crate::promises::verdict::Verdict;
 
-/// How a run stands: the worst of its promises and budgets.
+/// The outcome of a run: the worst result among its promises and budgets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// Every promise was kept.
     Held,
     /// One was broken, or a figure is over its budget.
     Broken,
-    /// None was broken, but some can't be told. No pass.
+    /// None was broken, but some could not be checked. This is not a pass.
     Inconclusive,
 }
 
 impl Outcome {
-    /// Of a run.
+    /// Computes the outcome of a run.
     pub fn of(facts: &Facts, judged: &Judged) -> Self {
         if judged.broken() || facts.figures.iter().any(super::Figure::missed) {
             Self::Broken
@@ -36,7 +36,7 @@ impl Outcome {
         }
     }
 
-    /// For those who don't see colours.
+    /// A symbol, so that the outcome is not shown by colour alone.
     pub(super) fn mark(self) -> &'static str {
         match self {
             Self::Held => "✓",
@@ -45,7 +45,7 @@ impl Outcome {
         }
     }
 
-    /// After Jepsen's.
+    /// The exit code, which follows Jepsen's.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Held => 0,

@@ -1,4 +1,4 @@
-//! What clients asked for, by kind, and how it came out.
+//! The requests of clients, with their kinds and outcomes.
 
 use std::collections::BTreeMap;
 
@@ -7,20 +7,20 @@ use prost::Message;
 
 use crate::history::{Answer, Hex, History, Request, What, command_name};
 
-/// How a request came out.
+/// The outcome of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Came {
+pub(super) enum RequestOutcome {
     /// It was served.
     Acknowledged,
-    /// It was judged by its room, which said no.
+    /// Its room validated it and rejected it.
     Rejected,
     /// It was not served and never will be.
     Refused,
-    /// Nobody can tell.
+    /// It may or may not have been served.
     Unknown,
 }
 
-impl Came {
+impl RequestOutcome {
     pub const ALL: [Self; 4] = [Self::Acknowledged, Self::Rejected, Self::Refused, Self::Unknown];
 
     /// For people, for scripts, and as a class of the page.
@@ -56,36 +56,36 @@ pub(super) fn reply_of(reply: &Hex) -> Option<jam_proto::wire::v1::SubmitReply> 
 
 /// One request.
 #[derive(Clone, Debug)]
-pub(super) struct Asked<'a> {
+pub(super) struct Operation<'a> {
     pub client: &'a str,
     pub kind: String,
     pub at_ns: i64,
-    /// How long the answer took, ns. None: there was none.
+    /// The latency in ns, or `None` if there was no answer.
     pub took_ns: Option<i64>,
-    pub came: Came,
+    pub outcome: RequestOutcome,
 }
 
-/// All of a history, in the order in which they were sent.
-pub(super) fn requests(history: &History) -> Vec<Asked<'_>> {
-    let mut all: Vec<Asked<'_>> = Vec::new();
+/// All requests of a history, in the order in which they were sent.
+pub(super) fn requests(history: &History) -> Vec<Operation<'_>> {
+    let mut all: Vec<Operation<'_>> = Vec::new();
     let mut by_op: BTreeMap<u64, usize> = BTreeMap::new();
     for record in &history.records {
         match &record.what {
             What::Invoked { client, op, request } => {
                 by_op.insert(*op, all.len());
-                all.push(Asked {
+                all.push(Operation {
                     client,
                     kind: kind(request),
                     at_ns: record.at_ns,
                     took_ns: None,
-                    came: Came::Unknown,
+                    outcome: RequestOutcome::Unknown,
                 });
             }
             What::Answered { op, answer } => {
-                if let Some(place) = by_op.remove(op) {
-                    let asked = &mut all[place];
-                    asked.took_ns = Some(record.at_ns - asked.at_ns);
-                    asked.came = Came::of(answer);
+                if let Some(index) = by_op.remove(op) {
+                    let operation = &mut all[index];
+                    operation.took_ns = Some(record.at_ns - operation.at_ns);
+                    operation.outcome = RequestOutcome::of(answer);
                 }
             }
             _ => {}
@@ -100,7 +100,7 @@ fn kind(request: &Request) -> String {
         Request::Upload { .. } => "keep a song".to_owned(),
         Request::Read { .. } => "read a room".to_owned(),
         Request::Command { command, .. } => {
-            let kind = Command::decode(command.0.as_slice()).ok().and_then(|one| one.kind);
+            let kind = Command::decode(command.0.as_slice()).ok().and_then(|decoded| decoded.kind);
             format!("command: {}", kind.as_ref().map_or("not decodable", command_name))
         }
     }

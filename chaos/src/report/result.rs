@@ -1,4 +1,4 @@
-//! `result.json`: how a run stands, for scripts.
+//! `result.json`: the result of a run, for scripts.
 
 use std::collections::BTreeMap;
 
@@ -6,35 +6,38 @@ use serde_json::{Value, json};
 
 use super::Facts;
 use super::outcome::Outcome;
-use super::requests::{Came, requests};
+use super::requests::{RequestOutcome, requests};
 use super::summary::Summary;
 use super::words;
 use crate::history::History;
 use crate::promises::all::{Judged, Judgement};
 use crate::promises::verdict::Verdict;
 
-/// How a run stands:
+/// The result of a run as JSON:
 ///
 /// ```text
 /// scenario, purpose, seed, started_at (RFC 3339 or null), again, versions, could_not, untold
 /// outcome      "held" | "broken" | "inconclusive"
 /// exit_code    0 | 1 | 2
-/// promises     [{ name, verdict: as outcome, findings: [{ what, shown_by: [line of the history, from 0] }], why: [text],
+/// promises     [{ name, verdict: as outcome, why: [text],
+///                 findings: [{ what, shown_by: [line of the history, from 0] }],
 ///                 judged: how much, if it held, judged_what: of what }]
 /// counters     { name: how often }
 /// figures      [{ name, value, unit, budget, held }]
-/// totals       { seconds, nodes, clients, listeners, elections, log_entries, operations: { kind: { outcome: count } }, faults: { kind: count } }
+/// totals       { seconds, nodes, clients, listeners, elections, log_entries,
+///                operations: { kind: { outcome: count } }, faults: { kind: count } }
 /// ```
 pub fn result(facts: &Facts, history: &History, judged: &Judged) -> Value {
     let outcome = Outcome::of(facts, judged);
     let summary = Summary::of(history, &requests(history));
-    let operations: BTreeMap<&String, BTreeMap<&str, usize>> = summary
-        .requests
-        .iter()
-        .map(|(kind, came)| {
-            (kind, Came::ALL.map(|one| (one.name(), came.get(&one).copied().unwrap_or(0))).into())
-        })
-        .collect();
+
+    let mut operations: BTreeMap<&String, BTreeMap<&str, usize>> = BTreeMap::new();
+    for (kind, counts) in &summary.requests {
+        let by_name = RequestOutcome::ALL
+            .map(|outcome| (outcome.name(), counts.get(&outcome).copied().unwrap_or(0)));
+        operations.insert(kind, by_name.into());
+    }
+
     json!({
         "scenario": facts.scenario,
         "purpose": facts.purpose,
@@ -68,6 +71,7 @@ fn promise(judgement: &Judgement) -> Value {
         Verdict::Violated(findings) => (findings, &[], None),
         Verdict::Inconclusive(why) => (&[], why, None),
     };
+
     json!({
         "name": judgement.promise,
         "verdict": Outcome::from(&judgement.verdict).name(),

@@ -2,35 +2,38 @@
 
 use std::collections::BTreeMap;
 
-use super::requests::{Asked, Came};
+use super::requests::{Operation, RequestOutcome};
 use crate::history::{History, What};
 
-/// How often what happened.
+/// Counts of a run's events.
 #[derive(Debug, Default)]
 pub(super) struct Summary {
-    /// Requests by kind, then by how they came out.
-    pub requests: BTreeMap<String, BTreeMap<Came, usize>>,
+    /// Requests by kind, then by outcome.
+    pub requests: BTreeMap<String, BTreeMap<RequestOutcome, usize>>,
     /// By kind of request: how long answers took, ns, sorted.
     pub took_ns: BTreeMap<String, Vec<i64>>,
     /// Faults by kind.
     pub faults: BTreeMap<String, usize>,
-    /// Leaders, each for its term.
+    /// The number of elections that were won.
     pub elections: usize,
     /// Log entries.
     pub committed: u64,
 }
 
 impl Summary {
-    /// Of a history; `asked` is of the same one.
-    pub fn of(history: &History, asked: &[Asked<'_>]) -> Self {
+    /// Summarizes a history. `operations` must come from the same history.
+    pub fn of(history: &History, operations: &[Operation<'_>]) -> Self {
         let mut summary = Self::default();
-        for one in asked {
-            let kind = summary.requests.entry(one.kind.clone()).or_default();
-            *kind.entry(one.came).or_default() += 1;
-            let took = summary.took_ns.entry(one.kind.clone()).or_default();
-            took.extend(one.took_ns);
+        for operation in operations {
+            let kind = summary.requests.entry(operation.kind.clone()).or_default();
+            *kind.entry(operation.outcome).or_default() += 1;
+            let took = summary.took_ns.entry(operation.kind.clone()).or_default();
+            took.extend(operation.took_ns);
         }
-        summary.took_ns.values_mut().for_each(|took| took.sort_unstable());
+        for took in summary.took_ns.values_mut() {
+            took.sort_unstable();
+        }
+
         for record in &history.records {
             match &record.what {
                 What::FaultBegun { text, .. } => {
@@ -44,23 +47,23 @@ impl Summary {
         summary
     }
 
-    /// Requests that came out so.
-    pub fn came(&self, came: Came) -> usize {
-        self.requests.values().filter_map(|kind| kind.get(&came)).sum()
+    /// The number of requests with this outcome.
+    pub fn requests_with(&self, outcome: RequestOutcome) -> usize {
+        self.requests.values().filter_map(|kind| kind.get(&outcome)).sum()
     }
 
-    /// All requests.
-    pub fn asked(&self) -> usize {
+    /// The number of all requests.
+    pub fn request_count(&self) -> usize {
         self.requests.values().flat_map(BTreeMap::values).sum()
     }
 
-    /// All faults.
-    pub fn broke(&self) -> usize {
+    /// The number of all faults.
+    pub fn fault_count(&self) -> usize {
         self.faults.values().sum()
     }
 }
 
-/// What kind of fault a text tells of: without whom it affects, and how much.
+/// The kind of a fault: its description without the targets, and with each number replaced by `N`.
 fn fault_kind(text: &str) -> String {
     let what = text.split_once(": ").map_or(text, |(_, what)| what);
     let mut kind = String::new();
@@ -84,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn faults_are_of_one_kind_whoever_has_them() {
+    fn a_fault_kind_ignores_targets_and_numbers() {
         assert_eq!(fault_kind("n1, n2: killed"), "killed");
         assert_eq!(fault_kind("n2: time of day set by -7717 s"), "time of day set by N s");
         assert_eq!(fault_kind("the whole network is slow"), "the whole network is slow");

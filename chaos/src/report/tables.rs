@@ -1,12 +1,11 @@
 //! The page's tables.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
 
 use super::Facts;
 use super::explain::{First, cut};
 use super::outcome::Outcome;
-use super::requests::Came;
+use super::requests::RequestOutcome;
 use super::summary::Summary;
 use super::text::{count, escape, moment, span, thousands};
 use super::words;
@@ -14,19 +13,12 @@ use crate::history::{History, What};
 use crate::promises::all::Judged;
 use crate::promises::verdict::Verdict;
 
-/// Characters of a sentence in a table; all of it is further below.
+/// A finding in a table is cut to this length. It appears in full further down the page.
 const SENTENCE_CHARS: usize = 220;
 
-/// A verdict as a mark with its word: never told by colour alone.
+/// A verdict as a symbol and a word, so that it is not shown by colour alone.
 fn badge(outcome: Outcome) -> String {
-    named(
-        outcome,
-        match outcome {
-            Outcome::Held => "held",
-            Outcome::Broken => "broken",
-            Outcome::Inconclusive => "inconclusive",
-        },
-    )
+    named(outcome, outcome.name())
 }
 
 fn named(outcome: Outcome, word: &str) -> String {
@@ -34,20 +26,20 @@ fn named(outcome: Outcome, word: &str) -> String {
     format!("<span class=\"badge {}\">{mark} {word}</span>", outcome.name())
 }
 
-/// Each promise, what it means, and how the run stands.
+/// Each promise, its meaning, and its verdict.
 pub(super) fn promises(judged: &Judged, firsts: &[First<'_>]) -> String {
     let mut html = String::from(
         "<table class=\"promises\"><thead><tr><th>Promise</th><th>What it means</th><th>This run</th></tr></thead><tbody>",
     );
-    for one in &judged.promises {
-        let (title, means) = words::promise(one.promise);
-        let why = match &one.verdict {
+    for judgement in &judged.promises {
+        let (title, means) = words::promise(judgement.promise);
+        let why = match &judgement.verdict {
             Verdict::Held { judged } => {
                 let judged = thousands(i64::try_from(*judged).unwrap_or(i64::MAX));
-                format!("<div class=\"soft\">{judged} {}</div>", words::judged(one.promise))
+                format!("<div class=\"soft\">{judged} {}</div>", words::judged(judgement.promise))
             }
             Verdict::Violated(findings) => {
-                let first = firsts.iter().find(|first| first.promise == one.promise);
+                let first = firsts.iter().find(|first| first.promise == judgement.promise);
                 first.map_or_else(String::new, |first| {
                     format!(
                         "<div>{} <a href=\"#finding-{}\">{}</a></div>",
@@ -59,15 +51,14 @@ pub(super) fn promises(judged: &Judged, firsts: &[First<'_>]) -> String {
             }
             Verdict::Inconclusive(why) => format!("<div>{}</div>", escape(&why.join("; "))),
         };
-        let badge = badge(Outcome::from(&one.verdict));
-        // Writing into a string never fails.
-        let _ = write!(
-            html,
+
+        let badge = badge(Outcome::from(&judgement.verdict));
+        html.push_str(&format!(
             "<tr><th scope=\"row\">{}<code>{}</code></th><td>{}</td><td>{badge}{why}</td></tr>",
             escape(&title),
-            escape(one.promise),
+            escape(judgement.promise),
             escape(means),
-        );
+        ));
     }
     html.push_str("</tbody></table>");
     html
@@ -78,19 +69,18 @@ pub(super) fn figures(facts: &Facts) -> String {
     let mut html = String::from(
         "<table><thead><tr><th>Figure</th><th class=\"n\">Measured</th><th class=\"n\">Budget</th><th></th></tr></thead><tbody>",
     );
-    for one in &facts.figures {
-        let badge = match one.held {
+    for figure in &facts.figures {
+        let badge = match figure.held {
             Some(true) => named(Outcome::Held, "within"),
             Some(false) => named(Outcome::Broken, "over budget"),
             None => String::new(),
         };
-        let _ = write!(
-            html,
+        html.push_str(&format!(
             "<tr><td>{}</td><td class=\"n\">{}</td><td class=\"n\">{}</td><td>{badge}</td></tr>",
-            escape(&one.name),
-            escape(&one.text()),
-            escape(one.budget.as_deref().unwrap_or("–")),
-        );
+            escape(&figure.name),
+            escape(&figure.text()),
+            escape(figure.budget.as_deref().unwrap_or("–")),
+        ));
     }
     html.push_str("</tbody></table>");
     html
@@ -99,27 +89,32 @@ pub(super) fn figures(facts: &Facts) -> String {
 /// Requests by kind and outcome, and how long answers took.
 pub(super) fn requests(summary: &Summary) -> String {
     let mut html = String::from("<table><thead><tr><th>Operation</th>");
-    for came in Came::ALL {
-        let _ = write!(html, "<th class=\"n\"><i class=\"sw {0}\"></i>{0}</th>", came.name());
+    for outcome in RequestOutcome::ALL {
+        html.push_str(&format!("<th class=\"n\"><i class=\"sw {0}\"></i>{0}</th>", outcome.name()));
     }
     html.push_str(
         "<th class=\"n\">half took under</th><th class=\"n\">99 %</th><th class=\"n\">slowest</th></tr></thead><tbody>",
     );
-    for (kind, came) in &summary.requests {
-        let _ = write!(html, "<tr><td>{}</td>", escape(kind));
-        for one in Came::ALL {
-            html.push_str(&cell(came.get(&one).copied().unwrap_or(0)));
+
+    for (kind, counts) in &summary.requests {
+        html.push_str(&format!("<tr><td>{}</td>", escape(kind)));
+        for outcome in RequestOutcome::ALL {
+            html.push_str(&cell(counts.get(&outcome).copied().unwrap_or(0)));
         }
+
         let took = summary.took_ns.get(kind).map_or(&[][..], Vec::as_slice);
         for share in [0.5, 0.99, 1.0] {
             let rank = (share * took.len() as f64).ceil() as usize;
             let text = took.get(rank.max(1) - 1).map_or_else(|| "–".to_owned(), |&ns| span(ns));
-            let _ = write!(html, "<td class=\"n\">{text}</td>");
+            html.push_str(&format!("<td class=\"n\">{text}</td>"));
         }
         html.push_str("</tr>");
     }
+
     html.push_str("</tbody><tfoot><tr><td>all</td>");
-    Came::ALL.iter().for_each(|came| html.push_str(&cell(summary.came(*came))));
+    for outcome in RequestOutcome::ALL {
+        html.push_str(&cell(summary.requests_with(outcome)));
+    }
     html.push_str("<td></td><td></td><td></td></tr></tfoot></table>");
     html
 }
@@ -131,7 +126,7 @@ fn cell(number: usize) -> String {
     }
 }
 
-/// All faults, as they came.
+/// All faults, in the order in which they began.
 pub(super) fn faults(history: &History) -> String {
     let healed: BTreeMap<u64, i64> = (history.records.iter())
         .filter_map(|record| match &record.what {
@@ -139,6 +134,7 @@ pub(super) fn faults(history: &History) -> String {
             _ => None,
         })
         .collect();
+
     let mut html = String::from(
         "<table class=\"faults\"><thead><tr><th class=\"n\">#</th><th class=\"n\">from</th><th class=\"n\">for</th><th>fault</th><th>affects</th></tr></thead><tbody>",
     );
@@ -147,26 +143,25 @@ pub(super) fn faults(history: &History) -> String {
         let lasted = healed
             .get(fault)
             .map_or_else(|| "never healed".to_owned(), |until_ns| span(until_ns - record.at_ns));
-        let _ = write!(
-            html,
+        html.push_str(&format!(
             "<tr><td class=\"n\">{fault}</td><td class=\"n\">{}</td><td class=\"n\">{lasted}</td><td>{}</td><td>{}</td></tr>",
             moment(record.at_ns),
             escape(text),
             escape(&affects.join(", ")),
-        );
+        ));
     }
     html.push_str("</tbody></table>");
     html
 }
 
-/// What the run reached.
+/// How often the run reached each situation of interest.
 pub(super) fn counters(judged: &Judged) -> String {
     let mut html = String::from(
         "<table><thead><tr><th>Reached</th><th class=\"n\">times</th></tr></thead><tbody>",
     );
     for (name, times) in judged.counters.iter() {
         let times = thousands(i64::try_from(times).unwrap_or(i64::MAX));
-        let _ = write!(html, "<tr><td>{}</td><td class=\"n\">{times}</td></tr>", escape(name));
+        html.push_str(&format!("<tr><td>{}</td><td class=\"n\">{times}</td></tr>", escape(name)));
     }
     html.push_str("</tbody></table>");
     html

@@ -1,4 +1,4 @@
-//! The report of small stories.
+//! Tests of the reports, on small scripted histories.
 
 use serde_json::json;
 
@@ -13,7 +13,7 @@ const NASTY: &str = "n1: <script>alert('x')</script> & \"more\"";
 const NASTY_SAFE: &str =
     "n1: &lt;script&gt;alert(&#39;x&#39;)&lt;/script&gt; &amp; &quot;more&quot;";
 
-/// A run in which all is well, with some of everything that can be shown.
+/// A passing run that has something for each part of the page.
 fn story() -> Story {
     let mut story = Story::begin();
     story.note(What::Phase(Phase::Safety));
@@ -27,10 +27,12 @@ fn story() -> Story {
     story.note(What::FaultBegun { fault: 2, text: "n2, <n3>: cut off".to_owned(), affects });
     story.tell_time(5);
     story.note(What::FaultHealed { fault: 1 });
+
     story.note(What::Phase(Phase::Liveness));
     story.enqueue("ann");
     story.play("bob");
     story.read("cat");
+
     story.note(What::Phase(Phase::Healed));
     story.elect(3);
     story.tell_time(5);
@@ -69,7 +71,7 @@ fn judged(history: &History) -> Judged {
     judge(history, &Bounds::default())
 }
 
-/// A promise is broken by what was added to the story.
+/// The same run with an added event that breaks a promise.
 fn broken() -> Story {
     let mut story = story();
     let op = story.ask("<eve>", Request::Upload { track: Hex(vec![7; 32]) });
@@ -77,7 +79,7 @@ fn broken() -> Story {
     story
 }
 
-fn open() -> Judged {
+fn inconclusive() -> Judged {
     let promises = vec![crate::promises::all::Judgement {
         promise: "progress",
         verdict: Verdict::Inconclusive(vec!["the run ended too soon".to_owned()]),
@@ -93,7 +95,9 @@ fn assert_well_formed(xml: &str) {
         match reader.read_event() {
             Ok(quick_xml::events::Event::Eof) => return,
             Ok(quick_xml::events::Event::Start(tag) | quick_xml::events::Event::Empty(tag)) => {
-                tag.attributes().for_each(|one| drop(one.expect("attributes are in order")));
+                for attribute in tag.attributes() {
+                    attribute.expect("attributes are in order");
+                }
             }
             Ok(_) => {}
             Err(error) => panic!("{error} at {}", reader.error_position()),
@@ -102,13 +106,14 @@ fn assert_well_formed(xml: &str) {
 }
 
 #[test]
-fn a_page_tells_all_of_a_run() {
+fn the_page_shows_every_part_of_a_run() {
     let story = story();
     let judged = judged(&story.history);
     assert!(judged.held(), "{}", judged.explain(&story.history));
+
     let page = html(&facts(), &story.history, &judged);
     assert_well_formed(&page);
-    for told in [
+    for expected in [
         "Every promise held.",
         "never stalled for long",
         "safety: anything may break",
@@ -127,12 +132,22 @@ fn a_page_tells_all_of_a_run() {
         "bob, command: play: acknowledged after",
         "watcher 1 asks node 2",
     ] {
-        assert!(page.contains(told), "{told} is missing");
+        assert!(page.contains(expected), "{expected} is missing");
     }
-    for one in &judged.promises {
-        assert!(page.contains(&format!("<code>{}</code>", one.promise)), "{}", one.promise);
-        assert!(!words::promise(one.promise).1.is_empty(), "no words for {}", one.promise);
+
+    for judgement in &judged.promises {
+        assert!(
+            page.contains(&format!("<code>{}</code>", judgement.promise)),
+            "{}",
+            judgement.promise
+        );
+        assert!(
+            !words::promise(judgement.promise).1.is_empty(),
+            "no words for {}",
+            judgement.promise
+        );
     }
+
     assert!(page.matches(NASTY_SAFE).count() >= 2, "in the lanes and in the table");
     assert!(!page.contains("<script>alert") && !page.contains("<n3>"));
     for foreign in ["http://", "https://", "src="] {
@@ -142,13 +157,14 @@ fn a_page_tells_all_of_a_run() {
 }
 
 #[test]
-fn what_broke_is_explained_and_marked() {
+fn a_broken_promise_is_explained_and_marked() {
     let story = broken();
     let judged = judged(&story.history);
     let page = html(&facts(), &story.history, &judged);
     assert_well_formed(&page);
+
     let count = format!("1 of {} promises broken.", judged.promises.len());
-    for told in [
+    for expected in [
         count.as_str(),
         "href=\"#finding-1\"",
         "id=\"finding-1\"",
@@ -158,14 +174,14 @@ fn what_broke_is_explained_and_marked() {
         "In effect: n2, &lt;n3&gt;: cut off (for ",
         "<mark>&gt; #",
     ] {
-        assert!(page.contains(told), "{told} is missing");
+        assert!(page.contains(expected), "{expected} is missing");
     }
     assert!(!page.contains("<eve>"));
 }
 
 #[test]
-fn what_cant_be_told_is_no_pass() {
-    let page = html(&facts(), &History::default(), &open());
+fn an_inconclusive_run_does_not_pass() {
+    let page = html(&facts(), &History::default(), &inconclusive());
     assert_well_formed(&page);
     assert!(page.contains("1 of 1 promises are inconclusive."));
     assert!(page.contains("the run ended too soon"));
@@ -196,12 +212,15 @@ fn listeners_are_shown() {
             song_here: true,
         }));
     }
+
     let said = story.sample(3);
     story.wait_ms(50);
     story.now(What::Time(said));
-    let (from_ns, until_ns) = (story.now_ns - 100_000_000, story.now_ns);
+    let from_ns = story.now_ns - 100_000_000;
+    let until_ns = story.now_ns;
     story.now(What::Heard(Stretch { listener, life: 1, from_ns, until_ns, sound: Sound::Other }));
-    let page = html(&facts(), &story.history, &open());
+
+    let page = html(&facts(), &story.history, &inconclusive());
     assert_well_formed(&page);
     assert!(page.contains("&lt;l1&gt;: at most "), "its clock");
     assert!(page.contains("something else for 100 ms from "), "its sound");
@@ -215,7 +234,8 @@ fn many_operations_become_a_density() {
         story.wait_ms(at % 40);
         story.answer(op, if at == 4000 { Answer::Unknown } else { Answer::NoRoom });
     }
-    let page = html(&facts(), &story.history, &open());
+
+    let page = html(&facts(), &story.history, &inconclusive());
     assert_well_formed(&page);
     assert!(page.contains("unknown and refused one by one"));
     assert!(page.contains("ann, read a room: unknown after 1 ms"));
@@ -223,33 +243,36 @@ fn many_operations_become_a_density() {
 }
 
 #[test]
-fn the_exit_code_is_that_of_the_worst() {
+fn the_exit_code_follows_the_worst_outcome() {
     let held = story();
     let all = judged(&held.history);
-    let told = result(&facts(), &held.history, &all);
-    assert_eq!((&told["outcome"], &told["exit_code"]), (&json!("held"), &json!(0)));
+    let report = result(&facts(), &held.history, &all);
+    assert_eq!((&report["outcome"], &report["exit_code"]), (&json!("held"), &json!(0)));
     assert_eq!(
-        told["totals"]["faults"],
+        report["totals"]["faults"],
         json!({ "<script>alert('x')</script> & \"more\"": 1, "cut off": 1 })
     );
-    assert_eq!(told["totals"]["operations"]["command: play"]["acknowledged"], 1);
-    assert_eq!(told["promises"].as_array().map(Vec::len), Some(all.promises.len()));
+    assert_eq!(report["totals"]["operations"]["command: play"]["acknowledged"], 1);
+    assert_eq!(report["promises"].as_array().map(Vec::len), Some(all.promises.len()));
 
     let bad = broken();
-    let told = result(&facts(), &bad.history, &judged(&bad.history));
-    assert_eq!((&told["outcome"], &told["exit_code"]), (&json!("broken"), &json!(1)));
-    let promises = told["promises"].as_array().expect("a list");
-    let one = promises.iter().find(|one| one["verdict"] == "broken").expect("one is broken");
-    assert_eq!(one["name"], "acknowledged");
-    assert!(one["findings"][0]["what"].as_str().is_some_and(|what| what.contains("keep song")));
+    let report = result(&facts(), &bad.history, &judged(&bad.history));
+    assert_eq!((&report["outcome"], &report["exit_code"]), (&json!("broken"), &json!(1)));
+    let promises = report["promises"].as_array().expect("a list");
+    let judgement =
+        promises.iter().find(|judgement| judgement["verdict"] == "broken").expect("one is broken");
+    assert_eq!(judgement["name"], "acknowledged");
+    assert!(
+        judgement["findings"][0]["what"].as_str().is_some_and(|what| what.contains("keep song"))
+    );
 
-    let told = result(&facts(), &History::default(), &open());
-    assert_eq!((&told["outcome"], &told["exit_code"]), (&json!("inconclusive"), &json!(2)));
-    assert_eq!(told["promises"][0]["why"], json!(["the run ended too soon"]));
+    let report = result(&facts(), &History::default(), &inconclusive());
+    assert_eq!((&report["outcome"], &report["exit_code"]), (&json!("inconclusive"), &json!(2)));
+    assert_eq!(report["promises"][0]["why"], json!(["the run ended too soon"]));
 
     let over = Facts { figures: vec![figure(Some(false))], ..facts() };
-    let told = result(&over, &held.history, &judged(&held.history));
-    assert_eq!((&told["outcome"], &told["exit_code"]), (&json!("broken"), &json!(1)));
+    let report = result(&over, &held.history, &judged(&held.history));
+    assert_eq!((&report["outcome"], &report["exit_code"]), (&json!("broken"), &json!(1)));
 }
 
 #[test]
@@ -258,13 +281,15 @@ fn junit_has_a_case_for_each_promise() {
         let xml = junit(facts, history, judged).expect("it is written");
         quick_junit::Report::deserialize_from_str(&xml).expect("it is read")
     };
+
     let bad = broken();
     let all = judged(&bad.history);
     let report = read(&bad.history, &all, &facts());
     // And one for the figure.
     let tests = all.promises.len() + 1;
     assert_eq!((report.tests, report.failures, report.errors, report.skipped), (tests, 1, 0, 0));
+
     let over = Facts { figures: vec![figure(Some(false)), figure(None)], ..facts() };
-    let report = read(&History::default(), &open(), &over);
+    let report = read(&History::default(), &inconclusive(), &over);
     assert_eq!((report.tests, report.failures, report.errors, report.skipped), (2, 1, 1, 0));
 }

@@ -1,29 +1,30 @@
-//! Small texts: what stands in HTML, and numbers and times as people read them.
+//! Escaping for HTML, and formatting of numbers and times.
 
-/// Text as it may stand in an element or a quoted attribute, of HTML and of XML.
+/// Escapes text for an element or a quoted attribute, in both HTML and XML.
 pub(super) fn escape(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
-    for one in text.chars() {
-        match one {
+    for character in text.chars() {
+        match character {
             '&' => safe.push_str("&amp;"),
             '<' => safe.push_str("&lt;"),
             '>' => safe.push_str("&gt;"),
             '"' => safe.push_str("&quot;"),
             '\'' => safe.push_str("&#39;"),
-            '\n' | '\t' => safe.push(one),
-            // Neither may hold them, and overrides of the direction make a text look like another.
-            one if one.is_control()
-                || matches!(one, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{fffe}' | '\u{ffff}') =>
+            '\n' | '\t' => safe.push(character),
+            // Neither format allows these, and direction overrides can disguise a text.
+            character
+                if character.is_control()
+                    || matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{fffe}' | '\u{ffff}') =>
             {
                 safe.push('\u{fffd}');
             }
-            one => safe.push(one),
+            character => safe.push(character),
         }
     }
     safe
 }
 
-/// A path beside the page, as a link's target: a name such as `a:b#c` stays a name.
+/// Encodes a relative path as a link target, so that a name such as `a:b#c` stays a file name.
 pub(super) fn href(path: &str) -> String {
     let mut safe = String::from("./");
     for byte in path.bytes() {
@@ -44,7 +45,7 @@ pub(super) fn number(value: f64) -> String {
     if text == "-0" { "0".to_owned() } else { text.to_owned() }
 }
 
-/// A number with about three digits that tell something.
+/// A number with about three significant digits.
 pub(super) fn short(value: f64) -> String {
     match value.abs() {
         size if size >= 1000.0 => thousands(value.round() as i64),
@@ -55,7 +56,7 @@ pub(super) fn short(value: f64) -> String {
     }
 }
 
-/// A whole number, its thousands apart.
+/// A whole number with thousands separators.
 pub(super) fn thousands(value: i64) -> String {
     let digits = value.unsigned_abs().to_string();
     let mut text = String::new();
@@ -86,9 +87,9 @@ pub(super) fn span(length_ns: i64) -> String {
 }
 
 /// `1 fault`, `2 faults`.
-pub(super) fn count(number: usize, one: &str) -> String {
+pub(super) fn count(number: usize, noun: &str) -> String {
     let plural = if number == 1 { "" } else { "s" };
-    format!("{} {one}{plural}", thousands(number as i64))
+    format!("{} {noun}{plural}", thousands(number as i64))
 }
 
 #[cfg(test)]
@@ -96,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_gets_out_of_its_place() {
+    fn text_and_paths_are_escaped() {
         assert_eq!(
             escape("<b a='1'>\"&\u{1b}\u{202e}"),
             "&lt;b a=&#39;1&#39;&gt;&quot;&amp;\u{fffd}\u{fffd}"

@@ -1,7 +1,7 @@
 //! The promises in plain words.
 
-/// What a promise is called on the page, and what it means, a sentence. A promise that has no words
-/// here is shown by its name.
+/// The title of a promise on the page, and a sentence that explains it. A promise that is not
+/// listed here is shown by its name.
 pub(super) fn promise(name: &str) -> (String, &'static str) {
     let (title, means) = match name {
         "agreement" => (
@@ -69,7 +69,7 @@ pub(super) fn promise(name: &str) -> (String, &'static str) {
     (title.to_owned(), means)
 }
 
-/// What is counted of how much was judged of a promise.
+/// The words that follow the number of checks made for a promise.
 pub(super) fn judged(name: &str) -> &'static str {
     match name {
         "agreement" => "log entries compared",

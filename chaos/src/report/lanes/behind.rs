@@ -7,15 +7,17 @@ use prost::Message;
 
 use super::columns::Columns;
 use super::scale::Log;
-use super::{Axis, Lane, Row};
+use super::{Axis, Lane, LegendEntry, Row, Tick};
 use crate::history::{Answer, Got, History, Request, What};
 use crate::promises::replay::Replay;
 use crate::report::requests::reply_of;
 use crate::report::text::{escape, moment, short, span};
 
 const HEIGHT: f64 = 28.0;
+/// The nodes' lane is drawn only if some node has values in at least this many columns.
+const COLUMNS_MIN: usize = 10;
 
-/// Log entries that a node has still to apply, of those that some node has applied.
+/// For each node, the number of log entries that some node has applied and it has not.
 pub(super) fn nodes(history: &History, axis: Axis) -> Option<Lane> {
     let mut nodes: BTreeMap<u64, Node> = BTreeMap::new();
     let mut front = 0;
@@ -23,28 +25,35 @@ pub(super) fn nodes(history: &History, axis: Axis) -> Option<Lane> {
         match &record.what {
             What::Applied { node, index, .. } | What::Installed { node, index, .. } => {
                 let own = nodes.entry(*node).or_insert_with(|| Node::new(axis));
-                own.go_on(record.at_ns, front);
+                own.advance(record.at_ns, front);
                 own.applied = Some(*index);
+
                 if *index > front {
-                    nodes.values_mut().for_each(|node| node.go_on(record.at_ns, front));
+                    for node in nodes.values_mut() {
+                        node.advance(record.at_ns, front);
+                    }
                     front = *index;
                 }
             }
             What::Stopped { node, .. } => {
                 if let Some(node) = nodes.get_mut(node) {
-                    node.go_on(record.at_ns, front);
+                    node.advance(record.at_ns, front);
                     node.applied = None;
                 }
             }
             _ => {}
         }
     }
-    nodes.values_mut().for_each(|node| node.go_on(axis.end_ns, front));
-    // Added at the end, from the nodes' logs: then it tells nothing of when.
-    let told = nodes.values().map(|node| node.columns.values().count()).max()?;
-    if told < 10 {
+    for node in nodes.values_mut() {
+        node.advance(axis.end_ns, front);
+    }
+
+    // Records that were added from the nodes' logs at the end of the run carry no useful times.
+    let filled = nodes.values().map(|node| node.columns.values().count()).max()?;
+    if filled < COLUMNS_MIN {
         return None;
     }
+
     let most = nodes.values().flat_map(|node| node.columns.values());
     let log = Log::over(most, 1.0, HEIGHT);
     let ticks = ticks(log, short);
@@ -64,11 +73,11 @@ pub(super) fn nodes(history: &History, axis: Axis) -> Option<Lane> {
     Some(Lane { title: "Nodes behind", legend: Vec::new(), note, rows })
 }
 
-/// The highest power of ten, and the lowest one.
-fn ticks(log: Log, text: impl Fn(f64) -> String) -> Vec<(f64, String)> {
+/// Ticks for the lowest and the highest power of ten.
+fn ticks(log: Log, text: impl Fn(f64) -> String) -> Vec<Tick> {
     let all: Vec<(f64, f64)> = log.ticks().collect();
     let ends = all.first().into_iter().chain(all.last());
-    ends.map(|(y, value)| (*y, text(*value))).collect()
+    ends.map(|&(y, value)| Tick { y, text: text(value) }).collect()
 }
 
 struct Node {
@@ -82,8 +91,9 @@ impl Node {
         Self { columns: Columns::new(axis), applied: None, since_ns: 0 }
     }
 
-    /// Up to now it was as it was.
-    fn go_on(&mut self, now_ns: i64, front: u64) {
+    /// Records the lag from the last call until now. `front` is the highest index that any node has
+    /// applied.
+    fn advance(&mut self, now_ns: i64, front: u64) {
         if let Some(applied) = self.applied {
             let behind = front.saturating_sub(applied) as f64;
             self.columns.hold(self.since_ns, now_ns, |_| behind);
@@ -100,42 +110,41 @@ pub(super) fn watchers(history: &History, replay: &Replay<'_>, axis: Axis) -> Op
         match &record.what {
             What::Watch { watcher, room, after, node } => {
                 let own = watchers.entry(*watcher).or_insert_with(|| Watcher::new(axis));
-                own.go_on(record.at_ns, &committed);
-                (own.room, own.has) = (room.clone(), *after);
-                // Who begins anew has waited for nothing yet.
-                own.begun_ns = if *after == 0 { record.at_ns } else { own.begun_ns };
+                own.advance(record.at_ns, &committed);
+                own.room = room.clone();
+                own.revision = *after;
+                // A watcher that starts from scratch has not waited for anything yet.
+                if *after == 0 {
+                    own.begun_ns = record.at_ns;
+                }
+
                 let title =
                     format!("watcher {watcher} asks node {node} at {}", moment(record.at_ns));
-                own.marks.push_str(&axis.tick(
-                    record.at_ns,
-                    (HEIGHT - 7.0, HEIGHT),
-                    "asks",
-                    &title,
-                ));
+                own.marks.push_str(&axis.tick(record.at_ns, HEIGHT - 7.0..HEIGHT, "asks", &title));
             }
             What::Watched { watcher, got } => {
                 let Some(own) = watchers.get_mut(watcher) else { continue };
-                own.go_on(record.at_ns, &committed);
-                own.has = own.has.max(revision(got));
+                own.advance(record.at_ns, &committed);
+                own.revision = own.revision.max(revision(got));
             }
+
             What::WatchEnded { watcher, why } => {
                 let Some(own) = watchers.get_mut(watcher) else { continue };
                 let title =
                     format!("watcher {watcher}'s stream ends at {}: {why}", moment(record.at_ns));
-                own.marks.push_str(&axis.tick(
-                    record.at_ns,
-                    (HEIGHT - 7.0, HEIGHT),
-                    "ends",
-                    &title,
-                ));
+                own.marks.push_str(&axis.tick(record.at_ns, HEIGHT - 7.0..HEIGHT, "ends", &title));
             }
             _ => {}
         }
     }
-    watchers.values_mut().for_each(|watcher| watcher.go_on(axis.end_ns, &committed));
+    for watcher in watchers.values_mut() {
+        watcher.advance(axis.end_ns, &committed);
+    }
+
     let most = watchers.values().flat_map(|watcher| watcher.columns.values());
     let log = Log::over(most, 1.0, HEIGHT);
     let ticks = ticks(log, |ms| span((ms * 1e6).round() as i64));
+
     let rows = watchers.iter().map(|(id, watcher)| Row {
         name: format!("watcher {id}"),
         height: HEIGHT,
@@ -149,15 +158,16 @@ pub(super) fn watchers(history: &History, replay: &Replay<'_>, axis: Axis) -> Op
         ..Row::default()
     });
     let rows: Vec<Row> = rows.collect();
+
     let legend = vec![
-        ("ends".to_owned(), "its stream ends".to_owned()),
-        ("asks".to_owned(), "it asks a node".to_owned()),
+        LegendEntry::new("ends", "its stream ends"),
+        LegendEntry::new("asks", "it asks a node"),
     ];
     let note = "how long the newest committed revision has not reached it";
     (!rows.is_empty()).then_some(Lane { title: "Watchers behind", legend, note, rows })
 }
 
-/// By room and revision: when anybody is known to have had it first.
+/// For each room and revision, the earliest time at which anybody is known to have had it.
 type Committed = BTreeMap<String, BTreeMap<u64, i64>>;
 
 fn committed(history: &History, replay: &Replay<'_>) -> Committed {
@@ -169,11 +179,14 @@ fn committed(history: &History, replay: &Replay<'_>) -> Committed {
         });
         committed.insert(code.to_owned(), times.collect());
     }
+
+    // A client or a watcher may have seen a revision earlier than the log's record shows.
     let mut seen = |room: &str, revision: u64, at_ns: i64| {
         if let Some(known) = committed.get_mut(room).and_then(|room| room.get_mut(&revision)) {
             *known = at_ns.min(*known);
         }
     };
+
     let mut asked: BTreeMap<u64, &str> = BTreeMap::new();
     let mut watches: BTreeMap<u64, &str> = BTreeMap::new();
     for record in &history.records {
@@ -195,7 +208,8 @@ fn committed(history: &History, replay: &Replay<'_>) -> Committed {
             _ => {}
         }
     }
-    // Who has a revision has those before it.
+
+    // Having a revision implies having all earlier ones.
     for room in committed.values_mut() {
         let mut next_ns = i64::MAX;
         for at_ns in room.values_mut().rev() {
@@ -206,7 +220,7 @@ fn committed(history: &History, replay: &Replay<'_>) -> Committed {
     committed
 }
 
-/// The revision that a message takes a watcher to; 0: it can't be told.
+/// The revision that a message brings a watcher to, or 0 if it can't be decoded.
 fn revision(got: &Got) -> u64 {
     match got {
         Got::Snapshot(bytes) => {
@@ -224,7 +238,7 @@ fn revision(got: &Got) -> u64 {
 struct Watcher {
     columns: Columns,
     room: String,
-    has: u64,
+    revision: u64,
     begun_ns: i64,
     since_ns: i64,
     marks: String,
@@ -235,20 +249,22 @@ impl Watcher {
         Self {
             columns: Columns::new(axis),
             room: String::new(),
-            has: 0,
+            revision: 0,
             begun_ns: 0,
             since_ns: 0,
             marks: String::new(),
         }
     }
 
-    /// Up to now it had what it has.
-    fn go_on(&mut self, now_ns: i64, committed: &Committed) {
-        let next = committed.get(&self.room).and_then(|room| room.range(self.has + 1..).next());
-        let waits_ns = next.map_or(i64::MAX, |(_, at_ns)| self.begun_ns.max(*at_ns));
-        if waits_ns < now_ns {
-            let behind_ms = |at_ns: i64| (at_ns - waits_ns) as f64 * 1e-6;
-            self.columns.hold(self.since_ns.max(waits_ns), now_ns, behind_ms);
+    /// Records, from the last call until now, how long the watcher has waited for its next
+    /// revision.
+    fn advance(&mut self, now_ns: i64, committed: &Committed) {
+        let next =
+            committed.get(&self.room).and_then(|room| room.range(self.revision + 1..).next());
+        let waiting_since_ns = next.map_or(i64::MAX, |(_, at_ns)| self.begun_ns.max(*at_ns));
+        if waiting_since_ns < now_ns {
+            let behind_ms = |at_ns: i64| (at_ns - waiting_since_ns) as f64 * 1e-6;
+            self.columns.hold(self.since_ns.max(waiting_since_ns), now_ns, behind_ms);
         }
         self.since_ns = now_ns;
     }

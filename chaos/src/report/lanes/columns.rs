@@ -1,7 +1,5 @@
-//! A value along time, as one column each few pixels: a picture stays small however long the run
-//! was.
-
-use std::fmt::Write;
+//! A value over time, reduced to one column per few pixels, so that the picture stays small however
+//! long the run was.
 
 use super::{Axis, PLOT};
 use crate::report::text::number;
@@ -20,13 +18,14 @@ impl Columns {
         Self { axis, largest: vec![None; (PLOT / COLUMN).ceil() as usize] }
     }
 
-    /// The value was `value(t)` from one time to another; it never falls in between.
+    /// Records that the value was `value(t)` between two times. It must not decrease in between.
     pub(super) fn hold(&mut self, from_ns: i64, until_ns: i64, value: impl Fn(i64) -> f64) {
-        let (first, last) = (self.place(from_ns), self.place(until_ns));
-        for place in first..=last {
-            let end_ns = self.begin_ns(place + 1).min(until_ns);
+        let first = self.index(from_ns);
+        let last = self.index(until_ns);
+        for index in first..=last {
+            let end_ns = self.begin_ns(index + 1).min(until_ns);
             let value = value(end_ns);
-            let column = &mut self.largest[place];
+            let column = &mut self.largest[index];
             *column = Some(column.map_or(value, |known| known.max(value)));
         }
     }
@@ -36,37 +35,39 @@ impl Columns {
         self.largest.iter().flatten().copied()
     }
 
-    /// The area between the values and `base`, `y` down for each value.
+    /// An SVG path that fills the area between the values and `base`. `y` maps a value to its
+    /// position.
     pub(super) fn area(&self, base: f64, class: &str, y: impl Fn(f64) -> f64) -> String {
         let mut path = String::new();
         let mut height = None;
-        for (place, value) in self.largest.iter().enumerate() {
+        for (index, value) in self.largest.iter().enumerate() {
             let now = value.map(|value| number(y(value)));
             if now == height {
                 continue;
             }
-            let x = number(self.axis.ms(self.begin_ns(place)));
-            // Writing into a string never fails.
-            let _ = match (&height, &now) {
-                (None, Some(now)) => write!(path, "M{x} {base}V{now}"),
-                (Some(_), Some(now)) => write!(path, "H{x}V{now}"),
-                (Some(_), None) => write!(path, "H{x}V{base}Z"),
-                (None, None) => Ok(()),
-            };
+
+            let x = number(self.axis.ms(self.begin_ns(index)));
+            match (&height, &now) {
+                (None, Some(now)) => path.push_str(&format!("M{x} {base}V{now}")),
+                (Some(_), Some(now)) => path.push_str(&format!("H{x}V{now}")),
+                (Some(_), None) => path.push_str(&format!("H{x}V{base}Z")),
+                (None, None) => {}
+            }
             height = now;
         }
+
         if height.is_some() {
-            let _ = write!(path, "H{}V{base}Z", number(self.axis.ms(self.axis.end_ns)));
+            path.push_str(&format!("H{}V{base}Z", number(self.axis.ms(self.axis.end_ns))));
         }
         if path.is_empty() { path } else { format!("<path class=\"{class}\" d=\"{path}\"/>") }
     }
 
-    fn place(&self, at_ns: i64) -> usize {
+    fn index(&self, at_ns: i64) -> usize {
         ((self.axis.px(at_ns) / COLUMN).max(0.0) as usize).min(self.largest.len() - 1)
     }
 
-    fn begin_ns(&self, place: usize) -> i64 {
-        (place as f64 * COLUMN / PLOT * self.axis.end_ns as f64) as i64
+    fn begin_ns(&self, index: usize) -> i64 {
+        (index as f64 * COLUMN / PLOT * self.axis.end_ns as f64) as i64
     }
 }
 

@@ -4,18 +4,18 @@ use std::collections::BTreeMap;
 
 use jam_proto::wire::log::v1::log_entry::Op;
 
-use super::{Axis, Label, Lane, Row};
+use super::{Axis, Label, Lane, LegendEntry, Row};
 use crate::history::{History, Sound, Stretch, What};
 use crate::promises::replay::Replay;
 use crate::report::text::{moment, span};
 
 const HEIGHT: f64 = 22.0;
-/// The page's colours for songs; with more songs, each is used again.
+/// The number of song colours on the page. With more songs, they repeat.
 const COLOURS: usize = 6;
-/// A song that goes on this evenly goes on: less would be a jump, ns.
-const EVEN_NS: i64 = 1_000_000;
-/// What is between two songs for less than this is their seam, ns.
-const SEAM_NS: i64 = 15_000_000;
+/// Two stretches that meet within this tolerance are continuous; more is a jump.
+const CONTINUOUS_NS: i64 = 1_000_000;
+/// Anything between two songs that is no longer than this is just their boundary.
+const BOUNDARY_NS: i64 = 15_000_000;
 
 /// A row for each listener, a bar for each song.
 pub(super) fn lane(history: &History, replay: &Replay<'_>, axis: Axis) -> Option<Lane> {
@@ -29,11 +29,14 @@ pub(super) fn lane(history: &History, replay: &Replay<'_>, axis: Axis) -> Option
         }
         rows.push(row);
     }
-    let mut legend: Vec<(String, String)> = (songs.seen.iter().enumerate())
-        .take(COLOURS)
-        .map(|(at, track)| (format!("s{at}"), crate::report::explain::cut(&songs.name(track), 24)))
-        .collect();
-    legend.push(("noise".to_owned(), "something else".to_owned()));
+
+    let mut legend = Vec::new();
+    for (at, track) in songs.seen.iter().enumerate().take(COLOURS) {
+        let words = crate::report::explain::cut(&songs.name(track), 24);
+        legend.push(LegendEntry { class: format!("s{at}"), words });
+    }
+    legend.push(LegendEntry::new("noise", "something else"));
+
     (!rows.is_empty()).then_some(Lane {
         title: "Heard",
         legend,
@@ -50,13 +53,15 @@ struct Songs {
 
 impl Songs {
     fn colour(&mut self, track: &[u8]) -> usize {
-        let place = self.seen.iter().position(|seen| seen == track).unwrap_or_else(|| {
-            self.seen.push(track.to_vec());
-            self.seen.len() - 1
-        });
-        place % COLOURS
+        if let Some(index) = self.seen.iter().position(|seen| seen == track) {
+            return index % COLOURS;
+        }
+
+        self.seen.push(track.to_vec());
+        (self.seen.len() - 1) % COLOURS
     }
 
+    /// The song's title, with its id if the title is missing or ambiguous.
     fn name(&self, track: &[u8]) -> String {
         let id = || crate::history::Hex(track.to_vec()).short();
         match self.titles.get(track).map(String::as_str) {
@@ -77,7 +82,7 @@ fn titles(replay: &Replay<'_>) -> BTreeMap<Vec<u8>, String> {
     tracks.map(|track| (track.id.clone(), track.title.clone())).collect()
 }
 
-/// By listener, in order, what goes on evenly in one piece.
+/// Each listener's stretches in order, with continuous ones merged.
 fn stretches(history: &History) -> BTreeMap<&str, Vec<Stretch>> {
     let mut heard: BTreeMap<&str, Vec<Stretch>> = BTreeMap::new();
     for record in &history.records {
@@ -85,10 +90,11 @@ fn stretches(history: &History) -> BTreeMap<&str, Vec<Stretch>> {
             heard.entry(&stretch.listener).or_default().push(stretch.clone());
         }
     }
+
     for stretches in heard.values_mut() {
         stretches.sort_by_key(|stretch| stretch.from_ns);
         stretches.dedup_by(|next, before| {
-            let joins = goes_on(before, next);
+            let joins = is_continuous(before, next);
             if joins {
                 before.until_ns = next.until_ns;
                 if let (Sound::Song { until_ns, .. }, Sound::Song { until_ns: next_ns, .. }) =
@@ -103,33 +109,36 @@ fn stretches(history: &History) -> BTreeMap<&str, Vec<Stretch>> {
     heard
 }
 
-fn goes_on(before: &Stretch, next: &Stretch) -> bool {
-    let near = (next.from_ns - before.until_ns).abs() < EVEN_NS && before.life == next.life;
+fn is_continuous(before: &Stretch, next: &Stretch) -> bool {
+    let near = (next.from_ns - before.until_ns).abs() < CONTINUOUS_NS && before.life == next.life;
     near && match (&before.sound, &next.sound) {
         (Sound::Song { track, until_ns, .. }, Sound::Song { track: next_track, from_ns, .. }) => {
-            track == next_track && (from_ns - until_ns).abs() < EVEN_NS
+            track == next_track && (from_ns - until_ns).abs() < CONTINUOUS_NS
         }
         (one, other) => one == other,
     }
 }
 
 fn bar(stretch: &Stretch, songs: &mut Songs, axis: Axis, row: &mut Row) {
-    let (from_ns, until_ns) = (stretch.from_ns, stretch.until_ns);
+    let from_ns = stretch.from_ns;
+    let until_ns = stretch.until_ns;
     let lasted_ns = until_ns - from_ns;
     let when = format!("for {} from {}", span(lasted_ns), moment(from_ns));
-    let is_seen = |lasted_ns: i64| lasted_ns <= SEAM_NS || axis.px(lasted_ns) >= 2.0;
+    let is_seen = |lasted_ns: i64| lasted_ns <= BOUNDARY_NS || axis.px(lasted_ns) >= 2.0;
+
     let (class, title, y) = match &stretch.sound {
-        // Silence is nothing, save where it is too short to be seen and too long for a seam.
+        // Silence is left empty, unless it is too short to see and too long for a song boundary.
         Sound::Silence => {
             if !is_seen(lasted_ns) {
                 let title = format!("silence {when}");
-                row.shapes.push_str(&axis.tick(from_ns, (1.0, 21.0), "gap", &title));
+                row.shapes.push_str(&axis.tick(from_ns, 1.0..21.0, "gap", &title));
             }
             return;
         }
-        Sound::Other => ("noise".to_owned(), format!("something else {when}"), (2.0, 20.0)),
+        Sound::Other => ("noise".to_owned(), format!("something else {when}"), 2.0..20.0),
         Sound::Song { track, from_ns: at_ns, .. } => {
-            let (class, name) = (format!("s{}", songs.colour(&track.0)), songs.name(&track.0));
+            let class = format!("s{}", songs.colour(&track.0));
+            let name = songs.name(&track.0);
             let title = format!("{name} {when}, from {} of it on", moment(*at_ns));
             row.labels.push(Label {
                 from_ns,
@@ -139,17 +148,18 @@ fn bar(stretch: &Stretch, songs: &mut Songs, axis: Axis, row: &mut Row) {
                 text: crate::report::explain::cut(&name, 32),
                 class: "on-song",
             });
-            (class, title, (1.0, 21.0))
+            (class, title, 1.0..21.0)
         }
     };
+
     let is_song = matches!(stretch.sound, Sound::Song { .. });
     row.shapes.push_str(&axis.bar(from_ns, until_ns, y, &class, &title));
     if is_song {
-        // One song may follow itself.
-        row.shapes.push_str(&axis.tick(from_ns, (1.0, 21.0), "seam", &title));
+        // Marks the boundary, since a song may follow itself in the same colour.
+        row.shapes.push_str(&axis.tick(from_ns, 1.0..21.0, "seam", &title));
     }
-    // What is too short to be seen is seen all the same, but for what joins two songs.
+    // Other sound that is too short to see gets a mark, unless it is only a song boundary.
     if !is_song && !is_seen(lasted_ns) {
-        row.shapes.push_str(&axis.tick(from_ns, (1.0, 21.0), "gap", &title));
+        row.shapes.push_str(&axis.tick(from_ns, 1.0..21.0, "gap", &title));
     }
 }

@@ -1,72 +1,87 @@
 //! Which nodes ran, and which one led.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
-use super::{Axis, Label, Lane, Row};
+use super::{Axis, Label, Lane, LegendEntry, Row};
 use crate::history::{History, Stop, What};
 use crate::report::text::{moment, span};
 
 const HEIGHT: f64 = 24.0;
-/// Looks at a leader that are nearer than this belong together.
-const LOOKS_APART_NS: i64 = 600_000_000;
+/// Samples of a leader that are closer than this are drawn as one lease.
+const SAMPLES_APART_NS: i64 = 600_000_000;
 
-/// One row a node.
+/// One row per node.
 pub(super) fn lane(history: &History, axis: Axis) -> Option<Lane> {
     let mut rows: BTreeMap<u64, Row> = BTreeMap::new();
-    for (node, spans) in runs(history) {
+    for (node, runs) in runs(history) {
         let row = rows.entry(node).or_insert_with(|| row(node));
-        let is_gone = |run: &Run| matches!(run.ended, Some((_, Stop::Wiped)));
-        let gone = spans.iter().any(is_gone);
-        for (at, run) in spans.iter().enumerate() {
-            let until_ns = run.ended.as_ref().map_or(axis.end_ns, |(at_ns, _)| *at_ns);
-            let lasted = span(until_ns - run.from_ns);
-            let title = format!("node {node} runs for {lasted} from {}", moment(run.from_ns));
-            row.shapes.push_str(&axis.bar(run.from_ns, until_ns, (3.0, 21.0), "up", &title));
-            let Some((ended_ns, how)) = &run.ended else { continue };
-            let next_ns = spans.get(at + 1).map(|next| next.from_ns);
-            let (word, title) = words(how);
-            let title = format!("node {node}: {title} at {}", moment(*ended_ns));
-            if let Some(until_ns) = next_ns.or((!gone).then_some(axis.end_ns)) {
-                row.shapes.push_str(&axis.bar(*ended_ns, until_ns, (3.0, 21.0), "down", &title));
-            }
-            row.shapes.push_str(&axis.tick(*ended_ns, (2.0, 22.0), "ends", &title));
-            row.labels.push(Label {
-                from_ns: *ended_ns,
-                until_ns: next_ns.or(Some(axis.end_ns)),
-                before: false,
-                y: 16.0,
-                text: if gone && next_ns.is_none() { "disk lost" } else { word }.to_owned(),
-                class: "in soft",
-            });
-        }
+        draw_runs(node, &runs, axis, row);
     }
-    for led in led(history, axis) {
-        let row = rows.entry(led.node).or_insert_with(|| row(led.node));
-        let title =
-            format!("node {} leads in term {} from {}", led.node, led.term, moment(led.from_ns));
-        row.shapes.push_str(&axis.bar(led.from_ns, led.until_ns, (3.0, 21.0), "elected", &title));
-        for (from_ns, until_ns) in &led.lease {
-            let title = format!("{title}, with a live lease");
-            row.shapes.push_str(&axis.bar(*from_ns, *until_ns, (3.0, 21.0), "leads", &title));
-        }
-        row.labels.push(Label {
-            from_ns: led.from_ns,
-            until_ns: Some(led.until_ns),
-            before: false,
-            y: 16.0,
-            text: format!("leads, term {}", led.term),
-            class: "on",
-        });
+    for leadership in leaderships(history, axis) {
+        let row = rows.entry(leadership.node).or_insert_with(|| row(leadership.node));
+        draw_leadership(&leadership, axis, row);
     }
-    let legend = [
-        ("leads", "leads"),
-        ("elected", "elected, no live lease seen"),
-        ("up", "runs"),
-        ("down", "does not run"),
+
+    let legend = vec![
+        LegendEntry::new("leads", "leads"),
+        LegendEntry::new("elected", "elected, no live lease seen"),
+        LegendEntry::new("up", "runs"),
+        LegendEntry::new("down", "does not run"),
     ];
-    let legend = legend.map(|(class, words)| (class.to_owned(), words.to_owned())).into();
     let rows: Vec<Row> = rows.into_values().collect();
     (!rows.is_empty()).then_some(Lane { title: "Nodes", legend, note: "", rows })
+}
+
+/// Draws when a node was up and down, and how each of its processes ended.
+fn draw_runs(node: u64, runs: &[Run], axis: Axis, row: &mut Row) {
+    let is_wiped = runs.iter().any(|run| matches!(run.ended, Some(End { how: Stop::Wiped, .. })));
+    for (at, run) in runs.iter().enumerate() {
+        let until_ns = run.ended.as_ref().map_or(axis.end_ns, |end| end.at_ns);
+        let lasted = span(until_ns - run.from_ns);
+        let title = format!("node {node} runs for {lasted} from {}", moment(run.from_ns));
+        row.shapes.push_str(&axis.bar(run.from_ns, until_ns, 3.0..21.0, "up", &title));
+
+        let Some(end) = &run.ended else { continue };
+        let next_ns = runs.get(at + 1).map(|next| next.from_ns);
+        let down_until_ns = next_ns.unwrap_or(axis.end_ns);
+        let is_gone = is_wiped && next_ns.is_none();
+        let (word, title) = words(&end.how);
+        let title = format!("node {node}: {title} at {}", moment(end.at_ns));
+
+        if !is_gone {
+            row.shapes.push_str(&axis.bar(end.at_ns, down_until_ns, 3.0..21.0, "down", &title));
+        }
+        row.shapes.push_str(&axis.tick(end.at_ns, 2.0..22.0, "ends", &title));
+        row.labels.push(Label {
+            from_ns: end.at_ns,
+            until_ns: Some(down_until_ns),
+            before: false,
+            y: 16.0,
+            text: if is_gone { "disk lost" } else { word }.to_owned(),
+            class: "in soft",
+        });
+    }
+}
+
+fn draw_leadership(leadership: &Leadership, axis: Axis, row: &mut Row) {
+    let Leadership { node, term, from_ns, until_ns, .. } = *leadership;
+    let title = format!("node {node} leads in term {term} from {}", moment(from_ns));
+    row.shapes.push_str(&axis.bar(from_ns, until_ns, 3.0..21.0, "elected", &title));
+
+    for lease in &leadership.leases_ns {
+        let title = format!("{title}, with a live lease");
+        row.shapes.push_str(&axis.bar(lease.start, lease.end, 3.0..21.0, "leads", &title));
+    }
+
+    row.labels.push(Label {
+        from_ns,
+        until_ns: Some(until_ns),
+        before: false,
+        y: 16.0,
+        text: format!("leads, term {term}"),
+        class: "on",
+    });
 }
 
 fn row(node: u64) -> Row {
@@ -76,7 +91,13 @@ fn row(node: u64) -> Row {
 /// A process, from its start to its end.
 struct Run {
     from_ns: i64,
-    ended: Option<(i64, Stop)>,
+    ended: Option<End>,
+}
+
+/// When and how a process ended.
+struct End {
+    at_ns: i64,
+    how: Stop,
 }
 
 fn runs(history: &History) -> BTreeMap<u64, Vec<Run>> {
@@ -88,10 +109,10 @@ fn runs(history: &History) -> BTreeMap<u64, Vec<Run>> {
             }
             What::Stopped { node, how, .. } => {
                 let runs = runs.entry(*node).or_default();
-                let ended = Some((record.at_ns, how.clone()));
+                let ended = Some(End { at_ns: record.at_ns, how: how.clone() });
                 match runs.last_mut().filter(|run| run.ended.is_none()) {
                     Some(run) => run.ended = ended,
-                    // It failed before it could tell that it runs.
+                    // It failed before it could record its start.
                     None => runs.push(Run { from_ns: record.at_ns, ended }),
                 }
             }
@@ -101,6 +122,7 @@ fn runs(history: &History) -> BTreeMap<u64, Vec<Run>> {
     runs
 }
 
+/// A short label and a description of how a process ended.
 fn words(how: &Stop) -> (&'static str, String) {
     match how {
         Stop::Stop => ("stopped", "was told to stop".to_owned()),
@@ -111,45 +133,66 @@ fn words(how: &Stop) -> (&'static str, String) {
     }
 }
 
-/// A leader, for as long as nobody else is known to lead.
-struct Led {
+/// The period in which a node was the last known leader.
+struct Leadership {
     node: u64,
     term: u64,
     from_ns: i64,
+    /// [`ONGOING`] until its end is found.
     until_ns: i64,
-    /// When it said that it leads.
-    lease: Vec<(i64, i64)>,
+    /// The periods in which the node itself reported that it leads.
+    leases_ns: Vec<Range<i64>>,
 }
 
-fn led(history: &History, axis: Axis) -> Vec<Led> {
-    let mut all: Vec<Led> = Vec::new();
+const ONGOING: i64 = i64::MAX;
+
+fn leaderships(history: &History, axis: Axis) -> Vec<Leadership> {
+    let mut all: Vec<Leadership> = Vec::new();
     for record in &history.records {
+        let at_ns = record.at_ns;
         match &record.what {
             What::Leads { node, term, .. } => {
-                end(&mut all, |led| led.term < *term, record.at_ns);
-                let (from_ns, until_ns) = (record.at_ns, i64::MAX);
-                all.push(Led { node: *node, term: *term, from_ns, until_ns, lease: Vec::new() });
+                end_ongoing(&mut all, |leadership| leadership.term < *term, at_ns);
+                all.push(Leadership {
+                    node: *node,
+                    term: *term,
+                    from_ns: at_ns,
+                    until_ns: ONGOING,
+                    leases_ns: Vec::new(),
+                });
             }
-            What::Stopped { node, .. } => end(&mut all, |led| led.node == *node, record.at_ns),
-            What::Time(said) if said.leads => {
-                let leads = |led: &&mut Led| {
-                    (led.node, led.term) == (said.node, said.term) && led.until_ns == i64::MAX
+            What::Stopped { node, .. } => {
+                end_ongoing(&mut all, |leadership| leadership.node == *node, at_ns)
+            }
+            What::Time(sample) if sample.leads => {
+                let is_sampled = |leadership: &&mut Leadership| {
+                    leadership.node == sample.node
+                        && leadership.term == sample.term
+                        && leadership.until_ns == ONGOING
                 };
-                let Some(led) = all.iter_mut().rev().find(leads) else { continue };
-                match led.lease.last_mut().filter(|span| record.at_ns - span.1 < LOOKS_APART_NS) {
-                    Some(span) => span.1 = record.at_ns,
-                    None => led.lease.push((record.at_ns, record.at_ns)),
+                let Some(leadership) = all.iter_mut().rev().find(is_sampled) else { continue };
+
+                match leadership
+                    .leases_ns
+                    .last_mut()
+                    .filter(|lease| at_ns - lease.end < SAMPLES_APART_NS)
+                {
+                    Some(lease) => lease.end = at_ns,
+                    None => leadership.leases_ns.push(at_ns..at_ns),
                 }
             }
             _ => {}
         }
     }
-    end(&mut all, |_| true, axis.end_ns);
+
+    end_ongoing(&mut all, |_| true, axis.end_ns);
     all
 }
 
-fn end(all: &mut [Led], which: impl Fn(&Led) -> bool, at_ns: i64) {
-    all.iter_mut()
-        .filter(|led| led.until_ns == i64::MAX && which(led))
-        .for_each(|led| led.until_ns = at_ns);
+fn end_ongoing(all: &mut [Leadership], which: impl Fn(&Leadership) -> bool, at_ns: i64) {
+    for leadership in all {
+        if leadership.until_ns == ONGOING && which(leadership) {
+            leadership.until_ns = at_ns;
+        }
+    }
 }

@@ -3,7 +3,7 @@
 /// Labels along the time axis, at most.
 const TIMES_MAX: i64 = 16;
 
-/// Times that have a label: a round step apart.
+/// The times that get a label, which are a round step apart.
 pub(super) fn times(end_ns: i64) -> Vec<i64> {
     let step_ns = step_ns(end_ns);
     (0..=end_ns / step_ns).map(|step| step * step_ns).collect()
@@ -13,7 +13,7 @@ fn step_ns(end_ns: i64) -> i64 {
     let mut unit: i64 = 1_000;
     loop {
         for step_ns in [1, 2, 5].map(|share| share * unit) {
-            // Minutes have sixty seconds.
+            // From 20 s on, the steps are fractions or multiples of a minute.
             let step_ns = match step_ns {
                 20_000_000_000 => 15_000_000_000,
                 50_000_000_000 => 30_000_000_000,
@@ -52,7 +52,8 @@ pub(super) struct Log {
 }
 
 impl Log {
-    /// Over some values above 0, and over at least two powers of ten from `least` on.
+    /// A scale from `least` up to the largest of the positive `values`. It spans at least two
+    /// powers of ten.
     pub(super) fn over(values: impl Iterator<Item = f64>, least: f64, height: f64) -> Self {
         let high = values.fold(least, f64::max).log10().ceil();
         let low = least.log10().floor();
@@ -73,23 +74,23 @@ impl Log {
     }
 }
 
-/// A scale of both signs: even about 0, logarithmic outwards.
+/// A scale for both signs that is linear near 0 and logarithmic further out.
 #[derive(Clone, Copy)]
-pub(super) struct Both {
-    even: f64,
+pub(super) struct Symmetric {
+    linear: f64,
     high: f64,
     height: f64,
 }
 
-impl Both {
-    /// Up to `high`, even up to `even`.
-    pub(super) fn new(even: f64, high: f64, height: f64) -> Self {
-        Self { even, high: high.max(10.0 * even), height }
+impl Symmetric {
+    /// A scale up to `high` that is about linear up to `linear`.
+    pub(super) fn new(linear: f64, high: f64, height: f64) -> Self {
+        Self { linear, high: high.max(10.0 * linear), height }
     }
 
     pub(super) fn y(self, value: f64) -> f64 {
-        let reach = (self.high / self.even).asinh();
-        let share = ((value / self.even).asinh() / reach).clamp(-1.0, 1.0);
+        let reach = (self.high / self.linear).asinh();
+        let share = ((value / self.linear).asinh() / reach).clamp(-1.0, 1.0);
         self.height * (1.0 - share) / 2.0
     }
 }
@@ -115,8 +116,8 @@ mod tests {
         let log = Log::over([3.0, 250.0].into_iter(), 1.0, 90.0);
         assert_eq!([log.y(0.001), log.y(1.0), log.y(1000.0), log.y(1e9)], [90.0, 90.0, 0.0, 0.0]);
         assert_eq!(log.ticks().count(), 4);
-        let both = Both::new(10.0, 1e4, 60.0);
-        assert_eq!([both.y(0.0), both.y(1e4), both.y(-1e9)], [30.0, 0.0, 60.0]);
-        assert!(both.y(5.0) < both.y(-5.0));
+        let symmetric = Symmetric::new(10.0, 1e4, 60.0);
+        assert_eq!([symmetric.y(0.0), symmetric.y(1e4), symmetric.y(-1e9)], [30.0, 0.0, 60.0]);
+        assert!(symmetric.y(5.0) < symmetric.y(-5.0));
     }
 }
