@@ -14,7 +14,8 @@ use crate::live::command::{self, Check, Doctor, Replay, Run};
 use crate::live::selftest::Selftest;
 use crate::sim::command::Sim;
 
-/// Exit codes, after Jepsen's.
+/// Exit codes, which follow Jepsen's.
+const SUCCESS: u8 = 0;
 const USAGE: u8 = 254;
 const HARNESS: u8 = 255;
 
@@ -82,8 +83,8 @@ enum Command {
     Bench(AnyBench),
 }
 
-/// The `jam-chaos` command: reads the command line, does what it says, and returns the exit code.
-/// `commit`: what it was built from.
+/// The `jam-chaos` command: parses the command line, runs the command, and returns the exit code.
+/// `commit` is the commit that the program was built from.
 pub fn run(commit: Option<&'static str>) -> ExitCode {
     let program = Program {
         name: "jam-chaos",
@@ -96,6 +97,7 @@ pub fn run(commit: Option<&'static str>) -> ExitCode {
         Ok(cli) => cli,
         Err(code) => return code,
     };
+
     let output = Output::new(cli.json);
     match cli.command.run(output) {
         Ok(code) => ExitCode::from(code),
@@ -112,7 +114,7 @@ impl Command {
         match self {
             Self::List => {
                 command::list(output);
-                Ok(0)
+                Ok(SUCCESS)
             }
             Self::Run(run) => run.run(output),
             Self::Replay(replay) => replay.run(output),
@@ -123,8 +125,8 @@ impl Command {
             Self::Doctor(doctor) => doctor.run(output),
             Self::Sound(sound) => sound.run(),
             Self::Sim(sim) => sim.run(output),
-            Self::Attack(attacker) => attacker.run().map(|()| 0),
-            Self::Bench(bench) => bench.run(output).map(|()| 0),
+            Self::Attack(attacker) => attacker.run().map(|()| SUCCESS),
+            Self::Bench(bench) => bench.run(output).map(|()| SUCCESS),
         }
     }
 }

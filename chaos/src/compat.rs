@@ -1,4 +1,4 @@
-//! The paths that released programs and log filters know. New code uses the layers.
+//! Module paths that released programs and log filters still use. New code imports from the layers.
 
 #[doc(hidden)]
 pub use crate::harness::attack;
@@ -31,7 +31,7 @@ pub use crate::sound::coded_pcm;
 #[doc(hidden)]
 pub use crate::sound::tagged;
 
-/// Each released log target, and the module that logs in its place.
+/// Each released log target, and the module that has replaced it.
 #[doc(hidden)]
 pub(crate) const MOVED_LOG_TARGETS: &[(&str, &str)] = &[
     ("jam_chaos::alignment", "jam_chaos::sound::alignment"),

@@ -1,4 +1,5 @@
-//! Breaks real Jam clusters and judges, from the sound itself, whether the promises held.
+//! Injects faults into real Jam clusters and checks, from the recorded sound, whether the promises
+//! held.
 //!
 //! # Layers
 //!

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use jam_chaos::sim::entropy;
 
 fn main() -> ExitCode {
-    // Before anything else draws a number.
+    // This must run before anything else draws a random number.
     entropy::begin_as_told();
     jam_chaos::cli::run(option_env!("JAM_COMMIT"))
 }

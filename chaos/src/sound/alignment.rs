@@ -1,4 +1,4 @@
-//! The ear of [`jam_ear`], and what it heard as histories tell it.
+//! Re-exports the sound analysis of [`jam_ear`], and converts its results to history records.
 
 mod stretches;
 

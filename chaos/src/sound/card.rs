@@ -18,7 +18,7 @@ pub enum Card {
     Alsa {
         /// The plugin.
         library: PathBuf,
-        /// By how much its clock is fast.
+        /// How fast its clock runs, in parts per million above nominal.
         ppm: i32,
     },
 }
@@ -35,13 +35,14 @@ pub struct Steps {
 }
 
 impl Card {
-    /// Has a `jam join`, or by ALSA any program, play on it, and record to files that are named
-    /// after `wav`.
+    /// Configures `join` to play on this card, and to record to files named after `wav`. The
+    /// virtual card needs a `jam join`; the ALSA card works with any program.
     pub fn plug_into(&self, join: &mut Command, wav: &Path) -> anyhow::Result<()> {
         match self {
             Self::Virtual => join.arg(format!("--output=virtual:wav={}", wav.display())),
             Self::Alsa { library, ppm } => {
-                let (library, file) = (library.canonicalize()?, wav.with_extension(""));
+                let library = library.canonicalize()?;
+                let file = wav.with_extension("");
                 let settings = format!(
                     "</usr/share/alsa/alsa.conf>\npcm_type.rig {{ lib {library:?} }}\npcm.!default {{ type rig file {file:?} ppm {ppm} }}\n"
                 );
@@ -61,6 +62,7 @@ impl Card {
     ) -> anyhow::Result<()> {
         let Self::Alsa { library, .. } = self else { bail!("only an ALSA card moves in steps") };
         self.plug_into(join, wav)?;
+
         let Steps { step_us, jitter_us, delay_runs_on } = steps;
         writeln!(
             fs::File::options().append(true).open(wav.with_extension("conf"))?,
@@ -71,35 +73,39 @@ impl Card {
         Ok(())
     }
 
-    /// What it has played.
+    /// Reads what the card has played.
     pub fn recording(&self, wav: &Path) -> anyhow::Result<Recording> {
         if matches!(self, Self::Virtual) {
             return Ok(Recording::open(wav)?);
         }
+
         let bytes = fs::read(wav.with_extension("s16"))?;
         let frames = bytes.as_chunks().0;
         let starts = starts(wav)?;
         let first = starts.first().context("it played nothing")?;
+
         let ends = starts.iter().skip(1).map(|next| next.frame).chain([frames.len()]);
         let mut samples = Vec::with_capacity(frames.len());
         for (start, end) in starts.iter().zip(ends) {
-            // While it had run dry it was silent.
+            // Fills the time of an underrun with silence.
             samples.resize(((start.at_ns - first.at_ns) as f64 * first.rate / 1e9) as usize, 0.0);
             let played = frames.get(start.frame..end).context("its index is of other sound")?;
             samples.extend(played.iter().map(|frame| f32::from(i16::from_le_bytes(*frame))));
         }
+
         if starts.len() > 1 {
             eprintln!("the card of {} ran dry {} times", wav.display(), starts.len() - 1);
         }
+
         let last = samples.len().max(1) as u64;
         let last_ns = first.at_ns + (last as f64 * 1e9 / first.rate) as u64;
         let index = vec![(0, first.at_ns), (last, last_ns)];
-        // What the card claims, whatever its clock does.
+        // The rate that the card claims, without its drift.
         let nominal_rate = (first.rate / 100.0).round() as u32 * 100;
         Ok(Recording::from_parts(nominal_rate, samples, index))
     }
 
-    /// When an ALSA plugin went on after it had run dry: nanoseconds of CLOCK_MONOTONIC.
+    /// The times at which an ALSA plugin resumed after an underrun, in ns of CLOCK_MONOTONIC.
     pub fn underruns(wav: &Path) -> anyhow::Result<Vec<i64>> {
         Ok(starts(wav)?.iter().skip(1).map(|start| start.at_ns as i64).collect())
     }
@@ -114,7 +120,7 @@ fn starts(wav: &Path) -> anyhow::Result<Vec<Start>> {
 struct Start {
     at_ns: u64,
     rate: f64,
-    /// Of its file.
+    /// The position in the plugin's sound file.
     frame: usize,
 }
 
