@@ -5,17 +5,17 @@
 //!  clients ─▶ server ─▶ api ─▶ forward ─▶ shard ─▶ raft ─▶ the log of every node
 //!                        │                             │
 //!                        │        watch ◀── each event as it is applied
-//!                        ├─▶ web         the page, and what it talks to
-//!                        ├─▶ time        shared time, as the leader has it
-//!                        └─▶ segments ◀─ blobs ◀─ media        songs: stored, checked, cut into pieces
+//!                        ├─▶ web         the web app and its API
+//!                        ├─▶ time        shared time, which follows the leader
+//!                        └─▶ segments ◀─ blobs ◀─ media    songs: stored, checked, segmented
 //! ```
 //!
 //! [`node`] wires these parts together, and is the only module that knows all of them. What a
 //! command or an event *means* is not in here: `jam_proto` validates and applies them, on nodes and
 //! clients alike.
 //!
-//! The binary `jamd` reads its flags and calls [`node::run`], and so does a simulation, with a
-//! [`World`](jam_world::World) that it makes up:
+//! The binary `jamd` reads its flags and calls [`node::run`]. A simulation does the same with a
+//! simulated [`World`](jam_world::World):
 //!
 //! ```
 //! use clap::Parser;

@@ -1,7 +1,7 @@
 //! One node: the only place that knows all the parts, and wires them together.
 //!
-//! It opens the data folder and its clock, serves its peers (that is how a cluster forms), joins
-//! or founds the cluster, and then serves everybody.
+//! It opens the data folder and its clock, serves its peers so that a cluster can form, joins or
+//! founds the cluster, and then serves clients.
 
 mod acme;
 mod applied;
@@ -43,14 +43,14 @@ use tokio::task::{JoinError, JoinSet};
 use self::managed::ManagedNode;
 use self::parts::Parts;
 use crate::node::observer::NodeObserver;
-use crate::node::ports::Doors;
+use crate::node::ports::Ports;
 use crate::node::routing::Served;
 
-/// What is under way when the node stops gets this long to end.
+/// How long requests in flight get to finish when the node stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// Runs a node on a machine until `stop`, or until it can't go on: then the error says why.
-/// `lost_lines` counts what of its log could not be written.
+/// Runs a node until `stop` resolves, or until it fails. `lost_lines` counts the log lines that
+/// could not be written.
 ///
 /// Both futures are boxed, so that all that a node awaits (most of openraft and tonic) is compiled
 /// with this crate, and not again with each one that runs a node.
@@ -73,8 +73,10 @@ pub fn run_with_reload(
     hangups: Option<Signal>,
     stop: BoxFuture<'static, ()>,
 ) -> BoxFuture<'static, anyhow::Result<()>> {
-    let (machine, data) = (world.clone(), startup.config.data.clone());
+    let machine = world.clone();
+    let data = startup.config.data.clone();
     let is_managed = startup.managed.is_some();
+
     let ended = run_until(startup, world, observer, lost_lines, hangups, stop)
         .map_err(move |error| if is_managed { managed::advise(error) } else { error });
     let advised = ended.map_err(move |error| match space::advice_if_full(&machine, &data) {
@@ -93,17 +95,23 @@ async fn set_up(
         Some(settings) => Some(ManagedNode::prepare(world, settings, &mut startup.config).await?),
         None => None,
     };
-    startup.domain.iter().try_for_each(|domain| acme::ensure_certificate(world, domain))?;
+
+    if let Some(domain) = &startup.domain {
+        acme::ensure_certificate(world, domain)?;
+    }
     let certificates = Certificates::open(world, &startup.config)?;
-    managed.iter().try_for_each(|node| node.accept_enrollments(&certificates))?;
+    if let Some(node) = &managed {
+        node.accept_enrollments(&certificates)?;
+    }
+
     Ok((managed, Arc::new(certificates)))
 }
 
-/// Such as `node 2 (bob)`.
-fn label(place: u64, managed: Option<&ManagedNode>) -> String {
+/// The node's name in messages, such as `node 2 (bob)`.
+fn label(node_id: u64, managed: Option<&ManagedNode>) -> String {
     match managed.map(|node| node.machine().name).filter(|name| !name.is_empty()) {
-        Some(name) => format!("node {place} ({name})"),
-        None => format!("node {place}"),
+        Some(name) => format!("node {node_id} ({name})"),
+        None => format!("node {node_id}"),
     }
 }
 
@@ -118,78 +126,100 @@ async fn run_until(
     let (managed, certificates) = set_up(&world, &mut startup).await?;
     let Startup { config, exceptions, .. } = &startup;
     let credential = credential(config)?;
-    let _reloading = hangups.map(|it| certificates.clone().reload_on(it, world.clone()));
+    let _reloading = hangups.map(|signal| certificates.clone().reload_on(signal, world.clone()));
     // This encrypts the connections to other nodes. The fetcher has its own TLS.
     let world = certificates.apply_to(world);
+
     let (mut local, clock_saver) = tokio::select! {
         biased;
         opened = folder::open(&world, group_config(config, credential.clone()), exceptions.legacy) => opened?,
         () = &mut stop => return Ok(()),
     };
-    (local.is_managed, local.expects_edge) = (managed.is_some(), startup.expects_edge);
-    let (advertised, local) = (local.advertised.clone(), Arc::new(local));
+    local.is_managed = managed.is_some();
+    local.expects_edge = startup.expects_edge;
+    let advertised = local.advertised.clone();
+    let local = Arc::new(local);
+
     let (stopping, stops) = watch::channel(false);
     let served = Served::default();
     let lines = Arc::<Lines>::default();
-    let mut doors =
-        Doors::open(&world, &startup, &local, &served, &lines, &certificates, &stops).await?;
+    let mut ports =
+        Ports::open(&world, &startup, &local, &served, &lines, &certificates, &stops).await?;
     log_start(config);
     let _acme = acme::start(&world, startup.domain.clone(), &certificates);
 
     let mut parts = Parts::new(config, credential, world, observer, clock_saver, lines, stops);
-    (parts.lost_lines, parts.certificates) = (lost_lines, certificates);
-    (parts.is_founder, parts.is_legacy) = (local.may_found(), exceptions.is_legacy());
-    parts.watchers_max = parts.watchers_max.max(startup.max_connections);
-    parts.songs_cache_bytes = startup.songs_cache_mb.saturating_mul(1_000_000);
-    parts.fits_packs_to_disk = startup.fits_packs_to_disk;
-    parts.given_store.clone_from(&startup.songs_store);
-    parts.eager_renditions = startup.eager_renditions;
-    let fetcher = jam_fetch::Fetcher::new(&parts.world, &startup.allow_fetch);
-    parts.fetcher = fetcher.on_machine(&label(config.place, managed.as_ref()));
-    parts.music.clone_from(&startup.music);
-    parts.oidc.clone_from(&startup.oidc);
-    let runtime = doors.runtime();
+    parts.lost_lines = lost_lines;
+    parts.certificates = certificates;
+    parts.is_founder = local.may_found();
+    apply_startup(&mut parts, &startup, managed.as_ref());
+
+    let runtime = ports.runtime();
     let group = tokio::select! {
         started = parts.start(&runtime, local) => started?,
         () = &mut stop => return Ok(()),
-        closed = doors.closed() => return Err(closed),
+        closed = ports.closed() => return Err(closed),
     };
-    let (node, cluster) = (group.status().id, group.cluster_id());
+    let node = group.status().id;
+    let cluster = group.cluster_id();
     tracing::info!(node = config.place, raft_id = node, %cluster, "this node belongs to a cluster");
-    // An empty folder may also take the place of a lost one.
+    // An empty folder may also replace a lost one, and is then no founder.
     parts.is_founder &= node == config.place;
+
     let mut tasks = JoinSet::new();
     if let Some(node) = managed {
-        (parts.setup, parts.machine) = (node.setup.clone(), Some(node.machine()));
+        parts.setup = node.setup.clone();
+        parts.machine = Some(node.machine());
         tasks.spawn(node.probe_for_split(group.clone()));
         tasks.spawn(node.run(group.clone(), parts.certificates.clone(), advertised));
     }
+
     let mirror = tokio::select! {
         claimed = parts.mirror(&group) => claimed?,
         () = &mut stop => return Ok(()),
     };
-    parts.open(&group, (&mut tasks, &runtime), &served, mirror)?;
+    parts.open(&group, &mut tasks, &runtime, &served, mirror)?;
 
     let ended = tokio::select! {
         () = &mut stop => Ok(()),
         reason = group.failed() => Err(anyhow!(reason)),
-        closed = doors.closed() => Err(closed),
+        closed = ports.closed() => Err(closed),
         Some(task) = tasks.join_next() => Err(why_ended(&group, task)),
     };
+
     tracing::info!("stopping");
     if let (Ok(()), Some(failover)) = (&ended, parts.failover.get()) {
         failover.before_exit().await;
     }
-    // First another node leads, then clients are sent there, and then what is under way may end.
+
+    // First hand over the leadership, then redirect the clients, and then let requests in flight
+    // finish.
     group.hand_over().await;
     stopping.send_replace(true);
-    doors.drain(DRAIN_TIMEOUT).await;
+    ports.drain(DRAIN_TIMEOUT).await;
     tasks.shutdown().await;
     group.shutdown().await;
     if let Err(error) = parts.clock_saver.save_synced() {
         tracing::warn!(%error, "could not save the clock");
     }
     ended
+}
+
+/// Applies the settings that are in [`Startup`] but not in [`Config`].
+fn apply_startup(parts: &mut Parts, startup: &Startup, managed: Option<&ManagedNode>) {
+    const BYTES_PER_MB: u64 = 1_000_000;
+
+    parts.is_legacy = startup.exceptions.is_legacy();
+    parts.watchers_max = parts.watchers_max.max(startup.max_connections);
+    parts.songs_cache_bytes = startup.songs_cache_mb.saturating_mul(BYTES_PER_MB);
+    parts.fits_packs_to_disk = startup.fits_packs_to_disk;
+    parts.given_store.clone_from(&startup.songs_store);
+    parts.eager_renditions = startup.eager_renditions;
+
+    let fetcher = jam_fetch::Fetcher::new(&parts.world, &startup.allow_fetch);
+    parts.fetcher = fetcher.on_machine(&label(startup.config.place, managed));
+    parts.music.clone_from(&startup.music);
+    parts.oidc.clone_from(&startup.oidc);
 }
 
 /// Reads the credential and the certificates as a start would, and changes nothing.
@@ -211,7 +241,7 @@ fn log_start(config: &Config) {
     );
 }
 
-/// Why a task ended that runs as long as its node does.
+/// Explains the end of a task that should have run as long as the node.
 fn why_ended(group: &Group, task: Result<(), JoinError>) -> anyhow::Error {
     match (group.failure(), task) {
         // A node's tasks end with Raft.
@@ -221,7 +251,7 @@ fn why_ended(group: &Group, task: Result<(), JoinError>) -> anyhow::Error {
     }
 }
 
-/// Returns when the process is told to end.
+/// Returns when the process receives a termination signal or an interrupt.
 pub async fn terminated() {
     match (terminations(), interrupts()) {
         (Ok(mut terminate), Ok(mut interrupt)) => {

@@ -37,14 +37,18 @@ pub(super) fn ensure_certificate(world: &World, domain: &Domain) -> anyhow::Resu
     if current(world, domain).is_some() {
         return Ok(());
     }
-    let (mut wanted, key) = (CertificateParams::new([domain.name.clone()])?, KeyPair::generate()?);
+
+    let mut wanted = CertificateParams::new([domain.name.clone()])?;
+    let key = KeyPair::generate()?;
     // Most of its lifetime has passed, so it is due for renewal and `jam cluster check` reports it.
     wanted.not_before = SystemTime::UNIX_EPOCH.into();
     wanted.not_after = (world.clock.wall() + PLACEHOLDER_LIFETIME).into();
+
     let pem = wanted.self_signed(&key)?.pem() + &key.serialize_pem();
     Ok(save(world.disk.as_ref(), &domain.identity, pem.as_bytes())?)
 }
 
+/// The saved certificate, or `None` if it is missing, damaged or not valid now.
 fn current(world: &World, domain: &Domain) -> Option<Contents> {
     let pem = world.disk.read(&domain.identity).ok()?;
     Some(Pair::parse(&pem, &pem, world.clock.wall()).ok()?.contents)
@@ -52,9 +56,11 @@ fn current(world: &World, domain: &Domain) -> Option<Contents> {
 
 /// The time until two thirds of the certificate's lifetime have passed. `None`: renewal is due.
 async fn until_renewal(world: &World, domain: &Domain) -> Option<Duration> {
-    let (machine, domain) = (world.clone(), domain.clone());
-    let Contents { begins_unix, expires_unix, .. } =
-        world.blocking(move || current(&machine, &domain)).await.ok()??;
+    let machine = world.clone();
+    let domain = domain.clone();
+    let contents = world.blocking(move || current(&machine, &domain)).await;
+    let Contents { begins_unix, expires_unix, .. } = contents.ok()??;
+
     let secs = expires_unix - (expires_unix - begins_unix) / 3 - world.clock.unix_secs();
     (secs > 0).then(|| Duration::from_secs(secs.unsigned_abs()))
 }
@@ -65,7 +71,11 @@ pub(super) fn start(
     domain: Option<Domain>,
     certificates: &Arc<Certificates>,
 ) -> JoinSet<()> {
-    JoinSet::from_iter(domain.map(|it| keep_certified(world.clone(), it, certificates.clone())))
+    let mut tasks = JoinSet::new();
+    if let Some(domain) = domain {
+        tasks.spawn(keep_certified(world.clone(), domain, certificates.clone()));
+    }
+    tasks
 }
 
 async fn keep_certified(world: World, domain: Domain, certificates: Arc<Certificates>) {
@@ -76,6 +86,7 @@ async fn keep_certified(world: World, domain: Domain, certificates: Arc<Certific
             retry = RETRY_FIRST;
             sleep(wait.min(WAIT_MAX)).await;
         }
+
         let obtained = timeout(ORDER_TIMEOUT, obtain(&world, &domain, &acceptor)).await;
         acceptor.set_alternative(None);
         certificates.reload(&world).await;
@@ -88,7 +99,9 @@ async fn keep_certified(world: World, domain: Domain, certificates: Arc<Certific
                 "can't obtain a certificate; check that the name points to this machine, and that its port 443 leads to --listen"
             ),
         }
-        // Also after a success: by a wrong clock, every new certificate is due at once.
+
+        // This also applies after a success: with a wrong clock, every new certificate is due at
+        // once.
         if until_renewal(&world, &domain).await.is_none() {
             sleep(retry).await;
             retry = (retry * 2).min(WAIT_MAX);
@@ -98,6 +111,7 @@ async fn keep_certified(world: World, domain: Domain, certificates: Arc<Certific
 
 async fn obtain(world: &World, domain: &Domain, acceptor: &Acceptor) -> anyhow::Result<()> {
     let mut order = new_order(world, domain).await?;
+
     let mut authorizations = order.authorizations();
     while let Some(mut authorization) = authorizations.next().await.transpose()? {
         if authorization.status != AuthorizationStatus::Valid {
@@ -110,14 +124,20 @@ async fn obtain(world: &World, domain: &Domain, acceptor: &Acceptor) -> anyhow::
             challenge.set_ready().await?;
         }
     }
+
     let polling = RetryPolicy::new().timeout(ORDER_TIMEOUT / 2);
     if order.poll_ready(&polling).await? != OrderStatus::Ready {
-        bail!("the validation failed: {}", failure(&mut order).await.unwrap_or_default());
+        let reason = failure(&mut order).await.unwrap_or_default();
+        bail!("the validation failed: {reason}");
     }
+
     let key = order.finalize().await?;
-    let pem = format!("{}\n{key}", order.poll_certificate(&polling).await?);
+    let chain = order.poll_certificate(&polling).await?;
+    let pem = format!("{chain}\n{key}");
     Pair::parse(pem.as_bytes(), pem.as_bytes(), world.clock.wall())?;
-    let (disk, path) = (world.disk.clone(), domain.identity.clone());
+
+    let disk = world.disk.clone();
+    let path = domain.identity.clone();
     Ok(world.try_blocking(move || save(disk.as_ref(), &path, pem.as_bytes())).await?)
 }
 
@@ -141,6 +161,7 @@ async fn new_order(world: &World, domain: &Domain) -> anyhow::Result<Order> {
             order => return Ok(order?),
         }
     }
+
     let account = create_account(world, domain).await.with_context(unusable)?;
     Ok(account.new_order(&NewOrder::new(&names)).await?)
 }
@@ -148,7 +169,7 @@ async fn new_order(world: &World, domain: &Domain) -> anyhow::Result<Order> {
 /// RFC 8555, 6.7 and 7.3.6.
 fn is_account_gone(problem: &Problem) -> bool {
     let kind =
-        problem.r#type.as_deref().and_then(|it| it.strip_prefix("urn:ietf:params:acme:error:"));
+        problem.r#type.as_deref().and_then(|urn| urn.strip_prefix("urn:ietf:params:acme:error:"));
     matches!(kind, Some("accountDoesNotExist" | "unauthorized"))
 }
 
@@ -161,32 +182,41 @@ fn account_builder(domain: &Domain) -> anyhow::Result<AccountBuilder> {
 }
 
 async fn saved_account(world: &World, domain: &Domain) -> anyhow::Result<Option<Account>> {
-    let (disk, path) = (world.disk.clone(), domain.account.clone());
+    let disk = world.disk.clone();
+    let path = domain.account.clone();
     let Some(saved) = world.try_blocking(move || load(disk.as_ref(), &path)).await? else {
         return Ok(None);
     };
-    Ok(Some(account_builder(domain)?.from_credentials(saved).await?))
+
+    let account = account_builder(domain)?.from_credentials(saved).await?;
+    Ok(Some(account))
 }
 
 async fn create_account(world: &World, domain: &Domain) -> anyhow::Result<Account> {
     let builder = account_builder(domain)?;
+
     let wanted =
         NewAccount { contact: &[], terms_of_service_agreed: true, only_return_existing: false };
     let (account, credentials) = builder.create(&wanted, domain.directory.clone(), None).await?;
-    let (disk, path) = (world.disk.clone(), domain.account.clone());
+
+    let disk = world.disk.clone();
+    let path = domain.account.clone();
     world.try_blocking(move || save_json(disk.as_ref(), &path, &credentials)).await?;
     Ok(account)
 }
 
 fn challenge_config(name: &str, digest: &[u8]) -> anyhow::Result<ServerConfig> {
-    let (mut wanted, key) = (CertificateParams::new([name.to_owned()])?, KeyPair::generate()?);
+    let mut wanted = CertificateParams::new([name.to_owned()])?;
+    let key = KeyPair::generate()?;
     wanted.custom_extensions = vec![CustomExtension::new_acme_identifier(digest)];
     let chain = vec![wanted.self_signed(&key)?.der().clone()];
+
     let key = provider()
         .key_provider
         .load_private_key(PrivateKeyDer::Pkcs8(key.serialize_der().into()))?;
     // `with_single_cert` would parse the certificate, and reject its critical extension.
     let resolver = Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, key)));
+
     let builder =
         ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions()?;
     let mut config = builder.with_no_client_auth().with_cert_resolver(resolver);

@@ -16,12 +16,12 @@ use jam_songs::blobs::Blobs;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// Hears what is applied, for those who watch, for the songs and for the clock.
+/// Passes applied entries on to the watchers, the song store and the clock.
 pub struct Applied {
     clock: Arc<NodeClock>,
     hub: Arc<WatchHub>,
-    songs: OnceLock<(Group, Arc<Blobs>)>,
-    /// Of `--record`, or of a simulation.
+    songs: OnceLock<Songs>,
+    /// The observer of `--record`, or of a simulation.
     observer: Arc<dyn ApplyObserver>,
     metrics: Arc<Metrics>,
     speakers: watch::Sender<u64>,
@@ -30,8 +30,15 @@ pub struct Applied {
     erasure: Arc<Erasure>,
 }
 
+/// The parts that exist only once the node has joined its group.
+struct Songs {
+    group: Group,
+    blobs: Arc<Blobs>,
+}
+
 impl Applied {
-    /// Before there is a group: what it applies while it starts is made good by [`Self::connect`].
+    /// This is created before the group. [`Self::connect`] catches up on the entries that the group
+    /// applies while it starts.
     pub fn new(
         clock: Arc<NodeClock>,
         hub: Arc<WatchHub>,
@@ -52,15 +59,16 @@ impl Applied {
         }
     }
 
-    /// Tells the songs what is committed, from here on and until here.
+    /// Connects the song store, and passes it all songs that are committed already.
     pub fn connect(&self, group: &Group, blobs: &Arc<Blobs>) {
         self.hub.trace_as(group.status().id);
-        // Called once, by the node. In this order, nothing is missed; what comes twice does no
-        // harm.
-        let _ = self.songs.set((group.clone(), blobs.clone()));
+
+        // The node calls this once, so the cell is empty. Setting it before the read misses no
+        // song, and a duplicate does no harm.
+        let _ = self.songs.set(Songs { group: group.clone(), blobs: blobs.clone() });
         group.read(|shard| {
             blobs.follow(shard);
-            shard.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes));
+            want_every_blob(blobs, shard);
         });
     }
 
@@ -74,7 +82,7 @@ impl Applied {
         self.playlists.subscribe()
     }
 
-    /// Knows of every removal since the node's start.
+    /// Has seen every removal since the node started.
     pub(super) fn erasure(&self) -> Arc<Erasure> {
         self.erasure.clone()
     }
@@ -82,11 +90,12 @@ impl Applied {
     /// A room that never has a listener is paused like one whose listeners have left. A new leader
     /// looks at all rooms by itself.
     fn start_idle_times(&self, entry: &AppliedEntry<'_>) {
-        let starts = |it: &Event| match &it.kind {
+        let starts = |event: &Event| match &event.kind {
             // The requests that interrupt a station are no sign of listeners.
             EventKind::LiveChanged { live, .. } => live.hold.is_none(),
             kind => matches!(kind, EventKind::Played | EventKind::Jumped { .. }),
         };
+
         for (code, events) in entry.events.iter() {
             if events.iter().any(starts) && self.clock.leads_in().is_some() {
                 self.presence.expect_listeners(code, Instant::now());
@@ -97,19 +106,26 @@ impl Applied {
     fn announce_revisions(&self, state: &Shard) {
         let revision = state.playlists().revision();
         self.playlists.send_if_modified(|known| std::mem::replace(known, revision) != revision);
+
         let revision = state.speakers().revision();
         self.speakers.send_if_modified(|known| std::mem::replace(known, revision) != revision);
     }
 
-    /// The log index of the state here, if all its essential songs are here: only then may this
-    /// node vote.
+    /// The log index of the local state, if this node has all essential songs of that state. Only
+    /// then may it vote.
     pub fn holds_songs(self: &Arc<Self>) -> BoxFuture<'static, Option<u64>> {
         let applied = Arc::clone(self);
         Box::pin(async move {
-            let (group, blobs) = applied.songs.get()?;
+            let Songs { group, blobs } = applied.songs.get()?;
             let (index, state) = group.read_at(|index, shard| (index, shard.clone()));
             (blobs.lacking_essential(&state).files == 0).then_some(index)
         })
+    }
+}
+
+fn want_every_blob(blobs: &Arc<Blobs>, state: &Shard) {
+    for (hash, bytes) in state.blobs() {
+        blobs.want(&hash, bytes);
     }
 }
 
@@ -120,7 +136,8 @@ impl ApplyObserver for Applied {
 
     fn applied(&self, entry: &AppliedEntry<'_>, state: &Shard) {
         self.clock.hear(state.succession());
-        if let Some((_, blobs)) = self.songs.get() {
+
+        if let Some(Songs { blobs, .. }) = self.songs.get() {
             blobs.follow(state);
             for change in &entry.songs {
                 match change {
@@ -129,9 +146,11 @@ impl ApplyObserver for Applied {
                 }
             }
         }
+
         for evicted in &entry.evicted {
             self.metrics.evictions.record(*evicted);
         }
+
         self.start_idle_times(entry);
         self.hub.applied(entry.index, &entry.events);
         self.announce_revisions(state);
@@ -143,11 +162,13 @@ impl ApplyObserver for Applied {
         self.clock.hear(state.succession());
         self.hub.replaced(index, state);
         self.announce_revisions(state);
-        if let Some((_, blobs)) = self.songs.get() {
+
+        if let Some(Songs { blobs, .. }) = self.songs.get() {
             blobs.follow(state);
             blobs.want_only(|id| state.blob(id).is_some());
-            state.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes));
+            want_every_blob(blobs, state);
         }
+
         self.erasure.snapshot_installed(term, index, state);
         self.observer.snapshot_installed(term, index, state);
     }

@@ -32,11 +32,14 @@ pub(super) async fn enroll(
     let mut tls = Trust::Fingerprint(ca).config(world.clock.clone())?;
     tls.alpn_protocols = vec![PROTOCOL.to_vec()];
     let world = Connector::expecting(tls, FOUNDER_NAME).apply_to(world.clone());
+
     let options = Options { connect_timeout: Some(CONNECT_TIMEOUT), ..Options::default() };
     let channel = connect(&world, &Address::parse(address)?, options).await.map_err(|error| {
         anyhow!("can't reach the cluster's founder ({error}); check that it runs and that no firewall blocks that port, or get a new token with `jam cluster invite`")
     })?;
-    let token = managed.token.as_ref().filter(|_| file.id.is_none());
+
+    // Only a node without an id presents the invitation.
+    let token = if file.id.is_none() { managed.token.as_ref() } else { None };
     let request = EnrollRequest {
         credential: file.credential.to_vec().into(),
         invite: token.map(|token| token.secret.to_vec()).unwrap_or_default().into(),
@@ -44,13 +47,16 @@ pub(super) async fn enroll(
         assumes_plaintext: managed.assumes_plaintext,
         is_edge: managed.is_edge,
     };
-    let (mut founder, deadline) = (EnrollmentClient::new(channel), Instant::now() + ANSWER_TIMEOUT);
+
+    let mut founder = EnrollmentClient::new(channel);
+    let deadline = Instant::now() + ANSWER_TIMEOUT;
     loop {
         let answer = timeout(ANSWER_TIMEOUT, founder.enroll(request.clone())).await;
         let status = match answer.context("the cluster's founder did not answer; try again")? {
             Ok(reply) => return Ok(reply.into_inner()),
             Err(status) => status,
         };
+
         let is_final =
             matches!(ErrorCode::of(&status), Some(ErrorCode::Forbidden | ErrorCode::Invalid));
         if is_final || Instant::now() >= deadline {

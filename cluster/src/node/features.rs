@@ -82,6 +82,7 @@ impl Parts {
             radio: recommender.clone(),
         });
         routes.add_data_export(&export, REQUEST_BYTES_MAX);
+
         routes.add_http(subsonic::router(subsonic::Services {
             app_passwords,
             catalog,

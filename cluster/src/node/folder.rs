@@ -1,4 +1,4 @@
-//! The first look at the data folder, before any port is open.
+//! Opens and checks the data folder, before any port is open.
 
 use std::future::ready;
 
@@ -18,21 +18,26 @@ pub async fn open(
     config: GroupConfig,
     legacy: LegacyMode,
 ) -> anyhow::Result<(Local, ClockSaver)> {
-    let (wait, data) = (DiskWait::default(), config.data.as_path());
+    let wait = DiskWait::default();
+    let data = config.data.as_path();
+
     let room =
         wait.retry_on_disk_fault(world, data, |_| ready(make_room_to_start(world, data))).await;
     room.with_context(|| format!("can't check the free space in {}", data.display()))?;
+
     let local = wait
         .retry_on_disk_fault(world, data, |_| ready(Local::open(world, config.clone())))
         .await?;
     let recorded =
         wait.retry_on_disk_fault(world, data, |_| ready(legacy.record(world.disk.as_ref(), data)));
     recorded.await.with_context(|| format!("can't record legacy mode in {}", data.display()))?;
-    // Before Raft starts: a leader that waited for its songs would serve nobody, and keep the
-    // others from leading.
+
+    // This is checked before Raft starts: a leader that waited for its songs would serve nobody,
+    // and keep the others from leading.
     let open_songs = |_| ready(Store::open(world, data, DiskRoom::new(world, data)).map(drop));
     let songs = wait.retry_on_disk_fault(world, data, open_songs).await;
     songs.with_context(|| format!("can't open the songs in {}", data.display()))?;
+
     let clock =
         wait.retry_on_disk_fault(world, data, |_| ready(ClockSaver::open(world, data))).await;
     Ok((local, clock.context("can't read the saved clock")?))

@@ -10,7 +10,7 @@ use jam_songs::blobs::Blobs;
 use jam_songs::segments::Segments;
 use tokio::sync::watch;
 
-/// What the services are made from.
+/// The parts from which the services are built.
 pub(super) struct Joined<'a> {
     pub(super) group: &'a Group,
     pub(super) forwarder: Forwarder,

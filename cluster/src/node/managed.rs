@@ -40,7 +40,7 @@ const CHECK_ADDRESSES_EVERY: Duration = Duration::from_secs(1);
 const PORTS_TRIED: usize = 50;
 
 pub(super) struct ManagedNode {
-    /// Without the TLS between nodes.
+    /// This world does not apply the TLS between nodes.
     world: World,
     data: PathBuf,
     settings: Managed,
@@ -58,10 +58,12 @@ impl ManagedNode {
         settings: Managed,
         config: &mut Config,
     ) -> anyhow::Result<Self> {
-        let (disk, data) = (world.disk.as_ref(), config.data.clone());
+        let disk = world.disk.as_ref();
+        let data = config.data.clone();
         let lock = make_lasting_folder(disk, &data).and_then(|()| disk.lock(&data.join(LOCK)));
         let lock = lock.map_err(|source| FolderError::Io { folder: data.clone(), source })?;
         let _lock = lock.ok_or_else(|| FolderError::InUse(data.clone()))?;
+
         let listen = config.listen;
         // A busy port is found before the token is used up.
         let _clients =
@@ -70,6 +72,7 @@ impl ManagedNode {
         if settings.chooses_peer_port {
             peer_listen = free_port(world, peer_listen).await?;
         }
+
         let saved: Option<NodeFile> = load(disk, &data.join(NODE))?;
         let saved = rejoin::unless_removed(world, &data, &settings, saved).await?;
         let (mut file, setup) = identify(world, &data, &settings, saved.clone())?;
@@ -79,6 +82,7 @@ impl ManagedNode {
         if saved.as_ref() != Some(&node.file) {
             node.save_file().await?;
         }
+
         if node.file.id.is_none() {
             node.certify().await.context("can't join")?;
         } else if node.certificate_left().await.is_none() {
@@ -87,6 +91,7 @@ impl ManagedNode {
         if node.settings.assumes_plaintext {
             tracing::warn!(%listen, "clients connect without encryption; use this only on a network that you trust");
         }
+
         config.place = node.file.id.context("the founder assigned no node id")?;
         config.peer_listen = Some(peer_listen);
         config.peer_advertise =
@@ -96,13 +101,13 @@ impl ManagedNode {
         Ok(node)
     }
 
-    /// What this node says about itself in the log.
+    /// The description of this node that is written to the log.
     pub fn machine(&self) -> Machine {
         let Managed { name, is_personal, .. } = self.settings.clone();
         Machine { name, is_personal, ..Machine::default() }
     }
 
-    /// Has the founder's peer port accept nodes that have no certificate yet.
+    /// Makes the founder's peer port accept nodes that have no certificate yet.
     pub fn accept_enrollments(&self, certificates: &Certificates) -> anyhow::Result<()> {
         if let (Setup::Founder(issuer), Some(acceptor)) = (&self.setup, certificates.for_nodes()) {
             acceptor.set_alternative(Some(issuer.server_config()?));
@@ -115,14 +120,15 @@ impl ManagedNode {
         split_probe::run(self.world.clone(), group)
     }
 
-    /// Runs for as long as the node does.
+    /// Keeps the addresses and the certificate current, for as long as the node runs.
     pub async fn run(
         mut self,
         group: Group,
         certificates: Arc<Certificates>,
         advertised: watch::Sender<Addresses>,
     ) {
-        let (mut next_check, mut neighbors) = (Instant::now(), Neighbors::default());
+        let mut next_check = Instant::now();
+        let mut neighbors = Neighbors::default();
         loop {
             // A machine that is offline for a moment keeps its last addresses.
             if let Some(clients) = self.settings.client_address(self.listen)
@@ -131,8 +137,10 @@ impl ManagedNode {
                 group.address_hints().lock().own = Some(peers.clone());
                 advertised.send_replace(Addresses { clients, peers });
             }
+
             self.collect_hints(&group, &mut neighbors);
             self.remember_peers(&group).await;
+
             if Instant::now() >= next_check {
                 if let Err(error) = self.renew(&certificates).await {
                     tracing::warn!(
@@ -146,14 +154,22 @@ impl ManagedNode {
         }
     }
 
+    /// Updates the addresses at which the group looks for its members and for copies of the
+    /// cluster.
     fn collect_hints(&self, group: &Group, neighbors: &mut Neighbors) {
-        let (ca, has_leader) = (&self.file.ca_fingerprint, group.contact().is_live());
+        let ca = &self.file.ca_fingerprint;
+        let has_leader = group.contact().is_live();
         let own = self.settings.lan_address(self.peer_listen);
         let claim = split::own_claim(group);
+
         // Only a founder takes calls from other clusters.
         let is_announced = claim.founded_unix > 0 && matches!(self.setup, Setup::Founder(_));
         let family = is_announced.then_some(claim.family.as_str());
-        let found = own.map(|own| neighbors.poll(ca, family, own, has_leader)).unwrap_or_default();
+        let found = match own {
+            Some(own) => neighbors.poll(ca, family, own, has_leader),
+            None => Vec::new(),
+        };
+
         group.address_hints().lock().copies = neighbors.of_family(&claim.family);
         let founder = self.settings.token.iter().map(|token| token.founder.to_string());
         group.address_hints().lock().hints = founder.chain(found).collect();
@@ -162,8 +178,10 @@ impl ManagedNode {
     async fn remember_peers(&mut self, group: &Group) {
         // A start waits for the saved peers, and must not wait for an edge.
         let mut members = group.status().members;
-        members.retain(|it| !it.is_edge() || it.place == group.place());
-        let peers = members.into_iter().map(|it| (it.place, it.addresses.peers)).collect();
+        members.retain(|member| !member.is_edge() || member.place == group.place());
+        let peers =
+            members.into_iter().map(|member| (member.place, member.addresses.peers)).collect();
+
         if self.file.peers != peers && group.contact().is_live() && group.has_caught_up() {
             self.file.peers = peers;
             if let Err(error) = self.save_file().await {
@@ -181,34 +199,37 @@ impl ManagedNode {
         Ok(())
     }
 
-    /// `None`: the certificate is missing, damaged or not valid now.
+    /// The certificate's remaining lifetime, or `None` if it is missing, damaged or not valid now.
     async fn certificate_left(&self) -> Option<Duration> {
-        let (disk, path) = (self.world.disk.clone(), self.data.join(IDENTITY));
+        let disk = self.world.disk.clone();
+        let path = self.data.join(IDENTITY);
         let pem = self.world.try_blocking(move || disk.read(&path)).await.ok()?;
+
         let contents = Pair::parse(&pem, &pem, self.world.clock.wall()).ok()?.contents;
-        Some(Duration::from_secs(
-            (contents.expires_unix - self.world.clock.unix_secs()).try_into().ok()?,
-        ))
+        let left_secs = contents.expires_unix - self.world.clock.unix_secs();
+        Some(Duration::from_secs(left_secs.try_into().ok()?))
     }
 
+    /// Obtains and saves a certificate. The founder issues its own, and other nodes enroll with it.
     async fn certify(&mut self) -> anyhow::Result<()> {
         if let Setup::Founder(issuer) = &self.setup {
             return self.save(IDENTITY, issuer.issue(FOUNDER, LIFETIME)?).await;
         }
+
         let reply = enroll(&self.world, &self.file, &self.settings).await?;
         let pem = reply.identity_pem.as_bytes();
-        let offered = Pair::parse(pem, pem, self.world.clock.wall())?.contents.expires_unix
-            - self.world.clock.unix_secs();
+        let expires_unix = Pair::parse(pem, pem, self.world.clock.wall())?.contents.expires_unix;
+        let offered_secs = expires_unix - self.world.clock.unix_secs();
+
         // A founder without a quorum issues short certificates, which must not replace a longer
         // one.
         if self.file.id.is_some()
-            && self
-                .certificate_left()
-                .await
-                .is_some_and(|left| left.as_secs() > offered.unsigned_abs())
+            && let Some(left) = self.certificate_left().await
+            && left.as_secs() > offered_secs.unsigned_abs()
         {
             bail!("the founder can't confirm that this node is a member");
         }
+
         self.save(CA, reply.ca_pem).await?;
         self.save(IDENTITY, reply.identity_pem).await?;
         for peer in reply.peers {
@@ -223,7 +244,8 @@ impl ManagedNode {
     }
 
     async fn save(&self, name: &str, text: String) -> anyhow::Result<()> {
-        let (disk, path) = (self.world.disk.clone(), self.data.join(name));
+        let disk = self.world.disk.clone();
+        let path = self.data.join(name);
         Ok(self.world.try_blocking(move || save(disk.as_ref(), &path, text.as_bytes())).await?)
     }
 }
@@ -231,19 +253,21 @@ impl ManagedNode {
 /// Replaces the advice to a removed node, which is meant for clusters with `--peers`.
 pub(super) fn advise(error: anyhow::Error) -> anyhow::Error {
     // Raft keeps only the text of the reason for which it stopped.
-    let said = error.to_string();
-    let Some(place) = (1..=PLACE_MAX).find(|&place| Unfit::Removed { place }.to_string() == said)
+    let message = error.to_string();
+    let Some(place) =
+        (1..=PLACE_MAX).find(|&place| Unfit::Removed { place }.to_string() == message)
     else {
         return error;
     };
+
     anyhow::anyhow!(
         "node {place} was removed from its cluster, and its data must never be used again. To join again, get a new token with \
          `jam cluster invite` and pass it to --join; the old data is then kept aside"
     )
 }
 
-/// Decides what this node is, and creates the CA of a new cluster. The flags were validated against
-/// `saved`. Blocks.
+/// Decides whether this node founds or joins, and creates the CA of a new cluster. The flags were
+/// validated against `saved`. Blocks.
 fn identify(
     world: &World,
     data: &Path,
@@ -259,14 +283,21 @@ fn identify(
         peer_port: None,
         peers: Default::default(),
     };
+
     Ok(match (saved, &settings.token) {
         (saved, Some(token)) => {
-            let (ca, founder) = (token.ca.to_string(), token.founder.to_string());
+            let ca = token.ca.to_string();
+            let founder = token.founder.to_string();
             let mut file =
-                saved.filter(|it| it.ca_fingerprint == ca).unwrap_or_else(|| new(None, ca));
-            if file.invited_at.replace(founder.clone()).as_ref() != Some(&founder) {
+                saved.filter(|file| file.ca_fingerprint == ca).unwrap_or_else(|| new(None, ca));
+
+            // The token's address replaces the saved one only if it differs from that of the
+            // previous token.
+            let previous = file.invited_at.replace(founder.clone());
+            if previous.as_ref() != Some(&founder) {
                 file.peers.insert(FOUNDER, founder);
             }
+
             if file.id.is_none() {
                 file.joined_with = Some(rejoin::token_hash(token));
             }

@@ -1,4 +1,4 @@
-//! Looking on while a node runs, without a say in it: `--record` and simulations do.
+//! Callbacks that observe a node without affecting it, for `--record` and for simulations.
 
 use std::sync::Arc;
 
@@ -9,30 +9,30 @@ use jam_proto::shard::Shard;
 
 pub use jam_people::claim::OnClaim;
 
-/// Called once, when the node serves everybody.
+/// Called once, when the node starts to serve clients.
 pub type OnStart = Arc<dyn Fn(&Group, &Arc<NodeClock>) + Send + Sync>;
 
-/// What a node tells whoever looks on.
+/// The callbacks by which a node reports to an observer.
 #[derive(Clone)]
 pub struct NodeObserver {
-    /// Hears what the node applies.
+    /// Receives each entry that the node applies.
     pub log: Arc<dyn ApplyObserver>,
-    /// Looks at the node once it runs.
+    /// Called once the node runs.
     pub started: OnStart,
-    /// Hears the claim by which the first operator registers.
+    /// Receives the setup code with which the first operator registers.
     pub claim: OnClaim,
 }
 
 impl Default for NodeObserver {
-    /// Nobody looks on.
+    /// Ignores everything.
     fn default() -> Self {
-        Self { log: Arc::new(Nobody), started: Arc::new(|_, _| ()), claim: Arc::new(|_| ()) }
+        Self { log: Arc::new(NoObserver), started: Arc::new(|_, _| ()), claim: Arc::new(|_| ()) }
     }
 }
 
-struct Nobody;
+struct NoObserver;
 
-impl ApplyObserver for Nobody {
+impl ApplyObserver for NoObserver {
     fn applied(&self, _: &AppliedEntry<'_>, _: &Shard) {}
     fn snapshot_installed(&self, _: u64, _: u64, _: &Shard) {}
 }

@@ -57,7 +57,7 @@ use super::stamps::LeaderStamps;
 use crate::node::observer::NodeObserver;
 use crate::node::routing::Served;
 
-/// What a node is made of, but for its group.
+/// The parts and settings of a node, except its Raft group.
 pub(super) struct Parts {
     pub world: World,
     pub observer: NodeObserver,
@@ -68,14 +68,16 @@ pub(super) struct Parts {
     pub applied: Arc<Applied>,
     pub presence: Arc<Presence>,
     pub metrics: Arc<Metrics>,
-    pub moves: Arc<LeaderChanges>,
+    pub leader_changes: Arc<LeaderChanges>,
     pub links: Arc<NodeChannels>,
+    /// The send budgets of the connections.
     pub lines: Arc<Lines>,
-    /// For every address that an account supplies.
+    /// Fetches every URL that an account supplies.
     pub fetcher: Fetcher,
     pub peer_tokens: Option<PeerTokens>,
     pub stopping: watch::Receiver<bool>,
-    pub unheard: Duration,
+    /// How long a room may play without listeners before it is paused.
+    pub pause_idle_after: Duration,
     pub music: Vec<MusicFolder>,
     pub oidc: Option<Oidc>,
     pub watchers_max: usize,
@@ -95,7 +97,7 @@ pub(super) struct Parts {
     pub given_store: Option<Arc<dyn MirrorStore>>,
     pub backups: Option<BackupSchedule>,
     pub setup: Setup,
-    /// What a managed node says about itself.
+    /// The description of a managed node that is written to the log.
     pub machine: Option<Machine>,
     pub failover: OnceLock<FailoverService>,
     pub certificates: Arc<Certificates>,
@@ -103,7 +105,7 @@ pub(super) struct Parts {
     /// This process founds the cluster.
     pub is_founder: bool,
     pub is_legacy: bool,
-    /// Of the log.
+    /// Counts the log lines that could not be written.
     pub lost_lines: Option<LostLines>,
 }
 
@@ -120,6 +122,7 @@ impl Parts {
         let hub = Arc::<WatchHub>::default();
         let metrics = Arc::<Metrics>::default();
         let presence = Arc::<Presence>::default();
+
         Self {
             data: config.data.clone(),
             clock: clock_saver.clock(),
@@ -135,14 +138,14 @@ impl Parts {
             hub,
             presence,
             metrics,
-            moves: Arc::default(),
+            leader_changes: Arc::default(),
             links: Arc::new(NodeChannels::new(&world, credential)),
             fetcher: Fetcher::new(&world, &[]),
             peer_tokens: config.access.peer_tokens.clone(),
             world,
             lines,
             stopping,
-            unheard: Duration::from_millis(config.pause_idle_ms),
+            pause_idle_after: Duration::from_millis(config.pause_idle_ms),
             music: Vec::new(),
             oidc: None,
             watchers_max: jam_api::services::rooms::WATCHERS_MAX,
@@ -182,11 +185,12 @@ impl Parts {
         let applied = self.applied.clone();
         let holds_songs = Arc::new(move || applied.holds_songs());
         let sink = self.applied.clone();
+
         let starting = async move { local.start(Arc::new(stamper), sink, holds_songs).await };
         Ok(on_runtime::run(runtime, starting).await?)
     }
 
-    /// Finds out whether the songs' store can be used, if there is to be one.
+    /// Opens the store that mirrors the songs, if one is configured. An edge has none.
     pub(super) async fn mirror(&self, group: &Group) -> anyhow::Result<Option<Mirror>> {
         let id = group.cluster_id().to_string();
         match (&self.given_store, &self.songs_store) {
@@ -197,48 +201,25 @@ impl Parts {
         }
     }
 
-    /// Starts what runs besides the group, and opens the doors for clients. What keeps the time
-    /// runs on Raft's `runtime`, where no client holds it up.
+    /// Starts the node's tasks, and begins to serve clients. The tasks that keep time run on Raft's
+    /// `runtime`, where no client can delay them.
     pub(super) fn open(
         &self,
         group: &Group,
-        (tasks, runtime): (&mut JoinSet<()>, &Handle),
+        tasks: &mut JoinSet<()>,
+        runtime: &Handle,
         served: &Served,
         mirror: Option<Mirror>,
     ) -> anyhow::Result<()> {
         let cluster_id = group.cluster_id().0.to_vec();
-        let (clock, presence) = (&self.clock, &self.presence);
-        tasks.spawn(self.clock_saver.clone().run(group.clone()));
-        tasks.spawn(self.certificates.clone().run(self.world.clone()));
-        tasks.spawn(drop_slow(self.hub.clone(), self.lines.clone(), self.metrics.clone()));
-        let voters =
-            Voters { group: group.clone(), links: self.links.clone(), clock: clock.clone() };
-        tasks.spawn_on(open_leaderships(voters, presence.clone()), runtime);
-        tasks.spawn(log_leadership(group.clone()));
-        let leader = || self.leader(group);
-        tasks.spawn(leader().repeat(MarkTime::default()));
-        let (moves, moving) = (self.moves.clone(), group.clone());
-        tasks.spawn(async move { moves.count(moving).await });
-        tasks.spawn(
-            leader().repeat(PauseIdleRooms { presence: presence.clone(), unheard: self.unheard }),
-        );
-        tasks.spawn(leader().repeat(ForgetUnused(self.forget_after)));
-        tasks.spawn(
-            leader().repeat(ExpireRooms { expiry: self.expiry, presence: presence.clone() }),
-        );
-        let follower = Follower {
-            group: group.clone(),
-            clock: clock.clone(),
-            links: self.links.clone(),
-            metrics: self.metrics.clone(),
-            cluster_id: cluster_id.clone(),
-        };
-        tasks.spawn_on(follower.run(), runtime);
+        self.start_core_tasks(group, tasks, runtime);
 
-        let (links, metrics) = (self.links.clone(), self.metrics.clone());
+        let links = self.links.clone();
+        let metrics = self.metrics.clone();
         let forwarder = Forwarder::new(group.clone(), links, metrics, cluster_id.clone());
         let cluster = SongCluster { group: group.clone(), forwarder: forwarder.clone() };
-        let open = || -> std::io::Result<_> {
+
+        let open_songs = || -> std::io::Result<_> {
             let bytes_max = self.packs_limit();
             let room = group.disk_room();
             let packs = PackStore::open_for_large_songs(&self.world, &self.data, bytes_max, room)?;
@@ -247,33 +228,80 @@ impl Parts {
                 Blobs::open(&self.world, &self.data, cluster, packs.clone(), self.scrub, mirror)?;
             Ok((packs, blobs))
         };
-        let (packs, blobs) =
-            open().with_context(|| format!("can't open the songs in {}", self.data.display()))?;
+        let (packs, blobs) = open_songs()
+            .with_context(|| format!("can't open the songs in {}", self.data.display()))?;
         let segments = Segments::new(&self.world, blobs.clone(), packs, self.hot_bytes);
         self.applied.connect(group, &blobs);
         confirm_for_commands(&forwarder, &blobs);
+        self.start_song_tasks(group, &blobs, tasks);
+
+        let people = self.open_people(group, &forwarder, tasks);
+        // A node calls this function once, so the cell is empty.
+        let _ = served.people.set(people.clone());
+
+        let intake = served.intake.clone();
+        let joined = Joined { group, forwarder, blobs, segments, people, cluster_id, intake };
+        let services = self.routes(&joined, tasks)?;
+        // This cell is empty for the same reason.
+        let _ = served.main.set(services);
+
+        (self.observer.started)(group, &self.clock);
+        Ok(())
+    }
+
+    /// Starts the tasks for the clock, the certificates, leadership and the upkeep of rooms.
+    fn start_core_tasks(&self, group: &Group, tasks: &mut JoinSet<()>, runtime: &Handle) {
+        tasks.spawn(self.clock_saver.clone().run(group.clone()));
+        tasks.spawn(self.certificates.clone().run(self.world.clone()));
+        tasks.spawn(drop_slow(self.hub.clone(), self.lines.clone(), self.metrics.clone()));
+
+        let voters =
+            Voters { group: group.clone(), links: self.links.clone(), clock: self.clock.clone() };
+        tasks.spawn_on(open_leaderships(voters, self.presence.clone()), runtime);
+        tasks.spawn(log_leadership(group.clone()));
+        tasks.spawn(self.leader(group).repeat(MarkTime::default()));
+
+        let leader_changes = self.leader_changes.clone();
+        let counted_group = group.clone();
+        tasks.spawn(async move { leader_changes.count(counted_group).await });
+
+        let pausing =
+            PauseIdleRooms { presence: self.presence.clone(), unheard: self.pause_idle_after };
+        tasks.spawn(self.leader(group).repeat(pausing));
+        tasks.spawn(self.leader(group).repeat(ForgetUnused(self.forget_after)));
+        let expiring = ExpireRooms { expiry: self.expiry, presence: self.presence.clone() };
+        tasks.spawn(self.leader(group).repeat(expiring));
+
+        let follower = Follower {
+            group: group.clone(),
+            clock: self.clock.clone(),
+            links: self.links.clone(),
+            metrics: self.metrics.clone(),
+            cluster_id: group.cluster_id().0.to_vec(),
+        };
+        tasks.spawn_on(follower.run(), runtime);
+    }
+
+    /// Starts the tasks that replicate, measure and transcode songs.
+    fn start_song_tasks(&self, group: &Group, blobs: &Arc<Blobs>, tasks: &mut JoinSet<()>) {
         tasks.spawn(blobs.clone().run());
         tasks.spawn(blobs.clone().run_cache(group.clone(), self.songs_cache_bytes));
-        tasks.spawn(leader().repeat(MarkLostSongs(blobs.clone())));
-        tasks.spawn(leader().repeat(MeasureLoudness::new(blobs.clone())));
-        let (world, ladder) = (self.world.clone(), self.ladder.clone());
+        tasks.spawn(self.leader(group).repeat(MarkLostSongs(blobs.clone())));
+        tasks.spawn(self.leader(group).repeat(MeasureLoudness::new(blobs.clone())));
+
         let rendering = Rendering {
             group: group.clone(),
             blobs: blobs.clone(),
-            world,
-            ladder,
+            world: self.world.clone(),
+            ladder: self.ladder.clone(),
             passed_over: Vec::new(),
         };
-        let (presence, is_eager) = (presence.clone(), self.eager_renditions);
-        tasks.spawn(leader().repeat(MakeRenditions { rendering, presence, is_eager }));
-        let people = self.open_people(group, &forwarder, tasks);
-        // Set once: `run` calls this once.
-        let _ = served.people.set(people.clone());
-        let intake = served.intake.clone();
-        let joined = Joined { group, forwarder, blobs, segments, people, cluster_id, intake };
-        let _ = served.main.set(self.routes(&joined, tasks)?);
-        (self.observer.started)(group, &self.clock);
-        Ok(())
+        let transcoding = MakeRenditions {
+            rendering,
+            presence: self.presence.clone(),
+            is_eager: self.eager_renditions,
+        };
+        tasks.spawn(self.leader(group).repeat(transcoding));
     }
 
     pub(super) fn leader(&self, group: &Group) -> Leader {
@@ -286,11 +314,13 @@ impl Parts {
         forwarder: &Forwarder,
         tasks: &mut JoinSet<()>,
     ) -> Arc<Directory> {
-        let (settings, forwarder, clock) =
-            (self.people.clone(), forwarder.clone(), self.clock.clone());
+        let settings = self.people.clone();
+        let forwarder = forwarder.clone();
+        let clock = self.clock.clone();
         let people =
             Directory::new(&self.world, &self.data, settings, group.clone(), forwarder, clock);
         let people = Arc::new(people);
+
         let founder = self.is_founder.then(|| self.observer.claim.clone());
         tasks.spawn(jam_people::keep_files(people.clone(), founder));
         tasks.spawn(self.applied.erasure().run(group.clone()));
@@ -299,10 +329,14 @@ impl Parts {
 
     /// The default of `--packs-mb` shrinks to a twentieth of the free space.
     fn packs_limit(&self) -> u64 {
+        const FREE_SPACE_DIVISOR: u64 = 20;
+
         if !self.fits_packs_to_disk {
             return self.packs_bytes;
         }
+
+        // If the free space is unknown, the configured limit applies.
         let free_bytes = self.world.disk.free_bytes(&self.data).unwrap_or(u64::MAX);
-        self.packs_bytes.min(free_bytes / 20)
+        self.packs_bytes.min(free_bytes / FREE_SPACE_DIVISOR)
     }
 }

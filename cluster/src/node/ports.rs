@@ -1,7 +1,7 @@
-//! The doors of a node: one for everybody, or one for clients, one for nodes and one for operators.
+//! The listening ports of a node: a single one, or separate ones for clients, peers and operators.
 //!
-//! A door for nodes has a runtime of its own, and Raft runs there as well: whatever clients do,
-//! they hold up no vote, no heartbeat and no log entry.
+//! A separate peer port has its own runtime, which also runs Raft. So clients can't delay a vote, a
+//! heartbeat or a log entry.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -23,29 +23,31 @@ use tokio::time::timeout;
 
 use crate::node::routing::{self, Served};
 
-/// Open doors. They close when this is dropped.
-pub struct Doors {
+/// The open ports. They close when this is dropped.
+pub struct Ports {
     serving: JoinSet<()>,
-    /// Where nodes are served, if they have a door of their own.
+    /// The runtime that serves peers, if they have their own port.
     apart: Option<Apart>,
 }
 
-impl Doors {
-    /// Opens them. `served` is what they serve besides how a cluster forms, once it is there.
+impl Ports {
+    /// Opens the ports. They serve Raft at once, and the services in `served` once those are set.
     ///
     /// # Errors
     /// An address can't be listened on.
     pub async fn open(
         world: &World,
-        Startup { config, exceptions, max_connections, local_ipv6, .. }: &Startup,
+        startup: &Startup,
         local: &Local,
         served: &Served,
         lines: &Arc<Lines>,
         tls: &Certificates,
         stops: &watch::Receiver<bool>,
     ) -> anyhow::Result<Self> {
+        let Startup { config, exceptions, max_connections, local_ipv6, .. } = startup;
         let access = &config.access;
         server::reserve_for_clients(*max_connections);
+
         let serve = |listener, serves: Serves, rules| {
             let routes =
                 routing::routes(local, served, Admission::new(access, serves, *exceptions));
@@ -64,7 +66,8 @@ impl Doors {
             proxies,
             tls,
         };
-        let mut doors = Self { serving: JoinSet::new(), apart: None };
+
+        let mut ports = Self { serving: JoinSet::new(), apart: None };
         let listener = listen(world.clone(), config.listen, *local_ipv6).await?;
         let serves = Serves {
             clients: true,
@@ -72,31 +75,34 @@ impl Doors {
             operators: config.admin_listen.is_none(),
         };
         let for_clients = rules(access.proxies.clone(), tls.for_clients());
-        doors.serving.spawn(serve(listener, serves, for_clients));
+        ports.serving.spawn(serve(listener, serves, for_clients));
+
         if let Some(at) = config.admin_listen {
             let listener = listen(world.clone(), at, false).await?;
-            // Whatever scrapes metrics on this machine needs no certificate for that.
-            let tls = tls.for_clients().filter(|_| !at.ip().is_loopback());
+            // A metrics scraper on this machine needs no certificate.
+            let tls = if at.ip().is_loopback() { None } else { tls.for_clients() };
             let for_operators = rules(Proxies::default(), tls);
-            doors.serving.spawn(serve(listener, Serves::OPERATORS, for_operators));
+            ports.serving.spawn(serve(listener, Serves::OPERATORS, for_operators));
         }
+
         if let Some(at) = config.peer_listen {
             let apart = world.apart("jam-nodes").context("can't start a thread for nodes")?;
             let listener = run(apart.handle(), listen(world.clone(), at, *local_ipv6)).await?;
             // Nodes reach each other without a proxy.
             let for_nodes = rules(Proxies::default(), tls.for_nodes());
-            doors.serving.spawn_on(serve(listener, Serves::NODES, for_nodes), apart.handle());
-            doors.apart = Some(apart);
+            ports.serving.spawn_on(serve(listener, Serves::NODES, for_nodes), apart.handle());
+            ports.apart = Some(apart);
         }
-        Ok(doors)
+
+        Ok(ports)
     }
 
-    /// Where Raft is to run.
+    /// The runtime on which Raft must run.
     pub fn runtime(&self) -> Handle {
         self.apart.as_ref().map_or_else(Handle::current, |apart| apart.handle().clone())
     }
 
-    /// Returns when one of them has closed, with why.
+    /// Waits until the server of any port has ended, and returns the reason.
     pub async fn closed(&mut self) -> anyhow::Error {
         match self.serving.join_next().await {
             Some(Err(panic)) => anyhow!("the server failed, which is a bug: {panic}"),
@@ -104,10 +110,11 @@ impl Doors {
         }
     }
 
-    /// Lets what is under way end, but no longer than this. They have been told to close.
-    pub async fn drain(&mut self, patience: Duration) {
+    /// Waits for the requests in flight, and aborts them after `limit`. The servers must have been
+    /// signalled to stop.
+    pub async fn drain(&mut self, limit: Duration) {
         let ended = async { while self.serving.join_next().await.is_some() {} };
-        if timeout(patience, ended).await.is_err() {
+        if timeout(limit, ended).await.is_err() {
             self.serving.abort_all();
         }
     }

@@ -1,10 +1,10 @@
-//! `--record FILE`: all that a node applies and what it says of the time, a JSON object a line, for
-//! judges.
+//! `--record FILE`: writes each entry that a node applies, and samples of its clock, as JSON lines
+//! for the checkers.
 //!
-//! Each line is written at once, so a killed node leaves all that it applied. Only sums of the
-//! whole state come later: they are made on a thread of low priority, or a large state would hold
-//! up the log. The file is not synced: it is about this process, and belongs on another disk than
-//! the node's own. Times are CLOCK_MONOTONIC, ns.
+//! Each line is written at once, so a killed node leaves all that it applied. Only the digests of
+//! the whole state come later: they are computed on a thread of low priority, because a large state
+//! would delay the log. The file is not synced: it describes this process, and belongs on another
+//! disk than the node's own. Times are CLOCK_MONOTONIC, ns.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -23,28 +23,27 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::node::observer::NodeObserver;
 
-/// Between two looks at the node's clock.
+/// The time between two samples of the node's clock.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Every so many entries, at each snapshot, and where a node stands still, the whole state is
-/// summed up.
+/// The whole state is hashed after this many entries, at each snapshot, and when the node is idle.
 const DIGEST_EVERY: u64 = 64;
-/// Looks after which a node that applied nothing stands still.
-const STILL_LOOKS: u32 = 10;
+/// A node counts as idle after this many polls without an applied entry.
+const IDLE_POLLS: u32 = 10;
 
 /// A line of a record.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RecordLine {
     /// When it was written, CLOCK_MONOTONIC, ns.
     pub mono_ns: i64,
-    /// What happened.
+    /// The recorded event.
     pub what: What,
 }
 
-/// What can happen to a node.
+/// An event in a node's record.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum What {
-    /// A process begins, as the node of this id.
+    /// A process has started as the node with this id.
     Begins {
         /// The node's id.
         node: u64,
@@ -53,26 +52,26 @@ pub enum What {
     Applied {
         /// The term that it was proposed in.
         term: u64,
-        /// Its place.
+        /// Its log index.
         index: u64,
-        /// What it holds.
+        /// Its payload.
         entry: Entry,
     },
-    /// A snapshot was taken over, up to this entry.
+    /// A snapshot was installed, up to this entry.
     Installed {
         /// That entry's term.
         term: u64,
-        /// Its place.
+        /// That entry's log index.
         index: u64,
     },
-    /// The sum of the whole state after an entry.
+    /// The digest of the whole state after an entry.
     State {
-        /// The entry's place.
+        /// The entry's log index.
         index: u64,
         /// BLAKE3 of the encoded state, 64 hex digits.
         digest: String,
     },
-    /// What the node says of the time.
+    /// A sample of the node's clock.
     Time {
         /// Its term.
         term: u64,
@@ -86,16 +85,16 @@ pub enum What {
         bound_ns: i64,
         /// The term of the leader that the bound is about; 0: none.
         bound_term: u64,
-        /// CLOCK_MONOTONIC before it was asked, ns.
+        /// CLOCK_MONOTONIC just before the sample, ns.
         asked_ns: i64,
     },
 }
 
-/// What an entry of the log holds.
+/// The payload of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Entry {
-    /// Nothing: a leader's first one.
+    /// The empty entry with which a leader starts its term.
     Blank,
     /// The members from here on, as text.
     Members(String),
@@ -107,10 +106,17 @@ pub enum Entry {
 #[derive(Clone)]
 pub struct Recorder {
     writer: Writer,
-    /// What is to be summed up: a state, and the last entry that is in it.
+    /// The states to hash, each with the index of its last entry.
     states: UnboundedSender<(u64, Shard)>,
-    /// What was applied last, what came of it, and how many looks saw it.
-    last: Arc<Mutex<Option<(u64, Shard, u32)>>>,
+    last: Arc<Mutex<Option<LastApplied>>>,
+}
+
+/// The state after the entry that was applied last.
+struct LastApplied {
+    index: u64,
+    state: Shard,
+    /// How many polls have seen this state.
+    polls: u32,
 }
 
 /// Writes lines. Clones write to the same file.
@@ -121,29 +127,31 @@ struct Writer {
 }
 
 impl Recorder {
-    /// Goes on at the end of a file, which is made if it is not there.
+    /// Appends to a file, which is created if it is missing.
     ///
     /// # Errors
     /// If it can't be opened, or there is no thread.
     pub fn open(world: &World, path: &Path) -> io::Result<Self> {
         let file = File::options().create(true).append(true).open(path)?;
         let writer = Writer { clock: world.clock.clone(), file: Arc::new(Mutex::new(file)) };
+
         let (states, waiting) = unbounded_channel();
-        world.worker("jam-record", Box::pin(writer.clone().sum_up(world.clone(), waiting)))?;
+        let hashing = writer.clone().write_digests(world.clone(), waiting);
+        world.worker("jam-record", Box::pin(hashing))?;
         Ok(Self { writer, states, last: Arc::default() })
     }
 
-    /// Records all that a node tells it.
+    /// Returns an observer that writes to this record.
     pub fn observer(self) -> NodeObserver {
-        let looking = self.clone();
+        let recorder = self.clone();
         let started = move |group: &Group, clock: &Arc<NodeClock>| {
-            tokio::spawn(looking.clone().look(group.clone(), clock.clone()));
+            tokio::spawn(recorder.clone().poll_node(group.clone(), clock.clone()));
         };
         NodeObserver { log: Arc::new(self), started: Arc::new(started), ..NodeObserver::default() }
     }
 
     fn note_state(&self, index: u64, state: &Shard) {
-        let last = (index, state.clone(), 0);
+        let last = LastApplied { index, state: state.clone(), polls: 0 };
         *self.last.lock().unwrap_or_else(PoisonError::into_inner) = Some(last);
     }
 
@@ -151,32 +159,39 @@ impl Recorder {
         self.writer.write(what);
     }
 
-    fn state(&self, index: u64, state: &Shard) {
+    fn queue_digest(&self, index: u64, state: &Shard) {
         // An error means that the process is ending.
         let _ = self.states.send((index, state.clone()));
     }
 
-    /// Sums the state up where nothing was applied for a while: all nodes do, at the end of a run.
-    fn look_at_state(&self) {
-        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some((index, state, looks)) = last.as_mut() else { return };
-        *looks = looks.saturating_add(1);
-        if *looks == STILL_LOOKS {
-            let (index, state) = (*index, state.clone());
-            drop(last);
-            self.state(index, &state);
+    /// Hashes the state once nothing was applied for a while, as happens on all nodes at the end of
+    /// a run.
+    fn digest_if_idle(&self) {
+        let mut guard = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(last) = guard.as_mut() else { return };
+
+        last.polls = last.polls.saturating_add(1);
+        if last.polls == IDLE_POLLS {
+            let index = last.index;
+            let state = last.state.clone();
+            drop(guard);
+            self.queue_digest(index, &state);
         }
     }
 
-    async fn look(self, group: Group, clock: Arc<NodeClock>) {
+    /// Samples the clock and checks for an idle state, until the group stops.
+    async fn poll_node(self, group: Group, clock: Arc<NodeClock>) {
         while !group.is_stopped() {
             tokio::time::sleep(POLL_INTERVAL).await;
-            self.look_at_state();
+            self.digest_if_idle();
+
             let status = group.status();
             let asked_ns = self.writer.clock.mono_ns();
             let leads = status.leads_with_lease && clock.leads_in() == Some(status.term);
-            let (epoch, bound_term) = (clock.epoch(), clock.bound_term());
-            let (shared, bound_ns) = (clock.now().0, clock.error_bound_ns());
+            let epoch = clock.epoch();
+            let bound_term = clock.bound_term();
+            let shared = clock.now().0;
+            let bound_ns = clock.error_bound_ns();
             let term = status.term;
             self.write(What::Time { term, epoch, leads, shared, bound_ns, bound_term, asked_ns });
         }
@@ -190,17 +205,18 @@ impl Writer {
         let line = RecordLine { mono_ns: self.clock.mono_ns(), what };
         let mut text = serde_json::to_vec(&line).expect("a line is plain data");
         text.push(b'\n');
+
         if let Err(error) = file.write_all(&text) {
-            // A record with a hole proves nothing: whoever reads it must not take it for whole.
-            // Not by way of the log, which writes a little later.
+            // A record with a gap proves nothing, so the process must not continue. The message
+            // bypasses the log, which writes too late. If it fails too, nothing else can be done.
             let _ =
                 writeln!(std::io::stderr(), "jamd: the record can't be written: {error}; exiting");
             std::process::abort();
         }
     }
 
-    /// Sums up states, in their order.
-    async fn sum_up(self, world: World, mut states: UnboundedReceiver<(u64, Shard)>) {
+    /// Hashes the queued states in order.
+    async fn write_digests(self, world: World, mut states: UnboundedReceiver<(u64, Shard)>) {
         while let Some((index, state)) = states.recv().await {
             let digest =
                 move || blake3::hash(&state.to_wire().encode_to_vec()).to_hex().to_string();
@@ -218,23 +234,26 @@ impl ApplyObserver for Recorder {
     }
 
     fn applied(&self, entry: &AppliedEntry<'_>, state: &Shard) {
-        let (term, index) = (entry.term, entry.index);
+        let term = entry.term;
+        let index = entry.index;
         self.note_state(index, state);
+
         let entry = match &entry.payload {
             Payload::Blank => Entry::Blank,
             Payload::Members(text) => Entry::Members(text.clone()),
             Payload::Batch(bytes) => Entry::Batch(hex(bytes)),
         };
         self.write(What::Applied { term, index, entry });
+
         if index.is_multiple_of(DIGEST_EVERY) {
-            self.state(index, state);
+            self.queue_digest(index, state);
         }
     }
 
     fn snapshot_installed(&self, term: u64, index: u64, state: &Shard) {
         self.note_state(index, state);
         self.write(What::Installed { term, index });
-        self.state(index, state);
+        self.queue_digest(index, state);
     }
 }
 
@@ -248,7 +267,7 @@ fn hex(bytes: &[u8]) -> String {
 mod tests {
     use super::*;
 
-    /// What is written, once it is so many lines: states are summed up by another thread.
+    /// Waits until the record has `count` lines, because another thread writes the digests.
     fn read(path: &Path, count: u64) -> Vec<RecordLine> {
         loop {
             let text = std::fs::read_to_string(path).expect("it is there");
@@ -273,6 +292,7 @@ mod tests {
             recorder.applied(&entry, &Shard::default());
             read(&path, 3 * node);
         }
+
         let lines = read(&path, 6);
         assert_eq!(lines[0].what, What::Begins { node: 1 });
         let entry = Entry::Batch("00ab".to_owned());

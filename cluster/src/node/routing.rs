@@ -1,5 +1,5 @@
-//! Which requests a node serves when: those of its peers at once, since that is how a cluster
-//! forms, and all others once it belongs to one.
+//! Routes a node's requests. Raft calls are served at once, so that a cluster can form. All others
+//! are served once the node belongs to a cluster.
 
 use std::future::ready;
 use std::sync::{Arc, OnceLock};
@@ -28,14 +28,14 @@ use tonic::Status;
 use tonic::service::Routes;
 use tower::ServiceExt;
 
-/// What is there once the node belongs to a cluster.
+/// The services that become available once the node belongs to a cluster.
 #[derive(Default)]
 pub struct Served {
-    /// Is set first, so that no request reaches a service without being judged.
+    /// This is set first, so that no request reaches a service without being authorized.
     pub people: Arc<OnceLock<Arc<Directory>>>,
-    /// What a request then reaches.
+    /// The services that admitted requests reach.
     pub main: Arc<OnceLock<Services>>,
-    /// Whether clients are taken.
+    /// Whether the node accepts clients.
     pub intake: watch::Sender<Intake>,
 }
 
@@ -43,12 +43,12 @@ pub struct Served {
 pub struct Services {
     /// Answers any request.
     pub router: Router,
-    /// Segments are fetched from these directly. To route their long paths takes longer than to
-    /// find them.
+    /// Segment requests go to these directly, because routing their long paths takes longer than
+    /// finding the segment.
     pub pages: Arc<Pages>,
 }
 
-/// All that a node serves, behind who may come in.
+/// Returns the handler for all requests of a port, guarded by `admission`.
 pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
     let raft = Routes::new(local.peer_service()).into_axum_router();
     let disk = local.disk_wait.clone();
@@ -58,21 +58,22 @@ pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
         .fallback(async |request: Request| refuse(&request, Intake::Drained.refusal()));
     let outdated =
         Router::new().fallback(async |request: Request| refuse(&request, edge::refusal()));
-    let (main, intake) = (served.main.clone(), served.intake.subscribe());
+
+    let main = served.main.clone();
+    let intake = served.intake.subscribe();
     admission.with_directory(served.people.clone()).guard(move |request, call| {
         let is_client = || request.extensions().get() != Some(&Who::Node);
-        let is_outdated = || main.get().is_some_and(|it| it.pages.group.is_outdated());
+        let is_outdated = || main.get().is_some_and(|services| services.pages.group.is_outdated());
         let is_drained = || *intake.borrow() == Intake::Drained;
+
         let router = match request.uri().path() {
             path if path.starts_with(RAFT_PATHS) => &raft,
             _ if !call.is_diagnostic && is_outdated() && is_client() => &outdated,
             _ if call.is_refused_when_drained && is_drained() && is_client() => &drained,
             _ => match main.get() {
                 Some(main) if is_segment_fetch(&request) => {
-                    return segment(State(main.pages.clone()), request)
-                        .map(Ok)
-                        .boxed()
-                        .left_future();
+                    let response = segment(State(main.pages.clone()), request);
+                    return response.map(Ok).boxed().left_future();
                 }
                 Some(main) if upgrade::is_requested(&request) => {
                     let response = upgraded::accept(main.router.clone(), request);
@@ -93,6 +94,7 @@ fn refuse(request: &Request, refusal: ApiError) -> Response {
     }
 }
 
+/// Answers a request that arrives before the node belongs to a cluster. Only `/livez` succeeds.
 fn not_yet(request: &Request, waits_for_disk: bool) -> Response {
     let sentence = match waits_for_disk {
         true => {
@@ -103,6 +105,7 @@ fn not_yet(request: &Request, waits_for_disk: bool) -> Response {
     if has_grpc_content(request.headers()) {
         return Status::from(ApiError::Unavailable(sentence.to_owned())).into_http();
     }
+
     let (status, text) = match request.uri().path() {
         "/livez" => (StatusCode::OK, "ok"),
         _ => (StatusCode::SERVICE_UNAVAILABLE, sentence),

@@ -1,7 +1,7 @@
 //! `--backup-store`: the leader makes backups, and removes old ones.
 //!
-//! The names in the store say when the last one was made. So the next leader keeps the rhythm, and
-//! the log knows nothing of it.
+//! The names in the store show when the last backup was made. So a new leader keeps the schedule
+//! without any state in the log.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,15 +23,15 @@ const PAUSE_MAX: Duration = Duration::from_secs(300);
 
 /// The backups of one node.
 pub struct ScheduledBackups {
-    /// What is asked for.
+    /// The store, the interval, and how many backups to keep.
     pub schedule: BackupSchedule,
-    /// Gives the state and the songs, as it does to an operator.
+    /// Provides the state and the songs, as it does to an operator.
     pub source: ClusterService,
-    /// Where that runs.
+    /// The runtime on which `source` runs.
     pub main: Handle,
 }
 
-/// Encoding, hashing and signing take place `apart`, where they hold up no request.
+/// The leader's job. Encoding, hashing and signing run on `apart`, where they delay no request.
 pub(crate) struct MakeBackups {
     pub backups: Arc<ScheduledBackups>,
     pub apart: Apart,
@@ -46,7 +46,8 @@ impl Job for MakeBackups {
 
     /// One round lasts for as long as this node leads.
     async fn run(&mut self, leader: &Leader) {
-        let (id, mut statuses) = (leader.group.status().id, leader.group.status_changes());
+        let id = leader.group.status().id;
+        let mut statuses = leader.group.status_changes();
         tokio::select! {
             () = on_runtime::run(self.apart.handle(), self.backups.clone().lead()) => {}
             _ = statuses.wait_for(|now| now.leader != Some(id)) => {}
@@ -58,7 +59,7 @@ impl ScheduledBackups {
     async fn lead(self: Arc<Self>) {
         let mut pause = POLL_INTERVAL;
         loop {
-            match self.turn().await {
+            match self.back_up_if_due().await {
                 Ok(until_next) => {
                     pause = POLL_INTERVAL;
                     sleep(until_next).await;
@@ -72,17 +73,21 @@ impl ScheduledBackups {
         }
     }
 
-    /// Makes a backup if one is due. Answers how long it is until the next one.
-    async fn turn(&self) -> anyhow::Result<Duration> {
+    /// Makes a backup if one is due. Returns the time until the next one.
+    async fn back_up_if_due(&self) -> anyhow::Result<Duration> {
         let BackupSchedule { store, every, keep } = &self.schedule;
-        let (store, cluster) = (BackupStore::open(store)?, &self.source.cluster_id);
-        let last = store.names().await?.into_iter().rfind(|name| name.is_scheduled_by(cluster));
+        let store = BackupStore::open(store)?;
+        let cluster = &self.source.cluster_id;
+
+        let names = store.names().await?;
+        let last = names.into_iter().rfind(|name| name.is_scheduled_by(cluster));
         let now_unix = || self.source.reporter.world.clock.unix_secs();
-        // A time in the future is that of a wrong clock, and must not put backups off for ever.
+        // A time in the future comes from a wrong clock, and must not postpone backups for ever.
         let age = last.map(|last| Duration::from_secs(now_unix().abs_diff(last.taken_unix)));
         if let Some(age) = age.filter(|age| age < every) {
             return Ok(*every - age);
         }
+
         self.back_up(&store).await?;
         match store.prune(cluster, *keep, now_unix()).await {
             Ok(pruned) => tracing::debug!(pruned.backups, pruned.files, "removed old backups"),
@@ -95,9 +100,11 @@ impl ScheduledBackups {
         let source = self.source.clone();
         let (head, shard) =
             on_runtime::run(&self.main, async move { source.current().await }).await?;
+
         let mut upload = store.begin(State::of(head, shard), true, Maker::Scheduled).await?;
         let sent = self.send_songs(&mut upload).await;
         let (name, contents) = upload.finish(sent).await?;
+
         let backup = store.url_of(&name);
         let library_not_contained = contents.state.shard.uncopied_count();
         tracing::info!(backup = %backup.display(), files = contents.files, library_not_contained, "made a backup");
@@ -105,22 +112,22 @@ impl ScheduledBackups {
     }
 
     async fn send_songs(&self, upload: &mut Upload) -> anyhow::Result<()> {
-        let mut not_given = 0;
+        let mut missing = 0;
         for (id, _) in upload.lacking().await? {
             // A connection to a peer runs where it was opened, and others use it too.
             let mut pieces = on_runtime::run(&self.main, self.source.song(id)).await;
-            let mut is_given = false;
+            let mut is_provided = false;
             while let Some(piece) = pieces.next().await {
                 let piece = piece.map_err(|status| anyhow!("song {id}: {}", status.message()))?;
                 upload.add(&piece).await?;
-                is_given = true;
+                is_provided = true;
             }
-            not_given += usize::from(!is_given);
+            if !is_provided {
+                missing += 1;
+            }
         }
-        ensure!(
-            not_given == 0,
-            "no node provided {not_given} files of songs; see `jam cluster check`"
-        );
+
+        ensure!(missing == 0, "no node provided {missing} files of songs; see `jam cluster check`");
         Ok(())
     }
 

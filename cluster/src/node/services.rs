@@ -56,39 +56,36 @@ impl Parts {
         let group = joined.group;
         tasks.spawn(drain::follow(group.clone(), self.stopping.clone(), joined.intake.clone()));
         if group.is_edge() {
-            let (forwarder, clock) = (joined.forwarder.clone(), self.world.clock.clone());
+            let forwarder = joined.forwarder.clone();
+            let clock = self.world.clock.clone();
             tasks.spawn(edge::renew_lease(group.clone(), forwarder, clock));
         }
     }
 
-    /// Everything that is served to clients, and to nodes besides Raft. What runs for it is added
-    /// to `tasks`.
+    /// Builds all services except Raft's, and adds their background work to `tasks`.
     pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> io::Result<Services> {
-        let Joined { group, forwarder, blobs, segments, people, cluster_id, intake: _ } = joined;
+        let Joined { group, forwarder, blobs, people, .. } = joined;
         self.control_intake(joined, tasks);
         if people.settings.cdn_url.is_some() {
             tasks.spawn(people.clone().keep_key_published());
         }
+
         let members = (*group).clone();
         let receipts = Receipts::new(self.peer_tokens.as_ref(), move || members.folders());
         let receipt: Receipt = {
-            let (receipts, clock) = (receipts.clone(), self.clock.clone());
+            let receipts = receipts.clone();
+            let clock = self.clock.clone();
             Arc::new(move || receipts.issue(clock.now()))
         };
+
         let rooms = self.rooms(joined);
         let forward = ForwardService::new(forwarder.clone(), rooms.clone());
         let commands = CommandsService { rooms: Arc::new(rooms.clone()) };
         let clocks = ClocksService { group: (*group).clone(), clock: self.clock.clone() };
         let reporter = Arc::new(self.reporter(joined));
-        let cluster = ClusterService {
-            group: (*group).clone(),
-            forwarder: forwarder.clone(),
-            blobs: blobs.clone(),
-            leader_changes: self.moves.clone(),
-            reporter: reporter.clone(),
-            cluster_id: cluster_id.clone(),
-        };
+        let cluster = self.cluster_service(joined, reporter.clone());
         self.schedule_backups(&cluster, tasks)?;
+
         let machines = self.enrollment(&cluster);
         let enrollment = EnrollmentServer::new(machines.clone());
         let accounts =
@@ -96,9 +93,8 @@ impl Parts {
         let auth = AuthServer::new(AuthService { directory: people.clone() });
         let limit = REQUEST_BYTES_MAX;
         let time = self.time(joined, receipts);
-        let (origins, needs_login) = (self.web_origins.clone(), self.needs_login);
-        let grows = !matches!(self.setup, Setup::Manual);
-        let settings = jam_web::Settings { origins, needs_login, grows, oidc: self.oidc.clone() };
+
+        let settings = self.web_settings();
         let web = Web::new(settings, rooms.clone(), time.clone(), people.clone(), blobs.clone());
         tasks.spawn(web.clone().relay());
         let operator = jam_web::operator::router(
@@ -109,6 +105,7 @@ impl Parts {
         );
         let machines = MachinesServer::new(machines);
         let time = TimeServer::new(time).max_decoding_message_size(limit);
+
         let mut routes = Routes::default();
         self.open_features(joined, rooms.clone(), &mut routes, tasks);
         let listeners = ListenersServer::new(rooms.clone()).max_decoding_message_size(limit);
@@ -118,6 +115,7 @@ impl Parts {
         routes.add_http(web.router());
         routes.add_http(jam_web::nodes::router(cluster.clone()));
         routes.add_http(operator);
+
         routes
             .grpc
             .add_service(rooms.clone())
@@ -139,12 +137,9 @@ impl Parts {
             .add_service(ClocksServer::new(clocks).max_decoding_message_size(limit))
             .add_service(device_login::service(people.clone()))
             .add_service(device_login::peer_service(people.clone()))
-            .add_service(ForwardServer::new(forward))
-            .add_service(blobs::peer_service(blobs.clone()))
-            .add_service(blobs::inventory_service(blobs.clone()))
-            .add_service(blobs::home_service(blobs.clone()))
-            .add_service(songs::service(blobs.clone(), self.lines.clone()))
-            .add_service(segments::service(segments.clone(), receipt, self.lines.clone()));
+            .add_service(ForwardServer::new(forward));
+        self.add_song_services(joined, receipt, &mut routes);
+
         let (grpc, http) = routes.into_routers();
         let router = grpc
             .layer(map_response(responses::put_in_place))
@@ -153,6 +148,36 @@ impl Parts {
             .merge(http)
             .fallback(unknown_path);
         Ok(Services { router, pages })
+    }
+
+    fn add_song_services(&self, joined: &Joined, receipt: Receipt, routes: &mut Routes) {
+        routes
+            .grpc
+            .add_service(blobs::peer_service(joined.blobs.clone()))
+            .add_service(blobs::inventory_service(joined.blobs.clone()))
+            .add_service(blobs::home_service(joined.blobs.clone()))
+            .add_service(songs::service(joined.blobs.clone(), self.lines.clone()))
+            .add_service(segments::service(joined.segments.clone(), receipt, self.lines.clone()));
+    }
+
+    fn cluster_service(&self, joined: &Joined, reporter: Arc<Reporter>) -> ClusterService {
+        ClusterService {
+            group: joined.group.clone(),
+            forwarder: joined.forwarder.clone(),
+            blobs: joined.blobs.clone(),
+            leader_changes: self.leader_changes.clone(),
+            reporter,
+            cluster_id: joined.cluster_id.clone(),
+        }
+    }
+
+    fn web_settings(&self) -> jam_web::Settings {
+        jam_web::Settings {
+            origins: self.web_origins.clone(),
+            needs_login: self.needs_login,
+            grows: !matches!(self.setup, Setup::Manual),
+            oidc: self.oidc.clone(),
+        }
     }
 
     fn open_failover(
@@ -171,17 +196,18 @@ impl Parts {
 
     fn enrollment(&self, cluster: &ClusterService) -> EnrollmentService {
         let origins = &self.web_origins;
-        let is_https = origins.is_tls || origins.named.iter().any(|it| it.starts_with("https:"));
+        let is_https =
+            origins.is_tls || origins.named.iter().any(|origin| origin.starts_with("https:"));
         EnrollmentService { cluster: cluster.clone(), setup: self.setup.clone(), is_https }
     }
 
     fn schedule_backups(&self, source: &ClusterService, tasks: &mut JoinSet<()>) -> io::Result<()> {
         if let Some(schedule) = self.backups.clone() {
             let leader = self.leader(&source.group);
-            let (source, main) = (source.clone(), Handle::current());
-            let backups = Arc::new(ScheduledBackups { schedule, source, main });
-            tasks
-                .spawn(leader.repeat(MakeBackups { backups, apart: self.world.apart("backups")? }));
+            let source = source.clone();
+            let backups = Arc::new(ScheduledBackups { schedule, source, main: Handle::current() });
+            let apart = self.world.apart("backups")?;
+            tasks.spawn(leader.repeat(MakeBackups { backups, apart }));
         }
         Ok(())
     }
@@ -239,7 +265,7 @@ impl Parts {
             clock: self.clock.clone(),
             metrics: self.metrics.clone(),
             reporter,
-            moves: self.moves.clone(),
+            moves: self.leader_changes.clone(),
             presence: self.presence.clone(),
             hub: self.hub.clone(),
             people: joined.people.clone(),

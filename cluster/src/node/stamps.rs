@@ -1,4 +1,4 @@
-//! What only the leader knows, and writes into each entry of the log.
+//! The values that only the leader knows, and that it writes into each log entry.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::time::{Flicks, SharedTime};
 use tokio::time::Instant;
 
-/// The leader's stamps: shared time, and how far ahead the room's listeners need to know.
+/// The leader's stamps: shared time, and the lead time that a room's listeners need.
 pub(super) struct LeaderStamps {
     pub clock: Arc<NodeClock>,
     pub presence: Arc<Presence>,

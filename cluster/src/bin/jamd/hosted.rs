@@ -9,7 +9,7 @@ use jam_world::system;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-/// The line by which `jam host` says that it has got SIGTERM too.
+/// The line that `jam host` writes when it has received SIGTERM too.
 const QUITTING: &[u8] = b"quitting";
 /// At a shutdown, both processes get their signals within this time.
 const NOTICE_WITHIN: Duration = Duration::from_secs(1);
@@ -17,7 +17,7 @@ const NOTICE_WITHIN: Duration = Duration::from_secs(1);
 /// waits.
 const QUIT_WITHIN: Duration = Duration::from_secs(60);
 
-/// What standard input has told of the process that started this one.
+/// The state of the parent process, as reported on standard input.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Parent {
     Running,
@@ -37,6 +37,7 @@ pub fn announce(name: &str, startup: &Startup) -> Option<Announcement> {
         text: &[("path", "/")],
     };
     let scope = Scope::new(listen.ip(), startup.local_ipv6);
+
     Announcement::start(service, scope).unwrap_or_else(|error| {
         tracing::warn!(%error, "can't announce {name}.local; use this machine's IP address");
         None
@@ -44,10 +45,10 @@ pub fn announce(name: &str, startup: &Startup) -> Option<Announcement> {
 }
 
 /// Resolves when the node is to stop: once standard input closes, or at a signal. A pipe closes
-/// however its writer ends.
+/// however its writer exits.
 ///
-/// A parent that is quitting needs its node until it has done so. Then the node waits for standard
-/// input, or for a second signal.
+/// A parent that is quitting needs its node until it has finished. In that case the node waits for
+/// standard input to close, or for a second signal.
 pub fn stop_with_parent() -> io::Result<impl Future<Output = ()> + Send> {
     let (sender, mut parent) = watch::channel(Parent::Running);
     let read = move || {
@@ -56,17 +57,20 @@ pub fn stop_with_parent() -> io::Result<impl Future<Output = ()> + Send> {
         for _ in lines.filter(|line| line == QUITTING) {
             sender.send_replace(Parent::Quitting);
         }
+
         sender.send_replace(Parent::Gone);
         system::terminate_self();
     };
     std::thread::Builder::new().name("jamd-stdin".into()).spawn(read)?;
+
     Ok(async move {
         jam_cluster::node::terminated().await;
-        let _ = timeout(NOTICE_WITHIN, parent.wait_for(|it| *it != Parent::Running)).await;
+        // A timeout means that the parent got no signal, so the node stops at once.
+        let _ = timeout(NOTICE_WITHIN, parent.wait_for(|state| *state != Parent::Running)).await;
         if *parent.borrow() == Parent::Quitting {
             // The end of standard input is a signal too.
             tokio::select! {
-                _ = timeout(QUIT_WITHIN, parent.wait_for(|it| *it == Parent::Gone)) => {}
+                _ = timeout(QUIT_WITHIN, parent.wait_for(|state| *state == Parent::Gone)) => {}
                 () = jam_cluster::node::terminated() => {}
             }
         }

@@ -1,4 +1,4 @@
-//! `jamd`: reads its settings, runs one node, and says in one sentence why it could not.
+//! `jamd`: reads its settings and runs one node. A failure is reported in one sentence.
 
 mod allocator;
 mod hosted;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 use anyhow::Context;
 use futures_util::future::BoxFuture;
 use jam_cli::Program;
-use jam_cluster::config::{CommandLine, ConfigError, LogFormat};
+use jam_cluster::config::{CommandLine, ConfigError, LogFormat, Startup};
 use jam_cluster::disk::identity;
 use jam_cluster::node;
 use jam_cluster::node::observer::NodeObserver;
@@ -40,6 +40,28 @@ const JAMD: Program = Program {
     synonyms: &[],
 };
 
+/// Why `jamd` exits with an error.
+struct Failure {
+    exit_code: u8,
+    message: String,
+}
+
+impl Failure {
+    fn usage(message: String) -> Self {
+        Self { exit_code: WRONG_USAGE, message }
+    }
+
+    fn local(message: String) -> Self {
+        Self { exit_code: FAILURE, message }
+    }
+}
+
+impl From<anyhow::Error> for Failure {
+    fn from(error: anyhow::Error) -> Self {
+        Self::local(format!("{error:#}"))
+    }
+}
+
 fn main() -> ExitCode {
     #[cfg(feature = "planted")]
     jam_proto::planted::Bug::plant_as_told();
@@ -51,69 +73,85 @@ fn start() -> ExitCode {
     server::reserve_descriptors();
     // The store holds hashes of passwords.
     system::restrict_umask();
+
     if tools::is_asked_for() {
         return tools::run(&JAMD);
     }
-    let line = match settings::read(&JAMD) {
-        Ok(line) => line,
+
+    let command_line = match settings::read(&JAMD) {
+        Ok(command_line) => command_line,
         Err(code) => return code,
     };
-    let (log, format) = (LogLines::to_stderr("jamd"), line.args.log_format);
-    match run(line, &log) {
+
+    let log = LogLines::to_stderr("jamd");
+    let format = command_line.args.log_format;
+    match run(command_line, &log) {
         Ok(()) => ExitCode::SUCCESS,
-        Err((code, sentence)) => fail(&log, format, code, &sentence),
+        Err(failure) => fail(&log, format, failure),
     }
 }
 
-/// Runs the node, or only checks its settings. An error is the exit code and the sentence for it.
-fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
-    let args = &line.args;
-    let failed = |error: anyhow::Error| (FAILURE, format!("{error:#}"));
-    start_logging(log, args.log_format, &args.log).map_err(|error| (WRONG_USAGE, error))?;
+/// Runs the node, or only checks its settings.
+fn run(command_line: CommandLine, log: &LogLines) -> Result<(), Failure> {
+    let args = &command_line.args;
+    start_logging(log, args.log_format, &args.log).map_err(Failure::usage)?;
     let endpoint = jam_trace::endpoint(args.otlp_endpoint.as_deref());
-    let traces = |endpoint| jam_trace::start(endpoint, "jamd", args.id.to_string());
-    let traces = endpoint.as_deref().map(traces).transpose();
-    let _traces = traces.map_err(|error| (WRONG_USAGE, error))?;
+    let start_traces = |endpoint| jam_trace::start(endpoint, "jamd", args.id.to_string());
+    let traces = endpoint.as_deref().map(start_traces).transpose();
+    let _traces = traces.map_err(Failure::usage)?;
+
     let world = args.connect_to.clone().apply_to(World::real());
-    let (record, only_checks) = (args.record.clone(), args.file.check_config);
-    let (mdns, exits_with_stdin) = (line.mdns.clone(), line.exit_with_stdin);
-    let startup = line.check(world.disk.as_ref()).map_err(|error| match error {
-        ConfigError::Usage(sentence) => (WRONG_USAGE, sentence),
-        ConfigError::File(sentence) => (FAILURE, sentence),
+    let record = args.record.clone();
+    let only_checks = args.file.check_config;
+    let mdns = command_line.mdns.clone();
+    let exits_with_stdin = command_line.exit_with_stdin;
+
+    let startup = command_line.check(world.disk.as_ref()).map_err(|error| match error {
+        ConfigError::Usage(message) => Failure::usage(message),
+        ConfigError::File(message) => Failure::local(message),
     })?;
     let config = &startup.config;
-    network_folder::refuse(&config.data).map_err(|sentence| (FAILURE, sentence))?;
+    network_folder::refuse(&config.data).map_err(Failure::local)?;
     if only_checks {
-        node::check(&startup.given_config(), &world).map_err(failed)?;
-        for folder in startup.music_folders() {
-            if let Err(error) = std::fs::read_dir(folder) {
-                eprintln!(
-                    "warning: can't read the music folder {}: {error}; check the path, or mount its drive",
-                    folder.display()
-                );
-            }
-        }
-        println!("The settings of node {} are valid.", config.place);
-        return Ok(());
+        return check_settings(&startup, &world).map_err(Failure::from);
     }
-    let observer = observer(&world, record.as_deref(), page_url(config)).map_err(failed)?;
+
+    let observer = observer(&world, record.as_deref(), page_url(config))?;
     tracing::info!("the web app is at {}", page_url(config));
     make_store_private(&config.data);
     let _announcement = mdns.and_then(|name| hosted::announce(&name, &startup));
     let stop: BoxFuture<'static, ()> = if exits_with_stdin {
-        Box::pin(hosted::stop_with_parent().context("can't watch standard input").map_err(failed)?)
+        Box::pin(hosted::stop_with_parent().context("can't watch standard input")?)
     } else {
         Box::pin(node::terminated())
     };
-    let runtime = runtime(config.workers).context("can't start").map_err(failed)?;
+
+    let runtime = runtime(config.workers).context("can't start")?;
     let hangups = runtime.block_on(async { system::hangups() });
-    let hangups = hangups.context("can't handle SIGHUP").map_err(failed)?;
+    let hangups = hangups.context("can't handle SIGHUP")?;
     let running = node::run_with_reload(startup, world, observer, Some(log.lost()), hangups, stop);
     let ended = runtime.block_on(running);
-    // What still runs (a song being decoded, a peer that does not answer) must not hold the exit
-    // up.
+
+    // Remaining tasks, such as decoding a song or calling a silent peer, must not delay the exit.
     runtime.shutdown_background();
-    ended.map_err(failed)
+    ended.map_err(Failure::from)
+}
+
+/// Implements `--check-config`. An unreadable music folder is only a warning.
+fn check_settings(startup: &Startup, world: &World) -> anyhow::Result<()> {
+    node::check(&startup.given_config(), world)?;
+
+    for folder in startup.music_folders() {
+        if let Err(error) = std::fs::read_dir(folder) {
+            eprintln!(
+                "warning: can't read the music folder {}: {error}; check the path, or mount its drive",
+                folder.display()
+            );
+        }
+    }
+
+    println!("The settings of node {} are valid.", startup.config.place);
+    Ok(())
 }
 
 fn page_url(config: &jam_cluster::config::Config) -> String {
@@ -132,18 +170,21 @@ fn observer(world: &World, record: Option<&Path>, url: String) -> anyhow::Result
             .with_context(|| format!("--record {}", path.display()))?
             .observer(),
     };
-    // Not into the log, which holds no secrets. If nobody reads this, the data folder has the
-    // claim.
+
+    // The setup code is printed, because the log must hold no secrets. A failed write does not
+    // matter, since the code is also in the data folder.
     observer.claim = Arc::new(move |secret| {
         let address = format!("The web page is at {url}\nFor a terminal: export JAM_SERVERS={url}");
         drop(writeln!(std::io::stdout(), "{address}\n{}", claim::advice(secret)));
     });
+
     #[cfg(unix)]
     systemd::notify_from(&mut observer);
     Ok(observer)
 }
 
-/// An earlier release made it readable for all. A new folder is not there yet.
+/// Restricts the Raft folder, which an earlier release made readable for all. A new node has no
+/// such folder yet.
 fn make_store_private(data: &Path) {
     let raft = data.join(identity::RAFT);
     match system::restrict_folder(&raft) {
@@ -156,7 +197,7 @@ fn make_store_private(data: &Path) {
     }
 }
 
-/// One worker needs no other thread to hand work to, and no way to wake it.
+/// A single worker gets the current-thread runtime, which avoids handing work between threads.
 fn runtime(workers: usize) -> std::io::Result<Runtime> {
     let mut builder = match workers {
         1 => Builder::new_current_thread(),
@@ -176,15 +217,18 @@ fn start_logging(log: &LogLines, format: LogFormat, filter: &str) -> Result<(), 
     Ok(())
 }
 
-/// The last line of the log. It goes the way of the others, so that a log that can't be written
-/// holds up no end.
-fn fail(log: &LogLines, format: LogFormat, code: u8, sentence: &str) -> ExitCode {
-    log.say(&match format {
-        LogFormat::Text => format!("jamd: {sentence}"),
+/// Writes the failure as the last line of the log. It goes through the log's queue, so that a
+/// blocked log can't delay the exit.
+fn fail(log: &LogLines, format: LogFormat, failure: Failure) -> ExitCode {
+    let Failure { exit_code, message } = failure;
+    let line = match format {
+        LogFormat::Text => format!("jamd: {message}"),
         LogFormat::Json => {
-            let kind = if code == WRONG_USAGE { "usage" } else { "local" };
-            json!({"error": {"code": kind, "message": sentence}}).to_string()
+            let kind = if exit_code == WRONG_USAGE { "usage" } else { "local" };
+            json!({"error": {"code": kind, "message": message}}).to_string()
         }
-    });
-    ExitCode::from(code)
+    };
+
+    log.say(&line);
+    ExitCode::from(exit_code)
 }

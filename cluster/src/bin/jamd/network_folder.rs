@@ -8,10 +8,11 @@ use std::path::Path;
 
 use jam_cluster::disk::identity::RAFT;
 
-/// An error is the sentence for it.
+/// Fails with a message for the operator if `data` is on a network file system.
 pub fn refuse(data: &Path) -> Result<(), String> {
-    // A folder that is not there yet will be where the one above it is.
+    // A folder that does not exist yet is checked by its nearest existing ancestor.
     let Ok(raft) = std::path::absolute(data.join(RAFT)) else { return Ok(()) };
+
     match jam_world::system::network_file_system(&raft) {
         None => Ok(()),
         Some(name) => Err(format!(

@@ -1,5 +1,5 @@
-//! Where `jamd` has its settings from: the file of `--config`, the environment, and the command
-//! line. Each goes before the one before it.
+//! Reads the settings of `jamd`. The command line overrides the environment, which overrides the
+//! file of `--config`.
 //!
 //! The keys of the file are the flags, as clap knows them. So a new flag is a new key, and one
 //! parser checks both.
@@ -16,73 +16,82 @@ use jam_cluster::config::{CommandLine, implied_flags};
 use jam_world::World;
 use toml::{Table, Value};
 
-/// Flags that say what to do with the settings, and are none themselves.
+/// Flags that are not settings themselves, and so can't be keys of the file.
 const NO_SETTINGS: [&str; 5] = ["config", "check-config", "print-config", "help", "version"];
 const NO_CLUSTER: &str = "this node has no cluster yet; add --found to start one, --join TOKEN to join one, \
                           or --id and --peers for a fixed set of nodes";
-/// Beyond this, the nearest name is none that somebody meant.
+/// An unknown key gets a suggestion only if a flag is at least this similar.
 const SIMILARITY_MIN: f64 = 0.7;
 
 /// Reads this process's settings.
 ///
 /// # Errors
-/// If there is nothing more to do: what was asked for is printed, or the settings are wrong. This
-/// is the exit code.
+/// The exit code, if there is nothing more to do: the requested output is printed, or the settings
+/// are invalid.
 pub fn read(program: &Program) -> Result<CommandLine, ExitCode> {
     let typed: Vec<OsString> = std::env::args_os().collect();
-    // Until the file is read, nobody knows which flags are missing.
+
+    // The first pass requires no flags, because the file may supply the missing ones.
     let lenient = program.prepare(CommandLine::command());
     let lenient = lenient.mut_args(|arg| arg.required(false).requires(Resettable::Reset));
     let Ok(given) = lenient.clone().try_get_matches_from(&typed) else { return program.read() };
-    let wrong = |sentence: String| program.fail(false, "usage", &sentence, program.usage_code);
+    let usage_error = |message: String| program.fail(false, "usage", &message, program.usage_code);
+
     let path = given.get_one::<PathBuf>("config");
     let mut line = typed;
     if let Some(path) = path {
-        let in_file = |why| wrong(format!("{}: {why}", path.display()));
-        line.extend(flags_in(&text_of(path).map_err(wrong)?, &lenient, &given).map_err(in_file)?);
+        let text = read_file(path).map_err(usage_error)?;
+        let in_file = |why| usage_error(format!("{}: {why}", path.display()));
+        let flags = flags_in(&text, &lenient, &given).map_err(in_file)?;
+        line.extend(flags);
     }
-    if !given.get_flag("print_config") {
-        if let Ok(all) = lenient.try_get_matches_from(&line) {
-            let implied = implied_flags(&all, World::real().disk.as_ref()).map_err(wrong)?;
-            // Without arguments, a shell may be asking for its completions.
-            let has_cluster =
-                !implied.is_empty() || all.contains_id("id") || all.contains_id("peers");
-            if !has_cluster && line.len() > 1 {
-                return Err(wrong(NO_CLUSTER.to_owned()));
-            }
-            line.extend(implied.into_iter().map(OsString::from));
+
+    if given.get_flag("print_config") {
+        let all = lenient.clone().try_get_matches_from(line);
+        let all = all.map_err(|error| usage_error(program.complaint(&error, &lenient)))?;
+        print!("{}", listing(&lenient, &given, &all, path.map(PathBuf::as_path)));
+        return Err(ExitCode::SUCCESS);
+    }
+
+    // If this parse fails, `read_line` below reports the error.
+    if let Ok(all) = lenient.try_get_matches_from(&line) {
+        let implied = implied_flags(&all, World::real().disk.as_ref()).map_err(usage_error)?;
+        let has_cluster = !implied.is_empty() || all.contains_id("id") || all.contains_id("peers");
+        // Without arguments, a shell may be asking for its completions.
+        if !has_cluster && line.len() > 1 {
+            return Err(usage_error(NO_CLUSTER.to_owned()));
         }
-        return program.read_line(line);
+        line.extend(implied.into_iter().map(OsString::from));
     }
-    let all = lenient.clone().try_get_matches_from(line);
-    let all = all.map_err(|error| wrong(program.complaint(&error, &lenient)))?;
-    print!("{}", listing(&lenient, &given, &all, path.map(PathBuf::as_path)));
-    Err(ExitCode::SUCCESS)
+    program.read_line(line)
 }
 
-fn text_of(path: &Path) -> Result<String, String> {
+fn read_file(path: &Path) -> Result<String, String> {
     let text = jam_files::settings::read(path);
     text.map_err(|error| format!("can't read --config {}: {error}", path.display()))
 }
 
-/// The flags that a file stands for, but for those that are `given` elsewhere.
+/// Converts the file's settings to flags, except those that are `given` elsewhere.
 fn flags_in(text: &str, command: &Command, given: &ArgMatches) -> Result<Vec<OsString>, String> {
     let table: Table = text.parse().map_err(|error: toml::de::Error| {
         let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or(text);
         format!("line {}: {}", before.split('\n').count(), error.message())
     })?;
+
     let mut flags = Vec::new();
     for (key, value) in &table {
         let name = key.replace('_', "-");
         let found = settings(command).find(|(flag, _)| *flag == name);
-        let (flag, arg) = found.ok_or_else(|| unknown(key, command))?;
-        let words = words(flag, arg, value).map_err(|why| format!("'{key}' {why}"))?;
-        // Also a value that is overridden: it would fail on the day that it counts.
+        let (flag, arg) = found.ok_or_else(|| unknown_key_message(key, command))?;
+        let words = to_arguments(flag, arg, value).map_err(|why| format!("'{key}' {why}"))?;
+
+        // An overridden value is validated too, or it would fail only once the override is removed.
         let alone = std::iter::once("jamd").chain(words.iter().map(String::as_str));
         command.clone().try_get_matches_from(alone).map_err(|error| {
             let why = error.to_string();
             why.lines().next().unwrap_or_default().trim_start_matches("error: ").to_owned()
         })?;
+
         if !is_given(given, arg) {
             flags.extend(words.into_iter().map(OsString::from));
         }
@@ -102,10 +111,10 @@ fn is_given(matches: &ArgMatches, arg: &Arg) -> bool {
         .is_some_and(|from| from != ValueSource::DefaultValue)
 }
 
-fn unknown(key: &str, command: &Command) -> String {
+fn unknown_key_message(key: &str, command: &Command) -> String {
     let name = key.replace('_', "-");
     let near = settings(command).map(|(flag, _)| (strsim::jaro_winkler(&name, flag), flag));
-    match near.max_by(|one, other| one.0.total_cmp(&other.0)) {
+    match near.max_by(|(one, _), (other, _)| one.total_cmp(other)) {
         Some((similarity, flag)) if similarity >= SIMILARITY_MIN => {
             format!("there is no setting '{key}'; did you mean '{flag}'?")
         }
@@ -113,18 +122,21 @@ fn unknown(key: &str, command: &Command) -> String {
     }
 }
 
-/// A value as it would be typed. A list or a table stands for its items with commas between them.
-fn words(flag: &str, arg: &Arg, value: &Value) -> Result<Vec<String>, &'static str> {
+/// Converts a value to command-line arguments. The items of a list or a table are joined with
+/// commas, unless the flag can be repeated.
+fn to_arguments(flag: &str, arg: &Arg, value: &Value) -> Result<Vec<String>, &'static str> {
     if !arg.get_action().takes_values() {
         let is_set = value.as_bool().ok_or("must be true or false")?;
-        return Ok(is_set.then(|| format!("--{flag}")).into_iter().collect());
+        return Ok(if is_set { vec![format!("--{flag}")] } else { Vec::new() });
     }
+
     let pair = |(key, value)| Ok(format!("{key}={}", scalar(value)?));
     let items: Result<Vec<String>, _> = match value {
         Value::Array(items) => items.iter().map(scalar).collect(),
         Value::Table(pairs) => pairs.iter().map(pair).collect(),
         value => scalar(value).map(|item| vec![item]),
     };
+
     let items = if is_repeated(arg) { items? } else { vec![items?.join(",")] };
     Ok(items.iter().map(|item| format!("--{flag}={item}")).collect())
 }
@@ -142,8 +154,8 @@ fn scalar(value: &Value) -> Result<String, &'static str> {
     }
 }
 
-/// The settings in force as a file, each with where it came from. `given` is `all` without the
-/// file.
+/// Formats the effective settings as a file, each with its source. `given` is `all` without the
+/// settings of the file.
 fn listing(command: &Command, given: &ArgMatches, all: &ArgMatches, file: Option<&Path>) -> String {
     let line = |(flag, arg): (&str, &Arg)| {
         let id = arg.get_id().as_str();
@@ -157,23 +169,25 @@ fn listing(command: &Command, given: &ArgMatches, all: &ArgMatches, file: Option
             (Some(_), Some(file)) if !is_given(given, arg) => file.display().to_string(),
             (Some(_), _) => "command line".to_owned(),
         };
-        format!("{:<47} # {origin}\n", format!("{flag} = {}", written(arg, all)))
+        format!("{:<47} # {origin}\n", format!("{flag} = {}", toml_value(arg, all)))
     };
     settings(command).map(line).collect()
 }
 
 /// The value of a flag in TOML.
-fn written(arg: &Arg, all: &ArgMatches) -> String {
+fn toml_value(arg: &Arg, all: &ArgMatches) -> String {
     let id = arg.get_id().as_str();
     if !arg.get_action().takes_values() {
         return all.get_flag(id).to_string();
     }
+
     let items = all.get_raw(id).into_iter().flatten().map(|item| {
         let text = item.to_string_lossy();
         let is_number = text.parse::<i64>().is_ok_and(|number| number.to_string() == text);
-        // What is a string in JSON is one in TOML.
+        // A JSON string is also a valid TOML string.
         if is_number { text.into_owned() } else { serde_json::Value::from(text).to_string() }
     });
+
     let items = items.collect::<Vec<_>>().join(", ");
     if is_repeated(arg) { format!("[{items}]") } else { items }
 }

@@ -8,24 +8,25 @@ use jam_cluster::group::shard::Group;
 use jam_cluster::node::observer::NodeObserver;
 use sd_notify::NotifyState;
 
-/// So many signs of life are due within the watchdog's timeout: one that is late ends nothing.
-const SIGNS_PER_TIMEOUT: u32 = 4;
+/// The watchdog is notified this often within its timeout, so that one late notification does no
+/// harm.
+const NOTIFICATIONS_PER_TIMEOUT: u32 = 4;
 
-/// Has a node say that it is ready once it serves. That takes no quorum: a restart would not bring
-/// one back.
+/// Makes the node report readiness once it serves. That needs no quorum, because a restart would
+/// not restore one.
 pub fn notify_from(observer: &mut NodeObserver) {
-    let before = observer.started.clone();
+    let previous = observer.started.clone();
     observer.started = Arc::new(move |group, clock| {
-        before(group, clock);
+        previous(group, clock);
         notify(NotifyState::Ready);
         if let Some(timeout) = sd_notify::watchdog_enabled() {
-            tokio::spawn(feed_watchdog(group.clone(), timeout / SIGNS_PER_TIMEOUT));
+            tokio::spawn(feed_watchdog(group.clone(), timeout / NOTIFICATIONS_PER_TIMEOUT));
         }
     });
 }
 
-/// Runs where clients are served, and waits for Raft each time. So systemd hears nothing if either
-/// of them hangs.
+/// Runs on the runtime that serves clients, and waits for Raft each time. So the notifications stop
+/// if either of them hangs.
 async fn feed_watchdog(group: Group, every: Duration) {
     while group.responds().await {
         notify(NotifyState::Watchdog);

@@ -1,4 +1,4 @@
-//! `jamd claim` and `jamd compact`: what is done to a data folder from outside its node.
+//! `jamd claim` and `jamd compact`: commands that work on a data folder from outside its node.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -15,7 +15,7 @@ use jam_people::claim::is_waiting;
 use jam_proto::people::secrets::InviteSecret;
 use jam_world::{Disk, World, system};
 
-/// A node that runs looks for a claim each second.
+/// A running node checks for a new setup code every second.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(6);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -42,7 +42,7 @@ enum Tool {
     },
 }
 
-/// Whether the command line names one of these commands, and no node to run.
+/// Whether the command line names one of these commands instead of a node to run.
 pub fn is_asked_for() -> bool {
     std::env::args_os().nth(1).is_some_and(|word| word.to_str().is_some_and(Tool::has_subcommand))
 }
@@ -54,37 +54,41 @@ pub fn run(program: &Program) -> ExitCode {
         Ok(Tool::Compact { data }) => rewrite(&world, &data),
         Err(code) => return code,
     };
+
     match done {
         Ok(()) => ExitCode::SUCCESS,
-        Err(error) => program.fail(false, "local", &format!("{error:#}"), 1),
+        Err(error) => program.fail(false, "local", &format!("{error:#}"), crate::FAILURE),
     }
 }
 
-/// The place of a folder's node. The node could not read the files that another user writes there.
+/// Returns the node id of a data folder. Fails if another user owns the folder, because the node
+/// could not read the files that this process writes there.
 fn expect_own(world: &World, data: &Path) -> anyhow::Result<u64> {
-    let place = place_of(world.disk.as_ref(), data);
-    let place = place.with_context(|| {
+    let node_id = place_of(world.disk.as_ref(), data).with_context(|| {
         format!(
             "{} is not a data folder of a node; pass the --data that jamd runs with",
             data.display()
         )
     })?;
+
     if let Some(owner) = system::other_owner(&data.join(jam_cluster::disk::identity::FILE))? {
         bail!("run this as the user that runs the node: sudo -u '#{owner}' jamd …");
     }
-    Ok(place)
+    Ok(node_id)
 }
 
 fn make_claim(world: &World, data: &Path) -> anyhow::Result<()> {
     expect_own(world, data)?;
     let disk = world.disk.as_ref();
     refuse_legacy_mode(disk, data)?;
+
     let mut secret = propose_claim(disk, data)?;
     // A node that has just founded its cluster writes a code of its own, which may have replaced
     // this one.
     if secret.is_none() && is_waiting(disk, data).context("can't read the setup code")? {
         secret = propose_claim(disk, data)?;
     }
+
     let Some(secret) = secret else {
         bail!(
             "this cluster has an operator; for another one, run `jam people invite --operator --token-file {}`",
@@ -99,6 +103,7 @@ fn make_claim(world: &World, data: &Path) -> anyhow::Result<()> {
 fn propose_claim(disk: &dyn Disk, data: &Path) -> anyhow::Result<Option<InviteSecret>> {
     let began = Instant::now();
     let secret = claim::propose(disk, data).context("can't write the setup code")?;
+
     loop {
         match claim::state(disk, data, secret).context("can't read the setup code")? {
             State::Committed => return Ok(Some(secret)),
@@ -115,10 +120,11 @@ fn propose_claim(disk: &dyn Disk, data: &Path) -> anyhow::Result<Option<InviteSe
 }
 
 fn rewrite(world: &World, data: &Path) -> anyhow::Result<()> {
-    let place = expect_own(world, data)?;
-    let folder = Folder::open(world, data, place)?;
+    let node_id = expect_own(world, data)?;
+    let folder = Folder::open(world, data, node_id)?;
     ensure!(folder.raft_path().exists(), "this node has no store yet; there is nothing to compact");
-    match compact(world, &folder.raft_path(), place)? {
+
+    match compact(world, &folder.raft_path(), node_id)? {
         Some(index) => {
             println!("The store has a snapshot up to log entry {index}, and the entries after it.")
         }

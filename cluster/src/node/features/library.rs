@@ -48,6 +48,7 @@ impl Parts {
         tasks.spawn(sources.clone().rescan_after_upgrade());
         let regrouping = RegroupAlbums::new(sources.regrouper.clone(), blobs.clone());
         tasks.spawn(self.leader(&changes.group).repeat(regrouping));
+
         let service =
             Arc::new(SourcesService { changes: changes.clone(), sources: sources.clone() });
         routes.grpc.add_service(sources.peer_service());
@@ -68,6 +69,7 @@ impl Parts {
         tasks: &mut JoinSet<()>,
     ) -> Arc<RelayService> {
         tasks.spawn(sources.clone().close_idle_sounds());
+
         let relay = Arc::new(RelayService {
             changes: changes.clone(),
             sources: sources.clone(),

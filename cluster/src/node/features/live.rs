@@ -24,10 +24,12 @@ impl Parts {
     ) -> Arc<Relay> {
         let relay = Arc::new(Relay::new(changes.clone()));
         tasks.spawn(self.leader(&changes.group).repeat(Watchdog::new(relay.clone())));
+
         let fetcher = self.fetcher.clone();
         let service =
             Arc::new(LiveService { changes: changes.clone(), fetcher, relay: relay.clone() });
         routes.add_live(&service, REQUEST_BYTES_MAX);
+
         let chunks = ChunksService(relay.clone());
         let for_clients = LiveChunksServer::new(chunks.clone());
         routes.grpc.add_service(for_clients.max_decoding_message_size(REQUEST_BYTES_MAX));

@@ -27,6 +27,7 @@ impl Parts {
             intake: joined.intake.subscribe(),
             importing: Arc::default(),
         });
+
         routes.add_playlists(&service, REQUEST_BYTES_MAX);
         routes.add_ratings(&service, REQUEST_BYTES_MAX);
         routes.add_trash(&service, REQUEST_BYTES_MAX);

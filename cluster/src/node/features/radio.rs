@@ -26,6 +26,7 @@ impl Parts {
         tasks.spawn(self.leader(joined.group).repeat(picking));
         let analyzing = AnalyzeSongs::new(changes.clone(), joined.blobs.clone());
         tasks.spawn(self.leader(joined.group).repeat(analyzing));
+
         routes.add_radio(&Arc::new(recommender.clone()), REQUEST_BYTES_MAX);
     }
 }

@@ -26,10 +26,12 @@ impl Parts {
             passwords: passwords.clone(),
             fetcher: self.fetcher.clone(),
         };
+
         let leader = self.leader(&changes.group);
         let now_playing = NowPlaying::start(client.clone(), tasks);
         tasks.spawn(leader.clone().repeat(AnnounceSongs::new(now_playing.clone())));
         tasks.spawn(leader.repeat(SendListens::new(client.clone())));
+
         routes.add_scrobbling(&Arc::new(ScrobblingService { client }), REQUEST_BYTES_MAX);
         now_playing
     }

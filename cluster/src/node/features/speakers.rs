@@ -25,9 +25,10 @@ impl Parts {
         let liveness = Arc::<Liveness>::default();
         let leader = self.leader(&changes.group);
         tasks.spawn(liveness.clone().relay_to_leader(changes.forwarder.clone()));
-        tasks
-            .spawn(leader.clone().repeat(DropDeadSpeakers::new(liveness.clone(), bridges.clone())));
+        let dropping = DropDeadSpeakers::new(liveness.clone(), bridges.clone());
+        tasks.spawn(leader.clone().repeat(dropping));
         tasks.spawn(leader.repeat(EndSleepTimers::default()));
+
         let speakers = Arc::new(SpeakersService {
             changes: changes.clone(),
             liveness: liveness.clone(),

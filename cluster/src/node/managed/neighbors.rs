@@ -11,14 +11,22 @@ const RESTART_EVERY: Duration = Duration::from_secs(20);
 
 #[derive(Default)]
 pub(super) struct Neighbors {
-    started: Option<(SocketAddr, Instant)>,
-    /// As it is announced.
+    started: Option<Started>,
+    /// The cluster family that is currently announced.
     family: Option<String>,
     discovery: Option<Discovery>,
 }
 
+/// The address on which mDNS was last started, and when.
+#[derive(Clone, Copy)]
+struct Started {
+    address: SocketAddr,
+    at: Instant,
+}
+
 impl Neighbors {
-    /// Where other members may be. A `family` is announced to other clusters.
+    /// Returns the addresses at which other members may be. A `family` is announced to other
+    /// clusters.
     pub fn poll(
         &mut self,
         ca_fingerprint: &str,
@@ -26,22 +34,25 @@ impl Neighbors {
         own: SocketAddr,
         has_leader: bool,
     ) -> Vec<String> {
-        let has_moved = self.started.is_none_or(|(address, _)| address != own);
-        let is_old = self.started.is_some_and(|(_, at)| at.elapsed() > RESTART_EVERY);
+        let has_moved = self.started.is_none_or(|started| started.address != own);
+        let is_old = self.started.is_some_and(|started| started.at.elapsed() > RESTART_EVERY);
         if has_moved || (is_old && !has_leader) || self.family.as_deref() != family {
             self.family = family.map(str::to_owned);
-            self.started = Some((own, Instant::now()));
+            self.started = Some(Started { address: own, at: Instant::now() });
+
             let started = Discovery::start(ca_fingerprint, own, family);
-            if let (Err(error), true) = (&started, has_moved) {
+            // A failure is logged once for each address, not at every restart.
+            if has_moved && let Err(error) = &started {
                 tracing::warn!(%error, "can't use mDNS; if all addresses change, machines need a new join token");
             }
             self.discovery = started.ok();
         }
+
         self.discovery.as_mut().map(Discovery::found).unwrap_or_default()
     }
 
-    /// Where recovered or restored clusters of this family may be.
+    /// Returns the addresses at which recovered or restored clusters of this family may be.
     pub fn of_family(&self, family: &str) -> Vec<String> {
-        self.discovery.as_ref().map(|it| it.of_family(family)).unwrap_or_default()
+        self.discovery.as_ref().map(|discovery| discovery.of_family(family)).unwrap_or_default()
     }
 }

@@ -13,8 +13,8 @@ use jam_world::{Disk, World, exists, make_lasting_folder};
 
 use crate::node::enroll::enroll;
 
-/// What belongs to one node id. `cluster` moves last, so that the same command continues after a
-/// crash.
+/// The files and folders that belong to one node id. `cluster` moves last, so that the same command
+/// continues after a crash.
 const MOVED: [&str; 7] =
     [RAFT, FILE, SONGS, "signing-key", "clock.json", "clock.synced.json", "cluster"];
 
@@ -29,16 +29,22 @@ pub(super) async fn unless_removed(
     settings: &Managed,
     saved: Option<NodeFile>,
 ) -> anyhow::Result<Option<NodeFile>> {
-    let (Some(mut file), Some(token)) = (saved.clone(), &settings.token) else { return Ok(saved) };
-    let Some(id) = file.id.filter(|_| file.joined_with != Some(token_hash(token))) else {
+    let Some(mut file) = saved.clone() else { return Ok(saved) };
+    let Some(token) = &settings.token else { return Ok(saved) };
+    let Some(id) = file.id else { return Ok(saved) };
+    if file.joined_with == Some(token_hash(token)) {
         return Ok(saved);
-    };
+    }
+
     file.peers.insert(FOUNDER, token.founder.to_string());
     // Founders of all releases use these words.
     let refusal = format!("node {id} was removed");
-    if !enroll(world, &file, settings).await.is_err_and(|it| it.to_string().contains(&refusal)) {
+    let enrolled = enroll(world, &file, settings).await;
+    let is_removed = enrolled.is_err_and(|error| error.to_string().contains(&refusal));
+    if !is_removed {
         return Ok(saved);
     }
+
     let aside = data.join(format!("removed-{id}"));
     move_aside(world.disk.as_ref(), data, &aside).with_context(|| {
         format!(
@@ -50,7 +56,7 @@ pub(super) async fn unless_removed(
     Ok(None)
 }
 
-/// Blocks.
+/// Durably moves the data of the old node id into `aside`. Blocks.
 fn move_aside(disk: &dyn Disk, data: &Path, aside: &Path) -> io::Result<()> {
     make_lasting_folder(disk, aside)?;
     for name in MOVED {

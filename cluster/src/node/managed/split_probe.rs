@@ -29,6 +29,7 @@ pub(super) async fn run(world: World, group: Group) {
         // An election is no reason to call the members, who log each call that they refuse.
         let is_cut_off = !has_leader && !had_leader;
         had_leader = has_leader;
+
         let mut probes = Vec::new();
         for (address, name) in targets(&group, is_cut_off) {
             probes.push(probe(&world, &group, address, name));
@@ -45,12 +46,14 @@ fn targets(group: &Group, is_cut_off: bool) -> BTreeMap<String, Option<String>> 
     if !is_cut_off && status.leader != Some(status.id) {
         return BTreeMap::new();
     }
+
     let announced = group.address_hints().lock().copies.clone();
     let mut targets = BTreeMap::from_iter(announced.into_iter().map(|address| (address, None)));
     for member in &status.members {
         if member.id != status.id && !member.is_edge() && member.alive != Some(true) {
-            let name = group.read(|shard| shard.machine(member.id).map(|it| it.name.clone()));
-            targets.insert(group.peer_address(member), name.filter(|it| !it.is_empty()));
+            let name =
+                group.read(|shard| shard.machine(member.id).map(|machine| machine.name.clone()));
+            targets.insert(group.peer_address(member), name.filter(|name| !name.is_empty()));
         }
     }
     targets
@@ -73,6 +76,7 @@ async fn compare(
     tls.alpn_protocols = vec![PROTOCOL.to_vec()];
     let world = Connector::expecting(tls, FOUNDER_NAME).apply_to(world.clone());
     let channel = connect(&world, &address, Options::default()).await?;
+
     let mut founder = EnrollmentClient::new(channel).max_decoding_message_size(REQUEST_BYTES_MAX);
     let reply = founder.compare_lineage(split::own_claim(group)).await?;
     split::note(group, reply.get_ref(), address.host(), name);
