@@ -7,31 +7,36 @@ use crate::system;
 
 /// The clocks of one machine.
 pub trait Clock: Debug + Send + Sync {
-    /// CLOCK_MONOTONIC_RAW, ns: runs at the crystal's own rate, untouched by NTP, so a fitted drift
-    /// stays true. It stands still in a suspend.
+    /// CLOCK_MONOTONIC_RAW, ns. It runs at the crystal's own rate, untouched by NTP, so a fitted
+    /// drift stays valid. It stops during a suspend.
     fn raw_ns(&self) -> i64;
-    /// CLOCK_MONOTONIC, ns: what sound devices stamp with.
+
+    /// CLOCK_MONOTONIC, ns: the clock of the sound devices' timestamps.
     fn mono_ns(&self) -> i64;
-    /// CLOCK_BOOTTIME, ns: runs on in a suspend.
+
+    /// CLOCK_BOOTTIME, ns. It keeps running during a suspend.
     fn boottime_ns(&self) -> i64;
-    /// How long the calling thread has had the processor, ns. Where that is not known, the raw
-    /// clock stands in for it.
+
+    /// The CPU time of the calling thread, ns. Where that is not known, this is the raw clock.
     fn processor_ns(&self) -> i64 {
         self.raw_ns()
     }
-    /// The time of day. Anybody may set it to anything: only the ages of files, tokens and
+
+    /// The time of day. It can be set to any value, so only the ages of files, tokens and
     /// certificates depend on it.
     fn wall(&self) -> SystemTime;
+
     /// The time of day in seconds since 1970.
     fn unix_secs(&self) -> i64 {
         self.wall().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs() as i64)
     }
-    /// What names this boot of this machine: raw clocks of two boots have nothing in common. Empty
-    /// if the machine doesn't say; then no clock is continued over a restart.
+
+    /// Identifies this boot of this machine, because the raw clocks of two boots are unrelated. It
+    /// is empty if unknown, and then no clock is continued across a restart.
     fn boot_id(&self) -> String;
 }
 
-/// The operating system's.
+/// The operating system's clocks.
 #[derive(Debug)]
 pub(crate) struct SystemClock;
 

@@ -1,4 +1,4 @@
-//! What the fuzz targets call.
+//! Entry points for the fuzz targets.
 
 /// Panics if the parser of `/proc/self/mountinfo` mishandles `table`.
 #[cfg(target_os = "linux")]

@@ -1,11 +1,11 @@
-//! What Jam's processes ask of their machine: clocks, a network, a disk, threads.
+//! The machine as Jam's processes use it: clocks, a network, a disk and threads.
 //!
-//! All of it is asked through a [`World`], a value that is handed down from `main`. [`World::real`]
-//! is this machine; the simulation (`jam-chaos sim`) hands the same code a world that it makes up
+//! All access goes through a [`World`], a value that is passed down from `main`. [`World::real`] is
+//! this machine. The simulation (`jam-chaos sim`) gives the same code a world that it generates
 //! from a seed.
 //!
-//! Not in here: `tokio::time`, which a simulation drives by itself, and randomness, which comes
-//! from the operating system in one place.
+//! Two things are not part of it: `tokio::time`, which a simulation drives by itself, and
+//! randomness, which comes from the operating system in one place.
 
 mod clock;
 mod disk;
@@ -36,13 +36,13 @@ pub use work::{Apart, Pacer, Turn, Work};
 /// A machine. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct World {
-    /// What time it is.
+    /// The clocks.
     pub clock: Arc<dyn Clock>,
-    /// Who can be reached.
+    /// The network.
     pub net: Arc<dyn Net>,
-    /// What is kept.
+    /// The disk.
     pub disk: Arc<dyn Disk>,
-    /// Who does what takes long.
+    /// The threads for blocking and long-running work.
     pub work: Arc<dyn Work>,
 }
 
@@ -57,8 +57,8 @@ impl World {
         }
     }
 
-    /// Does `work`, which waits for the disk or takes the processor for long, where it holds up
-    /// nothing else.
+    /// Runs `work`, which waits for the disk or computes for long, on a thread where it delays no
+    /// other task.
     ///
     /// # Errors
     /// If it panicked, or if the process is ending.
@@ -66,16 +66,16 @@ impl World {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> io::Result<T> {
-        let (tell, told) = oneshot::channel();
-        // Whoever waited may have gone; the work is done all the same.
-        self.work.blocking(Box::new(move || drop(tell.send(work())))).await;
-        told.await.map_err(|_| io::Error::other("a background task panicked or was cancelled"))
+        let (sender, receiver) = oneshot::channel();
+        // The caller may have stopped waiting, in which case the result is discarded.
+        self.work.blocking(Box::new(move || drop(sender.send(work())))).await;
+        receiver.await.map_err(|_| io::Error::other("a background task panicked or was cancelled"))
     }
 
     /// As [`World::blocking`], for work that may fail itself.
     ///
     /// # Errors
-    /// Those of the work as well.
+    /// Also any error of `work`.
     pub async fn try_blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> io::Result<T> + Send + 'static,
@@ -83,7 +83,7 @@ impl World {
         self.blocking(work).await?
     }
 
-    /// As [`World::blocking`], for what takes the processor for long: all else goes before it.
+    /// As [`World::blocking`], at low priority: for long computations.
     ///
     /// # Errors
     /// If it panicked, if there is no thread, or if the process is ending.
@@ -91,13 +91,14 @@ impl World {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> io::Result<T> {
-        let (tell, told) = oneshot::channel();
-        self.work.heavy(Box::new(move || drop(tell.send(work())))).await;
-        told.await
+        let (sender, receiver) = oneshot::channel();
+        self.work.heavy(Box::new(move || drop(sender.send(work())))).await;
+        receiver
+            .await
             .map_err(|_| io::Error::other("heavy work panicked, or there was no thread for it"))
     }
 
-    /// As [`World::heavy`], at normal priority: for what a person waits for.
+    /// As [`World::heavy`], at normal priority: for work that a person waits for.
     ///
     /// # Errors
     /// If it panicked, or if the process is ending.
@@ -105,9 +106,9 @@ impl World {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> io::Result<T> {
-        let (tell, told) = oneshot::channel();
-        self.work.awaited(Box::new(move || drop(tell.send(work())))).await;
-        told.await.map_err(|_| io::Error::other("the work panicked, or the process is ending"))
+        let (sender, receiver) = oneshot::channel();
+        self.work.awaited(Box::new(move || drop(sender.send(work())))).await;
+        receiver.await.map_err(|_| io::Error::other("the work panicked, or the process is ending"))
     }
 
     /// Starts a thread of its own for `task`, which may block.
@@ -118,7 +119,7 @@ impl World {
         self.work.worker(name, task)
     }
 
-    /// A runtime that nothing else holds up.
+    /// Starts a dedicated runtime, which other tasks can't delay.
     ///
     /// # Errors
     /// If the system has no thread left.
@@ -126,7 +127,7 @@ impl World {
         self.work.apart(name)
     }
 
-    /// Starts a thread of its own that takes turns, as [`Work::paced`] says.
+    /// Starts a thread that calls `turn` repeatedly; see [`Work::paced`].
     ///
     /// # Errors
     /// If the system has no thread left.

@@ -1,9 +1,9 @@
-//! Lines for somebody who may not read them: writing one never blocks, fails or ends the process.
+//! A lossy log: writing a line never blocks, fails or ends the process.
 //!
-//! A log that goes to a full disk, a closed pipe or a pipe that nobody reads must not take a node
-//! down with it, nor hold up a listener's music. Lines go to a thread of their own through a queue
-//! ([`tracing_appender::non_blocking`]), which drops what does not fit. What was lost is counted,
-//! and said as soon as lines can be written again.
+//! A log that goes to a full disk, a closed pipe or a pipe that nobody reads must not stop a node
+//! or delay a listener's music. Lines go to a separate thread through a queue
+//! ([`tracing_appender::non_blocking`]), which drops those that do not fit. Lost lines are counted,
+//! and reported as soon as writing works again.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -14,14 +14,14 @@ use tracing_appender::non_blocking::{ErrorCounter, NonBlocking, NonBlockingBuild
 /// Lines in the queue: some 2 MB at worst, and a burst of several seconds at the level `info`.
 const LINES_MAX: usize = 8192;
 
-/// Words the line that says how many lines were lost.
+/// Formats the line that reports how many lines were lost.
 type Notice = Box<dyn Fn(usize) -> String + Send>;
 
 /// A log, or other lines that are written while something more important goes on.
 pub struct LogLines {
     lines: NonBlocking,
     counts: LostLines,
-    /// Writes what waits when it is dropped, for at most about a second.
+    /// When dropped, writes the queued lines for at most about a second.
     _worker: WorkerGuard,
 }
 
@@ -40,8 +40,8 @@ impl LogLines {
         })
     }
 
-    /// Starts the thread that writes to `out`. `notice` words the line that says how many lines
-    /// were lost.
+    /// Starts the thread that writes to `out`. `notice` formats the line that reports how many
+    /// lines were lost.
     pub fn new(
         out: impl Write + Send + 'static,
         notice: impl Fn(usize) -> String + Send + 'static,
@@ -53,17 +53,20 @@ impl LogLines {
             out,
             failed: failed.clone(),
             counts: counts.clone(),
-            told: 0,
+            reported: 0,
             is_torn: false,
         };
+
         let builder = NonBlockingBuilder::default().lossy(true).buffered_lines_limit(LINES_MAX);
         let (lines, worker) = builder.thread_name("log").finish(writer);
+
         let lost = LostLines { dropped: lines.error_counter(), failed };
+        // The cell was created above, so it is empty.
         let _ = counts.set(lost.clone());
         Self { lines, counts: lost, _worker: worker }
     }
 
-    /// Where `tracing_subscriber` writes.
+    /// The writer for `tracing_subscriber`.
     pub fn writer(&self) -> NonBlocking {
         self.lines.clone()
     }
@@ -73,7 +76,7 @@ impl LogLines {
         self.counts.clone()
     }
 
-    /// One line, as if it were logged.
+    /// Writes one line through the log's queue.
     pub fn say(&self, line: &str) {
         // The queue takes it or counts it as lost; it never fails.
         let _ = self.writer().write_all(format!("{line}\n").as_bytes());
@@ -83,14 +86,14 @@ impl LogLines {
 /// Counts the log lines that were lost. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct LostLines {
-    /// The queue was full.
+    /// Lines that did not fit into the queue.
     dropped: ErrorCounter,
-    /// Standard error did not take them.
+    /// Lines whose write failed.
     failed: Arc<AtomicUsize>,
 }
 
 impl LostLines {
-    /// How many since the process started.
+    /// The number of lines lost since the process started.
     pub fn count(&self) -> usize {
         self.dropped.dropped_lines().saturating_add(self.failed.load(Ordering::Relaxed))
     }
@@ -102,8 +105,8 @@ struct Lossy<W> {
     out: W,
     failed: Arc<AtomicUsize>,
     counts: Arc<std::sync::OnceLock<LostLines>>,
-    /// As many lost lines have been told of.
-    told: usize,
+    /// How many lost lines have been reported.
+    reported: usize,
     /// The last line was cut off in its middle.
     is_torn: bool,
 }
@@ -125,23 +128,24 @@ impl<W: Write> Lossy<W> {
         Ok(())
     }
 
-    /// Says how many lines were lost since this was said last.
-    fn tell_lost(&mut self) -> io::Result<()> {
+    /// Reports how many lines were lost since the last report.
+    fn report_lost(&mut self) -> io::Result<()> {
         let lost = self.counts.get().map_or(0, LostLines::count);
-        if lost == self.told {
+        if lost == self.reported {
             return Ok(());
         }
+
         let newline = if self.is_torn { "\n" } else { "" };
-        let notice = (self.notice)(lost - self.told);
+        let notice = (self.notice)(lost - self.reported);
         self.put(format!("{newline}{notice}\n").as_bytes())?;
-        self.told = lost;
+        self.reported = lost;
         Ok(())
     }
 }
 
 impl<W: Write> Write for Lossy<W> {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        let written = self.tell_lost().and_then(|()| self.put(line));
+        let written = self.report_lost().and_then(|()| self.put(line));
         if written.is_err() {
             self.failed.fetch_add(1, Ordering::Relaxed);
         }
@@ -149,7 +153,7 @@ impl<W: Write> Write for Lossy<W> {
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        // What can't be flushed is lost, which nobody can be told here.
+        // If the flush fails, there is no other output to report that on.
         let _ = self.out.flush();
         Ok(())
     }
@@ -163,28 +167,35 @@ mod tests {
 
     /// Takes bytes while it has room, as a disk that fills up does.
     #[derive(Clone, Default)]
-    struct Disk(Arc<Mutex<(usize, Vec<u8>)>>);
+    struct Disk(Arc<Mutex<DiskState>>);
+
+    #[derive(Default)]
+    struct DiskState {
+        free_bytes: usize,
+        written: Vec<u8>,
+    }
 
     impl Disk {
         fn has_room_for(&self, bytes: usize) {
-            self.0.lock().unwrap_or_else(PoisonError::into_inner).0 = bytes;
+            self.0.lock().unwrap_or_else(PoisonError::into_inner).free_bytes = bytes;
         }
 
         fn text(&self) -> String {
             let disk = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            String::from_utf8(disk.1.clone()).expect("text")
+            String::from_utf8(disk.written.clone()).expect("text")
         }
     }
 
     impl Write for Disk {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
             let mut disk = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            let fits = bytes.len().min(disk.0);
+            let fits = bytes.len().min(disk.free_bytes);
             if fits == 0 {
                 return Err(io::ErrorKind::StorageFull.into());
             }
-            disk.0 -= fits;
-            disk.1.extend(&bytes[..fits]);
+
+            disk.free_bytes -= fits;
+            disk.written.extend(&bytes[..fits]);
             Ok(fits)
         }
 
@@ -194,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_a_full_disk_does_not_take_are_counted_and_told_later() {
+    fn lines_lost_to_a_full_disk_are_counted_and_reported_later() {
         let disk = Disk::default();
         disk.has_room_for(11);
         let log = LogLines::log("jamd", disk.clone());
@@ -202,7 +213,7 @@ mod tests {
         for line in ["first", "second", "third"] {
             log.say(line);
         }
-        // Dropping it writes what waits.
+        // Dropping the log writes the queued lines.
         drop(log);
         assert_eq!((disk.text().as_str(), lost.count()), ("first\nsecon", 2));
 
@@ -212,7 +223,7 @@ mod tests {
             out: disk.clone(),
             failed: lost.failed.clone(),
             counts: counts.clone(),
-            told: 0,
+            reported: 0,
             is_torn: true,
         };
         counts.set(lost.clone()).expect("it is set once");
@@ -237,14 +248,15 @@ mod tests {
     }
 
     #[test]
-    fn a_pipe_that_nobody_reads_holds_nobody_up() {
+    fn an_unread_pipe_does_not_block_the_writer() {
         let (out, read): (_, Receiver<Vec<u8>>) = sync_channel(0);
         let log = LogLines::log("jamd", Pipe(out));
         for number in 0..LINES_MAX * 2 {
             log.say(&number.to_string());
         }
         assert!(log.lost().count() >= LINES_MAX - 1, "{}", log.lost().count());
-        // The reader goes: from here on each line fails, and none of them ends anything.
+
+        // Without a reader each write fails, which must not end the process.
         drop(read);
         log.say("one more");
     }

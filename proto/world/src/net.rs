@@ -9,7 +9,7 @@ use futures_util::future::{BoxFuture, ready};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream, lookup_host};
 
-/// Bytes both ways.
+/// A bidirectional byte stream.
 pub trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
@@ -19,16 +19,18 @@ pub type Stream = Box<dyn Duplex>;
 
 /// A network.
 pub trait Net: Debug + Send + Sync {
-    /// The addresses that `HOST:PORT` stands for; the system puts the best one first. A network
-    /// that knows machines by their names leaves it as it is.
+    /// Resolves `HOST:PORT`, best address first. A network that dials machines by name returns it
+    /// unchanged.
     fn lookup(&self, address: String) -> BoxFuture<'static, io::Result<Vec<String>>> {
         ready(Ok(vec![address])).boxed()
     }
+
     /// Connects to one address.
     fn dial(&self, address: String) -> BoxFuture<'static, io::Result<Stream>>;
-    /// Agrees with `HOST:PORT` on how a new connection is encrypted, if connections are. `None`:
-    /// what listens there encrypts nothing, which is allowed; it has to be connected to once more,
-    /// and is then spoken with as it is.
+
+    /// Performs the TLS handshake with `HOST:PORT` on a new connection, if this network encrypts.
+    /// `None` means that the server has no TLS and that plaintext is allowed. The caller must then
+    /// connect again, and use that connection as it is.
     fn secure(
         &self,
         _address: String,
@@ -36,17 +38,18 @@ pub trait Net: Debug + Send + Sync {
     ) -> BoxFuture<'static, io::Result<Option<Stream>>> {
         ready(Ok(Some(stream))).boxed()
     }
-    /// Takes connections from now on.
+
+    /// Starts to listen on an address.
     fn listen(&self, at: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>>;
 }
 
-/// Where connections come in.
+/// A listening socket.
 pub trait Listener: Debug + Send + Sync {
     /// The next connection, and the address that it comes from.
     fn accept(&self) -> BoxFuture<'_, io::Result<(Stream, SocketAddr)>>;
 }
 
-/// The operating system's. Small messages never wait for each other.
+/// The operating system's TCP, with Nagle's algorithm off so that small messages leave at once.
 #[derive(Debug)]
 pub(crate) struct Tcp;
 
@@ -60,7 +63,7 @@ impl Net for Tcp {
     }
 
     fn dial(&self, address: String) -> BoxFuture<'static, io::Result<Stream>> {
-        async move { TcpStream::connect(address).await.map(eager) }.boxed()
+        async move { TcpStream::connect(address).await.map(without_delay) }.boxed()
     }
 
     fn listen(&self, at: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>> {
@@ -76,27 +79,28 @@ impl Listener for TcpListener {
     fn accept(&self) -> BoxFuture<'_, io::Result<(Stream, SocketAddr)>> {
         async move {
             let (stream, from) = self.accept().await?;
-            Ok((eager(stream), from))
+            Ok((without_delay(stream), from))
         }
         .boxed()
     }
 }
 
-/// [`io::ErrorKind::NotFound`] if there is no such name, by which that is told from a host that
-/// does not answer. Any other kind: it could not be looked up now.
+/// Converts a lookup error. The kind is [`io::ErrorKind::NotFound`] if there is no such name, which
+/// distinguishes it from a host that does not answer. Any other kind means a temporary failure.
 fn does_not_resolve(error: &io::Error) -> io::Error {
     let why = error.to_string();
     let why = why.trim_start_matches("failed to lookup address information: ");
-    // EAI_SYSTEM has the system's own error. EAI_AGAIN is told from the rest by its text alone, in
-    // glibc and in musl.
+
+    // EAI_SYSTEM has the system's own error. EAI_AGAIN can be recognized only by its text, in glibc
+    // and in musl.
     let is_temporary = error.raw_os_error().is_some()
         || ["Temporary failure", "Try again"].iter().any(|text| why.starts_with(text));
     let kind = if is_temporary { io::ErrorKind::Other } else { io::ErrorKind::NotFound };
     io::Error::new(kind, format!("the name does not resolve: {why}"))
 }
 
-fn eager(stream: TcpStream) -> Stream {
-    // Only a hint.
+fn without_delay(stream: TcpStream) -> Stream {
+    // This is only an optimization, and the connection works without it.
     let _ = stream.set_nodelay(true);
     Box::new(stream)
 }
@@ -106,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_that_is_not_there_is_told_from_one_that_can_not_be_looked_up() {
+    fn an_unknown_name_is_distinguished_from_a_temporary_lookup_failure() {
         let failed = |why: &str| {
             does_not_resolve(&io::Error::other(format!(
                 "failed to lookup address information: {why}"

@@ -1,4 +1,4 @@
-//! Who does what takes long.
+//! Threads for blocking and long-running work.
 
 use std::fmt::Debug;
 use std::io;
@@ -12,94 +12,101 @@ use futures_util::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
-/// Threads, or what stands in for them.
+/// Real threads, or a simulation of them.
 pub trait Work: Debug + Send + Sync {
-    /// Does `work`, and is ready when it is done, or when it panicked.
+    /// Runs `work`. The future is ready once it has finished or panicked.
     fn blocking(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()>;
-    /// As [`Work::blocking`], for what takes the processor for long: all else goes before it.
+
+    /// As [`Work::blocking`], at low priority: for long computations.
     fn heavy(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
         self.blocking(work)
     }
-    /// As [`Work::heavy`], for what a person waits for. Real threads do it at normal priority.
+
+    /// As [`Work::heavy`], for work that a person waits for. Real threads run it at normal
+    /// priority.
     fn awaited(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
         self.heavy(work)
     }
-    /// Whether work that blocks may wait for what other tasks do. Not where all of it is done on
-    /// one thread.
+
+    /// Whether blocking work may wait for other tasks. It may not if everything runs on one thread.
     fn may_wait(&self) -> bool {
         true
     }
-    /// Runs `task` on a thread of its own, where it may block, with tokio's time and network at
-    /// hand.
+
+    /// Runs `task` on its own thread, where it may block and can use tokio's timers and network.
     ///
     /// # Errors
     /// If there is no thread.
     fn worker(&self, name: &str, task: BoxFuture<'static, ()>) -> io::Result<()>;
-    /// Takes turns on a thread of its own, the first one at once, until one says that it was the
-    /// last. A turn that panics is the last.
+
+    /// Calls `turn` repeatedly on its own thread, the first time at once, until it returns `None`
+    /// or panics.
     ///
     /// # Errors
     /// If there is no thread.
     fn paced(&self, name: &str, turn: Turn) -> io::Result<Box<dyn Pacer>>;
-    /// A runtime that nothing else holds up, with tokio's time and network at hand.
+
+    /// Starts a dedicated runtime with tokio's timers and network, which other tasks can't delay.
     ///
     /// # Errors
     /// If there is no thread.
     fn apart(&self, name: &str) -> io::Result<Apart>;
 }
 
-/// A runtime for what nothing else may hold up. What runs there ends when it is dropped.
+/// A dedicated runtime for tasks that nothing else may delay. They end when this is dropped.
 #[derive(Debug)]
 pub struct Apart {
     handle: Handle,
-    /// Of a thread of its own.
+    /// Dropping this ends the runtime's thread, if it has its own.
     _ends: Option<oneshot::Sender<()>>,
 }
 
 impl Apart {
-    /// The runtime of whoever asks: all that is to be done is done there.
+    /// Uses the caller's runtime instead of a dedicated one.
     pub fn here() -> Self {
         Self { handle: Handle::current(), _ends: None }
     }
 
-    /// What to start things with.
+    /// The handle for spawning tasks.
     pub fn handle(&self) -> &Handle {
         &self.handle
     }
 }
 
-/// Something done again and again. Each call says how long to wait until the next one; `None`:
-/// there is none.
+/// A function that is called repeatedly. Each call returns the time until the next one, or `None`
+/// to stop.
 pub type Turn = Box<dyn FnMut() -> Option<Duration> + Send>;
 
-/// What takes turns. Ends when it is dropped: a thread has then dropped what it did.
+/// The handle of a running [`Turn`]. Dropping it stops the calls, and waits until a real thread has
+/// dropped the function.
 pub trait Pacer: Debug + Send + Sync {
-    /// Brings the next turn forward to now; during a turn, the one after it.
+    /// Runs the next call now. During a call, this skips the wait that follows it.
     fn wake(&self);
 }
 
-/// The operating system's. Needs tokio's runtime.
+/// The operating system's threads. They need a tokio runtime.
 #[derive(Debug)]
 pub(crate) struct Threads;
 
 impl Work for Threads {
     fn blocking(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
-        // A panic was reported by its hook; whoever waits finds that there is no result.
+        // The panic hook has reported any panic, and the caller finds no result.
         tokio::task::spawn_blocking(work).map(drop).boxed()
     }
 
     fn heavy(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
-        let (done, told) = oneshot::channel::<()>();
-        // A thread of its own: one whose priority was lowered can't raise it again.
+        let (done, finished) = oneshot::channel::<()>();
+        // This needs a new thread, because a thread can't raise its priority again.
         let thread = std::thread::Builder::new().name("jam-heavy".to_owned());
         let started = thread.spawn(move || {
             crate::system::lower_thread_priority();
             work();
             drop(done);
         });
+
         match started {
-            Ok(_) => told.map(drop).boxed(),
-            // Then what was to be done is gone, and whoever waits finds that there is no result.
+            Ok(_) => finished.map(drop).boxed(),
+            // The work was dropped, so the caller finds no result.
             Err(_) => futures_util::future::ready(()).boxed(),
         }
     }
@@ -118,9 +125,10 @@ impl Work for Threads {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let handle = runtime.handle().clone();
         let (ends, ended) = oneshot::channel();
+
         let thread = std::thread::Builder::new().name(name.to_owned());
         thread.spawn(move || {
-            // An error is the end, too.
+            // The sender is only ever dropped, so the error is the signal to end.
             let _ = runtime.block_on(ended);
         })?;
         Ok(Apart { handle, _ends: Some(ends) })
@@ -142,7 +150,7 @@ impl Work for Threads {
 #[derive(Debug)]
 struct PacedThread {
     stop: Arc<AtomicBool>,
-    /// Until it is dropped.
+    /// This is `None` only during the drop.
     thread: Option<JoinHandle<()>>,
 }
 
@@ -172,31 +180,32 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_runs_apart_goes_on_while_everybody_else_is_held_up() {
+    async fn a_dedicated_runtime_runs_while_the_main_one_is_blocked() {
         let apart = Threads.apart("apart").expect("a thread");
-        let (tell, told) = mpsc::channel();
+        let (sender, receiver) = mpsc::channel();
         let running = apart.handle().spawn(async move {
             tokio::time::sleep(Duration::from_millis(1)).await;
-            let _ = tell.send(());
+            // The test fails by itself if the receiver is gone.
+            let _ = sender.send(());
             std::future::pending::<()>().await;
         });
-        // The only thread of this test's own runtime stands still for it.
-        told.recv().expect("it went on");
+        // This blocks the only thread of the test's own runtime.
+        receiver.recv().expect("it went on");
         drop(apart);
         assert!(running.await.expect_err("it ended").is_cancelled());
     }
 
     #[test]
     fn turns_are_taken_when_they_are_woken_and_end_with_the_pacer() {
-        let (tell, told) = mpsc::channel();
-        let turn = move || tell.send(()).ok().map(|()| Duration::from_secs(3600));
+        let (sender, receiver) = mpsc::channel();
+        let turn = move || sender.send(()).ok().map(|()| Duration::from_secs(3600));
         let pacer = Threads.paced("turns", Box::new(turn)).expect("a thread");
         for _ in 0..3 {
-            told.recv().expect("a turn");
+            receiver.recv().expect("a turn");
             pacer.wake();
         }
-        told.recv().expect("a turn");
+        receiver.recv().expect("a turn");
         drop(pacer);
-        assert!(told.recv().is_err(), "what took the turns is gone, and none came after");
+        assert!(receiver.recv().is_err(), "what took the turns is gone, and none came after");
     }
 }

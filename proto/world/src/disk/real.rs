@@ -21,13 +21,16 @@ impl Disk for FileSystem {
         options.read(true).write(how != Open::Read);
         match how {
             Open::Read | Open::Change => {}
-            Open::Make => drop(options.create(true)),
-            Open::Anew => drop(options.create(true).truncate(true)),
+            Open::Make => {
+                options.create(true);
+            }
+            Open::Anew => {
+                options.create(true).truncate(true);
+            }
             Open::Secret => {
-                return Ok(Arc::new(system::open_private(
-                    options.create(true).truncate(true),
-                    path,
-                )?));
+                options.create(true).truncate(true);
+                let file = system::open_private(&mut options, path)?;
+                return Ok(Arc::new(file));
             }
         }
         Ok(Arc::new(options.open(path)?))
@@ -47,14 +50,15 @@ impl Disk for FileSystem {
             let entry = entry?;
             if let Ok(name) = entry.file_name().into_string() {
                 match system::entry_metadata(&entry) {
-                    Ok(known) => found.push((name, meta(&known)?)),
-                    // Removed since.
+                    Ok(metadata) => found.push((name, meta(&metadata)?)),
+                    // The entry was removed after the listing.
                     Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                     Err(error) => return Err(error),
                 }
             }
         }
-        found.sort_by(|one, other| one.0.cmp(&other.0));
+
+        found.sort_by(|(one, _), (other, _)| one.cmp(other));
         Ok(found)
     }
 
@@ -104,8 +108,9 @@ impl Disk for FileSystem {
             Err(TryLockError::WouldBlock) => return Ok(None),
             Err(TryLockError::Error(error)) => return Err(error),
         }
-        // Between our opening and our locking it, whoever had it may have given it another name:
-        // then the name is not locked.
+
+        // The previous holder may have renamed the file between our open and our lock. Then the
+        // path is not locked.
         match system::is_named(&file, path) {
             Ok(true) => Ok(Some(Box::new(file))),
             Ok(false) => Ok(None),
@@ -123,6 +128,7 @@ impl Disk for FileSystem {
         if !db.try_exists()? {
             return Ok(());
         }
+
         // sled holds this lock until its last thread has written.
         let _lock = self.lock(&db)?.ok_or(io::ErrorKind::ResourceBusy)?;
         super::rewrite_files(self, folder)
@@ -148,17 +154,16 @@ impl File for fs::File {
         system::write_all_at(self, bytes, offset)
     }
 
-    /// In small pieces. Linux caches a large write as large folios, and each later write and sync
-    /// walks all blocks of its folio.
+    /// Writes in small pieces. Linux caches a large write as large folios, and each later write and
+    /// sync walks all blocks of its folio.
     fn write_zeros(&self, range: Range<u64>) -> io::Result<()> {
         const PIECE: &[u8] = &[0; 16 << 10];
-        range.clone().step_by(PIECE.len()).try_for_each(|at| {
-            system::write_all_at(
-                self,
-                &PIECE[..(range.end - at).min(PIECE.len() as u64) as usize],
-                at,
-            )
-        })
+
+        for offset in range.clone().step_by(PIECE.len()) {
+            let len = (range.end - offset).min(PIECE.len() as u64) as usize;
+            system::write_all_at(self, &PIECE[..len], offset)?;
+        }
+        Ok(())
     }
 
     fn len(&self) -> io::Result<u64> {
@@ -174,6 +179,6 @@ impl File for fs::File {
     }
 }
 
-fn meta(known: &fs::Metadata) -> io::Result<Meta> {
-    Ok(Meta { len: known.len(), modified: known.modified()?, is_folder: known.is_dir() })
+fn meta(metadata: &fs::Metadata) -> io::Result<Meta> {
+    Ok(Meta { len: metadata.len(), modified: metadata.modified()?, is_folder: metadata.is_dir() })
 }

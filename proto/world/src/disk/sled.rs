@@ -1,19 +1,20 @@
 //! sled, made durable.
 //!
-//! Its flush ends in `sync_file_range`, which survives no power cut, so each is followed by an
-//! `fdatasync` of its file through a handle of our own. One thread flushes at a time: its
-//! asynchronous flush deadlocks under a handful of callers. A leaf above 128 KiB would go to files
-//! that are never synced: the values stay small.
+//! sled's flush ends in `sync_file_range`, which does not survive a power cut, so each flush is
+//! followed by an `fdatasync` through a handle of our own. One thread flushes at a time, because
+//! the asynchronous flush deadlocks under a handful of callers. Values must stay small: a leaf
+//! above 128 KiB would go to files that are never synced.
 //!
-//! It takes a snapshot of its own that it could not finish (the disk was full, the process was
-//! killed) for its newest one, finds it corrupted, and opens no more. So what is half-made is
-//! removed before it looks.
+//! If sled could not finish one of its own snapshots (the disk was full, or the process was
+//! killed), it treats that as the newest one, finds it corrupt, and refuses to open. So unfinished
+//! snapshots are removed first.
 //!
-//! It takes a read error at its start for the end of its log, and clears what follows. So its file
-//! is read once before it looks.
+//! At startup, sled treats a read error as the end of its log, and clears what follows. So its file
+//! is read once before it is opened.
 //!
-//! Its cache has 256 shards, and each evicts only after 64 accesses. Large values that are used
-//! once, as those of a Raft snapshot are, would all stay in memory. So they count as several.
+//! sled's cache has 256 shards, and each evicts only after 64 accesses. Large values that are used
+//! once, such as those of a Raft snapshot, would all stay in memory. So they count as several
+//! accesses.
 
 mod writer;
 
@@ -38,15 +39,15 @@ pub(super) struct Sled {
     _released: Released,
 }
 
-/// Waits in its drop until sled has let go of its file. sled's own threads hold it for a moment
-/// after the database was dropped, and whoever opens the folder in that moment is refused.
+/// When dropped, waits until sled has released its file. sled's threads hold it for a moment after
+/// the database is dropped, and opening the folder would fail in that moment.
 #[derive(Debug)]
 struct Released(File);
 
 impl Drop for Released {
     fn drop(&mut self) {
-        // Closing this handle takes the lock back. If it can't be had, whoever opens the folder
-        // next hears of it from sled.
+        // Closing this handle releases the lock again. If locking fails, sled reports that at the
+        // next open.
         let _ = self.0.lock();
     }
 }
@@ -61,21 +62,26 @@ impl Sled {
         if !fresh {
             io::copy(&mut File::open(folder.join("db"))?, &mut io::sink())?;
         }
+
         // Without its flusher, sled reclaims space only while it is written to.
         let config = ::sled::Config::new().path(folder).flush_every_ms(None);
         let opened = config.cache_capacity(cache_bytes).open();
-        let db = opened.map_err(plain)?;
+        let db = opened.map_err(to_io_error)?;
+
         let path = folder.join("db");
         let writer = Writer::start(db.clone(), system::open_to_sync(&path)?)?;
         let released = Released(File::open(&path)?);
         let this = Self { db, writer, _released: released };
+
         if fresh {
             // Makes the files themselves, and their names, survive a power cut: sled never does.
             this.sync()?;
             for path in [&path, &folder.join("conf"), folder] {
                 system::sync_path(path)?;
             }
-            folder.parent().map_or(Ok(()), system::sync_path)?;
+            if let Some(parent) = folder.parent() {
+                system::sync_path(parent)?;
+            }
         }
         Ok(this)
     }
@@ -83,13 +89,13 @@ impl Sled {
     /// Accesses a key in proportion to the size of its value, so that the cache evicts in time.
     fn charge_cache(&self, key: &[u8], value_bytes: usize) -> io::Result<()> {
         for _ in 0..value_bytes / BYTES_PER_ACCESS {
-            self.db.contains_key(key).map_err(plain)?;
+            self.db.contains_key(key).map_err(to_io_error)?;
         }
         Ok(())
     }
 }
 
-/// What sled has not given its name yet.
+/// Removes the snapshots that sled has not finished writing.
 fn remove_unfinished(folder: &Path) -> io::Result<()> {
     for entry in std::fs::read_dir(folder)? {
         let path = entry?.path();
@@ -102,14 +108,14 @@ fn remove_unfinished(folder: &Path) -> io::Result<()> {
 
 impl Database for Sled {
     fn get(&self, key: &[u8]) -> io::Result<Option<Vec<u8>>> {
-        let Some(value) = self.db.get(key).map_err(plain)? else { return Ok(None) };
+        let Some(value) = self.db.get(key).map_err(to_io_error)? else { return Ok(None) };
         self.charge_cache(key, value.len())?;
         Ok(Some(value.to_vec()))
     }
 
     fn range(&self, keys: RangeInclusive<Vec<u8>>) -> Entries<'_> {
         Box::new(self.db.range(keys).map(|pair| {
-            let (key, value) = pair.map_err(plain)?;
+            let (key, value) = pair.map_err(to_io_error)?;
             self.charge_cache(&key, value.len())?;
             Ok((key.to_vec(), value.to_vec()))
         }))
@@ -118,7 +124,7 @@ impl Database for Sled {
     fn keys(&self, keys: RangeInclusive<Vec<u8>>, at_most: usize) -> io::Result<Vec<Vec<u8>>> {
         let mut found = Vec::new();
         for pair in self.db.range(keys).take(at_most) {
-            let (key, value) = pair.map_err(plain)?;
+            let (key, value) = pair.map_err(to_io_error)?;
             self.charge_cache(&key, value.len())?;
             found.push(key.to_vec());
         }
@@ -140,7 +146,10 @@ impl Database for Sled {
         }
 
         self.writer.apply(batch)?;
-        large.iter().try_for_each(|(key, value_bytes)| self.charge_cache(key, *value_bytes))
+        for (key, value_bytes) in &large {
+            self.charge_cache(key, *value_bytes)?;
+        }
+        Ok(())
     }
 
     fn sync(&self) -> io::Result<()> {
@@ -148,8 +157,8 @@ impl Database for Sled {
     }
 }
 
-/// The system's own errors as they are; all others say that what was read makes no sense.
-fn plain(error: ::sled::Error) -> io::Error {
+/// Keeps I/O errors as they are. All other errors of sled mean that the data is damaged.
+fn to_io_error(error: ::sled::Error) -> io::Error {
     match error {
         ::sled::Error::Io(error) => os_code(&error).map_or(error, io::Error::from_raw_os_error),
         damaged => io::Error::new(io::ErrorKind::InvalidData, damaged),
@@ -158,7 +167,10 @@ fn plain(error: ::sled::Error) -> io::Error {
 
 /// sled repeats an error as its `Debug` text: `Os { code: 28, … }`.
 fn os_code(error: &io::Error) -> Option<i32> {
-    error.to_string().split_once("Os { code: ")?.1.split_once(',')?.0.parse().ok()
+    let text = error.to_string();
+    let (_, fields) = text.split_once("Os { code: ")?;
+    let (code, _) = fields.split_once(',')?;
+    code.parse().ok()
 }
 
 #[cfg(test)]
@@ -176,13 +188,14 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_that_sled_could_not_finish_costs_nothing() -> io::Result<()> {
+    fn an_unfinished_sled_snapshot_loses_no_data() -> io::Result<()> {
         let folder = tempfile::tempdir()?;
         let kept = (b"key".to_vec(), Some(b"value".to_vec()));
         let sled = Sled::open(folder.path(), 1 << 20)?;
         sled.apply(vec![kept])?;
         sled.sync()?;
         drop(sled);
+
         std::fs::write(folder.path().join("snap.7FFFFFFFFFFFFFFF.generating"), b"half")?;
         let sled = Sled::open(folder.path(), 1 << 20)?;
         assert_eq!(sled.get(b"key")?.as_deref(), Some(b"value".as_slice()));

@@ -8,7 +8,7 @@ use std::{fs, io};
 
 use crate::system::{entry_metadata, file_times_ns, open_beneath};
 
-/// What a name in a folder refers to.
+/// The type of a folder entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FileKind {
@@ -61,16 +61,22 @@ pub(super) fn entries(folder: &Path) -> io::Result<Vec<(OsString, io::Result<Sta
         let entry = entry?;
         found.push((entry.file_name(), entry_metadata(&entry).map(Stat::of)));
     }
-    found.sort_by(|one, other| one.0.cmp(&other.0));
+    found.sort_by(|(one, _), (other, _)| one.cmp(other));
     Ok(found)
 }
 
 pub(super) fn open_within(root: &Path, path: &Path) -> io::Result<(fs::File, Stat)> {
     expect_relative(path)?;
+
+    // `open_beneath` may refuse links. Resolve them, and try again if the target is still below the
+    // root.
     let file = open_beneath(root, path).or_else(|_| {
-        let (root, target) = (root.canonicalize()?, root.join(path).canonicalize()?);
-        open_beneath(&root, target.strip_prefix(&root).map_err(|_| leads_out())?)
+        let real_root = root.canonicalize()?;
+        let target = root.join(path).canonicalize()?;
+        let relative = target.strip_prefix(&real_root).map_err(|_| leads_out())?;
+        open_beneath(&real_root, relative)
     })?;
+
     let stat = Stat::of(file.metadata()?);
     if stat.kind != FileKind::File {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file"));
@@ -96,13 +102,15 @@ mod tests {
     #[test]
     fn only_regular_files_within_the_root_open() -> io::Result<()> {
         let outside = tempfile::tempdir()?;
-        let (root, secret) = (outside.path().join("root"), outside.path().join("secret"));
+        let root = outside.path().join("root");
+        let secret = outside.path().join("secret");
         fs::create_dir_all(root.join("a"))?;
         fs::write(&secret, "no")?;
         fs::write(root.join("a/song"), "yes")?;
         for (link, target) in [("b", "a"), ("up", ".."), ("out", "../secret"), ("loop", "loop")] {
             symlink(target, root.join(link))?;
         }
+
         for path in ["a/song", "b/song"] {
             assert_eq!(open_within(&root, Path::new(path))?.1.len, 3, "{path}");
         }

@@ -54,7 +54,8 @@ fn first_word(path: &str) -> Option<String> {
 
 /// Lowers the calling thread's priority for the rest of its life, if the system allows it.
 pub fn lower_thread_priority() {
-    // On Linux this call affects only the calling thread.
+    // On Linux this call affects only the calling thread. If it fails, the thread keeps its
+    // priority.
     let _ = setpriority_process(None, LOWERED_NICE);
 }
 
@@ -68,6 +69,7 @@ pub fn raise_thread_priority() -> rustix::io::Result<()> {
     if let Ok(ThreadSchedulePolicy::Realtime(_)) = thread_schedule_policy() {
         return Ok(());
     }
+
     let round_robin = ThreadSchedulePolicy::Realtime(RealtimeThreadSchedulePolicy::RoundRobin);
     set_thread_priority_and_policy(thread_native_id(), ThreadPriority::Min, round_robin)
         .or_else(|_| setpriority_process(None, RAISED_NICE))
@@ -75,6 +77,7 @@ pub fn raise_thread_priority() -> rustix::io::Result<()> {
 
 /// Whether this process ignores the signal with this number, as after `nohup`.
 pub fn is_signal_ignored(signal: i32) -> bool {
+    // Without `/proc`, no signal counts as ignored.
     lists_as_ignored(&read_to_string("/proc/self/status").unwrap_or_default(), signal)
 }
 
@@ -129,6 +132,7 @@ impl FolderWatches {
     pub fn take_events(&self, mut report: impl FnMut(i32, Option<&OsStr>, bool)) -> bool {
         /// The default length of the kernel's queue. A busy writer must not keep the caller here.
         const EVENTS_MAX: usize = 16_384;
+
         let mut buffer = [MaybeUninit::<u8>::uninit(); 4096];
         let mut events = inotify::Reader::new(&self.0, &mut buffer);
         let mut is_complete = true;
@@ -160,14 +164,16 @@ mod tests {
         let _ = set_thread_priority_and_policy(thread_native_id(), second, fifo);
         let schedule = || (thread_schedule_policy(), get_current_thread_priority());
         let before = schedule();
+        // Only the resulting schedule matters, whether or not the call is allowed.
         let _ = raise_thread_priority();
         assert_eq!(schedule(), before);
     }
 
     #[test]
-    fn what_nohup_and_shells_have_ignored_is_found() {
+    fn ignored_signals_are_read_from_the_process_status() {
         let status = "Name:\tjam\nSigBlk:\t0000000000000000\nSigIgn:\t0000000000000003\nSigCgt:\t0000000180004002\n";
-        let ignored = |status| Vec::from_iter((0..70).filter(|it| lists_as_ignored(status, *it)));
+        let ignored =
+            |status| Vec::from_iter((0..70).filter(|signal| lists_as_ignored(status, *signal)));
         assert_eq!(ignored(status), [Signal::HUP.as_raw(), Signal::INT.as_raw()]);
         assert!(ignored("").is_empty());
     }

@@ -44,17 +44,19 @@ pub fn host_name() -> Option<String> {
 
 fn sysctl(name: &CStr) -> Option<String> {
     let mut value = [0_u8; 257];
-    let (buffer, mut length) = (value.as_mut_ptr().cast(), value.len());
+    let buffer = value.as_mut_ptr().cast();
+    let mut length = value.len();
     // SAFETY: `name` ends with a NUL, and `buffer` has room for `length` bytes.
     let result =
         unsafe { libc::sysctlbyname(name.as_ptr(), buffer, &raw mut length, null_mut(), 0) };
+
     let text = CStr::from_bytes_until_nul(&value).ok()?.to_str().ok()?;
     (result == 0 && !text.is_empty()).then(|| text.to_owned())
 }
 
 /// Lowers the calling thread's priority for the rest of its life, if the system allows it.
 pub fn lower_thread_priority() {
-    // `setpriority` would lower the whole process.
+    // `setpriority` would lower the whole process. If this fails, the thread keeps its priority.
     let _ = set_thread_class(qos_class_t::QOS_CLASS_UTILITY);
 }
 

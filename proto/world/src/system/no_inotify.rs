@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::io;
 use std::path::Path;
 
-/// Can't exist here.
+/// The counterpart of Linux's type. It can't be constructed on this system.
 #[derive(Debug)]
 pub struct FolderWatches(std::convert::Infallible);
 

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Knows none. On macOS, the watch of a tree reports its mounts.
+/// Always empty on this system. On macOS, the watch of a tree reports its mounts.
 pub fn mounts_around(_folder: &Path) -> io::Result<Vec<u8>> {
     Ok(Vec::new())
 }
 
-/// Knows none.
+/// Always empty on this system.
 pub fn files_open_for_writing(_folder: &Path) -> BTreeSet<PathBuf> {
     BTreeSet::new()
 }

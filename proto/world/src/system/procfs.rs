@@ -20,12 +20,14 @@ pub fn mounts_around(folder: &Path) -> io::Result<Vec<u8>> {
 /// no file, and are left out.
 fn select_mounts(table: &[u8], folder: &Path) -> Vec<u8> {
     const MOUNT_POINT: usize = 4;
+
     let escape = |byte: &u8| match byte {
         b' ' | b'\t' | b'\n' | b'\\' => format!("\\{byte:03o}").into_bytes(),
         _ => vec![*byte],
     };
     let folder: Vec<u8> = folder.as_os_str().as_bytes().iter().flat_map(escape).collect();
     let folder = Path::new(OsStr::from_bytes(&folder));
+
     let mut selected = Vec::new();
     for line in table.split(|byte| *byte == b'\n') {
         let fields: Vec<&[u8]> = line.split(|byte| *byte == b' ').take(MOUNT_POINT + 1).collect();
@@ -47,6 +49,7 @@ pub(crate) fn check_mount_parser(table: &[u8]) {
     for row in selected.split(|byte| *byte == b'\n') {
         assert!(table.split(|byte| *byte == b'\n').any(|line| line.starts_with(row)));
     }
+
     let with_unrelated = [table, b"\n1 2 0:1 / /z rw\n".as_slice()].concat();
     assert_eq!(select_mounts(&with_unrelated, folder), selected);
     let with_nested = [table, b"\n1 2 0:1 / /a/b\\040c/d rw\n".as_slice()].concat();
@@ -56,7 +59,10 @@ pub(crate) fn check_mount_parser(table: &[u8]) {
 /// The files below a folder that a process has open for writing, relative to it. The folder's path
 /// must have no links. Only root sees the processes of other users.
 pub fn files_open_for_writing(folder: &Path) -> BTreeSet<PathBuf> {
+    // Errors are skipped: processes exit and close files meanwhile, and those of other users can't
+    // be read.
     let entries = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten();
+
     let mut files = BTreeSet::new();
     for process in entries(Path::new("/proc")).map(|entry| entry.path()) {
         for descriptor in entries(&process.join("fd")) {
@@ -71,9 +77,12 @@ pub fn files_open_for_writing(folder: &Path) -> BTreeSet<PathBuf> {
     files
 }
 
-/// By proc_pid_fdinfo(5), whose flags are those of open(2) in octal.
+/// Whether a descriptor is open for writing. The flags in proc_pid_fdinfo(5) are those of open(2),
+/// in octal.
 fn is_writable(fdinfo: &Path) -> bool {
     const O_ACCMODE: u32 = 0o3;
+
+    // A descriptor that was closed meanwhile is not writable.
     let info = fs::read_to_string(fdinfo).unwrap_or_default();
     let flags = info.lines().find_map(|line| line.strip_prefix("flags:"));
     let flags = flags.and_then(|flags| u32::from_str_radix(flags.trim(), 8).ok());

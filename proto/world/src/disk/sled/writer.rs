@@ -9,7 +9,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use super::plain;
+use super::to_io_error;
 
 /// How long a write that nobody syncs may stay in sled's buffer.
 const SYNC_DELAY: Duration = Duration::from_secs(2);
@@ -55,7 +55,7 @@ impl Writer {
             state.is_dirty = true;
             self.shared.changed.notify_all();
         }
-        state.db.apply_batch(batch).map_err(plain)
+        state.db.apply_batch(batch).map_err(to_io_error)
     }
 
     pub fn sync(&self) -> io::Result<()> {
@@ -85,9 +85,11 @@ impl Shared {
     fn sync_after_writes(&self) {
         let mut state = self.lock();
         loop {
-            let written = self.changed.wait_while(state, |it| !it.is_dirty && !it.is_closing);
+            let written =
+                self.changed.wait_while(state, |state| !state.is_dirty && !state.is_closing);
             state = written.unwrap_or_else(PoisonError::into_inner);
-            let delayed = self.changed.wait_timeout_while(state, SYNC_DELAY, |it| !it.is_closing);
+            let delayed =
+                self.changed.wait_timeout_while(state, SYNC_DELAY, |state| !state.is_closing);
             (state, _) = delayed.unwrap_or_else(PoisonError::into_inner);
 
             if state.is_closing {
@@ -108,7 +110,7 @@ impl State {
 
     fn sync(&mut self) -> io::Result<()> {
         self.is_dirty = false;
-        self.db.flush().map_err(plain)?;
+        self.db.flush().map_err(to_io_error)?;
         self.file.sync_data()
     }
 }
@@ -166,7 +168,7 @@ mod tests {
     #[test]
     fn the_next_caller_gets_the_error_of_a_background_sync() -> io::Result<()> {
         let folder = tempfile::tempdir()?;
-        let db = ::sled::open(folder.path()).map_err(plain)?;
+        let db = ::sled::open(folder.path()).map_err(to_io_error)?;
         // Linux refuses to sync this device.
         let writer = Writer::start(db, File::open("/dev/null")?)?;
 

@@ -31,9 +31,9 @@ impl Awake {
 impl Drop for Awake {
     fn drop(&mut self) {
         for child in &mut self.0 {
-            // It may have ended already, for lack of a session. Waiting closes the pipe, which ends
-            // `cat`.
+            // This fails if the child has exited already, for lack of a session.
             let _ = child.kill();
+            // Waiting closes the pipe, which ends `cat`. The exit status does not matter.
             let _ = child.wait();
         }
     }

@@ -25,8 +25,8 @@ pub fn sync_path(path: &Path) -> io::Result<()> {
     open_to_sync(path)?.sync_all()
 }
 
-/// Puts the closed database `new` at `current`, and the other way round. After a crash, `current`
-/// opens as one of them.
+/// Swaps the closed databases at `new` and `current`. After a crash, `current` opens as one of
+/// them.
 pub fn exchange_databases(new: &Path, current: &Path) -> io::Result<()> {
     Ok(renameat_with(CWD, new, CWD, current, RenameFlags::EXCHANGE)?)
 }
@@ -36,7 +36,7 @@ pub fn open_to_lock(path: &Path) -> io::Result<File> {
     File::open(path)
 }
 
-/// As [`File::lock`], but on no system does it keep others from reading or writing.
+/// As [`File::lock`], but advisory on every system: others can still read and write.
 pub fn lock(file: &File) -> io::Result<()> {
     file.lock()
 }
@@ -48,7 +48,8 @@ pub fn try_lock(file: &File) -> Result<(), TryLockError> {
 
 /// Whether somebody holds an exclusive lock on a file or folder.
 pub fn is_locked(path: &Path) -> bool {
-    File::open(path).is_ok_and(|it| matches!(it.try_lock_shared(), Err(TryLockError::WouldBlock)))
+    File::open(path)
+        .is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
 }
 
 /// Makes [`is_log_in_use`] true until this process, and each child that inherits the log, has
@@ -64,7 +65,8 @@ pub fn is_log_in_use(path: &Path) -> bool {
 
 /// Whether `path` names this open file.
 pub(crate) fn is_named(file: &File, path: &Path) -> io::Result<bool> {
-    let (opened, named) = (file.metadata()?, fs::metadata(path)?);
+    let opened = file.metadata()?;
+    let named = fs::metadata(path)?;
     Ok((named.dev(), named.ino()) == (opened.dev(), opened.ino()))
 }
 

@@ -31,9 +31,12 @@ pub fn from_url_path(path: &str) -> &str {
 
 /// The executable file of a program, if the folder has it.
 pub fn program_in(folder: &Path, name: &str) -> Option<PathBuf> {
+    const ANY_EXECUTE_BIT: u32 = 0o111;
+
     let path = folder.join(name);
     let file = path.metadata().ok()?;
-    (file.is_file() && file.permissions().mode() & 0o111 != 0).then_some(path)
+    let is_executable = file.is_file() && file.permissions().mode() & ANY_EXECUTE_BIT != 0;
+    is_executable.then_some(path)
 }
 
 pub(crate) fn default_jam_folder(below_home: &str) -> Option<PathBuf> {
@@ -44,13 +47,16 @@ pub(crate) fn default_jam_folder(below_home: &str) -> Option<PathBuf> {
 pub fn music_folder() -> Option<PathBuf> {
     let home = path_in(HOME_VARIABLE)?;
     let config = path_in("XDG_CONFIG_HOME").unwrap_or_else(|| home.join(".config"));
-    music_folder_in(&fs::read_to_string(config.join("user-dirs.dirs")).unwrap_or_default(), &home)
+    // Without this file, the default folder applies.
+    let user_dirs = fs::read_to_string(config.join("user-dirs.dirs")).unwrap_or_default();
+    music_folder_in(&user_dirs, &home)
 }
 
 /// `user_dirs` has the format of user-dirs.dirs(5), where the home folder itself means "none".
 fn music_folder_in(user_dirs: &str, home: &Path) -> Option<PathBuf> {
     let mut lines = user_dirs.lines().rev();
-    let value = lines.find_map(|it| it.trim().strip_prefix("XDG_MUSIC_DIR=\"")?.strip_suffix('"'));
+    let value =
+        lines.find_map(|line| line.trim().strip_prefix("XDG_MUSIC_DIR=\"")?.strip_suffix('"'));
     let value = value.unwrap_or("$HOME/Music").replace('\\', "");
     let folder = home.join(Path::new(&value).strip_prefix("$HOME").unwrap_or(Path::new(&value)));
     (folder != home).then_some(folder)

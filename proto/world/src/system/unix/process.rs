@@ -57,10 +57,12 @@ pub fn open_files_limit() -> Option<u64> {
 pub fn raise_open_files_limit() {
     let maximum = getrlimit(Resource::Nofile).maximum;
     let current = maximum.into_iter().chain(OPEN_FILES_MAX).min();
+    // If the system refuses, the previous limit stays, and `open_files_limit` reports it.
     let _ = setrlimit(Resource::Nofile, Rlimit { current, maximum });
 }
 
-/// Enlarges the kernel's table of open files. If that fails, the table grows on demand.
+/// Enlarges the kernel's table of open files, by briefly opening a descriptor with a high number.
 pub fn reserve_open_files(count: u64) {
+    // If this fails, the table grows on demand.
     let _ = rustix::io::fcntl_dupfd_cloexec(io::stderr(), count as i32 - 1);
 }

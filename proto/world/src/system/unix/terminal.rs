@@ -17,13 +17,14 @@ pub fn has_own_window() -> bool {
     false
 }
 
-/// Whether the terminal's cursor can go anywhere.
+/// Whether the terminal supports cursor positioning.
 pub fn can_move_cursor() -> bool {
     std::env::var("TERM").is_ok_and(|name| !["", "dumb"].contains(&&*name))
 }
 
 /// Stops this job as Ctrl-Z does, unless no shell could continue it.
 pub fn suspend_job() {
+    // If the signal can't be sent, the job keeps running.
     let _ = kill_current_process_group(Signal::TSTP);
 }
 

@@ -20,6 +20,8 @@ pub(crate) const THREAD_CLOCK: Clock = thread_ns;
 
 /// Well above the tick count's resolution of 16 ms, and below any sleep.
 const SLEEP_NS_MIN: i64 = 250_000_000;
+/// The unit of `FILETIME` and of the interrupt time.
+const NS_PER_TICK: i64 = 100;
 
 pub(crate) fn now_ns(clock: Clock) -> i64 {
     clock()
@@ -31,7 +33,8 @@ pub fn boot_id() -> Option<String> {
 }
 
 fn counter_ns() -> i64 {
-    let (mut count, mut per_second) = (0, 0);
+    let mut count = 0;
+    let mut per_second = 0;
     // SAFETY: both are valid for writing. Neither call fails since Windows XP.
     unsafe {
         QueryPerformanceFrequency(&raw mut per_second);
@@ -44,12 +47,14 @@ fn counter_ns() -> i64 {
 fn slept_ns() -> i64 {
     static SLEPT_NS: AtomicI64 = AtomicI64::new(0);
     let mut awake = 0;
+
     // In this order, a preemption between the two readings can't look like sleep.
     // SAFETY: the call takes no pointers.
     let total_ms = unsafe { GetTickCount64() };
     // SAFETY: `awake` is valid for writing.
     unsafe { QueryUnbiasedInterruptTime(&raw mut awake) };
-    let measured_ns = total_ms as i64 * 1_000_000 - awake as i64 * 100;
+
+    let measured_ns = total_ms as i64 * 1_000_000 - awake as i64 * NS_PER_TICK;
     if measured_ns - SLEPT_NS.load(Ordering::Relaxed) > SLEEP_NS_MIN {
         SLEPT_NS.fetch_max(measured_ns, Ordering::Relaxed);
     }
@@ -60,6 +65,7 @@ fn thread_ns() -> i64 {
     let [created, ended, kernel, user] = &mut [FILETIME::default(); 4];
     // SAFETY: all four are valid for writing, and a thread may always query itself.
     unsafe { GetThreadTimes(GetCurrentThread(), created, ended, kernel, user) };
-    let ticks = |it: &FILETIME| i64::from(it.dwHighDateTime) << 32 | i64::from(it.dwLowDateTime);
-    (ticks(kernel) + ticks(user)) * 100
+    let ticks =
+        |time: &FILETIME| i64::from(time.dwHighDateTime) << 32 | i64::from(time.dwLowDateTime);
+    (ticks(kernel) + ticks(user)) * NS_PER_TICK
 }

@@ -36,7 +36,10 @@ pub(crate) fn write_all_at(file: &File, mut bytes: &[u8], mut offset: u64) -> io
     while !bytes.is_empty() {
         match file.seek_write(bytes, offset)? {
             0 => return Err(ErrorKind::WriteZero.into()),
-            count => (bytes, offset) = (&bytes[count..], offset + count as u64),
+            count => {
+                bytes = &bytes[count..];
+                offset += count as u64;
+            }
         }
     }
     Ok(())
@@ -71,6 +74,7 @@ pub fn exchange_databases(new: &Path, current: &Path) -> io::Result<()> {
     if incoming.try_exists()? {
         fs::remove_dir_all(&incoming)?;
     }
+
     rename_durably(new, &incoming)?;
     rename_durably(current, new)?;
     finish_exchange(current)
@@ -102,7 +106,8 @@ fn identity(file: &File) -> io::Result<[u32; 3]> {
 
 pub(crate) fn free_bytes(folder: &Path) -> io::Result<u64> {
     // The name of a share must end with a backslash.
-    let (folder, mut free) = (wide(folder.join(""))?, 0);
+    let folder = wide(folder.join(""))?;
+    let mut free = 0;
     // SAFETY: the name ends with a NUL, `free` is valid for writing, and the totals are optional.
     check(unsafe { GetDiskFreeSpaceExW(folder.as_ptr(), &raw mut free, null_mut(), null_mut()) })?;
     Ok(free)
@@ -133,11 +138,13 @@ pub(crate) fn open_beneath(root: &Path, path: &Path) -> io::Result<File> {
 }
 
 fn final_path(file: &File) -> io::Result<PathBuf> {
-    let (handle, mut name) = (file.as_raw_handle(), vec![0; PATH_UNITS_MAX as usize]);
+    let handle = file.as_raw_handle();
+    let mut name = vec![0; PATH_UNITS_MAX as usize];
     // SAFETY: the handle is open, and `name` has the stated length.
     let length = unsafe {
         GetFinalPathNameByHandleW(handle, name.as_mut_ptr(), PATH_UNITS_MAX, VOLUME_NAME_NT)
     };
+
     check((1..PATH_UNITS_MAX).contains(&length).into())?;
     Ok(OsString::from_wide(&name[..length as usize]).into())
 }

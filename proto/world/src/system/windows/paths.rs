@@ -50,8 +50,8 @@ pub fn music_folder() -> Option<PathBuf> {
 /// The name of the network file system that holds `path`, or its nearest existing ancestor. A
 /// mapped drive resolves to its share.
 pub fn network_file_system(path: &Path) -> Option<&'static str> {
-    let found =
-        std::path::absolute(path).ok()?.ancestors().find_map(|it| it.canonicalize().ok())?;
+    let absolute = std::path::absolute(path).ok()?;
+    let found = absolute.ancestors().find_map(|ancestor| ancestor.canonicalize().ok())?;
     let Component::Prefix(prefix) = found.components().next()? else { return None };
     matches!(prefix.kind(), Prefix::VerbatimUNC(..)).then_some("SMB")
 }

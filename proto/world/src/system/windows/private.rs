@@ -36,12 +36,15 @@ pub fn open_private(options: &mut OpenOptions, path: &Path) -> io::Result<File> 
 
 /// Creates a file that must not exist yet, for writing. It is private if the Unix mode is.
 pub fn create_with_mode(path: &Path, mode: u32) -> io::Result<File> {
-    if mode & 0o077 == 0 { create_private_file(path) } else { File::create_new(path) }
+    const GROUP_AND_OTHERS: u32 = 0o077;
+
+    if mode & GROUP_AND_OTHERS == 0 { create_private_file(path) } else { File::create_new(path) }
 }
 
 fn create_private_file(path: &Path) -> io::Result<File> {
-    let (name, sharing) =
-        (wide_path(path)?, FILE_SHARE_READ | FILE_SHARE_WRITE | FILE_SHARE_DELETE);
+    let name = wide_path(path)?;
+    let sharing = FILE_SHARE_READ | FILE_SHARE_WRITE | FILE_SHARE_DELETE;
+
     with_private_acl("", |acl| {
         // SAFETY: the name ends with a NUL, and the template is optional.
         let handle = unsafe {
@@ -59,7 +62,11 @@ pub fn create_private_folder(path: &Path) -> io::Result<()> {
     if path.as_os_str().is_empty() || path.is_dir() {
         return Ok(());
     }
-    path.parent().map_or(Ok(()), create_private_folder)?;
+
+    if let Some(parent) = path.parent() {
+        create_private_folder(parent)?;
+    }
+
     let name = wide_path(path)?;
     // SAFETY: the name ends with a NUL.
     with_private_acl("OICI", |acl| check(unsafe { CreateDirectoryW(name.as_ptr(), acl) }))
@@ -94,12 +101,14 @@ fn with_private_acl<T>(
     create: impl FnOnce(&SECURITY_ATTRIBUTES) -> io::Result<T>,
 ) -> io::Result<T> {
     let entries = [&user_sid()?, "SY", "BA"].map(|sid| format!("(A;{inheritance};FA;;;{sid})"));
-    let (sddl, mut descriptor) = (wide(format!("D:P{}", entries.concat()))?, Local(null_mut()));
+    let sddl = wide(format!("D:P{}", entries.concat()))?;
+    let mut descriptor = Local(null_mut());
     // SAFETY: the text ends with a NUL, `descriptor` is valid for writing, and the size is
     // optional.
     check(unsafe {
         parse_sddl(sddl.as_ptr(), SDDL_REVISION_1, &raw mut descriptor.0, null_mut())
     })?;
+
     create(&SECURITY_ATTRIBUTES {
         nLength: size_of::<SECURITY_ATTRIBUTES>() as u32,
         lpSecurityDescriptor: descriptor.0,
@@ -114,10 +123,13 @@ fn user_sid() -> io::Result<String> {
         check(OpenProcessToken(GetCurrentProcess(), TOKEN_QUERY, &raw mut token))?;
         OwnedHandle::from_raw_handle(token)
     };
+
     // A TOKEN_USER, followed by a SID of at most 68 bytes.
     let mut buffer = [0_u64; 16];
-    let (mut bytes, user) = (size_of_val(&buffer) as u32, buffer.as_mut_ptr().cast());
+    let mut bytes = size_of_val(&buffer) as u32;
+    let user = buffer.as_mut_ptr().cast();
     let mut text = Local(null_mut());
+
     // SAFETY: the buffer is aligned and has that size. Each call fills in what the next step reads,
     // and the text ends with a NUL.
     unsafe {

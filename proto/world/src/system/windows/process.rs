@@ -39,6 +39,7 @@ pub fn run_main(main: fn() -> ExitCode) -> ExitCode {
     super::terminal::enable_escape_sequences();
     match thread::Builder::new().name("main".into()).stack_size(MAIN_STACK_BYTES).spawn(main) {
         Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+        // Without a new thread, the program runs on the default stack.
         Err(_) => main(),
     }
 }
@@ -67,7 +68,10 @@ pub fn interrupts() -> io::Result<Signal> {
 /// Listens for Ctrl-Break, the closing of the window and a shutdown. The last two leave the process
 /// about five seconds.
 pub fn terminations() -> io::Result<Signal> {
-    let (mut breaks, mut closes, mut shutdowns) = (ctrl_break()?, ctrl_close()?, ctrl_shutdown()?);
+    let mut breaks = ctrl_break()?;
+    let mut closes = ctrl_close()?;
+    let mut shutdowns = ctrl_shutdown()?;
+
     let events = stream::select_all([
         stream::poll_fn(move |context| breaks.poll_recv(context)).boxed(),
         stream::poll_fn(move |context| closes.poll_recv(context)).boxed(),
@@ -89,9 +93,11 @@ pub fn end_signals() -> io::Result<Vec<Signal>> {
 
 /// Signals [`terminations`], or ends this process if it has never listened for them.
 pub fn terminate_self() {
+    const EXIT_FAILURE: i32 = 1;
+
     match TERMINATED.get() {
         Some(listener) => listener.notify_one(),
-        None => std::process::exit(1),
+        None => std::process::exit(EXIT_FAILURE),
     }
 }
 
@@ -115,7 +121,8 @@ pub fn reserve_open_files(_count: u64) {}
 /// The machine's name.
 pub fn host_name() -> Option<String> {
     let mut name = [0; 256];
-    let (buffer, mut length) = (name.as_mut_ptr(), name.len() as u32);
+    let buffer = name.as_mut_ptr();
+    let mut length = name.len() as u32;
     // SAFETY: `buffer` has room for `length` units.
     check(unsafe { GetComputerNameExW(ComputerNameDnsHostname, buffer, &raw mut length) }).ok()?;
     String::from_utf16(&name[..length as usize]).ok()
@@ -123,6 +130,7 @@ pub fn host_name() -> Option<String> {
 
 /// Lowers the calling thread's priority for the rest of its life, if the system allows it.
 pub fn lower_thread_priority() {
+    // If this fails, the thread keeps its priority.
     let _ = set_thread_priority(THREAD_PRIORITY_LOWEST);
 }
 
@@ -150,7 +158,8 @@ impl Awake {
     /// Does nothing if the system refuses.
     pub fn keep() -> Self {
         let (release, released) = mpsc::channel();
-        // The request belongs to a thread, and ends with it.
+        // The request belongs to a thread, and ends with it. If no thread starts, the machine may
+        // sleep.
         let _ = thread::Builder::new().name("jam-awake".into()).spawn(move || {
             // SAFETY: the call takes no pointers.
             unsafe { SetThreadExecutionState(ES_CONTINUOUS | ES_SYSTEM_REQUIRED) };

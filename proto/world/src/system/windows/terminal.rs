@@ -55,7 +55,10 @@ pub fn suspend_job() {}
 /// Standard output without the standard library's buffer. A console needs that library's conversion
 /// to UTF-16.
 pub fn unbuffered_stdout() -> Option<File> {
-    let out = Some(io::stdout()).filter(|out| !out.is_terminal())?;
+    let out = io::stdout();
+    if out.is_terminal() {
+        return None;
+    }
     out.as_handle().try_clone_to_owned().ok().map(File::from)
 }
 
@@ -67,7 +70,10 @@ pub fn wait_until_writable(_stream: &impl AsStream, _timeout_secs: u16) -> bool 
 /// Waits for a key press, and leaves it unread. False: the time ran out.
 pub fn wait_for_input(timeout_secs: u16) -> bool {
     let deadline = Instant::now() + Duration::from_secs(timeout_secs.into());
-    let (input, mut event, mut count) = (io::stdin().as_raw_handle(), INPUT_RECORD::default(), 0);
+    let input = io::stdin().as_raw_handle();
+    let mut event = INPUT_RECORD::default();
+    let mut count = 0;
+
     loop {
         let left_ms = deadline.saturating_duration_since(Instant::now()).as_millis() as u32;
         // SAFETY: `event` and `count` are valid for writing, and the event's type says which field
