@@ -1,34 +1,35 @@
-//! Where nodes listen, as people write it.
+//! Parses and validates the addresses of nodes.
 
 use std::fmt;
 use std::net::Ipv6Addr;
 use std::str::FromStr;
 
-/// Where a node listens: `HOST:PORT`.
+/// The address of a node: `HOST:PORT`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Address(String);
 
-/// A text that is no address.
+/// The error for a text that is not a valid address.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("'{shown}' is not an address: {why}")]
 pub struct NotAnAddress {
-    /// Its beginning, fit for a terminal.
+    /// The start of the text, escaped for a terminal.
     shown: String,
     why: &'static str,
 }
 
 impl Address {
-    /// Parses `HOST:PORT`; an IPv6 address is in brackets, `http://` before and `/` behind it are
-    /// left out.
+    /// Parses `HOST:PORT`. An IPv6 address is in brackets. A leading `http://`, and then a trailing
+    /// `/`, are ignored.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// If the text is not a valid address.
     pub fn parse(text: &str) -> Result<Self, NotAnAddress> {
         let text = text.trim();
         let wrong = |why| {
-            let beginning: String = text.chars().take(80).collect();
+            let beginning: String = text.chars().take(SHOWN_CHARS_MAX).collect();
             Err(NotAnAddress { shown: beginning.escape_debug().to_string(), why })
         };
+
         let bare = match text.split_once("://") {
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case("http") => {
                 rest.strip_suffix('/').unwrap_or(rest)
@@ -36,12 +37,14 @@ impl Address {
             Some(_) => return wrong("nodes speak plain HTTP; write HOST:PORT"),
             None => text,
         };
+
         if !bare.is_ascii() {
             return wrong("write the name in its ASCII form, which begins with xn--");
         }
         if bare.parse::<Ipv6Addr>().is_ok() {
             return wrong("write an IPv6 address as [ADDRESS]:PORT");
         }
+
         let Some((host, port)) = bare.rsplit_once(':') else {
             return wrong("the port is missing; write HOST:PORT");
         };
@@ -53,6 +56,7 @@ impl Address {
         if !is_port {
             return wrong("the port must be a number from 1 to 65535");
         }
+
         Ok(Self(bare.to_owned()))
     }
 
@@ -63,7 +67,10 @@ impl Address {
     }
 }
 
-/// No name is longer (RFC 1035, section 2.3.4), and a URI could not hold any length.
+/// How much of an invalid address an error shows.
+const SHOWN_CHARS_MAX: usize = 80;
+/// The longest DNS name (RFC 1035, section 2.3.4). The limit also ensures that the name fits into a
+/// URI.
 const NAME_CHARS_MAX: usize = 253;
 
 /// Whether it is a name, an IPv4 address, or an IPv6 address in brackets.
@@ -91,7 +98,7 @@ impl FromStr for Addresses {
     type Err = NotAnAddress;
 
     /// # Errors
-    /// What is wrong with the first that is no address.
+    /// The error of the first invalid address.
     fn from_str(text: &str) -> Result<Self, NotAnAddress> {
         let parts = text.split(|c: char| c == ',' || c.is_whitespace());
         parts

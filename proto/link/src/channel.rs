@@ -10,25 +10,25 @@ use tonic::transport::{Channel, Endpoint};
 use crate::Address;
 use crate::dial::connector;
 
-/// How a connection behaves. By default it waits for a node as long as the system does, and notices
-/// nothing while it is idle.
+/// The settings of a connection. By default it uses the system's connect timeout, and sends no
+/// pings.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Options {
     /// How long a node may take to accept it.
     pub connect_timeout: Option<Duration>,
-    /// How a node that is gone without a word (power, cable) is noticed.
+    /// Detects a node that has vanished without closing the connection, as after a power cut.
     pub keep_alive: Option<KeepAlive>,
-    /// Bytes of one answer that may be on their way; twice as many for the whole connection.
+    /// The flow-control window of one response. That of the connection is twice as large.
     pub window_bytes: Option<u32>,
 }
 
-/// A node that froze or was cut off is given up, and connected to anew, within the sum of these.
-/// TCP alone would go on sending into the void for minutes, with ever longer pauses.
+/// The connection to a frozen or unreachable node is replaced within the sum of these times. TCP
+/// alone would retransmit for minutes, with ever longer pauses.
 #[derive(Clone, Copy, Debug)]
 pub struct KeepAlive {
-    /// Between two pings. They are also sent while nothing else is.
+    /// The time between two pings. They are also sent on an idle connection.
     pub interval: Duration,
-    /// For the answer to one.
+    /// How long to wait for the answer to a ping.
     pub timeout: Duration,
 }
 
@@ -43,32 +43,33 @@ impl KeepAlive {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{address}: {why}")]
 pub struct NoAnswer {
-    /// Where it was tried.
+    /// The address that was tried.
     pub address: Address,
-    /// What happened, such as "no answer" or "nothing listens there".
+    /// The reason, such as "no answer" or "nothing listens there".
     pub why: String,
-    /// Nothing listens there, or there is no such name: trying again won't help before somebody
-    /// does something about it.
+    /// Whether retrying is useless until somebody intervenes, as when nothing listens there or the
+    /// name does not exist.
     pub is_definite: bool,
 }
 
 impl NoAnswer {
-    /// Nothing came back.
+    /// The error for a node that did not answer.
     pub fn silent(address: Address) -> Self {
         Self { address, why: "no answer".to_owned(), is_definite: false }
     }
 
-    /// From the last cause: "Connection refused" rather than "transport error".
+    /// Describes the root cause of `error`: "Connection refused" rather than "transport error".
     pub(crate) fn of(address: Address, error: &(dyn Error + 'static)) -> Self {
         let mut cause = error;
         while let Some(source) = cause.source() {
             cause = source;
         }
+
         let kind = cause.downcast_ref::<io::Error>().map(io::Error::kind);
         let (why, is_definite) = match kind {
             Some(io::ErrorKind::ConnectionRefused) => ("nothing listens there".to_owned(), true),
             Some(io::ErrorKind::TimedOut) => ("no answer".to_owned(), false),
-            // No such name, or a certificate that somebody has to see to.
+            // The name does not exist, or a certificate is invalid.
             Some(io::ErrorKind::NotFound | io::ErrorKind::InvalidData) => (cause.to_string(), true),
             _ => (cause.to_string(), false),
         };
@@ -85,7 +86,7 @@ pub fn channel(world: &World, address: &Address, options: Options) -> Channel {
 /// A channel to a node, connected. It connects again whenever it has to.
 ///
 /// # Errors
-/// What happened instead, within [`Options::connect_timeout`].
+/// If no connection was made within [`Options::connect_timeout`].
 pub async fn connect(
     world: &World,
     address: &Address,
@@ -106,6 +107,7 @@ fn endpoint(address: &Address, options: Options) -> Endpoint {
             .keep_alive_timeout(timeout)
             .keep_alive_while_idle(true);
     }
+
     endpoint
         .initial_stream_window_size(window_bytes)
         .initial_connection_window_size(window_bytes.map(|bytes| bytes.saturating_mul(2)))

@@ -1,4 +1,4 @@
-//! Addresses that are reached by other ones: tunnels, forwarded ports.
+//! Redirects connections to other addresses, for tunnels and forwarded ports.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,7 +16,7 @@ use crate::Address;
 pub struct Detours(BTreeMap<String, String>);
 
 impl Detours {
-    /// The same machine, which goes these ways.
+    /// Returns `world` with a network that applies these redirections.
     #[must_use]
     pub fn apply_to(self, world: World) -> World {
         if self.0.is_empty() {
@@ -36,6 +36,7 @@ impl FromStr for Detours {
             let parse = |end| Address::parse(end).ok().map(|address| address.to_string());
             Some((parse(address)?, parse(instead)?))
         };
+
         let detours = items.map(|item| {
             detour(item).ok_or_else(|| {
                 format!(

@@ -16,8 +16,8 @@ use crate::stagger::first_success;
 
 type Dialled = BoxFuture<'static, io::Result<TokioIo<Stream>>>;
 
-/// What tonic connects with. The timeout is not tonic's own: of a call that ran into that one,
-/// nobody could tell that it was never sent.
+/// The connector for tonic. It applies the timeout itself, because tonic's own timeout error does
+/// not show that the call was never sent.
 pub(crate) fn connector(
     net: Arc<dyn Net>,
     connect_timeout: Option<Duration>,
@@ -39,11 +39,11 @@ pub(crate) async fn open_within(
     }
 }
 
-/// Connects to `HOST:PORT`, and encrypts the connection if this network does that. For what is not
-/// gRPC.
+/// Connects to `HOST:PORT`, and encrypts the connection if this network does that. This is for
+/// protocols other than gRPC.
 ///
 /// # Errors
-/// Those of the network, and of TLS.
+/// Any error of the network or of TLS.
 pub async fn open(net: Arc<dyn Net>, address: String) -> io::Result<Stream> {
     let stream = dial(net.clone(), address.clone()).await?;
     match net.secure(address.clone(), stream).await? {
@@ -68,7 +68,9 @@ fn alternate(found: Vec<String>) -> Vec<String> {
     let first_is_v6 = found.first().is_some_and(is_v6);
     let (first, second): (Vec<_>, Vec<_>) =
         found.into_iter().partition(|address| is_v6(address) == first_is_v6);
-    let (mut first, mut second) = (first.into_iter(), second.into_iter());
+
+    let mut first = first.into_iter();
+    let mut second = second.into_iter();
     let mut order = Vec::new();
     loop {
         let pair = [first.next(), second.next()];

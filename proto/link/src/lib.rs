@@ -1,18 +1,18 @@
-//! How Jam's processes reach nodes. Nodes, clients and the chaos runner all do it by this crate:
+//! Connections to nodes. Nodes, clients and the chaos runner all use this crate:
 //!
 //! - [`Address`]: where a node listens, `HOST:PORT`
 //! - [`Bearer`]: the token that a call carries
 //! - [`connect`] and [`channel`]: a connection, and by [`Options`] how long to wait for it and when
 //!   to give up a silent one
 //! - [`ChannelPool`]: one long-lived connection to each node
-//! - [`first_success`]: several nodes, or several addresses of one, tried a little apart
+//! - [`first_success`]: staggered attempts at several nodes, or at several addresses of one
 //! - [`Backoff`]: how long to wait before trying again
 //! - [`ProbeStream`]: clock probes
 //! - [`upgrade`]: a listener's streams without HTTP/2
-//! - [`Detours`]: addresses that are reached by other ones
+//! - [`Detours`]: redirections to other addresses
 //! - [`tls`]: encrypted connections
 //!
-//! The network itself is that of the [`World`](jam_world::World), so a simulation can be one.
+//! The network itself is that of the [`World`](jam_world::World), so a simulation can replace it.
 //!
 //! ```
 //! use std::time::Duration;

@@ -8,8 +8,8 @@ use tonic::transport::Channel;
 
 use crate::{Address, Options, channel};
 
-/// One channel to each address for each kind of traffic `T`: what must not wait for each other has
-/// its own connection. With `()` there is one kind.
+/// Keeps one channel to each address for each kind of traffic `T`, so that the kinds don't delay
+/// each other. With `()` there is one kind.
 #[derive(Debug)]
 pub struct ChannelPool<T = ()> {
     world: World,
@@ -18,7 +18,7 @@ pub struct ChannelPool<T = ()> {
 }
 
 impl<T: Ord> ChannelPool<T> {
-    /// No connection yet.
+    /// Creates an empty pool.
     pub fn new(world: &World, options: Options) -> Self {
         Self { world: world.clone(), options, channels: Mutex::default() }
     }
@@ -31,12 +31,12 @@ impl<T: Ord> ChannelPool<T> {
         kept.or_insert_with(|| self.own(address)).clone()
     }
 
-    /// Lets go of the shared channel to a node that has fallen silent. The next one connects anew.
+    /// Drops the shared channel to a node that has stopped answering. The next use connects again.
     pub fn forget(&self, address: &Address, traffic: T) {
         self.channels().remove(&(address.clone(), traffic));
     }
 
-    /// A channel of one's own to a node, which nothing else queues on.
+    /// Opens an unshared channel to a node, so that no other traffic queues on it.
     pub fn own(&self, address: &Address) -> Channel {
         channel(&self.world, address, self.options)
     }

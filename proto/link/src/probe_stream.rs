@@ -16,13 +16,13 @@ use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 use tonic::{Response, Status, Streaming};
 
-/// An exchange of probes. It wants a connection on which nothing else is sent: a probe that waits
-/// measures the wait.
+/// An exchange of probes. It needs a connection on which nothing else is sent, because any queueing
+/// distorts the measurement.
 pub struct ProbeStream {
     clock: Arc<dyn Clock>,
     probes: mpsc::Sender<TimeProbe>,
     replies: Streaming<TimeReply>,
-    /// When each probe left that has no reply yet, ns of the raw clock.
+    /// The send time of each unanswered probe, ns of the raw clock.
     sent_ns: mpsc::UnboundedReceiver<i64>,
     /// The number of the last probe that was answered.
     seq: u64,
@@ -43,7 +43,8 @@ impl Stream for OutgoingProbes {
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<TimeProbe>> {
         let probe = self.queue.poll_recv(context);
         if matches!(probe, Poll::Ready(Some(_))) {
-            // The connection asks for it: the last moment that is ours.
+            // This is the latest point at which the probe can be timestamped. The send fails only
+            // if the `ProbeStream` was dropped.
             let _ = self.sent_ns.send(self.clock.raw_ns());
         }
         probe
@@ -51,12 +52,12 @@ impl Stream for OutgoingProbes {
 }
 
 impl ProbeStream {
-    /// Begins one. `sync` calls the node's `Time.Sync` with the probes that will be sent.
+    /// Opens a stream. `sync` calls the node's `Time.Sync` with the probes that will be sent.
     ///
-    /// The first probe goes with the call, and measures nothing. It is there for its reply: nginx
-    /// keeps the headers of an answer to itself until data follows them
-    /// (<https://github.com/nginx/nginx/pull/808>), so who waited for them before the first probe
-    /// would wait for long.
+    /// The first probe is sent with the call, and measures nothing. It only provokes a reply: nginx
+    /// holds back the response headers until data follows them
+    /// (<https://github.com/nginx/nginx/pull/808>), so waiting for them before the first probe
+    /// would stall.
     ///
     /// # Errors
     /// If the call fails.
@@ -71,20 +72,21 @@ impl ProbeStream {
         let (stamps, mut sent_ns) = mpsc::unbounded_channel();
         let outgoing = OutgoingProbes { clock: clock.clone(), queue, sent_ns: stamps };
         probes.try_send(TimeProbe::default()).expect("the queue is empty");
+
         let called = sync(outgoing);
         async move {
             let mut replies = called.await?.into_inner();
             let opening = Some(replies.message().await?.ok_or_else(ended)?);
-            sent_ns.try_recv().map_err(|_| unasked())?;
+            sent_ns.try_recv().map_err(|_| unexpected_reply())?;
             Ok(Self { clock, probes, replies, sent_ns, seq: 0, opening })
         }
         .boxed()
     }
 
-    /// Sends a probe, to which it gives the next number, and waits for the answer.
+    /// Sends a probe with the next sequence number, and waits for the reply.
     ///
     /// # Errors
-    /// If there is none, or one that makes no sense. The stream is of no use from then on.
+    /// If the reply is missing or invalid. The stream is unusable from then on.
     pub async fn exchange(
         &mut self,
         probe: TimeProbe,
@@ -104,7 +106,9 @@ impl ProbeStream {
         train: Train,
         longest: Duration,
     ) -> Result<Vec<(Probe, TimeReply)>, Status> {
-        let (probes, first) = (self.probes.clone(), self.seq + 1);
+        let probes = self.probes.clone();
+        let first = self.seq + 1;
+
         let sending = async {
             for seq in (first..).take(train.probes) {
                 send(&probes, TimeProbe { seq, ..TimeProbe::default() }).await?;
@@ -119,21 +123,31 @@ impl ProbeStream {
             }
             Ok(answers)
         };
-        Ok(tokio::try_join!(receiving, sending)?.0)
+
+        let (answers, ()) = tokio::try_join!(receiving, sending)?;
+        Ok(answers)
     }
 
-    /// The answer to the oldest probe that has none.
+    /// Waits for the reply to the oldest unanswered probe.
     async fn answer(&mut self, longest: Duration) -> Result<(Probe, TimeReply), Status> {
         self.seq += 1;
         let answered = timeout(longest, self.replies.message()).await;
         let back_ns = self.clock.raw_ns();
         let reply = answered.map_err(|_| Status::deadline_exceeded("no answer"))??;
         let mut reply = reply.ok_or_else(ended)?;
-        if let Some(opening) = self.opening.take().filter(|_| reply.members.is_empty()) {
-            (reply.members, reply.member_ids) = (opening.members, opening.member_ids);
+
+        if let Some(opening) = self.opening.take()
+            && reply.members.is_empty()
+        {
+            reply.members = opening.members;
+            reply.member_ids = opening.member_ids;
         }
-        let sent_ns = self.sent_ns.try_recv().ok().filter(|_| reply.seq == self.seq);
-        let probe = Probe::answered(sent_ns.ok_or_else(unasked)?, &reply, back_ns)
+
+        let sent_ns = self.sent_ns.try_recv().map_err(|_| unexpected_reply())?;
+        if reply.seq != self.seq {
+            return Err(unexpected_reply());
+        }
+        let probe = Probe::answered(sent_ns, &reply, back_ns)
             .map_err(|error| Status::internal(format!("an answer is invalid: {error}")))?;
         Ok((probe, reply))
     }
@@ -143,7 +157,7 @@ fn ended() -> Status {
     Status::unavailable("the node ended the exchange")
 }
 
-fn unasked() -> Status {
+fn unexpected_reply() -> Status {
     Status::internal("the node answered another probe")
 }
 

@@ -1,16 +1,16 @@
-//! TLS on the connections of a [`World`](jam_world::World): where they come in, and where they go.
+//! TLS for the incoming and outgoing connections of a [`World`](jam_world::World).
 //!
-//! - [`Acceptor`] and [`Connector`]: the two ends. What they are given anew counts from the next
+//! - [`Acceptor`] and [`Connector`]: the two ends. A new configuration applies from the next
 //!   connection on
-//! - [`NodeIdentity`]: both ends between nodes, which show each other their certificates
+//! - [`NodeIdentity`]: mutual TLS between nodes
 //! - [`server_config`] and [`Trust`]: both ends between a client and a node
 
 mod acceptor;
 mod connector;
 mod explain;
-mod judge;
 mod nodes;
 mod trust;
+mod verifier;
 
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
@@ -30,10 +30,10 @@ pub use trust::{NoTrust, Trust};
 const HTTP_2: &[u8] = b"h2";
 const HTTP_1: &[u8] = b"http/1.1";
 
-/// What a node's door for clients says with this certificate. Clients show none.
+/// The TLS configuration of a node's client port. Clients present no certificate.
 ///
 /// # Errors
-/// The library refuses it.
+/// If rustls refuses the configuration.
 pub fn server_config(pair: &Pair, clock: Arc<dyn Clock>) -> Result<ServerConfig, rustls::Error> {
     let time = Arc::new(TimeOfDay(clock));
     let versions = ServerConfig::builder_with_details(jam_certs::provider(), time)
@@ -44,7 +44,7 @@ pub fn server_config(pair: &Pair, clock: Arc<dyn Clock>) -> Result<ServerConfig,
     Ok(config)
 }
 
-/// The machine's, by which certificates begin and end.
+/// The machine's wall clock, against which the validity of certificates is checked.
 #[derive(Debug)]
 struct TimeOfDay(Arc<dyn Clock>);
 

@@ -1,4 +1,4 @@
-//! TLS where connections come in.
+//! TLS for incoming connections.
 
 use std::io::{self, Cursor};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use tokio_rustls::LazyConfigAcceptor;
 
 use super::explain::explained;
 
-/// What the first record of every handshake begins with (RFC 8446, 5.1). HTTP begins with a letter.
+/// The first byte of every TLS handshake (RFC 8446, 5.1). HTTP begins with a letter.
 const HANDSHAKE: u8 = 22;
 /// The start of the HTTP/2 preface. Such a client can't read an HTTP/1 response, and gets a TLS
 /// alert.
@@ -24,7 +24,7 @@ const USE_HTTPS: &[u8] =
 /// Enough for a browser's request.
 const REQUEST_BYTES_MAX: usize = 4096;
 
-/// TLS where connections come in.
+/// Performs the TLS handshake of incoming connections.
 #[derive(Debug)]
 pub struct Acceptor {
     config: ArcSwap<ServerConfig>,
@@ -32,16 +32,16 @@ pub struct Acceptor {
     allows_plaintext: bool,
 }
 
-/// A connection that came in.
+/// An accepted connection.
 pub struct Accepted {
-    /// What it says.
+    /// The decrypted stream.
     pub stream: Stream,
-    /// The node whose certificate it has shown.
+    /// The node whose certificate the other side has presented.
     pub node: Option<NodeName>,
 }
 
 impl Acceptor {
-    /// `allows_plaintext`: whether connections without TLS come in too.
+    /// With `allows_plaintext`, connections without TLS are accepted too.
     pub fn new(config: ServerConfig, allows_plaintext: bool) -> Self {
         Self {
             config: ArcSwap::from_pointee(config),
@@ -50,7 +50,7 @@ impl Acceptor {
         }
     }
 
-    /// Another certificate counts from now on.
+    /// Replaces the configuration for new connections.
     pub fn replace(&self, config: ServerConfig) {
         self.config.store(Arc::new(config));
     }
@@ -64,17 +64,18 @@ impl Acceptor {
     fn config_for(&self, hello: &ClientHello<'_>) -> Arc<ServerConfig> {
         let alternative = self.alternative.load_full().filter(|config| {
             let mut offered = hello.alpn().into_iter().flatten();
-            offered.any(|protocol| config.alpn_protocols.iter().any(|it| it == protocol))
+            offered.any(|protocol| config.alpn_protocols.iter().any(|own| own == protocol))
         });
         alternative.unwrap_or_else(|| self.config.load_full())
     }
 
-    /// Shakes hands.
+    /// Performs the handshake.
     ///
     /// # Errors
-    /// It speaks no TLS, or has no certificate that counts here.
+    /// If the other side speaks no TLS, or has no trusted certificate.
     pub async fn accept(&self, mut stream: Stream) -> io::Result<Accepted> {
         if self.allows_plaintext {
+            // Peek at the first byte: read it, and put it back in front of the stream.
             let first = stream.read_u8().await?;
             let (rest, out) = split(stream);
             stream = Box::new(join(Cursor::new([first]).chain(rest), out));
@@ -82,6 +83,7 @@ impl Acceptor {
                 return Ok(Accepted { stream, node: None });
             }
         }
+
         let mut start = [0; HTTP2.len()];
         stream.read_exact(&mut start).await?;
         if start.iter().all(u8::is_ascii_uppercase) && start != HTTP2 {
@@ -91,14 +93,17 @@ impl Acceptor {
                 "it sent plain HTTP to a TLS port",
             ));
         }
+
         let mut reader = rustls::server::Acceptor::default();
         reader.read_tls(&mut &start[..])?;
         let started = LazyConfigAcceptor::new(reader, stream).await.map_err(explained)?;
         let config = self.config_for(&started.client_hello());
         let stream = started.into_stream(config).await.map_err(explained)?;
-        // It was judged in the handshake: here it is only read.
-        let shown = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
-        let node = shown.and_then(|shown| NodeName::named_by(&Contents::parse(shown)?));
+
+        // The handshake has verified the certificate, so it is only parsed here.
+        let (_, session) = stream.get_ref();
+        let certificate = session.peer_certificates().and_then(|chain| chain.first());
+        let node = certificate.and_then(|der| NodeName::named_by(&Contents::parse(der)?));
         Ok(Accepted { stream: Box::new(stream), node })
     }
 }

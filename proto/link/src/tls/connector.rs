@@ -1,4 +1,4 @@
-//! TLS where connections go.
+//! TLS for outgoing connections.
 
 use std::io;
 use std::net::SocketAddr;
@@ -15,17 +15,17 @@ use tokio_rustls::TlsConnector;
 use super::explain::{explained, speaks_no_tls};
 use crate::Address;
 
-/// TLS where connections go.
+/// Performs the TLS handshake of outgoing connections.
 #[derive(Debug)]
 pub struct Connector {
     config: ArcSwap<ClientConfig>,
     allows_plaintext: bool,
-    /// What certificates must name, instead of the host that is called.
+    /// The name that certificates must have, instead of the host that is called.
     name: Option<&'static str>,
 }
 
 impl Connector {
-    /// `allows_plaintext`: whether a machine that speaks no TLS is spoken with all the same.
+    /// With `allows_plaintext`, a server without TLS is used in plaintext.
     pub fn new(config: ClientConfig, allows_plaintext: bool) -> Arc<Self> {
         Arc::new(Self { config: ArcSwap::from_pointee(config), allows_plaintext, name: None })
     }
@@ -39,12 +39,12 @@ impl Connector {
         })
     }
 
-    /// Another certificate, or another CA, counts from now on.
+    /// Replaces the configuration for new connections.
     pub fn replace(&self, config: ClientConfig) {
         self.config.store(Arc::new(config));
     }
 
-    /// The same machine, whose connections all go by this.
+    /// Returns `world` with a network whose outgoing connections all use this connector.
     #[must_use]
     pub fn apply_to(self: Arc<Self>, world: World) -> World {
         World { net: Arc::new(Encrypted { net: world.net, connector: self }), ..world }
@@ -54,6 +54,7 @@ impl Connector {
         let address = Address::parse(address).map_err(io::Error::other)?;
         let name = ServerName::try_from(self.name.unwrap_or(address.host()).to_owned())
             .map_err(io::Error::other)?;
+
         let connector = TlsConnector::from(self.config.load_full());
         match connector.connect(name, stream).await {
             Ok(stream) => Ok(Some(Box::new(stream))),

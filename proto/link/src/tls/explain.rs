@@ -1,4 +1,4 @@
-//! Why there is no TLS with the other side, in words.
+//! Turns TLS errors into messages that say what to do.
 
 use std::io;
 
@@ -26,6 +26,7 @@ fn explain(error: &Error) -> String {
     use CertificateError::{
         Expired, ExpiredContext, NotValidForName, NotValidForNameContext, Other, UnknownIssuer,
     };
+
     let words = match error {
         Error::InvalidMessage(InvalidMessage::InvalidContentType) => {
             return "it does not use TLS on this port".to_owned();

@@ -1,4 +1,4 @@
-//! TLS between nodes: both sides show a certificate, and each is judged by the node that it names.
+//! Mutual TLS between nodes. Each certificate must name a node of this cluster.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,10 +17,10 @@ use rustls::{
     RootCertStore, ServerConfig, SignatureScheme,
 };
 
-use super::judge::{Rule, ServerJudge};
+use super::verifier::{Rule, ServerVerifier};
 use super::{HTTP_2, TimeOfDay};
 
-/// What a node shows to others, and by what it knows them.
+/// A node's own certificate, and the CAs by which it verifies other nodes.
 #[derive(Debug)]
 pub struct NodeIdentity {
     /// Its certificate.
@@ -33,18 +33,18 @@ pub struct NodeIdentity {
 
 /// Both ends of the connections between nodes.
 pub struct NodeConfigs {
-    /// Where they come in.
+    /// For incoming connections.
     pub server: ServerConfig,
-    /// Where they go.
+    /// For outgoing connections.
     pub client: ClientConfig,
 }
 
 impl NodeIdentity {
-    /// What both ends say. Sessions are never resumed: each connection is judged by the certificate
-    /// that holds then.
+    /// Builds the configurations of both ends. Sessions are never resumed, so that each connection
+    /// is verified with the current certificate.
     ///
     /// # Errors
-    /// The library refuses a certificate.
+    /// If rustls refuses a certificate.
     pub fn configs(&self, clock: Arc<dyn Clock>) -> Result<NodeConfigs, Error> {
         let time = Arc::new(TimeOfDay(clock));
         let own = Arc::new(SingleCertAndKey::from(self.pair.certified.clone()));
@@ -52,11 +52,12 @@ impl NodeIdentity {
         for authority in &self.authorities {
             roots.add(authority.clone())?;
         }
-        let (roots, cluster) = (Arc::new(roots), self.cluster.clone());
+        let roots = Arc::new(roots);
+        let cluster = self.cluster.clone();
 
         let signed = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider()).build();
         let signed = signed.map_err(|error| Error::General(error.to_string()))?;
-        let callers = Arc::new(Callers { signed, cluster: cluster.clone() });
+        let callers = Arc::new(IncomingPeers { signed, cluster: cluster.clone() });
         let versions = ServerConfig::builder_with_details(provider(), time.clone())
             .with_protocol_versions(&[&TLS13])?;
         let mut server =
@@ -64,54 +65,57 @@ impl NodeIdentity {
         server.alpn_protocols = vec![HTTP_2.to_vec()];
         server.send_tls13_tickets = 0;
 
-        let called = Called { roots, cluster };
-        // Whoever trusts the same CAs judges this node so.
-        let (own_chain, begins) = (&self.pair.certified.cert, self.pair.contents.begins_unix);
-        let begins = Duration::from_secs(begins.try_into().unwrap_or_default());
-        called.judge_chain(&own_chain[0], &own_chain[1..], UnixTime::since_unix_epoch(begins))?;
+        // Verify this node's certificate as a peer with the same CAs would.
+        let rule = OutgoingPeers { roots, cluster };
+        let own_chain = &self.pair.certified.cert;
+        // A start before 1970 counts as 1970.
+        let begins =
+            Duration::from_secs(self.pair.contents.begins_unix.try_into().unwrap_or_default());
+        rule.verify_chain(&own_chain[0], &own_chain[1..], UnixTime::since_unix_epoch(begins))?;
+
         let versions = ClientConfig::builder_with_details(provider(), time)
             .with_protocol_versions(&[&TLS13])?;
-        let judged = versions
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(ServerJudge::new(called)));
-        let mut client = judged.with_client_cert_resolver(own);
+        let verifier = Arc::new(ServerVerifier::new(rule));
+        let verifying = versions.dangerous().with_custom_certificate_verifier(verifier);
+        let mut client = verifying.with_client_cert_resolver(own);
         client.alpn_protocols = vec![HTTP_2.to_vec()];
         client.resumption = Resumption::disabled();
         // Nodes are known by their certificates, not by where they are reached.
         client.enable_sni = false;
+
         Ok(NodeConfigs { server, client })
     }
 }
 
-/// Whether a certificate, which a trusted CA has signed, is that of a node of this cluster.
-fn judge(cluster: &ClusterName, certificate: &CertificateDer<'_>) -> Result<(), Error> {
+/// Checks that a certificate, which a trusted CA has signed, names a node of this cluster.
+fn verify_node_name(cluster: &ClusterName, certificate: &CertificateDer<'_>) -> Result<(), Error> {
     let contents = Contents::parse(certificate).ok_or(CertificateError::BadEncoding)?;
-    let judged = NodeName::judge(cluster, &contents.uris);
-    judged.map_err(|wrong| CertificateError::Other(OtherError(Arc::new(wrong))))?;
+    let name = NodeName::judge(cluster, &contents.uris);
+    name.map_err(|wrong| CertificateError::Other(OtherError(Arc::new(wrong))))?;
     Ok(())
 }
 
-/// Judges the nodes that this one calls.
+/// Verifies the nodes that this one calls.
 #[derive(Debug)]
-struct Called {
+struct OutgoingPeers {
     roots: Arc<RootCertStore>,
     cluster: ClusterName,
 }
 
-impl Rule for Called {
-    fn judge(
+impl Rule for OutgoingPeers {
+    fn verify(
         &self,
         certificate: &CertificateDer<'_>,
         others: &[CertificateDer<'_>],
         _: &ServerName<'_>,
         now: UnixTime,
     ) -> Result<(), Error> {
-        self.judge_chain(certificate, others, now)
+        self.verify_chain(certificate, others, now)
     }
 }
 
-impl Called {
-    fn judge_chain(
+impl OutgoingPeers {
+    fn verify_chain(
         &self,
         certificate: &CertificateDer<'_>,
         others: &[CertificateDer<'_>],
@@ -120,18 +124,18 @@ impl Called {
         let parsed = ParsedCertificate::try_from(certificate)?;
         let algorithms = provider().signature_verification_algorithms.all;
         verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, others, now, algorithms)?;
-        judge(&self.cluster, certificate)
+        verify_node_name(&self.cluster, certificate)
     }
 }
 
-/// Judges the nodes that call this one.
+/// Verifies the nodes that call this one.
 #[derive(Debug)]
-struct Callers {
+struct IncomingPeers {
     signed: Arc<dyn ClientCertVerifier>,
     cluster: ClusterName,
 }
 
-impl ClientCertVerifier for Callers {
+impl ClientCertVerifier for IncomingPeers {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         self.signed.root_hint_subjects()
     }
@@ -143,7 +147,7 @@ impl ClientCertVerifier for Callers {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         let verified = self.signed.verify_client_cert(certificate, others, now)?;
-        judge(&self.cluster, certificate)?;
+        verify_node_name(&self.cluster, certificate)?;
         Ok(verified)
     }
 

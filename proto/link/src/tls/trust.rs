@@ -1,4 +1,4 @@
-//! By what a client knows nodes.
+//! How a client verifies the certificates of nodes.
 
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
@@ -10,17 +10,17 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, ClientConfig, Error, RootCertStore};
 
-use super::judge::{Rule, ServerJudge};
+use super::verifier::{Rule, ServerVerifier};
 use super::{HTTP_2, TimeOfDay};
 
-/// By what a client knows nodes.
+/// The certificates that a client trusts.
 #[derive(Clone, Debug)]
 pub enum Trust {
-    /// By the CAs that this machine trusts.
+    /// The CAs that this machine trusts.
     System,
-    /// By these CAs, and no others.
+    /// These CAs, and no others.
     Authorities(Vec<CertificateDer<'static>>),
-    /// By a certificate that they show: their own, or that of their CA.
+    /// One certificate of the node's chain: its own, or that of its CA.
     Fingerprint(Fingerprint),
 }
 
@@ -32,23 +32,24 @@ pub enum NoTrust {
         "this machine trusts no CA; install the package ca-certificates, or name the CA of the nodes"
     )]
     NoSystem,
-    /// The library refuses a certificate.
+    /// rustls refuses a certificate.
     #[error("{0}")]
     Refused(#[from] Error),
 }
 
 impl Trust {
-    /// What a client says to nodes.
+    /// Builds the TLS configuration of a client.
     ///
     /// # Errors
     /// There is nothing to trust.
     pub fn config(&self, clock: Arc<dyn Clock>) -> Result<ClientConfig, NoTrust> {
         let versions = ClientConfig::builder_with_details(provider(), Arc::new(TimeOfDay(clock)))
             .with_safe_default_protocol_versions()?;
+
         let trusting = match self {
             Self::Fingerprint(fingerprint) => {
-                let judge = ServerJudge::new(Pinned(*fingerprint));
-                versions.dangerous().with_custom_certificate_verifier(Arc::new(judge))
+                let verifier = ServerVerifier::new(Pinned(*fingerprint));
+                versions.dangerous().with_custom_certificate_verifier(Arc::new(verifier))
             }
             Self::Authorities(authorities) => {
                 let mut roots = RootCertStore::empty();
@@ -59,7 +60,7 @@ impl Trust {
             }
             Self::System => {
                 let mut roots = RootCertStore::empty();
-                // Some that this library can't read do no harm.
+                // System certificates that can't be read are skipped, which does no harm.
                 roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
                 if roots.is_empty() {
                     return Err(NoTrust::NoSystem);
@@ -67,6 +68,7 @@ impl Trust {
                 versions.with_root_certificates(roots)
             }
         };
+
         let mut config = trusting.with_no_client_auth();
         config.alpn_protocols = vec![HTTP_2.to_vec()];
         Ok(config)
@@ -78,7 +80,7 @@ impl Trust {
     pub fn unverified_config(clock: Arc<dyn Clock>) -> Result<ClientConfig, NoTrust> {
         let versions = ClientConfig::builder_with_details(provider(), Arc::new(TimeOfDay(clock)))
             .with_safe_default_protocol_versions()?;
-        let verifier = Arc::new(ServerJudge::new(AnyCertificate));
+        let verifier = Arc::new(ServerVerifier::new(AnyCertificate));
         Ok(versions.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth())
     }
 }
@@ -87,7 +89,7 @@ impl Trust {
 struct AnyCertificate;
 
 impl Rule for AnyCertificate {
-    fn judge(
+    fn verify(
         &self,
         _: &CertificateDer<'_>,
         _: &[CertificateDer<'_>],
@@ -98,13 +100,13 @@ impl Rule for AnyCertificate {
     }
 }
 
-/// One certificate is known. What shows it as its own is right, whatever it is called; what has one
-/// that it signed must have the name by which it was called.
+/// Trusts one pinned certificate. A server that presents it as its own is accepted under any name.
+/// A certificate that it has signed must have the name by which the server was called.
 #[derive(Debug)]
 struct Pinned(Fingerprint);
 
 impl Rule for Pinned {
-    fn judge(
+    fn verify(
         &self,
         certificate: &CertificateDer<'_>,
         others: &[CertificateDer<'_>],
@@ -118,9 +120,11 @@ impl Rule for Pinned {
                 false => Err(CertificateError::Expired.into()),
             };
         }
+
         let known = others.iter().find(|other| Fingerprint::of(other) == self.0);
         let mut roots = RootCertStore::empty();
         roots.add(known.ok_or(CertificateError::UnknownIssuer)?.clone())?;
+
         let parsed = ParsedCertificate::try_from(certificate)?;
         let algorithms = provider().signature_verification_algorithms.all;
         verify_server_cert_signed_by_trust_anchor(&parsed, &roots, others, now, algorithms)?;

@@ -56,7 +56,7 @@ impl Upgradable {
     /// Connects within [`Options::connect_timeout`].
     ///
     /// # Errors
-    /// What happened instead.
+    /// If no connection was made.
     pub async fn connect(
         world: &World,
         address: &Address,
@@ -81,16 +81,25 @@ impl Upgradable {
     /// If the other end did not accept the upgrade.
     pub async fn call(mut self, request: Request<Body>) -> Result<Response<Body>, Box<Declined>> {
         let (parts, body) = request.into_parts();
-        let (mut messages, mut sent) = (body.into_data_stream().fuse(), Vec::new());
+
+        // The messages that are ready go out with the request's head. They are kept in case the
+        // upgrade is declined.
+        let mut messages = body.into_data_stream().fuse();
+        let mut sent = Vec::new();
         while let Some(Some(message)) = messages.next().now_or_never() {
             sent.push(message);
         }
+
         let mut opening = self.head(&parts);
-        opening.extend(sent.iter().flatten().flatten());
+        // A failed message has no bytes to send. Its error stays in `sent`.
+        for message in sent.iter().flatten() {
+            opening.extend_from_slice(message);
+        }
         let has_ended = messages.is_done();
         if has_ended {
             opening.extend(END);
         }
+
         let is_unsupported = match timeout(ANSWER_TIMEOUT, self.open(&opening)).await {
             Ok(Ok((
                 Head::Complete { bytes, status: StatusCode::SWITCHING_PROTOCOLS, .. },
@@ -102,14 +111,17 @@ impl Upgradable {
             Ok(Ok((Head::Complete { headers, .. }, _))) => !headers.contains_key(METADATA_KEY),
             _ => true,
         };
+
         let body = StreamBody::new(stream::iter(sent).chain(messages).map_ok(Frame::data));
         let request = Request::from_parts(parts, Body::new(body));
         Err(Box::new(Declined { request, is_unsupported }))
     }
 
     fn head(&self, parts: &Parts) -> Vec<u8> {
-        let (path, host) = (parts.uri.path(), &self.address);
+        let path = parts.uri.path();
+        let host = &self.address;
         let mut head = format!("POST {path} HTTP/1.1\r\nhost: {host}\r\n").into_bytes();
+
         let mut headers = parts.headers.clone();
         headers.remove(header::TE);
         headers.insert(header::CONNECTION, HeaderValue::from_static("upgrade"));
@@ -119,10 +131,11 @@ impl Upgradable {
         head
     }
 
-    /// Returns the answer's head, and all that was received.
+    /// Sends the opening bytes. Returns the response's head, and all bytes received.
     async fn open(&mut self, opening: &[u8]) -> io::Result<(Head, Vec<u8>)> {
         self.connection.write_all(opening).await?;
         self.connection.flush().await?;
+
         let mut received = Vec::with_capacity(1024);
         while received.len() < HEAD_BYTES_MAX && self.connection.read_buf(&mut received).await? > 0
         {
@@ -146,7 +159,7 @@ struct Answer {
 }
 
 impl Answer {
-    /// `rest`: `None` if the request has ended.
+    /// `rest` has the request's remaining messages, or is `None` if the request has ended.
     fn body(connection: Stream, received: &[u8], rest: Option<Messages>) -> Body {
         let (reader, mut writer) = split(connection);
         let reader = Cursor::new(received.to_vec()).chain(reader);
@@ -157,6 +170,7 @@ impl Answer {
     }
 }
 
+/// Sends the remaining messages and the end frame, and then repeats that frame as a keep-alive.
 async fn send(writer: &mut WriteHalf<Stream>, rest: Option<Messages>) -> io::Result<()> {
     if let Some(mut messages) = rest {
         while let Some(Ok(message)) = messages.next().await {
@@ -164,6 +178,7 @@ async fn send(writer: &mut WriteHalf<Stream>, rest: Option<Messages>) -> io::Res
         }
         write(writer, &END).await?;
     }
+
     loop {
         sleep(ALIVE_EVERY).await;
         write(writer, &END).await?;
@@ -186,7 +201,10 @@ impl http_body::Body for Answer {
         if self.has_ended {
             return Poll::Ready(None);
         }
+
+        // This only drives the sending. Its completion does not end the response.
         let _ = self.sending.poll_unpin(context);
+
         let last = match ready!(self.incoming.poll_next_unpin(context)) {
             Some(Ok(frame)) if !frames::is_end(&frame) => {
                 return Poll::Ready(Some(Ok(Frame::data(frame.freeze()))));
@@ -197,6 +215,7 @@ impl http_body::Body for Answer {
             Some(Err(error)) => Err(Status::unavailable(format!("the connection failed: {error}"))),
             None => Err(Status::unavailable("the connection was closed")),
         };
+
         self.has_ended = true;
         Poll::Ready(Some(last))
     }

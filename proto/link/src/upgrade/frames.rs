@@ -1,4 +1,4 @@
-//! What both ends read and write: frames of a flag, a length and a payload, and HTTP/1.1 header
+//! The wire format of both ends: frames of a flag, a length and a payload, and HTTP/1.1 header
 //! blocks.
 
 use bytes::{BufMut, Bytes};
@@ -10,7 +10,7 @@ use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
 const PREFIX_BYTES: usize = 5;
 /// The flag of an end frame, as in gRPC-Web.
 const END_FLAG: u8 = 0x80;
-/// The end frame of a client. Repeated, it is a sign of life.
+/// The end frame of a client. When repeated, it is a keep-alive.
 pub(super) const END: Bytes = Bytes::from_static(&[END_FLAG, 0, 0, 0, 0]);
 /// A probe, its reply and most events fit. The buffer grows for a larger message.
 const BUFFER_BYTES: usize = 512;
@@ -43,8 +43,10 @@ pub(super) fn put_headers(out: &mut Vec<u8>, headers: &HeaderMap) {
 
 /// The end frame of a node, with the call's status.
 pub(super) fn end_with(trailers: &HeaderMap) -> Vec<u8> {
-    let (mut frame, mut block) = (vec![END_FLAG], Vec::new());
+    let mut block = Vec::new();
     put_headers(&mut block, trailers);
+
+    let mut frame = vec![END_FLAG];
     frame.put_u32(block.len() as u32);
     frame.extend(block);
     frame
@@ -75,6 +77,7 @@ pub(super) fn head(received: &[u8]) -> Head {
         Ok(httparse::Status::Partial) => return Head::Partial,
         Err(_) => return Head::NotHttp,
     };
+
     let status = response.code.and_then(|code| StatusCode::from_u16(code).ok());
     match status.zip(header_map(response.headers)) {
         Some((status, headers)) => Head::Complete { bytes, status, headers },

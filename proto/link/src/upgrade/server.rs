@@ -20,7 +20,7 @@ use tonic::body::Body;
 
 use super::frames::{self, Frames};
 
-/// Clients send a probe or a sign of life at least every 10 s.
+/// Clients send a probe or a keep-alive at least every 10 s.
 pub(super) const SILENCE_TIMEOUT: Duration = Duration::from_secs(30);
 
 type Incoming = Frames<ReadHalf<Stream>>;
@@ -34,11 +34,14 @@ pub async fn serve(
     let (reader, writer) = split(connection);
     let (return_reader, returned) = oneshot::channel();
     let response = call(request_body(frames::read(reader, REQUEST_BYTES_MAX), return_reader));
+
     let gone = async {
-        // Otherwise the service is reading, and notices by itself.
+        // The reader comes back once the request has ended. Until then the service reads, and
+        // notices a lost client by itself.
         let Ok(mut incoming) = returned.await else { return pending().await };
         while next(&mut incoming).await.is_ok_and(|frame| frames::is_end(&frame)) {}
     };
+
     tokio::select! {
         biased;
         // An error means that the client is gone.
@@ -78,7 +81,8 @@ async fn answer(
 ) -> io::Result<()> {
     let (parts, mut body) = response.await.into_parts();
     // A call that is refused at once has its status in the headers.
-    let mut trailers = Some(parts.headers).filter(|it| it.contains_key(Status::GRPC_STATUS));
+    let mut trailers =
+        Some(parts.headers).filter(|headers| headers.contains_key(Status::GRPC_STATUS));
     while trailers.is_none() {
         let Some(Ok(frame)) = body.frame().await else { return Ok(()) };
         match frame.into_data() {
@@ -89,6 +93,7 @@ async fn answer(
             Err(frame) => trailers = frame.into_trailers().ok(),
         }
     }
+
     writer.write_all(&frames::end_with(&trailers.unwrap_or_default())).await?;
     writer.shutdown().await
 }

@@ -58,7 +58,8 @@ fn connect<F: Future<Output = ()> + Send>(
 /// Sends every message back, and then a status.
 async fn echo(connection: DuplexStream) {
     let call = |request: Body| {
-        let messages = request.into_data_stream().filter_map(async |it| it.ok().map(Frame::data));
+        let messages =
+            request.into_data_stream().filter_map(async |data| data.ok().map(Frame::data));
         let frames = messages.chain(stream::iter([Frame::trailers(status("7"))]));
         async { Response::new(body(frames)) }.boxed()
     };
@@ -81,8 +82,9 @@ async fn messages_and_the_status_arrive_however_the_bytes_are_cut() {
     let sent = [message(b""), message(b"probe"), message(&[7; 3000])];
     for window in [64, 97, 1 << 16] {
         let later = stream::iter(sent[1..].to_vec())
-            .then(|it| tokio::time::sleep(Duration::from_secs(1)).map(|()| it));
+            .then(|bytes| tokio::time::sleep(Duration::from_secs(1)).map(|()| bytes));
         let messages = stream::iter([sent[0].clone()]).chain(later).map(Frame::data);
+
         let (connection, _node) = connect(window, ACCEPTED, echo);
         let response = connection.call(request(body(messages))).await.expect("an upgrade");
         let received = response.into_body().collect().await.expect("a whole answer");
@@ -98,6 +100,7 @@ async fn a_refusal_in_the_headers_becomes_the_status() {
         *response.headers_mut() = status("5");
         serve(Box::new(connection), |_| async { response }.boxed())
     };
+
     let (connection, _node) = connect(4096, ACCEPTED, refuse);
     let response = connection.call(request(Body::empty())).await.expect("an upgrade");
     let received = response.into_body().collect().await.expect("a whole answer");
@@ -132,6 +135,7 @@ async fn a_watcher_is_kept_while_it_is_polled_and_dropped_once_it_is_silent() {
     assert!(answer.frame().await.is_some_and(|hello| hello.is_ok()));
     assert!(timeout(10 * SILENCE_TIMEOUT, answer.frame()).await.is_err());
     assert!(!node.is_finished());
+
     let silent_from = Instant::now();
     node.await.expect("no panic");
     assert!(silent_from.elapsed() <= SILENCE_TIMEOUT);
@@ -145,6 +149,7 @@ async fn a_node_ends_a_call_at_an_oversized_message_or_one_after_the_end() {
     let (mut near, far) = duplex(4096);
     near.write_all(&oversized).await.expect("there is room");
     assert!(timeout(SILENCE_TIMEOUT / 2, echo(far)).await.is_ok());
+
     let (mut near, far) = duplex(4096);
     near.write_all(&[END, message(b"late")].concat()).await.expect("there is room");
     assert!(timeout(SILENCE_TIMEOUT / 2, greet(far)).await.is_ok());

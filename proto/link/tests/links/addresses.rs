@@ -1,4 +1,4 @@
-//! What people write, and what it means.
+//! Parsing of addresses, redirections and tokens.
 
 use jam_link::{Address, Addresses, Bearer, Detours, NotAscii, Options, channel};
 use jam_world::World;
@@ -19,13 +19,13 @@ async fn addresses_are_host_and_port() {
     ] {
         let address = Address::parse(written).expect(written);
         assert_eq!(address.to_string(), meant);
-        // Whatever is an address can be dialled.
+        // Every valid address can be dialled.
         channel(&World::real(), &address, Options::default());
     }
 }
 
 #[test]
-fn what_is_no_address_is_refused_with_the_reason() {
+fn an_invalid_address_is_refused_with_the_reason() {
     for (written, why) in [
         ("", "the port is missing"),
         ("host", "the port is missing"),
@@ -44,8 +44,8 @@ fn what_is_no_address_is_refused_with_the_reason() {
         ("bücher.example:1", "xn--"),
         (&format!("{}:1", "a".repeat(254)), "write HOST:PORT"),
     ] {
-        let said = Address::parse(written).expect_err(written).to_string();
-        assert!(said.contains(why), "{said}");
+        let message = Address::parse(written).expect_err(written).to_string();
+        assert!(message.contains(why), "{message}");
     }
 }
 

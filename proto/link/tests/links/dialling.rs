@@ -1,4 +1,4 @@
-//! Several ways to a node, and several tries.
+//! Staggered attempts, connect timeouts and backoff.
 
 use std::time::Duration;
 
@@ -42,7 +42,7 @@ async fn a_slow_first_attempt_goes_on_beside_the_others() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn all_errors_are_told() {
+async fn all_errors_are_returned() {
     assert_eq!(first_success([failure(1), failure(2)]).await, Err(vec![1, 2]));
     assert_eq!(first_success::<u32, u32, BoxFuture<_>>([]).await, Err(vec![]));
 }
@@ -62,7 +62,7 @@ async fn an_address_that_drops_packets_costs_one_delay() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn silence_is_given_up_in_time() {
+async fn connecting_to_a_silent_node_times_out() {
     let net = Mute::new(&["10.0.0.1:1"], &["10.0.0.1:1"]);
     let began = Instant::now();
     let options = Options { connect_timeout: Some(TIMEOUT), ..Options::default() };
@@ -85,7 +85,7 @@ async fn a_call_to_a_silent_node_is_known_to_be_unsent() {
 }
 
 #[tokio::test]
-async fn a_port_where_nobody_listens_is_told_from_silence() {
+async fn a_refused_connection_is_distinguished_from_a_timeout() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let node = address(&listener.local_addr().expect("its address").to_string());
     drop(listener);

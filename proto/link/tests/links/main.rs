@@ -1,4 +1,4 @@
-//! Links, over a network in memory and by virtual time.
+//! Tests of connections, with an in-memory network and virtual time.
 
 mod addresses;
 mod dialling;
@@ -16,14 +16,14 @@ use jam_link::Address;
 use jam_world::{Listener, Net, Stream, World};
 use tokio::io::{DuplexStream, duplex};
 
-/// A network where every name has the same addresses, or is one itself. Whoever is dialled takes
-/// the connection and says nothing on it.
+/// A network that resolves every name to `addresses`, or to itself if there are none. Connections
+/// are accepted and never answered.
 #[derive(Debug)]
 struct Mute {
     addresses: &'static [&'static str],
     /// Packets to these are dropped.
     dropped: &'static [&'static str],
-    /// What was dialled, in order, with the other ends.
+    /// The dialled addresses in order, each with the far end of its connection.
     dialled: Mutex<Vec<(String, DuplexStream)>>,
 }
 

@@ -1,4 +1,4 @@
-//! Connections that are kept.
+//! The pool of long-lived connections.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use tonic::transport::Channel;
 
 use super::{Mute, address};
 
-/// Asks for something, which has the channel connect. There is no answer.
+/// Makes a call, so that the channel connects. There is no answer.
 async fn ask(channel: Channel) {
     let mut client = ClusterClient::new(channel);
     let asked = timeout(Duration::from_secs(1), client.status(ClusterStatusRequest {})).await;
@@ -27,7 +27,9 @@ enum Traffic {
 async fn each_kind_of_traffic_has_one_connection_to_a_node() {
     let net = Mute::new(&["10.0.0.1:1"], &[]);
     let pool = ChannelPool::new(&net.world(), Options::default());
-    let (one, other) = (address("one:1"), address("other:1"));
+    let one = address("one:1");
+    let other = address("other:1");
+
     for (channel, connections) in [
         (pool.to(&one, Traffic::Quick), 1),
         (pool.to(&one, Traffic::Quick), 1),
@@ -38,6 +40,7 @@ async fn each_kind_of_traffic_has_one_connection_to_a_node() {
         ask(channel).await;
         assert_eq!(net.dialled().len(), connections);
     }
+
     pool.forget(&one, Traffic::Quick);
     ask(pool.to(&one, Traffic::Bulk)).await;
     assert_eq!(net.dialled().len(), 4);

@@ -20,7 +20,7 @@ use super::address;
 /// Far more than an answer takes: it only ends a test that hangs.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Counts only to two.
+/// A node whose replies have sequence numbers of at most 2, so that the third one is wrong.
 struct Node;
 
 #[tonic::async_trait]
@@ -63,6 +63,7 @@ async fn each_probe_has_its_own_answer() {
     let world = World::real();
     let mut probes = open(&world).await;
     let mut back_ns = world.clock.raw_ns();
+
     for seq in 1..=2 {
         let answered = probes.exchange(TimeProbe::default(), TIMEOUT).await;
         let (probe, reply) = answered.expect("an answer");
@@ -70,6 +71,7 @@ async fn each_probe_has_its_own_answer() {
         assert!(back_ns <= probe.sent_ns && probe.sent_ns <= probe.back_ns, "{probe:?}");
         back_ns = probe.back_ns;
     }
+
     let refused = probes.exchange(TimeProbe::default(), TIMEOUT).await.expect_err("the second's");
     assert_eq!(refused.message(), "the node answered another probe");
 }

@@ -1,4 +1,4 @@
-//! Judging the certificates of those who are called, by a rule of ours.
+//! Verifies the certificates of servers by a custom rule.
 
 use std::fmt::Debug;
 
@@ -8,11 +8,11 @@ use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_t
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{DigitallySignedStruct, Error, SignatureScheme};
 
-/// Says whose certificates count.
+/// Decides which certificates are trusted.
 pub(super) trait Rule: Debug + Send + Sync {
-    /// Judges the certificate of what was called by `name`; `others` came with it. That it has the
-    /// key is judged elsewhere.
-    fn judge(
+    /// Verifies the certificate of the server that was called as `name`. `others` is the rest of
+    /// its chain. The handshake checks separately that the server has the key.
+    fn verify(
         &self,
         certificate: &CertificateDer<'_>,
         others: &[CertificateDer<'_>],
@@ -21,20 +21,20 @@ pub(super) trait Rule: Debug + Send + Sync {
     ) -> Result<(), Error>;
 }
 
-/// A rule, as rustls takes it.
+/// Adapts a [`Rule`] to rustls.
 #[derive(Debug)]
-pub(super) struct ServerJudge<R> {
+pub(super) struct ServerVerifier<R> {
     rule: R,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
-impl<R: Rule> ServerJudge<R> {
+impl<R: Rule> ServerVerifier<R> {
     pub(super) fn new(rule: R) -> Self {
         Self { rule, algorithms: provider().signature_verification_algorithms }
     }
 }
 
-impl<R: Rule> ServerCertVerifier for ServerJudge<R> {
+impl<R: Rule> ServerCertVerifier for ServerVerifier<R> {
     fn verify_server_cert(
         &self,
         certificate: &CertificateDer<'_>,
@@ -43,7 +43,7 @@ impl<R: Rule> ServerCertVerifier for ServerJudge<R> {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        self.rule.judge(certificate, others, name, now)?;
+        self.rule.verify(certificate, others, name, now)?;
         Ok(ServerCertVerified::assertion())
     }
 
