@@ -19,20 +19,21 @@ pub const BIOGRAPHY_CHARS_MAX: usize = 10_000;
 const NAME_CHARS_MAX: usize = 400;
 /// Kodi's codes for bold and italic text.
 const STYLE_CODES: [&str; 4] = ["[B]", "[/B]", "[I]", "[/I]"];
-/// The HTML elements that biographies have.
+/// The HTML elements that occur in biographies.
 const ELEMENTS: &str = "a abbr b big blockquote body br center cite code dd div dl dt em font h1 h2 h3 h4 h5 h6 hr html i \
     iframe img li ol p pre q s script section small span strong style sub sup table tbody td th thead tr u ul";
 
-/// What an `artist.nfo` says. Each text may be empty.
+/// The contents of an `artist.nfo`. Each field may be empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Nfo {
-    /// Whom it is about.
+    /// The artist's name.
     pub name: String,
     /// As [`plain_biography`] returns it.
     pub biography: String,
 }
 
-/// Whether a file is an artist's picture, in any format of covers and any letter case.
+/// Whether a file is an artist's picture, in any format that covers may have and in any letter
+/// case.
 pub fn is_picture(name: &OsStr) -> bool {
     let stem = Path::new(name).file_stem();
     names::is_picture(name) && stem.is_some_and(|stem| stem.eq_ignore_ascii_case("artist"))
@@ -44,43 +45,44 @@ pub fn is_nfo(name: &OsStr) -> bool {
 }
 
 impl Nfo {
-    /// Takes what it can from broken XML. A file without markup is a biography, except for the
+    /// Reads as much as it can of broken XML. A file without markup is a biography, except for the
     /// links that Kodi looks up.
     pub fn parse(text: &str) -> Self {
         let text = text.trim_start_matches('\u{feff}').trim_start();
         if !text.starts_with('<') && !text.to_ascii_lowercase().contains("<artist") {
             let is_link = |line: &&str| {
-                ["http://", "https://"].iter().any(|it| line.trim_start().starts_with(it))
+                ["http://", "https://"].iter().any(|scheme| line.trim_start().starts_with(scheme))
             };
             let prose: String =
                 text.split_inclusive(['\n', '\r']).filter(|line| !is_link(line)).collect();
             return Self { name: String::new(), biography: plain_biography(&prose) };
         }
+
         let fields = children_of_artist(text);
-        let first = |names: [&str; 2]| {
+        let first_text = |names: [&str; 2]| {
             let found = names.into_iter().filter_map(|name| fields.get(name));
             found
                 .map(|text| plain_biography(text))
                 .find(|text| !text.is_empty())
                 .unwrap_or_default()
         };
-        Self {
-            name: clean(&String::from_iter(first(["name", "title"]).chars().take(NAME_CHARS_MAX))),
-            biography: first(["biography", "outline"]),
-        }
+        let name: String = first_text(["name", "title"]).chars().take(NAME_CHARS_MAX).collect();
+        Self { name: clean(&name), biography: first_text(["biography", "outline"]) }
     }
 }
 
-/// Text with `\n` as its only control character, from what may have HTML or Kodi's codes. Links
-/// lose their addresses.
+/// Removes HTML and Kodi's codes from a biography, and keeps only the text of links. The result has
+/// `\n` as its only control character.
 pub fn plain_biography(marked_up: &str) -> String {
     let text =
         STYLE_CODES.iter().fold(without_tags(marked_up), |text, code| text.replace(code, ""));
     let text = decode_html_entities(&text).replace("[CR]", "\n").replace("\r\n", "\n");
+
     let mut lines = Vec::from_iter(text.split(['\n', '\r']).map(clean));
     lines.dedup_by(|line, earlier| line.is_empty() && earlier.is_empty());
     let text = lines.join("\n");
     let text = text.trim();
+
     match text.char_indices().nth(BIOGRAPHY_CHARS_MAX) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),
@@ -94,12 +96,14 @@ fn children_of_artist(xml: &str) -> BTreeMap<String, String> {
     config.allow_dangling_amp = true;
     config.allow_unmatched_ends = true;
     config.check_end_names = false;
+
     let lower = |name: &[u8]| String::from_utf8_lossy(name).to_lowercase();
     let mut children = BTreeMap::new();
     let mut is_in_artist = false;
     // The name of the child that is being read, or empty.
     let mut open = String::new();
     let mut text = String::new();
+
     while let Ok(event) = reader.read_event() {
         match event {
             Event::Eof => break,
@@ -130,7 +134,8 @@ fn children_of_artist(xml: &str) -> BTreeMap<String, String> {
     children
 }
 
-/// A `<` that begins no tag stays, as in `<3` and `<ann@example.org>`.
+/// Removes HTML tags, and turns `<br>` and `<p>` into line breaks. A `<` that begins no tag stays,
+/// as in `<3` and `<ann@example.org>`.
 fn without_tags(html: &str) -> String {
     let mut parts = html.split('<');
     let mut text = parts.next().unwrap_or_default().to_owned();
@@ -151,10 +156,11 @@ fn without_tags(html: &str) -> String {
     text
 }
 
-/// `inner` is what stands between `<` and `>`.
+/// Whether the text between `<` and `>` names a known HTML element.
 fn is_tag(inner: &str) -> bool {
-    let mut words = inner.trim_start_matches('/').split(|it: char| it == '/' || it.is_whitespace());
-    words.next().is_some_and(|name| ELEMENTS.split(' ').any(|it| it.eq_ignore_ascii_case(name)))
+    let mut words = inner.trim_start_matches('/').split(|c: char| c == '/' || c.is_whitespace());
+    let Some(name) = words.next() else { return false };
+    ELEMENTS.split(' ').any(|element| element.eq_ignore_ascii_case(name))
 }
 
 #[cfg(test)]
@@ -187,6 +193,7 @@ mod tests {
         ] {
             assert_eq!(Nfo::parse(&KODI.replace(plain, saved)), expected, "{saved:?}");
         }
+
         let with_mark = format!("\u{feff}{KODI}");
         let utf16: Vec<u8> = with_mark.encode_utf16().flat_map(u16::to_be_bytes).collect();
         let latin1: Vec<u8> = KODI.chars().map(|letter| letter as u8).collect();
@@ -201,11 +208,13 @@ mod tests {
             Nfo::parse("https://example.org/1\r\nWe <3 her.\r\n\r\n\r\nMore").biography,
             "We <3 her.\n\nMore"
         );
+
         let prose = "Mail <bjork@example.org>, or see <https://example.org> and <the book>";
         assert_eq!(Nfo::parse(prose).biography, prose);
         for text in ["", "https://example.org/1", "<album><biography>No</biography></album>"] {
             assert_eq!(Nfo::parse(text), Nfo::default(), "{text}");
         }
+
         let long = plain_biography(&"é".repeat(2 * BIOGRAPHY_CHARS_MAX));
         assert!(long.ends_with('…') && long.chars().count() == BIOGRAPHY_CHARS_MAX + 1);
     }

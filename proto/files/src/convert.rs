@@ -19,15 +19,17 @@ use jam_media::{Cover, Header, Limits, Refusal, clean};
 use jam_world::system;
 use tempfile::NamedTempFile;
 
-/// For one conversion. A CD in the slowest mode of Monkey's Audio takes minutes.
+/// The time limit of one conversion. A CD in the slowest mode of Monkey's Audio takes minutes.
 const TIME_LIMIT: Duration = Duration::from_secs(600);
-/// For converting the start of a file.
+/// The time limit for converting the start of a file.
 const SAMPLE_TIME_LIMIT: Duration = Duration::from_secs(60);
-/// Bytes of a converted file: as many as a song may have.
+/// The length of [`Extent::Sample`].
+const SAMPLE_SECS: u32 = 3;
+/// The size limit of a converted file, which is that of a song.
 const OUTPUT_BYTES_MAX: u64 = 2 << 30;
-/// Bytes that are kept of ffmpeg's messages.
+/// How much of ffmpeg's log is kept.
 const LOG_BYTES_MAX: u64 = 1 << 20;
-/// How the system words the errors of a full disk, which ffmpeg repeats.
+/// The system's error messages for a full disk, which ffmpeg repeats.
 const DISK_FULL: [&str; 3] =
     ["No space left on device", "Disk quota exceeded", "Disc quota exceeded"];
 
@@ -39,12 +41,12 @@ pub struct Ffmpeg {
     time_limit: Duration,
 }
 
-/// What is converted of a file.
+/// Which part of a file is converted.
 #[derive(Clone, Copy)]
 enum Extent {
-    /// Enough for its tags and its fingerprint.
+    /// The start, which is enough for the tags and the fingerprint.
     Sample,
-    /// Without `secs`, up to its end.
+    /// `secs` seconds from `from_secs`, or all the rest if `secs` is `None`.
     Part { from_secs: u32, secs: Option<u32> },
 }
 
@@ -80,7 +82,7 @@ impl Ffmpeg {
         self.header_and_more(path, format, limits).map(|(header, _)| header)
     }
 
-    /// As [`Self::header`], with the further tags.
+    /// As [`Self::header`], and also returns the additional tags.
     ///
     /// # Errors
     /// As [`Self::header`].
@@ -95,13 +97,19 @@ impl Ffmpeg {
         };
         let (sample, log) = self.run(path, format, Extent::Sample)?;
         let (header, more) = read(sample)?;
+
         let length_ms = match stated_length_ms(&log) {
             Some(length_ms) => length_ms,
-            None => read(self.convert(path, format)?)?.0.length_ms,
+            // The log states no length, so the whole file is converted to measure it.
+            None => {
+                let (whole, _) = read(self.convert(path, format)?)?;
+                whole.length_ms
+            }
         };
         if u64::from(length_ms) > limits.secs_max.saturating_mul(1000) {
             return Err(Refusal::TooLong { limit_secs: limits.secs_max });
         }
+
         let codec = match format {
             Convertible::Wma => "wma",
             Convertible::Ape => "ape",
@@ -118,11 +126,12 @@ impl Ffmpeg {
     /// # Errors
     /// If ffmpeg fails.
     pub fn cover(&self, path: &Path, format: Convertible) -> Result<Option<Cover>, Refusal> {
-        jam_media::read_cover(Box::new(self.run(path, format, Extent::Sample)?.0.into_file()))
+        let (sample, _) = self.run(path, format, Extent::Sample)?;
+        jam_media::read_cover(Box::new(sample.into_file()))
     }
 
-    /// Converts a file, with its tags and cover. One ffmpeg build on one machine always makes the
-    /// same bytes of it.
+    /// Converts a file, with its tags and cover. The same ffmpeg build on the same machine always
+    /// produces the same bytes.
     ///
     /// # Errors
     /// If ffmpeg fails, takes more than ten minutes, or makes more than 2 GiB.
@@ -130,8 +139,8 @@ impl Ffmpeg {
         self.convert_part(path, format, 0, None)
     }
 
-    /// As [`Self::convert`], for so many seconds of a file or all the rest. In lossless formats the
-    /// start is exact.
+    /// As [`Self::convert`], for `secs` seconds from `from_secs`, or for all the rest. In lossless
+    /// formats the start is exact.
     ///
     /// # Errors
     /// As [`Self::convert`].
@@ -150,27 +159,33 @@ impl Ffmpeg {
         Ok(flac)
     }
 
-    /// The output and the messages.
+    /// Runs ffmpeg, and returns the FLAC file and ffmpeg's log.
     fn run(
         &self,
         path: &Path,
         format: Convertible,
         extent: Extent,
     ) -> Result<(NamedTempFile, String), Refusal> {
-        let (from_secs, secs, limit) = match extent {
-            Extent::Sample => (0, Some(3), self.time_limit.min(SAMPLE_TIME_LIMIT)),
-            Extent::Part { from_secs, secs } => (from_secs, secs, self.time_limit),
+        let (from_secs, secs) = match extent {
+            Extent::Sample => (0, Some(SAMPLE_SECS)),
+            Extent::Part { from_secs, secs } => (from_secs, secs),
+        };
+        let limit = match extent {
+            Extent::Sample => self.time_limit.min(SAMPLE_TIME_LIMIT),
+            Extent::Part { .. } => self.time_limit,
         };
         let output =
             NamedTempFile::with_prefix_in("jam-convert-", &self.scratch).map_err(failed)?;
+
+        // FLAC can't hold every kind of picture, so a second attempt leaves the picture out.
         let mut reason = String::new();
-        // A picture that FLAC can't hold must not cost the song.
         for picture in [&["-map", "0:v:0?", "-c:v", "copy"][..], &[]] {
             let mut command = self.command(path, format, from_secs).map_err(failed)?;
             if let Some(secs) = secs {
                 command.arg("-t").arg(secs.to_string());
             }
             command.args(picture).arg(file_url(output.path()));
+
             let (succeeded, log) = wait_for(command, limit).map_err(failed)?;
             // ffmpeg may succeed although the end of its output was not written.
             if log.lines().any(is_about_full_disk) {
@@ -179,14 +194,9 @@ impl Ffmpeg {
             if succeeded {
                 return Ok((output, log));
             }
-            let error = log
-                .lines()
-                .find_map(|line| line.split_once("[error]").or(line.split_once("[fatal]")));
-            // What precedes the colon may be the path.
-            reason = clean(
-                error.and_then(|(_, text)| text.rsplit(": ").next()).unwrap_or("no reason given"),
-            );
+            reason = failure_reason(&log);
         }
+
         Err(Refusal::Damaged(format!("ffmpeg can't convert this {} file ({reason})", name(format))))
     }
 
@@ -194,11 +204,13 @@ impl Ffmpeg {
         let mut command = Command::new(&self.program);
         command.env_remove("FFREPORT").env("AV_LOG_FORCE_NOCOLOR", "1");
         command.args(["-nostdin", "-hide_banner", "-nostats", "-loglevel", "level+info", "-y"]);
+
         command.args(["-protocol_whitelist", "file", "-f", demuxer(path, format)?]);
         if from_secs > 0 {
             command.arg("-ss").arg(from_secs.to_string());
         }
         command.args(["-threads", "1", "-i"]).arg(file_url(path));
+
         command.args(["-map", "0:a:0", "-map_chapters", "-1", "-c:a", "flac"]);
         match format {
             // DSD decodes to 352.8 kHz or more, most of which is noise above hearing.
@@ -243,17 +255,21 @@ fn file_url(path: &Path) -> OsString {
     OsString::from_iter(["file:".as_ref(), path.as_os_str()])
 }
 
-/// Whether the program succeeded, and its messages. It is killed at the time limit.
+/// Runs a program, and returns whether it succeeded and its log. It is killed at the time limit.
 fn wait_for(mut command: Command, limit: Duration) -> io::Result<(bool, String)> {
     let mut child =
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
     let mut messages = child.stderr.take().expect("stderr is piped");
+
     let (sender, receiver) = mpsc::channel();
     std::thread::spawn(move || {
         let mut log = Vec::new();
         let read = (&mut messages).take(LOG_BYTES_MAX).read_to_end(&mut log);
-        sender.send(read.and_then(|_| io::copy(&mut messages, &mut io::sink())).map(|_| log))
+        // The rest is discarded, so that a full pipe does not block the program.
+        let drained = read.and_then(|_| io::copy(&mut messages, &mut io::sink()));
+        sender.send(drained.map(|_| log))
     });
+
     let Ok(log) = receiver.recv_timeout(limit) else {
         child.kill()?;
         // A process that is stuck on a hung mount does not end at once.
@@ -263,20 +279,34 @@ fn wait_for(mut command: Command, limit: Duration) -> io::Result<(bool, String)>
             limit.as_secs()
         )));
     };
-    Ok((child.wait()?.success(), String::from_utf8_lossy(&log?).into_owned()))
+
+    let status = child.wait()?;
+    let log = log?;
+    Ok((status.success(), String::from_utf8_lossy(&log).into_owned()))
 }
 
-/// Tags are logged too, at another level.
+/// The first error in ffmpeg's log.
+fn failure_reason(log: &str) -> String {
+    let error =
+        log.lines().find_map(|line| line.split_once("[error]").or(line.split_once("[fatal]")));
+    // The text before the last colon may be the path.
+    let reason = error.and_then(|(_, text)| text.rsplit(": ").next());
+    clean(reason.unwrap_or("no reason given"))
+}
+
+/// Lines at the level `info` are ignored, because they quote the file's tags.
 fn is_about_full_disk(line: &str) -> bool {
     !line.contains("[info]") && DISK_FULL.iter().any(|words| line.contains(words))
 }
 
-/// From the line `Duration: 00:03:05.33, …`. Tags are indented further.
+/// Reads the length from the log line `Duration: 00:03:05.33, …`. A tag of that name is indented
+/// further, so it does not match.
 fn stated_length_ms(log: &str) -> Option<u32> {
     let line = log.lines().find_map(|line| line.strip_prefix("[info]   Duration: "))?;
     let mut parts = line.split(',').next()?.split(':');
     let secs = parts.try_fold(0.0, |sum, part| Some(sum * 60.0 + part.parse::<f64>().ok()?))?;
-    Some((secs * 1000.0).round() as u32).filter(|length_ms| *length_ms > 0)
+    let length_ms = (secs * 1000.0).round() as u32;
+    (length_ms > 0).then_some(length_ms)
 }
 
 fn failed(error: io::Error) -> Refusal {

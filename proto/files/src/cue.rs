@@ -12,9 +12,9 @@ use crate::error::ListError;
 use crate::location::fold;
 use crate::names::is_companion;
 
-/// Tracks or files of a sheet. A CD has 99, an audio book more.
+/// The limit on the tracks, and on the files, of a sheet. A CD has up to 99, an audio book more.
 const TRACKS_MAX: usize = 999;
-/// Bytes of a line. Each track gets a copy of the album's fields.
+/// Lines are limited because each track gets a copy of the album's fields.
 const LINE_BYTES_MAX: usize = 4096;
 
 /// A cue sheet.
@@ -40,7 +40,7 @@ pub struct Track {
     pub start: u32,
     /// Its end, in 1/75 s; 0 is the end of the file.
     pub end: u32,
-    /// What the sheet says of it and of the album.
+    /// The tags that the sheet gives for the track and the album.
     pub details: Details,
 }
 
@@ -59,14 +59,18 @@ impl File {
         let only = |key: &dyn Fn(&OsStr) -> String, wanted: String| {
             let mut found =
                 siblings.iter().filter(|other| !is_companion(other) && key(other) == wanted);
-            found.next().filter(|_| found.next().is_none())
+            let first = found.next()?;
+            found.next().is_none().then_some(first)
         };
-        let like_sheet = || only(&fold, stem(sheet_name)).or_else(|| only(&stem, stem(sheet_name)));
+
         let exact = siblings.iter().find(|other| *other == name);
-        exact
-            .or_else(|| only(&fold, fold(name)))
-            .or_else(|| only(&stem, stem(name)))
-            .or_else(|| like_sheet().filter(|_| self.is_image()))
+        let by_name = exact.or_else(|| only(&fold, fold(name))).or_else(|| only(&stem, stem(name)));
+        if by_name.is_some() || !self.is_image() {
+            return by_name;
+        }
+
+        // The sheet is called `Album.flac.cue` or `Album.cue`.
+        only(&fold, stem(sheet_name)).or_else(|| only(&stem, stem(sheet_name)))
     }
 }
 
@@ -82,10 +86,13 @@ impl Track {
         if length_ms == 0 {
             return Err(Refusal::Truncated("it is shorter than its cue sheet says".to_owned()));
         }
+
         let parts = [image.fingerprint, self.start.into(), self.end.into()].map(u64::to_le_bytes);
         let mut hash = [0; 8];
         blake3::Hasher::new().update(parts.as_flattened()).finalize_xof().fill(&mut hash);
-        let (details, fingerprint) = (self.merged(&image.details), u64::from_le_bytes(hash));
+        let fingerprint = u64::from_le_bytes(hash);
+
+        let details = self.merged(&image.details);
         Ok(Header { details, length_ms, fingerprint, codec: image.codec.clone(), ..*image })
     }
 
@@ -93,6 +100,7 @@ impl Track {
         fn or<T: Clone + Default + PartialEq>(own: &T, other: &T) -> T {
             if *own == T::default() { other.clone() } else { own.clone() }
         }
+
         let own = &self.details;
         Details {
             title: or(&own.title, &format!("Track {}", own.number)),
@@ -119,18 +127,20 @@ impl Track {
 /// If a track has no valid position, or there are more than 999.
 pub fn parse(text: &str) -> Result<Sheet, ListError> {
     let mut parser = Parser::default();
-    let mut last = 1;
+    let mut last_line = 1;
     let invalid = |line, why: &str| ListError::Syntax { line, why: why.to_owned() };
+
     for (number, line) in (1..).zip(text.lines().flat_map(|line| line.split('\r'))) {
-        parser
-            .line(line.trim_matches(['\u{feff}', '\0', '\x1a']))
-            .map_err(|why| invalid(number, why))?;
+        // Ignore byte order marks, and the NUL or Ctrl-Z with which old programs end text.
+        let line = line.trim_matches(['\u{feff}', '\0', '\x1a']);
+        parser.line(line).map_err(|why| invalid(number, why))?;
         if parser.tracks.max(parser.files.len()) > TRACKS_MAX {
             return Err(ListError::TooLong(TRACKS_MAX));
         }
-        last = number;
+        last_line = number;
     }
-    parser.finish_track().map_err(|why| invalid(last, why))?;
+
+    parser.finish_track().map_err(|why| invalid(last_line, why))?;
     parser.files.retain(|file| !file.tracks.is_empty());
     Ok(Sheet { files: parser.files })
 }
@@ -141,15 +151,24 @@ struct Parser {
     album: Details,
     tracks: usize,
     track: Option<OpenTrack>,
-    /// The file and sector of the last `INDEX 01`.
-    previous: Option<(usize, u32)>,
+    /// The position of the last `INDEX 01`.
+    previous: Option<Position>,
 }
 
+/// The track whose lines are being read.
 struct OpenTrack {
     details: Details,
     is_audio: bool,
-    /// Its file and sector. A track's gap may be in one file and its start in the next.
-    start: Option<(usize, u32)>,
+    /// The position of its `INDEX 01`. A track's gap may be in one file and its start in the next.
+    start: Option<Position>,
+}
+
+/// A point in the sound of a sheet. Positions are ordered by file, and then by sector.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+struct Position {
+    /// An index into `Parser::files`.
+    file: usize,
+    sector: u32,
 }
 
 impl Parser {
@@ -157,21 +176,19 @@ impl Parser {
         if line.len() > LINE_BYTES_MAX {
             return Err("the line is longer than 4096 bytes");
         }
+
         let (command, rest) = first_word(line);
         match command.to_ascii_uppercase().as_str() {
             "FILE" => {
                 self.files.push(File { name: file_name(rest).to_owned(), tracks: Vec::new() })
             }
-            "TRACK" => {
-                self.finish_track()?;
-                let (number, kind) = first_word(rest);
-                let number = number.parse().map_err(|_| "TRACK needs a number")?;
-                let is_audio = kind.is_empty() || kind.eq_ignore_ascii_case("AUDIO");
-                let details = Details { number, ..self.album.clone() };
-                self.track = Some(OpenTrack { details, is_audio, start: None });
-                self.tracks += 1;
+            "TRACK" => self.start_track(rest)?,
+            "INDEX" => {
+                let (number, time) = first_word(rest);
+                if number.parse() == Ok(1u32) {
+                    self.set_start(time)?;
+                }
             }
-            "INDEX" if first_word(rest).0.parse() == Ok(1u32) => self.index(first_word(rest).1)?,
             "REM" => {
                 let (name, value) = first_word(rest);
                 self.field(&format!("REM {}", name.to_ascii_uppercase()), value);
@@ -181,23 +198,42 @@ impl Parser {
         Ok(())
     }
 
-    fn index(&mut self, time: &str) -> Result<(), &'static str> {
-        let track = self.track.as_mut().ok_or("INDEX must follow a TRACK")?;
-        if track.is_audio {
-            let file = self.files.len().checked_sub(1).ok_or("the track has no FILE")?;
-            track.start = Some((file, sectors(time).ok_or("the time must be MM:SS:FF")?));
-            if track.start <= self.previous {
-                return Err("the track must start after the one before it");
-            }
-            self.previous = track.start;
-        }
+    /// Handles `TRACK NUMBER TYPE`.
+    fn start_track(&mut self, arguments: &str) -> Result<(), &'static str> {
+        self.finish_track()?;
+
+        let (number, kind) = first_word(arguments);
+        let number = number.parse().map_err(|_| "TRACK needs a number")?;
+        let is_audio = kind.is_empty() || kind.eq_ignore_ascii_case("AUDIO");
+        let details = Details { number, ..self.album.clone() };
+        self.track = Some(OpenTrack { details, is_audio, start: None });
+        self.tracks += 1;
         Ok(())
     }
 
+    /// Handles `INDEX 01 TIME`.
+    fn set_start(&mut self, time: &str) -> Result<(), &'static str> {
+        let track = self.track.as_mut().ok_or("INDEX must follow a TRACK")?;
+        if !track.is_audio {
+            return Ok(());
+        }
+
+        let file = self.files.len().checked_sub(1).ok_or("the track has no FILE")?;
+        let sector = sectors(time).ok_or("the time must be MM:SS:FF")?;
+        track.start = Some(Position { file, sector });
+        if track.start <= self.previous {
+            return Err("the track must start after the one before it");
+        }
+        self.previous = track.start;
+        Ok(())
+    }
+
+    /// Sets a tag of the open track, or of the album before the first track.
     fn field(&mut self, name: &str, value: &str) {
         let value = clean(quoted(value).unwrap_or(value));
         let is_album = self.track.is_none();
         let details = self.track.as_mut().map_or(&mut self.album, |track| &mut track.details);
+
         match name {
             _ if value.is_empty() => {}
             "TITLE" if is_album => details.album = value,
@@ -221,7 +257,9 @@ impl Parser {
 
     fn finish_track(&mut self) -> Result<(), &'static str> {
         let Some(track) = self.track.take().filter(|track| track.is_audio) else { return Ok(()) };
-        let (file, sector) = track.start.ok_or("the track that ends here has no INDEX 01")?;
+        let Position { file, sector } =
+            track.start.ok_or("the track that ends here has no INDEX 01")?;
+
         let tracks = &mut self.files[file].tracks;
         let start = if tracks.is_empty() { 0 } else { sector };
         if let Some(before) = tracks.last_mut() {
@@ -237,7 +275,7 @@ fn first_word(text: &str) -> (&str, &str) {
     text.split_once(char::is_whitespace).map_or((text, ""), |(word, rest)| (word, rest.trim()))
 }
 
-/// There are no escapes: the last quote ends the text.
+/// The text between quotation marks. There are no escapes: the last quotation mark ends it.
 fn quoted(text: &str) -> Option<&str> {
     let rest = text.strip_prefix('"')?;
     Some(rest.rsplit_once('"').map_or(rest, |(within, _)| within))
@@ -249,6 +287,7 @@ fn file_name(text: &str) -> &str {
     quoted(text).unwrap_or(bare.map_or(text, |(name, _)| name.trim()))
 }
 
+/// Converts `MM:SS:FF` to sectors.
 fn sectors(time: &str) -> Option<u32> {
     let parts: Option<Vec<u32>> = time.split(':').map(|part| part.parse().ok()).collect();
     // Sheets of mixes are often typed in hundredths, which players accept.

@@ -13,10 +13,14 @@ use jam_media::{clean, decode_text};
 use crate::cue;
 pub use crate::error::ListError;
 
-/// Bytes of a playlist or cue sheet.
+/// The size limit of a playlist or cue sheet.
 pub const LIST_BYTES_MAX: u64 = 32 << 20;
-/// Entries of a playlist.
+/// The limit on the entries of a playlist.
 pub const ENTRIES_MAX: usize = 200_000;
+/// How many lines are examined to detect the format of a list.
+const DETECT_LINES: usize = 40;
+/// How many bytes are examined to detect an iTunes export.
+const DETECT_BYTES: u64 = 4096;
 
 /// A format of song lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +49,7 @@ impl Format {
 
     /// The format that the text's first lines show. Plain M3U can't be recognised.
     pub fn detect(text: &str) -> Option<Self> {
-        lines(text).take(40).find_map(|line| {
+        lines(text).take(DETECT_LINES).find_map(|line| {
             let has = |prefix| without_prefix(line, prefix).is_some();
             if has("#EXTM3U") || has("#EXTINF") {
                 Some(Self::M3u)
@@ -98,17 +102,17 @@ pub fn read_text(file: impl Read) -> io::Result<String> {
 /// If reading fails, or the file is too large.
 pub fn read_export(mut file: impl Read) -> io::Result<String> {
     let mut start = Vec::new();
-    file.by_ref().take(4096).read_to_end(&mut start)?;
+    file.by_ref().take(DETECT_BYTES).read_to_end(&mut start)?;
     let is_itunes = itunes::detect(&decode_text(&start));
-    read_up_to(
-        start.chain(file),
-        if is_itunes { itunes::LIBRARY_BYTES_MAX } else { LIST_BYTES_MAX },
-    )
+
+    let bytes_max = if is_itunes { itunes::LIBRARY_BYTES_MAX } else { LIST_BYTES_MAX };
+    read_up_to(start.chain(file), bytes_max)
 }
 
 fn read_up_to(file: impl Read, bytes_max: u64) -> io::Result<String> {
     let mut bytes = Vec::new();
-    if file.take(bytes_max + 1).read_to_end(&mut bytes)? as u64 > bytes_max {
+    let length = file.take(bytes_max + 1).read_to_end(&mut bytes)?;
+    if length as u64 > bytes_max {
         let why = format!("it is larger than {} MiB, the limit for a list", bytes_max >> 20);
         return Err(io::Error::new(io::ErrorKind::InvalidData, why));
     }
@@ -125,6 +129,7 @@ pub fn parse(format: Format, text: &str) -> Result<List, ListError> {
     if text.contains('\0') {
         return Err(ListError::NotText);
     }
+
     match format {
         Format::M3u => m3u(text),
         Format::Pls => pls(text),
@@ -135,7 +140,10 @@ pub fn parse(format: Format, text: &str) -> Result<List, ListError> {
 }
 
 fn m3u(text: &str) -> Result<List, ListError> {
-    let (mut list, mut next) = (List::default(), Entry::default());
+    let mut list = List::default();
+    // Collects the directives that precede a location.
+    let mut next = Entry::default();
+
     for line in lines(text) {
         let after = |prefix| without_prefix(line, prefix);
         if line.starts_with("#EXT-X-") {
@@ -157,21 +165,26 @@ fn m3u(text: &str) -> Result<List, ListError> {
     Ok(list)
 }
 
-/// The text after the first comma. Some lists have properties before it, with commas between
-/// quotes.
+/// The title in an `#EXTINF` line: the text after the first comma outside quotation marks. Some
+/// lists have quoted properties before it.
 fn extinf_title(info: &str) -> &str {
     let mut is_quoted = false;
     let parts = info.split_once(|letter| {
-        is_quoted ^= letter == '"';
+        if letter == '"' {
+            is_quoted = !is_quoted;
+        }
         letter == ',' && !is_quoted
     });
     parts.map_or("", |(_, title)| title)
 }
 
 fn pls(text: &str) -> Result<List, ListError> {
-    let (mut title, mut entries) = (String::new(), BTreeMap::<u64, Entry>::new());
+    let mut title = String::new();
+    let mut entries = BTreeMap::<u64, Entry>::new();
+
     for (key, value) in lines(text).filter_map(|line| line.split_once('=')) {
-        let (key, value) = (key.trim().to_ascii_lowercase(), value.trim());
+        let key = key.trim().to_ascii_lowercase();
+        let value = value.trim();
         let name = key.trim_end_matches(|c: char| c.is_ascii_digit());
         match (name, key[name.len()..].parse()) {
             ("file", Ok(number)) => entries.entry(number).or_default().location = value.to_owned(),
@@ -184,10 +197,9 @@ fn pls(text: &str) -> Result<List, ListError> {
         }
         check_count(entries.len())?;
     }
-    Ok(List {
-        title,
-        entries: entries.into_values().filter(|entry| !entry.location.is_empty()).collect(),
-    })
+
+    let entries = entries.into_values().filter(|entry| !entry.location.is_empty()).collect();
+    Ok(List { title, entries })
 }
 
 fn of_sheet(sheet: cue::Sheet) -> List {
@@ -211,7 +223,8 @@ fn check_count(entries: usize) -> Result<(), ListError> {
     if entries > ENTRIES_MAX { Err(ListError::TooLong(ENTRIES_MAX)) } else { Ok(()) }
 }
 
-/// Lists that were concatenated have byte order marks in the middle.
+/// The trimmed lines that are not empty. Byte order marks are removed from each, because
+/// concatenated lists have them in the middle.
 fn lines(text: &str) -> impl Iterator<Item = &str> {
     let lines = text.split(['\r', '\n']).map(|line| line.trim_start_matches('\u{feff}').trim());
     lines.filter(|line| !line.is_empty())

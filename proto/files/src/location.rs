@@ -22,10 +22,12 @@ pub fn spellings(location: &str) -> Vec<PathBuf> {
     let bare = unquoted(location);
     let url = file_url_path(bare);
     let slashed = url.unwrap_or(bare).replace('\\', "/");
+
     let bytes: Vec<u8> = percent_decode_str(&slashed).collect();
     let name = system::os_str(&bytes);
     let decoded =
         PathBuf::from(if name.len() == bytes.len() { name } else { OsStr::new(&slashed) });
+
     let mut paths = match url {
         Some(_) => vec![decoded, slashed.into()],
         None => vec![location.into(), bare.into(), slashed.into(), decoded],

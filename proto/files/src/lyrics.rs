@@ -1,7 +1,7 @@
 //! Lyrics as LRC or plain text, from a file beside a song or from its tags.
 //!
-//! LRC has no standard, so no line is an error: what is neither a time stamp nor a known header is
-//! text.
+//! LRC has no standard, so no line is an error: anything that is neither a time stamp nor a known
+//! header is text.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -10,9 +10,9 @@ use jam_media::{Refusal, Source, clean};
 
 use crate::names::{caseless, stem_key};
 
-/// The size of a file, of its text in UTF-8, and of its lines with all repeats.
+/// The size limit of a file, of its text in UTF-8, and of its lines with all repeats.
 pub const BYTES_MAX: usize = 256 << 10;
-/// Lines, with all repeats.
+/// The limit on lines, counting all repeats.
 pub const LINES_MAX: usize = 10_000;
 /// Bounds the search for the end of a stamp.
 const STAMP_BYTES_MAX: usize = 24;
@@ -59,6 +59,16 @@ struct Row {
     text: String,
 }
 
+/// A lyrics file of a song. The preferred one sorts first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Sidecar {
+    /// The song's name without its extension comes first, then its whole name, then a translation.
+    name_rank: usize,
+    /// The index in [`sidecars`]. Other spellings come last.
+    spelling_rank: usize,
+    path: PathBuf,
+}
+
 /// Where the lyrics of a song's file may be, the preferred path first.
 pub fn sidecars(song: &Path) -> [PathBuf; 4] {
     let mut appended = song.as_os_str().to_owned();
@@ -73,20 +83,32 @@ pub fn sidecars(song: &Path) -> [PathBuf; 4] {
 /// `Song.en.lrc`.
 pub fn sidecars_among(song: &Path, names: &[OsString]) -> Vec<PathBuf> {
     let own = song.file_name().unwrap_or_default();
-    let (stem, whole, exact) = (stem_key(own), caseless(&own.to_string_lossy()), sidecars(song));
+    let stem = stem_key(own);
+    let whole = caseless(&own.to_string_lossy());
+    let exact = sidecars(song);
     let is_language =
-        |code: &str| code.len() == 2 && code.bytes().all(|it| it.is_ascii_lowercase());
-    let ranked = names.iter().filter_map(|name| {
-        Path::new(name).extension().filter(|it| it.eq_ignore_ascii_case("lrc"))?;
-        let (key, path) = (stem_key(name), song.with_file_name(name));
+        |code: &str| code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_lowercase());
+
+    let mut found = Vec::new();
+    for name in names {
+        let extension = Path::new(name).extension().unwrap_or_default();
+        if !extension.eq_ignore_ascii_case("lrc") {
+            continue;
+        }
+
+        let key = stem_key(name);
         let is_translation =
-            key.rsplit_once('.').is_some_and(|it| it.0 == stem && is_language(it.1));
-        let rank = [key == stem, key == whole, is_translation].iter().position(|it| *it)?;
-        Some((rank, exact.iter().position(|it| *it == path).unwrap_or(exact.len()), path))
-    });
-    let mut ranked: Vec<_> = ranked.collect();
-    ranked.sort();
-    ranked.into_iter().map(|(.., path)| path).collect()
+            key.rsplit_once('.').is_some_and(|(base, code)| base == stem && is_language(code));
+        let forms = [key == stem, key == whole, is_translation];
+        let Some(name_rank) = forms.iter().position(|is_match| *is_match) else { continue };
+
+        let path = song.with_file_name(name);
+        let spelling_rank = exact.iter().position(|known| *known == path).unwrap_or(exact.len());
+        found.push(Sidecar { name_rank, spelling_rank, path });
+    }
+
+    found.sort();
+    found.into_iter().map(|sidecar| sidecar.path).collect()
 }
 
 impl Lyrics {
@@ -98,28 +120,34 @@ impl Lyrics {
         if text.trim_matches('\0').contains('\0') {
             return Err(LyricsError::NotText);
         }
+
         let mut offset_ms = 0;
-        let rows: Vec<_> =
-            with_newlines(text).lines().filter_map(|it| Row::parse(it, &mut offset_ms)).collect();
+        let rows: Vec<_> = with_newlines(text)
+            .lines()
+            .filter_map(|line| Row::parse(line, &mut offset_ms))
+            .collect();
         let is_synced = is_synced(&rows);
         let mut lines = if is_synced { timed(&rows, offset_ms)? } else { plain(rows) };
+
+        // Merge consecutive pauses, and drop one at the start.
         lines.dedup_by(|line, before| line.text.is_empty() && before.text.is_empty());
         if lines.first().is_some_and(|line| line.text.is_empty()) {
             lines.remove(0);
         }
+
         if lines.len() > LINES_MAX {
             return Err(LyricsError::TooLong);
         }
         Ok(Self { is_synced: is_synced && !lines.is_empty(), lines })
     }
 
-    /// The best lyrics in a song's tags.
+    /// The best lyrics in a song's tags. Tags that are not valid lyrics are skipped.
     pub fn of_tags(song: Source) -> Result<Self, Refusal> {
         let texts = jam_media::read_lyrics(song)?;
         Ok(texts.iter().filter_map(|text| Self::parse(text).ok()).fold(Self::default(), Self::or))
     }
 
-    /// These, unless they are empty or only the others are synchronised.
+    /// Returns `self`, unless it is empty or only `other` is synchronised.
     #[must_use]
     pub fn or(self, other: Self) -> Self {
         if self.lines.is_empty() || other.is_synced && !self.is_synced { other } else { self }
@@ -130,7 +158,10 @@ impl Lyrics {
     pub fn excerpt(self, span_ms: std::ops::Range<u32>) -> Self {
         let Self { is_synced, mut lines } = self;
         lines.retain(|line| is_synced && span_ms.contains(&line.start_ms));
-        lines.iter_mut().for_each(|line| line.start_ms -= span_ms.start);
+        for line in &mut lines {
+            line.start_ms -= span_ms.start;
+        }
+
         if lines.iter().all(|line| line.text.is_empty()) {
             return Self::default();
         }
@@ -139,31 +170,37 @@ impl Lyrics {
 }
 
 impl Row {
-    /// `None`: the line has only headers.
+    /// Parses a line, and stores an `offset` header in `offset_ms`. Returns `None` for a line that
+    /// has a header and no stamp.
     fn parse(line: &str, offset_ms: &mut i32) -> Option<Self> {
         let line = clean(line);
-        let (mut rest, mut stamps, mut has_header) = (line.as_str(), Vec::new(), false);
-        while let Some((tag, after)) = rest.strip_prefix('[').and_then(|it| it.split_once(']')) {
+        let mut rest = line.as_str();
+        let mut stamps = Vec::new();
+        let mut has_header = false;
+
+        while let Some((tag, after)) = rest.strip_prefix('[').and_then(|open| open.split_once(']'))
+        {
             let (name, value) = tag.split_once(':').unwrap_or_default();
             let name = name.trim().to_ascii_lowercase();
-            rest = match stamp(tag) {
-                Some(ms) => {
-                    stamps.push(ms);
-                    after.trim_start()
-                }
+            match stamp(tag) {
+                Some(ms) => stamps.push(ms),
                 None if HEADERS.contains(&name.as_str()) => {
                     has_header = true;
                     if name == "offset" {
                         let value = value.replace(' ', "");
                         *offset_ms = value.trim_end_matches("ms").parse().unwrap_or(0f64) as i32;
                     }
-                    after.trim_start()
                 }
                 None => break,
-            };
+            }
+            rest = after.trim_start();
+        }
+
+        if has_header && stamps.is_empty() {
+            return None;
         }
         let rest = if stamps.is_empty() { rest } else { without_voice(rest) };
-        (!has_header || !stamps.is_empty()).then(|| Self { stamps, text: without_stamps(rest) })
+        Some(Self { stamps, text: without_stamps(rest) })
     }
 }
 
@@ -171,7 +208,7 @@ impl Row {
 fn without_voice(text: &str) -> &str {
     let is_voice = |mark: &str| {
         matches!(mark, "M" | "F" | "D" | "bg")
-            || mark.strip_prefix(['v', 'V']).is_some_and(|it| it.parse::<u16>().is_ok())
+            || mark.strip_prefix(['v', 'V']).is_some_and(|number| number.parse::<u16>().is_ok())
     };
     text.split_once(':').filter(|(mark, _)| is_voice(mark)).map_or(text, |(_, sung)| sung)
 }
@@ -182,7 +219,9 @@ fn with_newlines(text: &str) -> String {
     if text.trim().contains('\n') {
         return text;
     }
-    let (mut restored, mut follows_text) = (String::new(), false);
+
+    let mut restored = String::new();
+    let mut follows_text = false;
     for (at, letter) in text.char_indices() {
         if follows_text && letter == '[' && after_stamp(&text[at..]).is_some() {
             restored.push('\n');
@@ -195,10 +234,14 @@ fn with_newlines(text: &str) -> String {
     restored
 }
 
-/// `mm:ss`, `mm:ss.f` with any number of decimals, `mm:ss:ff` or `hh:mm:ss.f`. A negative time is
-/// 0.
+/// Converts `mm:ss`, `mm:ss.f` with any number of decimals, `mm:ss:ff` or `hh:mm:ss.f` to
+/// milliseconds. A negative time is 0.
 fn stamp(tag: &str) -> Option<u32> {
-    let tag = Some(tag.trim()).filter(|it| it.len() <= STAMP_BYTES_MAX && it.contains(':'))?;
+    let tag = tag.trim();
+    if tag.len() > STAMP_BYTES_MAX || !tag.contains(':') {
+        return None;
+    }
+
     let parts: Vec<_> = tag.trim_start_matches('-').split([':', '.', ',']).map(str::trim).collect();
     if !parts.iter().all(|part| part.bytes().all(|byte| byte.is_ascii_digit())) {
         return None;
@@ -208,10 +251,13 @@ fn stamp(tag: &str) -> Option<u32> {
         count @ (3 | 4) => (&parts[..count - 1], parts[count - 1]),
         _ => return None,
     };
+
     let secs = whole
         .iter()
-        .try_fold(0u32, |sum, it| sum.checked_mul(60)?.checked_add(it.parse().ok()?))?;
-    let ms = secs.checked_mul(1000)?.checked_add(format!("{fraction:0<3.3}").parse().ok()?)?;
+        .try_fold(0u32, |sum, part| sum.checked_mul(60)?.checked_add(part.parse().ok()?))?;
+    // The fraction is padded or cut to three digits.
+    let fraction_ms: u32 = format!("{fraction:0<3.3}").parse().ok()?;
+    let ms = secs.checked_mul(1000)?.checked_add(fraction_ms)?;
     Some(if tag.starts_with('-') { 0 } else { ms })
 }
 
@@ -238,7 +284,7 @@ fn without_stamps(mut rest: &str) -> String {
     text.trim().to_owned()
 }
 
-/// Some programs give every line of plain lyrics the time 0.
+/// Whether the stamps are real times. Some programs give every line of plain lyrics the time 0.
 fn is_synced(rows: &[Row]) -> bool {
     let timed = rows.iter().filter(|row| !row.stamps.is_empty()).count();
     let untimed = rows.iter().filter(|row| row.stamps.is_empty() && !row.text.is_empty()).count();
@@ -246,31 +292,39 @@ fn is_synced(rows: &[Row]) -> bool {
     has_times && untimed <= timed * UNTIMED_RATIO_MAX || (timed, untimed) == (1, 0)
 }
 
-/// A line without a stamp continues the one above it. A positive offset makes lines come sooner.
+/// Makes one line for each stamp, in order of time. A row without a stamp gets those of the row
+/// above it. A positive offset makes lines come sooner.
 fn timed(rows: &[Row], offset_ms: i32) -> Result<Vec<Line>, LyricsError> {
-    let (mut lines, mut stamps, mut bytes) = (Vec::new(), &[][..], 0);
+    let mut lines = Vec::new();
+    let mut stamps: &[u32] = &[];
+    let mut bytes = 0;
     for row in rows {
         if !row.stamps.is_empty() {
             stamps = &row.stamps;
         } else if row.text.is_empty() || row.text.starts_with(['[', '#']) {
             continue;
         }
+
         bytes += row.text.len().saturating_mul(stamps.len()).min(BYTES_MAX + 1);
         if bytes > BYTES_MAX || lines.len() + stamps.len() > LINES_MAX {
             return Err(LyricsError::TooLong);
         }
         lines.extend(stamps.iter().map(|&start_ms| Line { start_ms, text: row.text.clone() }));
     }
+
+    // Drop duplicates, and pauses at the same time as a text.
     lines.sort_by_key(|line| (line.start_ms, line.text.is_empty()));
     lines.dedup_by(|line, before| {
         line.start_ms == before.start_ms && (line.text.is_empty() || line.text == before.text)
     });
+
     for line in &mut lines {
         line.start_ms = line.start_ms.saturating_add_signed(offset_ms.saturating_neg());
     }
     Ok(lines)
 }
 
+/// Makes untimed lines, without the empty ones at the end.
 fn plain(rows: Vec<Row>) -> Vec<Line> {
     let end = rows.iter().rposition(|row| !row.text.is_empty()).map_or(0, |last| last + 1);
     rows.into_iter().take(end).map(|row| Line { start_ms: 0, text: row.text }).collect()

@@ -13,11 +13,11 @@ pub const PICTURE_BYTES_MAX: u64 = 32 << 20;
 /// Metadata of an upload: the data of its first message is a picture from beside the song, not part
 /// of the song.
 pub const COVER_METADATA: &str = "jam-cover";
-/// The gRPC metadata by which a caller asks to count as a song's uploader, although they may hear
-/// it already. They must send all of it.
+/// The gRPC metadata by which a caller asks to count as a song's uploader, although they already
+/// have access to the song. They must upload the whole file.
 pub const AS_OWN_METADATA: &str = "jam-as-own";
 
-/// What operating systems and NAS devices leave in folders.
+/// The files and folders that operating systems and NAS devices create.
 const LITTER: &[&str] = &[
     "#recycle",
     "#snapshot",
@@ -43,12 +43,12 @@ const AUDIO: &[&str] = &[
     "aac", "aif", "aifc", "aiff", "alac", "ape", "caf", "dsf", "flac", "m4a", "m4b", "mka", "mp2",
     "mp3", "mp4", "oga", "ogg", "opus", "wav", "wave", "webm", "wma", "wv",
 ];
-/// Of downloads that have no song's name yet.
+/// The extensions of unfinished downloads.
 const UNFINISHED: &[&str] = &["crdownload", "download", "part", "partial", "tmp"];
 /// Other sides of a sleeve.
 pub(crate) const OTHER_SIDES: [&str; 5] = ["back", "inlay", "inside", "rear", "small"];
 pub(crate) const SPELLED_DISCS: [&str; 6] = ["one", "two", "three", "four", "five", "six"];
-/// The best first.
+/// The names of covers, the best first.
 const COVERS: &[&str] = &["cover", "folder", "front", "album", "albumart", "artwork"];
 
 /// Whether a file or folder is hidden, a recycle bin, or a system's own. `...And Then` and
@@ -72,15 +72,18 @@ pub fn is_companion(name: &OsStr) -> bool {
     has_extension(name, PICTURES) || has_extension(name, COMPANIONS) || is_unfinished(name)
 }
 
-/// Each program appends its own suffix to the name of a song, as in `a.mp3.!qB`. A plain number
-/// marks a second download.
+/// Whether a file is an unfinished download. Each program appends its own suffix to the name of a
+/// song, as in `a.mp3.!qB`. A plain number instead marks a second download.
 fn is_unfinished(name: &OsStr) -> bool {
-    let (stem, suffix) =
-        (Path::new(name).file_stem(), Path::new(name).extension().unwrap_or_default());
-    let is_suffix =
-        || !is_audio_extension(suffix) && !suffix.as_encoded_bytes().iter().all(u8::is_ascii_digit);
-    has_extension(name, UNFINISHED)
-        || stem.is_some_and(|it| has_extension(it, AUDIO)) && is_suffix()
+    if has_extension(name, UNFINISHED) {
+        return true;
+    }
+
+    let path = Path::new(name);
+    let suffix = path.extension().unwrap_or_default();
+    let is_number = suffix.as_encoded_bytes().iter().all(u8::is_ascii_digit);
+    let extends_song_name = path.file_stem().is_some_and(|stem| has_extension(stem, AUDIO));
+    extends_song_name && !is_audio_extension(suffix) && !is_number
 }
 
 /// Whether the extension is that of a picture that can be a cover.
@@ -109,35 +112,42 @@ pub fn cover_rank(name: &OsStr) -> Option<u8> {
     cover_rank_in(name, Path::new(""))?.try_into().ok()
 }
 
-/// As [`cover_rank`], where the words of the album's name mean nothing.
+/// As [`cover_rank`], but ignores the words of the album's name.
 pub(crate) fn cover_rank_in(name: &OsStr, album: &Path) -> Option<usize> {
     if !is_picture(name) {
         return None;
     }
+
     let stem = stem_key(name);
-    COVERS.iter().position(|cover| *cover == stem).or_else(|| {
-        let words = own_words(name, album);
-        let mut after_front = words.iter().rev().take_while(|word| *word != "front");
-        let is_other = after_front.any(|word| OTHER_SIDES.contains(&word.as_str()));
-        let rank = COVERS.iter().position(|cover| words.iter().any(|word| word == cover));
-        rank.filter(|_| !is_other).map(|rank| rank + COVERS.len())
-    })
+    if let Some(rank) = COVERS.iter().position(|cover| *cover == stem) {
+        return Some(rank);
+    }
+
+    // A longer name ranks below all exact ones. It may mention another side only before `front`.
+    let words = own_words(name, album);
+    let mut after_front = words.iter().rev().take_while(|word| *word != "front");
+    if after_front.any(|word| OTHER_SIDES.contains(&word.as_str())) {
+        return None;
+    }
+    let rank = COVERS.iter().position(|cover| words.iter().any(|word| word == cover))?;
+    Some(rank + COVERS.len())
 }
 
-/// The words of a picture's name without numbers. The album's name is left out if it has several of
-/// its words.
+/// The words of a picture's name, without numbers. The words of the album's name are left out if
+/// the picture's name has at least two of them.
 pub(crate) fn own_words(name: &OsStr, album: &Path) -> Vec<String> {
     let all = words_of(stem_key(name).replace(char::is_numeric, " ").as_ref());
     let mut own = all.clone();
     for word in words_of(album.file_name().unwrap_or_default()) {
-        if let Some(at) = own.iter().position(|it| *it == word) {
+        if let Some(at) = own.iter().position(|own_word| *own_word == word) {
             own.remove(at);
         }
     }
     if own.len() + 1 < all.len() { own } else { all }
 }
 
-/// What a song and a picture of its own share: their name without extension, case and Unicode form.
+/// The key that matches a song with its picture or lyrics: the name without its extension,
+/// regardless of case and Unicode form.
 pub fn stem_key(name: &OsStr) -> String {
     caseless(&Path::new(name).file_stem().unwrap_or_default().to_string_lossy())
 }
@@ -149,12 +159,12 @@ pub(crate) fn words_of(name: &OsStr) -> Vec<String> {
 pub(crate) fn words(text: &str) -> Vec<String> {
     let text = caseless(text);
     text.split(|c: char| !c.is_alphanumeric())
-        .filter(|it| !it.is_empty())
+        .filter(|word| !word.is_empty())
         .map(str::to_owned)
         .collect()
 }
 
-/// The same for names that macOS and Windows treat as one.
+/// A form that is equal for names that macOS and Windows treat as the same.
 pub(crate) fn caseless(text: &str) -> String {
     if text.is_ascii() { text.to_ascii_lowercase() } else { text.to_lowercase().nfc().collect() }
 }
@@ -165,19 +175,21 @@ pub fn disc_number(folder: &OsStr) -> Option<u32> {
     let name = name.trim_start_matches(['(', '[']);
     let words = ["cd", "disc", "disk", "disque", "lp", "диск"];
     let rest = words.iter().find_map(|word| name.strip_prefix(word))?;
+
     let word = rest
         .trim_start_matches([' ', '_', '-', '.', '#'])
         .split(|c: char| !c.is_alphanumeric())
         .next()?;
-    let spelled = (1..).zip(SPELLED_DISCS).find(|pair| pair.1 == word);
-    spelled.map(|pair| pair.0).or(word.parse().ok()).filter(|disc| (1..1000).contains(disc))
+    let spelled = (1..).zip(SPELLED_DISCS).find(|(_, spelling)| *spelling == word);
+    let disc = spelled.map(|(disc, _)| disc).or(word.parse().ok());
+    disc.filter(|disc| (1..1000).contains(disc))
 }
 
 /// The folder of a song's album: the song's own folder, or the one above a disc folder.
 pub fn album_folder(song: &Path) -> &Path {
     let folder = song.parent().unwrap_or(Path::new(""));
     let is_disc = folder.file_name().and_then(disc_number).is_some();
-    folder.parent().filter(|_| is_disc).unwrap_or(folder)
+    if is_disc { folder.parent().unwrap_or(folder) } else { folder }
 }
 
 /// Orders names as people do: numbers and discs by value, and ASCII letters regardless of case.
@@ -197,15 +209,25 @@ fn disc_in_digits(name: &OsStr) -> Cow<'_, OsStr> {
     replaced.map_or(Cow::Borrowed(name), |name| Cow::Owned(name.into()))
 }
 
-/// One key for each number and for each other byte.
-fn sort_keys(name: &OsStr) -> impl Iterator<Item = (u8, usize, &[u8])> {
+/// A number or a single other byte of a name. Numbers are ordered by value.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct SortKey<'a> {
+    /// The byte in lower case, or `0` for any number.
+    byte: u8,
+    digit_count: usize,
+    /// A number's digits, without leading zeros.
+    digits: &'a [u8],
+}
+
+fn sort_keys(name: &OsStr) -> impl Iterator<Item = SortKey<'_>> {
     let parts = name.as_encoded_bytes().chunk_by(|a, b| a.is_ascii_digit() && b.is_ascii_digit());
     parts.map(|part| match part[0] {
         b'0'..=b'9' => {
-            let digits = &part[part.iter().take_while(|digit| **digit == b'0').count()..];
-            (b'0', digits.len(), digits)
+            let zeros = part.iter().take_while(|digit| **digit == b'0').count();
+            let digits = &part[zeros..];
+            SortKey { byte: b'0', digit_count: digits.len(), digits }
         }
-        byte => (byte.to_ascii_lowercase(), 0, &part[..0]),
+        byte => SortKey { byte: byte.to_ascii_lowercase(), digit_count: 0, digits: &[] },
     })
 }
 
@@ -220,7 +242,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_table_shared_with_the_web_page_holds() {
+    fn the_cases_shared_with_the_web_page_pass() {
         let lines = include_str!("../folder-cases.txt").lines();
         for line in lines.filter(|line| !line.starts_with("//")) {
             let (expected, path) = line.split_once(' ').expect("a result and a path");
@@ -237,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn litter_is_told_from_names_that_start_with_a_dot() {
+    fn hidden_files_are_distinguished_from_titles_that_start_with_a_dot() {
         for name in ["._a.mp3", ".Trash-1000", "$RECYCLE.BIN", "@eaDir", ".01 Song.mp3.x7Kq2a"] {
             assert!(is_litter(name.as_ref()), "{name}");
         }

@@ -12,9 +12,9 @@ mod tests;
 use jam_media::clean;
 use serde_json::{Map, Value};
 
-/// What Navidrome reads of a file.
+/// The size limit of a file, which is as much as Navidrome reads.
 pub const BYTES_MAX: usize = 100 << 10;
-/// An error quotes so much of a rule.
+/// An error quotes at most this much of a rule.
 const QUOTED_CHARS_MAX: usize = 120;
 
 /// A smart playlist in Jam's terms. Its texts have no control characters.
@@ -28,13 +28,13 @@ pub struct SmartList {
     pub is_public: bool,
     /// Never empty.
     pub rules: Vec<Rule>,
-    /// One rule is enough.
+    /// Whether a song needs to match only one of the rules.
     pub is_any: bool,
     /// Fields, with `-` before a descending one.
     pub order: Vec<String>,
-    /// 0: none.
+    /// The most songs that the list holds, or 0 for no limit.
     pub limit: u32,
-    /// The file's keys that mean nothing to Navidrome either.
+    /// The file's keys that Navidrome does not know either.
     pub unknown_keys: Vec<String>,
 }
 
@@ -47,7 +47,7 @@ pub struct Rule {
     pub operator: &'static str,
     /// Empty for a group.
     pub value: String,
-    /// Of a group.
+    /// The members of a group.
     pub rules: Vec<Rule>,
 }
 
@@ -67,12 +67,12 @@ pub enum NspError {
     /// It has two groups of rules at the top.
     #[error("it has both `all` and `any` at the top; move one into the list of the other")]
     TwoGroups,
-    /// Each as the file has it.
+    /// The rules that Jam lacks, as the file has them.
     #[error("Jam can't follow {}; remove or change each in the file", .0.join(" and "))]
     Unsupported(Vec<String>),
 }
 
-/// Notes what it can't translate, and goes on, so that one error names all of it.
+/// Records the rules that it can't translate and continues, so that one error names them all.
 #[derive(Default)]
 struct Translator {
     unsupported: Vec<String>,
@@ -83,9 +83,11 @@ pub fn parse(text: &str) -> Result<SmartList, NspError> {
     if text.len() > BYTES_MAX {
         return Err(NspError::TooLarge);
     }
+
     let value: Value = serde_json::from_str(&json::strict(text))
         .map_err(|error| NspError::Syntax(error.to_string()))?;
     let top = value.as_object().ok_or(NspError::NoRules)?;
+
     let mut translator = Translator::default();
     let list = translator.list(top)?;
     if translator.unsupported.is_empty() {
@@ -101,6 +103,7 @@ impl Translator {
         let mut groups = Vec::new();
         let mut sort = "";
         let mut is_descending = false;
+
         for (key, value) in top.iter().filter(|(_, value)| !value.is_null()) {
             match (key.trim().to_lowercase().as_str(), value) {
                 ("all", Value::Array(rules)) => groups.push((false, rules)),
@@ -127,10 +130,12 @@ impl Translator {
                 _ => list.unknown_keys.push(quoted(key)),
             }
         }
+
         if groups.len() > 1 {
             return Err(NspError::TwoGroups);
         }
         let [(is_any, rules)] = groups[..] else { return Err(NspError::NoRules) };
+
         list.is_any = is_any;
         list.rules = self.rules(rules);
         list.order = self.order(sort, is_descending);
@@ -140,7 +145,7 @@ impl Translator {
         Ok(list)
     }
 
-    /// serde_json limits the depth.
+    /// Translates the members of a group. serde_json limits the depth of the recursion.
     fn rules(&mut self, members: &[Value]) -> Vec<Rule> {
         let mut rules = Vec::new();
         for member in members {
@@ -177,7 +182,7 @@ impl Translator {
         }
     }
 
-    /// `is_descending` reverses each field, also one that has a `-`.
+    /// Translates the sort fields. `is_descending` reverses each field, also one that has a `-`.
     fn order(&mut self, sort: &str, is_descending: bool) -> Vec<String> {
         let mut order = Vec::new();
         let sort = if sort.trim().is_empty() { "title" } else { sort };
@@ -192,9 +197,11 @@ impl Translator {
         order
     }
 
+    /// Records an unsupported rule, with a hint if Jam knows its field.
     fn refuse(&mut self, key: &str, value: &Value) {
         let rule = quoted(&format!("\"{key}\": {value}"));
-        let field = value.as_object().filter(|it| it.len() == 1).and_then(|it| it.keys().next());
+        let single = value.as_object().filter(|fields| fields.len() == 1);
+        let field = single.and_then(|fields| fields.keys().next());
         self.unsupported.push(match field.and_then(|field| conditions::accepted(field)) {
             Some(accepted) => format!("{rule} (this field takes {accepted})"),
             None => rule,

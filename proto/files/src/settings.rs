@@ -12,10 +12,13 @@ const BYTES_MAX: u64 = 1 << 20;
 /// If it can't be read, is in another encoding, or has more than 1 MiB.
 pub fn read(path: &Path) -> io::Result<String> {
     let invalid = |why: &str| io::Error::new(io::ErrorKind::InvalidData, why);
+
     let mut bytes = Vec::new();
-    if File::open(path)?.take(BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > BYTES_MAX {
+    let length = File::open(path)?.take(BYTES_MAX + 1).read_to_end(&mut bytes)?;
+    if length as u64 > BYTES_MAX {
         return Err(invalid("it is larger than 1 MiB, the limit; check that it is the right file"));
     }
+
     let is_utf16 = matches!(bytes[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
     if !is_utf16 && std::str::from_utf8(&bytes).is_err() {
         return Err(invalid("it is not valid UTF-8"));

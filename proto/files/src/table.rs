@@ -6,12 +6,13 @@
 #[cfg(test)]
 mod tests;
 
+use std::cmp::Reverse;
 use std::io::Cursor;
 
 use csv::{ReaderBuilder, StringRecord, Trim};
 
 pub(crate) const DELIMITERS: [u8; 4] = *b",;\t|";
-/// The header is among the first so many rows.
+/// The header must be among this many rows at the top.
 pub(crate) const HEADER_ROWS_MAX: usize = 30;
 /// A number without a unit is in seconds below this, and else in milliseconds.
 const SECONDS_MAX: f64 = 10_000.0;
@@ -47,7 +48,7 @@ pub struct Song {
     pub album: String,
     /// As written.
     pub isrc: String,
-    /// 0 if it is absent or unreadable. It only tells versions of a song apart.
+    /// 0 if it is absent or unreadable. It only serves to distinguish versions of a song.
     pub length_ms: u32,
     /// The playlist that it belongs to. Some exporters put several into one file.
     pub playlist: String,
@@ -67,7 +68,7 @@ pub enum TableError {
     OpenQuote(usize),
 }
 
-/// Where the fields are.
+/// The column index of each field.
 #[derive(Clone, Copy, Default)]
 struct Columns {
     title: Option<usize>,
@@ -83,36 +84,57 @@ struct Columns {
     maybe_artists: u64,
 }
 
+/// A row that may be the header, if the file has this delimiter.
+struct Header {
+    columns: Columns,
+    delimiter: u8,
+    /// Counted from 0, without empty lines.
+    row_index: usize,
+    cells: StringRecord,
+}
+
 /// Reads the songs of a decoded file, in order.
 ///
 /// # Errors
 /// If it has no header, or a quotation mark is not closed.
 pub fn parse(text: &str) -> Result<Vec<Song>, TableError> {
-    let candidates = DELIMITERS.into_iter().flat_map(|delimiter| {
-        let first = rows(text, delimiter).take(HEADER_ROWS_MAX).enumerate();
-        first.filter_map(move |(index, row)| Some((Columns::of(&row)?, delimiter, index, row)))
-    });
-    let best = candidates
-        .min_by_key(|(columns, _, index, _)| (std::cmp::Reverse(columns.count()), *index));
-    let (columns, delimiter, start, header) = best.ok_or(TableError::NoHeader)?;
+    let header = find_header(text).ok_or(TableError::NoHeader)?;
+
     let mut songs = Vec::new();
-    for (index, row) in
-        rows(text, delimiter).enumerate().skip(start + 1).filter(|(_, row)| *row != header)
-    {
+    for (index, row) in rows(text, header.delimiter).enumerate().skip(header.row_index + 1) {
+        if row == header.cells {
+            continue;
+        }
+
+        // After an unclosed quotation mark, the following rows end up in one cell.
         let holds_rows = |cell: &str| {
             cell.contains(['\n', '\r'])
-                && (row.len() != header.len()
-                    || cell.split(char::from(delimiter)).count() >= header.len())
+                && (row.len() != header.cells.len()
+                    || cell.split(char::from(header.delimiter)).count() >= header.cells.len())
         };
         if row.iter().any(holds_rows) {
             return Err(TableError::OpenQuote(index + 1));
         }
-        songs.extend(columns.song(&row));
+        songs.extend(header.columns.song(&row));
     }
     Ok(songs)
 }
 
-/// Flexible rows of valid UTF-8 in memory can't fail.
+/// The earliest of the rows that have the most known headings, with any delimiter.
+fn find_header(text: &str) -> Option<Header> {
+    let mut candidates = Vec::new();
+    for delimiter in DELIMITERS {
+        for (row_index, cells) in rows(text, delimiter).take(HEADER_ROWS_MAX).enumerate() {
+            if let Some(columns) = Columns::of(&cells) {
+                candidates.push(Header { columns, delimiter, row_index, cells });
+            }
+        }
+    }
+    candidates.into_iter().min_by_key(|header| (Reverse(header.columns.count()), header.row_index))
+}
+
+/// The rows of a text. Reading can't fail, because the text is valid UTF-8 in memory, and rows may
+/// have any length.
 pub(crate) fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = StringRecord> {
     let mut reader = ReaderBuilder::new();
     reader.delimiter(delimiter).has_headers(false).flexible(true).trim(Trim::All);
@@ -122,30 +144,39 @@ pub(crate) fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = StringReco
         .map_while(Result::ok)
 }
 
-/// Without the spaces that begin a cell, behind which the parser would take a quotation mark for
-/// text.
+/// Removes the spaces at the start of each cell. After them, the parser would take a quotation mark
+/// for text.
 fn without_padding(text: &str, delimiter: u8) -> Vec<u8> {
-    let (mut is_start, mut is_quoted, mut has_closed) = (true, false, false);
-    let keep = |byte: &u8| {
-        if is_start && matches!(byte, b' ' | b'\t') && *byte != delimiter {
-            return false;
+    let mut kept = Vec::new();
+    let mut is_cell_start = true;
+    let mut is_quoted = false;
+    // A quotation mark that follows a closing one is an escaped quotation mark.
+    let mut follows_closing_quote = false;
+
+    for byte in text.bytes() {
+        if is_cell_start && matches!(byte, b' ' | b'\t') && byte != delimiter {
+            continue;
         }
-        let toggles = *byte == b'"' && (is_start || is_quoted || has_closed);
-        is_quoted ^= toggles;
-        has_closed = toggles && !is_quoted;
-        is_start = !is_quoted && [delimiter, b'\r', b'\n'].contains(byte);
-        true
-    };
-    text.bytes().filter(keep).collect()
+
+        let toggles_quoting = byte == b'"' && (is_cell_start || is_quoted || follows_closing_quote);
+        if toggles_quoting {
+            is_quoted = !is_quoted;
+        }
+        follows_closing_quote = toggles_quoting && !is_quoted;
+        is_cell_start = !is_quoted && [delimiter, b'\r', b'\n'].contains(&byte);
+        kept.push(byte);
+    }
+    kept
 }
 
 impl Columns {
+    /// Finds the columns by their headings. Returns `None` if there is neither a title nor an ISRC.
     fn of(header: &StringRecord) -> Option<Self> {
         let plain =
-            |cell: &str| cell.to_lowercase().chars().filter(|it| it.is_alphanumeric()).collect();
+            |cell: &str| cell.to_lowercase().chars().filter(|c| c.is_alphanumeric()).collect();
         let headings: Vec<String> = header.iter().map(plain).collect();
         let find = |names: &[&str]| {
-            names.iter().find_map(|name| headings.iter().position(|it| it == name))
+            names.iter().find_map(|name| headings.iter().position(|heading| heading == name))
         };
         let named = Self {
             title: find(TITLE),
@@ -158,6 +189,7 @@ impl Columns {
             kind: find(&["type"]),
             maybe_artists: 0,
         };
+
         // Exportify translates its headings, but keeps their order and these abbreviations.
         if named.artist.is_none()
             && named.isrc == Some(16)
@@ -171,13 +203,15 @@ impl Columns {
                 ..named
             });
         }
-        named
-            .title
-            .or(named.isrc)
-            .map(|_| Self { maybe_artists: named.guess_artists(&headings), ..named })
+
+        if named.title.is_none() && named.isrc.is_none() {
+            return None;
+        }
+        Some(Self { maybe_artists: named.guess_artists(&headings), ..named })
     }
 
-    /// The columns whose headings mention an artist, or else all whose meaning is unknown.
+    /// A bit for each column whose heading mentions an artist, or else for each whose meaning is
+    /// unknown.
     fn guess_artists(self, headings: &[String]) -> u64 {
         let known = [
             self.title,
@@ -189,31 +223,35 @@ impl Columns {
             self.kind,
         ];
         let columns = |fits: fn(&str) -> bool| {
-            let all = headings.iter().enumerate().take(COLUMNS_MAX).filter(|(at, it)| {
-                fits(it)
+            let fitting = headings.iter().enumerate().take(COLUMNS_MAX).filter(|(at, heading)| {
+                fits(heading)
                     && !known.contains(&Some(*at))
-                    && !NO_NAME.iter().any(|end| it.ends_with(end))
+                    && !NO_NAME.iter().any(|end| heading.ends_with(end))
             });
-            all.fold(0_u64, |bits, (at, _)| bits | 1 << at)
+            fitting.fold(0_u64, |bits, (at, _)| bits | 1 << at)
         };
-        match columns(|it| it.contains("artist") && !it.contains("album")) {
+
+        match columns(|heading| heading.contains("artist") && !heading.contains("album")) {
             0 => columns(|_| true),
             artists => artists,
         }
     }
 
-    /// Numbers, dates and addresses are not taken for names.
+    /// Joins the cells that may name an artist. Numbers, dates and addresses are not taken for
+    /// names.
     fn guessed_artists(self, row: &StringRecord) -> String {
         let cells = row.iter().enumerate().take(COLUMNS_MAX);
-        let cells =
-            cells.filter(|(at, _)| self.maybe_artists >> at & 1 != 0).map(|it| text_of(it.1));
-        let is_value = |it: char| it.is_ascii_digit() || " .,:/+-TZ".contains(it);
+        let cells = cells
+            .filter(|(at, _)| self.maybe_artists >> at & 1 != 0)
+            .map(|(_, cell)| text_of(cell));
+        let is_value = |c: char| c.is_ascii_digit() || " .,:/+-TZ".contains(c);
         cells
             .filter(|cell| !cell.chars().all(is_value) && !cell.contains("://"))
             .collect::<Vec<_>>()
             .join("; ")
     }
 
+    /// The number of song fields that have a column.
     fn count(self) -> usize {
         [self.title, self.artist, self.album, self.isrc, self.length_ms, self.length]
             .iter()
@@ -225,6 +263,7 @@ impl Columns {
         let cell = |column: Option<usize>| {
             column.and_then(|at| row.get(at)).map(text_of).unwrap_or_default()
         };
+        let duration_ms = number(&cell(self.length_ms)).or_else(|| length_ms(&cell(self.length)));
         let song = Song {
             title: cell(self.title),
             artist: if self.artist.is_some() {
@@ -234,26 +273,25 @@ impl Columns {
             },
             album: cell(self.album),
             isrc: cell(self.isrc),
-            length_ms: number(&cell(self.length_ms))
-                .or_else(|| length_ms(&cell(self.length)))
-                .unwrap_or(0.0)
-                .round() as u32,
+            length_ms: duration_ms.unwrap_or(0.0).round() as u32,
             playlist: cell(self.playlist),
         };
+
         // TuneMyMusic lists saved albums and followed artists among the songs.
         let is_song = !matches!(cell(self.kind).as_str(), "Album" | "Artist");
         (is_song && !(song.title.is_empty() && song.isrc.is_empty())).then_some(song)
     }
 }
 
-/// With single spaces, and without the `="…"` that keeps a spreadsheet from converting it.
+/// A cell's text with single spaces, and without the `="…"` that keeps a spreadsheet from
+/// converting it.
 pub(crate) fn text_of(cell: &str) -> String {
-    let cell = cell.strip_prefix("=\"").and_then(|it| it.strip_suffix('"')).unwrap_or(cell);
+    let cell = cell.strip_prefix("=\"").and_then(|open| open.strip_suffix('"')).unwrap_or(cell);
     cell.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// In any locale, with or without a unit. A last separator with three digits behind it groups
-/// thousands.
+/// Parses a number in any locale, with or without a unit. The last separator groups thousands if
+/// three digits follow it.
 fn number(text: &str) -> Option<f64> {
     let text = text.trim_end_matches(char::is_alphabetic).replace([' ', '\'', '’'], "");
     let (whole, fraction) =
@@ -263,11 +301,12 @@ fn number(text: &str) -> Option<f64> {
     plain.parse().ok().filter(|value: &f64| value.is_finite())
 }
 
-/// From `215`, `215s`, `215000`, `3:35` or `0:03:35`.
+/// Converts `215`, `215s`, `215000`, `3:35` or `0:03:35` to milliseconds.
 fn length_ms(text: &str) -> Option<f64> {
-    let parts = text.trim_end_matches(|it: char| it.is_alphabetic() || it == ' ').split(':');
+    let parts = text.trim_end_matches(|c: char| c.is_alphabetic() || c == ' ').split(':');
     let parts: Vec<f64> =
         parts.map(|part| part.parse().ok().or_else(|| number(part))).collect::<Option<_>>()?;
+
     let secs = match parts[..] {
         [value] if value >= SECONDS_MAX => value / 1000.0,
         [secs] => secs,

@@ -30,15 +30,20 @@ impl Ffmpeg {
             .spawn()?;
         let mut input = child.stdin.take().expect("stdin is piped");
         let mut output = child.stdout.take().expect("stdout is piped");
-        let bounded = samples.iter().map(|it| if it.is_nan() { 0.0 } else { it.clamp(-1.0, 1.0) });
+
+        let bounded = samples
+            .iter()
+            .map(|sample| if sample.is_nan() { 0.0 } else { sample.clamp(-1.0, 1.0) });
         let bytes: Vec<[u8; 4]> = bounded.map(f32::to_le_bytes).collect();
         // If this fails, ffmpeg has ended, and its status says so.
         thread::spawn(move || input.write_all(bytes.as_flattened()));
+
         let (sender, receiver) = mpsc::channel();
         thread::spawn(move || {
             let mut mp3 = Vec::new();
             sender.send(output.read_to_end(&mut mp3).map(|_| mp3))
         });
+
         let Ok(mp3) = receiver.recv_timeout(TIME_LIMIT) else {
             child.kill()?;
             child.wait()?;

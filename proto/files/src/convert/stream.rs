@@ -1,7 +1,7 @@
 //! Decodes a radio station's stream with ffmpeg.
 //!
-//! Anybody may have written these bytes. So the demuxer is fixed to one that follows no references,
-//! only the pipes can be opened, and only the decoders that such a stream needs may run.
+//! The stream is untrusted. So the demuxer is fixed to one that follows no references, only the
+//! pipes can be opened, and only the decoders that such a stream needs may run.
 
 use std::io;
 use std::process::{Child, Command, Stdio};
@@ -22,10 +22,11 @@ impl Ffmpeg {
             Foreign::Adts => ("aac", "aac"),
             Foreign::Ogg => ("ogg", "opus,libopus,speex,libspeex,vorbis,flac"),
         };
+
         Command::new(&self.program)
             .env_remove("FFREPORT")
             .args(["-nostdin", "-max_alloc", "33554432", "-protocol_whitelist", "pipe"])
-            // By default it listens for 5 s before it writes anything.
+            // By default ffmpeg analyses 5 s of input before it writes anything.
             .args(["-probesize", "4096", "-analyzeduration", "100000"])
             .args(["-codec_whitelist", decoders, "-threads", "1", "-f", demuxer, "-i", "pipe:0"])
             .args(["-map", "0:a:0", "-map_metadata", "-1", "-ac", "2", "-ar", "48000"])

@@ -22,10 +22,12 @@ fn a_conversion_keeps_tags_and_length_and_is_repeatable() {
     for name in ["-i 100%d.wv", "a:b.wma"] {
         let path = folder.path().join(name);
         encode(&path);
+
         let refusal = jam_media::tags(&path).expect_err("it is not decoded here");
         let format = Convertible::of(&refusal).expect("it is converted");
         let header = ffmpeg.header(&path, format, LIMITS).expect("a header");
         assert_eq!((&*header.details.title, header.details.number), ("Café", 3), "{name}");
+
         let [first, second] = [(); 2].map(|()| ffmpeg.convert(&path, format).expect("FLAC"));
         assert!(fs::read(&first).expect("read") == fs::read(&second).expect("read"));
         let song = jam_media::inspect(Box::new(first.into_file()), LIMITS).expect("a song");
@@ -54,7 +56,7 @@ fn a_part_of_a_lossless_image_has_the_samples_of_the_whole() {
 }
 
 #[test]
-fn a_file_can_t_choose_the_demuxer() {
+fn a_file_cannot_choose_the_demuxer() {
     let folder = tempfile::tempdir().expect("a folder");
     encode(&folder.path().join("other.wav"));
     let path = folder.path().join("song.wv");

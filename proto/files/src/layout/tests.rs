@@ -26,7 +26,7 @@ fn paths_imply_artist_album_disc_number_and_title() {
 }
 
 #[test]
-fn folders_that_sort_releases_are_no_artists() {
+fn folders_that_sort_releases_are_not_taken_for_artists() {
     assert_implied(&[
         ("Ann/Albums/Rivers/03 Delta.mp3", "Ann|Rivers|0|3|Delta"),
         ("Ann/02 - Singles & EPs/Rivers/CD2/03 Delta.mp3", "Ann|Rivers|2|3|Delta"),

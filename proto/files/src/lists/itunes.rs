@@ -16,25 +16,28 @@ use quick_xml::events::Event;
 use super::xml::{DEPTH_MAX, append_text, syntax_error};
 use super::{Entry, LIST_BYTES_MAX, List, ListError, check_count};
 
-/// A track takes about 1.5 kB.
+/// The size limit of an export. A track takes about 1.5 kB.
 pub const LIBRARY_BYTES_MAX: u64 = 256 << 20;
-/// Of all playlists together.
+/// The limit on the entries of all playlists together.
 const PLAYLIST_ENTRIES_MAX: usize = 5_000_000;
-/// The root element starts within so many bytes.
+/// The root element must start within this many bytes.
 const PROLOG_BYTES_MAX: usize = 1024;
+/// Ratings are stored as a number from 0 to this.
+const RATING_MAX: u32 = 100;
+const RATING_PER_STAR: u32 = 20;
 
-/// What an export holds.
+/// The contents of an export.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Library {
     /// In the order of the file.
     pub tracks: Vec<Track>,
-    /// Those with songs, without folders. The player's own, such as "Music", are left out of a
-    /// whole library.
+    /// The playlists that have songs. Folders and built-in playlists, such as "Music", are left out
+    /// of a whole library.
     pub playlists: Vec<Playlist>,
 }
 
-/// A song, and what its owner thinks of it.
+/// A song, with its owner's ratings and plays.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Track {
@@ -42,9 +45,9 @@ pub struct Track {
     pub entry: Entry,
     /// Empty if it is not tagged.
     pub album_artist: String,
-    /// Of the song.
+    /// The rating of the song.
     pub opinion: Opinion,
-    /// Of its album.
+    /// The rating of its album.
     pub album_opinion: Opinion,
     /// How often it was played.
     pub plays: u32,
@@ -52,7 +55,7 @@ pub struct Track {
     pub played_unix: i64,
 }
 
-/// What a person has said of a song or an album.
+/// How a user has rated a song or an album.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Opinion {
@@ -77,7 +80,7 @@ pub struct Playlist {
 pub fn detect(text: &str) -> bool {
     let start = &text.as_bytes()[..text.len().min(PROLOG_BYTES_MAX)];
     text.trim_start_matches('\u{feff}').trim_start().starts_with('<')
-        && start.windows(6).any(|it| it == b"<plist")
+        && start.windows(6).any(|window| window == b"<plist")
 }
 
 /// Parses an export.
@@ -88,9 +91,14 @@ pub fn parse(xml: &str) -> Result<Library, ListError> {
     let mut reader = Reader::from_str(xml);
     reader.config_mut().allow_dangling_amp = true;
     reader.config_mut().expand_empty_elements = true;
+
     // The key of each open element in its parent.
     let mut keys = Vec::<String>::new();
-    let (mut builder, mut key, mut text) = (Builder::default(), String::new(), String::new());
+    let mut builder = Builder::default();
+    // The key of the next element.
+    let mut key = String::new();
+    let mut text = String::new();
+
     loop {
         let event = reader.read_event();
         let invalid = |why| syntax_error(xml, reader.buffer_position(), why);
@@ -101,6 +109,7 @@ pub fn parse(xml: &str) -> Result<Library, ListError> {
                 text.clear();
             }
             Event::End(element) => {
+                // Skip the enclosing `<plist>` and `<dict>`.
                 let path = keys.get(2..).unwrap_or_default();
                 match element.name().as_ref() {
                     b"key" => text.trim().clone_into(&mut key),
@@ -108,6 +117,7 @@ pub fn parse(xml: &str) -> Result<Library, ListError> {
                     b"false" => builder.close(path, "0")?,
                     _ => builder.close(path, text.trim())?,
                 }
+
                 text.clear();
                 keys.pop();
                 if keys.is_empty() {
@@ -125,13 +135,16 @@ pub(super) fn parse_list(xml: &str) -> Result<List, ListError> {
     let Library { tracks, playlists } = parse(xml)?;
     let [list] = &playlists[..] else { return Err(ListError::Library) };
     let entries = list.tracks.iter().map(|at| &tracks[*at].entry);
-    let bytes =
-        |it: &Entry| (it.location.len() + it.title.len() + it.artist.len() + it.album.len()) as u64;
     check_count(entries.len())?;
-    // Each repeat of a track is a copy.
+
+    // Each repeat of a track is copied, so the list can be far larger than the file.
+    let bytes = |entry: &Entry| {
+        (entry.location.len() + entry.title.len() + entry.artist.len() + entry.album.len()) as u64
+    };
     if entries.clone().map(bytes).sum::<u64>() > LIST_BYTES_MAX {
         return Err(ListError::Library);
     }
+
     Ok(List { title: list.name.clone(), entries: entries.cloned().collect() })
 }
 
@@ -139,12 +152,18 @@ pub(super) fn parse_list(xml: &str) -> Result<List, ListError> {
 struct Builder {
     has_tracks: bool,
     tracks: Vec<Track>,
+    /// The index in `tracks` of each track id.
     by_id: BTreeMap<u64, usize>,
     lists: Vec<RawList>,
+    /// The number of entries in all playlists.
     entries: usize,
-    /// What is being read, and whether the ratings of that track and of its album are computed.
+    /// The track that is being read.
     track: Track,
-    is_computed: [bool; 2],
+    /// Whether the player computed that track's rating from other ratings.
+    is_rating_computed: bool,
+    /// The same for the rating of its album.
+    is_album_rating_computed: bool,
+    /// The playlist that is being read.
     list: RawList,
 }
 
@@ -156,23 +175,14 @@ struct RawList {
 }
 
 impl Builder {
-    /// Takes the element that has just ended. `path` has the keys that lead to it, with an empty
+    /// Handles the element that has just ended. `path` has the keys that lead to it, with an empty
     /// one for the member of an array.
     fn close(&mut self, path: &[String], value: &str) -> Result<(), ListError> {
         let Some((section, path)) = path.split_first() else { return Ok(()) };
+
         match (section.as_str(), path) {
             ("Tracks", []) => self.has_tracks = true,
-            ("Tracks", [id]) => {
-                let (mut track, [song, album]) =
-                    (take(&mut self.track), take(&mut self.is_computed));
-                track.opinion.stars *= u32::from(!song);
-                track.album_opinion.stars *= u32::from(!album);
-                if track.entry.artist.is_empty() {
-                    track.entry.artist.clone_from(&track.album_artist);
-                }
-                self.by_id.extend(id.parse().ok().map(|id| (id, self.tracks.len())));
-                self.tracks.push(track);
-            }
+            ("Tracks", [id]) => self.finish_track(id),
             ("Tracks", [_, field]) => self.set_field(field, value),
             ("Playlists", [_]) => self.lists.push(take(&mut self.list)),
             ("Playlists", [_, field]) => match (field.as_str(), value) {
@@ -188,15 +198,36 @@ impl Builder {
             }
             _ => {}
         }
+
         if self.entries > PLAYLIST_ENTRIES_MAX {
             return Err(ListError::TooLong(PLAYLIST_ENTRIES_MAX));
         }
         check_count(self.tracks.len().max(self.lists.len()))
     }
 
+    fn finish_track(&mut self, id: &str) {
+        let mut track = take(&mut self.track);
+        if take(&mut self.is_rating_computed) {
+            track.opinion.stars = 0;
+        }
+        if take(&mut self.is_album_rating_computed) {
+            track.album_opinion.stars = 0;
+        }
+        if track.entry.artist.is_empty() {
+            track.entry.artist.clone_from(&track.album_artist);
+        }
+
+        if let Ok(id) = id.parse::<u64>() {
+            self.by_id.insert(id, self.tracks.len());
+        }
+        self.tracks.push(track);
+    }
+
     fn set_field(&mut self, field: &str, value: &str) {
-        let (track, number) = (&mut self.track, value.parse::<u32>().unwrap_or(0));
-        let stars = number.min(100).div_ceil(20);
+        let track = &mut self.track;
+        let number = value.parse::<u32>().unwrap_or(0);
+        let stars = number.min(RATING_MAX).div_ceil(RATING_PER_STAR);
+
         match field {
             "Name" => track.entry.title = clean(value),
             "Artist" => track.entry.artist = clean(value),
@@ -213,8 +244,8 @@ impl Builder {
             "Album Loved" | "Album Favorited" => track.album_opinion.is_loved |= number != 0,
             "Rating" => track.opinion.stars = stars,
             "Album Rating" => track.album_opinion.stars = stars,
-            "Rating Computed" => self.is_computed[0] = number != 0,
-            "Album Rating Computed" => self.is_computed[1] = number != 0,
+            "Rating Computed" => self.is_rating_computed = number != 0,
+            "Album Rating Computed" => self.is_album_rating_computed = number != 0,
             _ => {}
         }
     }
@@ -223,11 +254,13 @@ impl Builder {
         let Self { has_tracks: true, tracks, by_id, lists, .. } = self else {
             return Err(ListError::NotItunes);
         };
+
         let is_one = lists.len() == 1;
         let playlists = lists.into_iter().filter(|list| is_one || !list.is_built_in).map(|list| {
             let tracks = list.ids.iter().filter_map(|id| by_id.get(id).copied()).collect();
             Playlist { name: list.name, tracks }
         });
-        Ok(Library { tracks, playlists: playlists.filter(|it| !it.tracks.is_empty()).collect() })
+        let playlists = playlists.filter(|playlist| !playlist.tracks.is_empty()).collect();
+        Ok(Library { tracks, playlists })
     }
 }

@@ -5,7 +5,8 @@ use quick_xml::events::Event;
 
 use crate::error::ListError;
 
-/// Levels of elements. The formats have up to seven, and players' extensions a few more.
+/// The limit on nested elements. The formats have up to seven levels, and players' extensions a few
+/// more.
 pub(super) const DEPTH_MAX: usize = 64;
 
 /// Appends the text of an event, if it has any. An unknown entity stays as it is written.

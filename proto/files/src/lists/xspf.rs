@@ -10,8 +10,13 @@ use super::{Entry, List, ListError, check_count};
 pub(super) fn parse(xml: &str) -> Result<List, ListError> {
     let mut reader = Reader::from_str(xml);
     reader.config_mut().allow_dangling_amp = true;
-    let (mut list, mut entry) = (List::default(), Entry::default());
-    let (mut path, mut text) = (Vec::<String>::new(), String::new());
+
+    let mut list = List::default();
+    let mut entry = Entry::default();
+    // The names of the open elements.
+    let mut path = Vec::<String>::new();
+    let mut text = String::new();
+
     loop {
         let event = reader.read_event();
         let invalid = |why| syntax_error(xml, reader.buffer_position(), why);
@@ -24,7 +29,8 @@ pub(super) fn parse(xml: &str) -> Result<List, ListError> {
                 text.clear();
             }
             Event::End(_) => {
-                close(&path, std::mem::take(&mut text).trim(), &mut entry, &mut list);
+                close(&path, text.trim(), &mut entry, &mut list);
+                text.clear();
                 check_count(list.entries.len())?;
                 path.pop();
                 if path.is_empty() {
@@ -37,7 +43,7 @@ pub(super) fn parse(xml: &str) -> Result<List, ListError> {
     }
 }
 
-/// Takes the text of the element that has just ended.
+/// Stores the text of the element that has just ended.
 fn close(path: &[String], text: &str, entry: &mut Entry, list: &mut List) {
     match path.iter().skip(1).map(String::as_str).collect::<Vec<_>>()[..] {
         ["title"] => list.title = clean(text),

@@ -86,7 +86,7 @@ proptest! {
 }
 
 #[test]
-fn voice_marks_are_not_sung() {
+fn voice_marks_are_removed() {
     let lyrics = Lyrics::parse("[0:01]v2: <0:01>up <0:02>here\n[0:03]F: down\n[0:04]Ann: hello");
     let lines = lyrics.expect("lyrics").lines;
     assert_eq!(Vec::from_iter(lines.iter().map(|it| &*it.text)), ["up here", "down", "Ann: hello"]);

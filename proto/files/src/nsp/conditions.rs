@@ -1,4 +1,6 @@
-//! Navidrome's fields and operators, and Jam's that mean the same.
+//! Maps Navidrome's fields and operators to Jam's.
+
+use std::ops::RangeInclusive;
 
 use chrono::{Datelike, NaiveDate};
 use jam_media::clean;
@@ -14,34 +16,45 @@ enum Kind {
     Flag,
 }
 
-/// Navidrome's name in lower case, and Jam's.
-const FIELDS: [(&str, &str, Kind); 15] = [
-    ("title", "title", Kind::Text),
-    ("artist", "artist", Kind::Text),
-    ("album", "album", Kind::Text),
-    ("albumartist", "album-artist", Kind::Text),
-    ("genre", "genre", Kind::Text),
-    ("year", "year", Kind::Number),
-    ("rating", "rating", Kind::Number),
-    ("playcount", "plays", Kind::Number),
-    ("bpm", "tempo", Kind::Number),
-    ("duration", "length", Kind::Number),
-    ("tracknumber", "track", Kind::Number),
-    ("discnumber", "disc", Kind::Number),
-    ("loved", "liked", Kind::Flag),
-    ("lastplayed", "played", Kind::Date),
-    ("dateadded", "added", Kind::Date),
+struct Field {
+    /// Navidrome's name, in lower case.
+    navidrome: &'static str,
+    jam: &'static str,
+    kind: Kind,
+}
+
+const FIELDS: &[Field] = &[
+    Field { navidrome: "title", jam: "title", kind: Kind::Text },
+    Field { navidrome: "artist", jam: "artist", kind: Kind::Text },
+    Field { navidrome: "album", jam: "album", kind: Kind::Text },
+    Field { navidrome: "albumartist", jam: "album-artist", kind: Kind::Text },
+    Field { navidrome: "genre", jam: "genre", kind: Kind::Text },
+    Field { navidrome: "year", jam: "year", kind: Kind::Number },
+    Field { navidrome: "rating", jam: "rating", kind: Kind::Number },
+    Field { navidrome: "playcount", jam: "plays", kind: Kind::Number },
+    Field { navidrome: "bpm", jam: "tempo", kind: Kind::Number },
+    Field { navidrome: "duration", jam: "length", kind: Kind::Number },
+    Field { navidrome: "tracknumber", jam: "track", kind: Kind::Number },
+    Field { navidrome: "discnumber", jam: "disc", kind: Kind::Number },
+    Field { navidrome: "loved", jam: "liked", kind: Kind::Flag },
+    Field { navidrome: "lastplayed", jam: "played", kind: Kind::Date },
+    Field { navidrome: "dateadded", jam: "added", kind: Kind::Date },
 ];
 
-/// `operator` is in lower case. `None`: Jam has no such rule, or the value does not fit it.
+/// Jam's dates have years of four digits.
+const YEARS: RangeInclusive<i32> = 1000..=9999;
+
+/// Translates one condition, whose `operator` is in lower case. Returns `None` if Jam has no such
+/// rule, or the value does not fit it.
 pub(super) fn translate(operator: &str, field: &str, value: &Value) -> Option<Rule> {
-    let (field, kind) = find(field)?;
+    let Field { jam: field, kind, .. } = *find(field)?;
     let rule =
         |operator: &'static str, value: String| Rule { field, operator, value, rules: Vec::new() };
-    let number = |value: &Value| integer(value).map(|it| it.to_string());
-    // In SQL's `LIKE`, this is a wildcard.
-    let part = || text(value).filter(|it| !it.contains('%'));
-    let days = || integer(value).filter(|it| *it >= 0).map(|it| it.to_string());
+    let number = |value: &Value| integer(value).map(|number| number.to_string());
+    // In SQL's `LIKE`, `%` is a wildcard.
+    let part = || text(value).filter(|part| !part.contains('%'));
+    let days = || integer(value).filter(|days| *days >= 0).map(|days| days.to_string());
+
     Some(match (kind, operator) {
         (Kind::Text, "is") => rule("is", text(value)?),
         (Kind::Text, "isnot") => rule("is-not", text(value)?),
@@ -62,10 +75,12 @@ pub(super) fn translate(operator: &str, field: &str, value: &Value) -> Option<Ru
         (Kind::Date, "lt" | "before") => rule("before", date(value)?.to_string()),
         (Kind::Date, "intherange") => {
             let [first, last] = range(value)?;
-            // A range includes its last day. Jam's dates have years of four digits.
-            let end = date(last)?;
-            let end = end.succ_opt().filter(|next| next.year() <= 9999).unwrap_or(end).to_string();
-            Rule::group("all", vec![rule("since", date(first)?.to_string()), rule("before", end)])
+            // A range includes its last day, so it ends before the next one, if Jam can write that
+            // date.
+            let last = date(last)?;
+            let end = last.succ_opt().filter(|next| YEARS.contains(&next.year())).unwrap_or(last);
+            let since = rule("since", date(first)?.to_string());
+            Rule::group("all", vec![since, rule("before", end.to_string())])
         }
         (Kind::Date, "inthelast") => rule("within", days()?),
         (Kind::Date, "notinthelast") => rule("not-within", days()?),
@@ -77,9 +92,9 @@ pub(super) fn translate(operator: &str, field: &str, value: &Value) -> Option<Ru
     })
 }
 
-/// The rules that Jam has for a field, for an error.
+/// Describes the rules that Jam has for a field, for an error message.
 pub(super) fn accepted(field: &str) -> Option<&'static str> {
-    Some(match find(field)?.1 {
+    Some(match find(field)?.kind {
         Kind::Text => {
             "is, isNot, contains, notContains, startsWith or endsWith, with a text that has no wildcard"
         }
@@ -99,11 +114,11 @@ pub(super) fn sort_field(name: &str) -> Option<&'static str> {
         "date" => Some("year"),
         // Jam's order by likes is by their time, so later fields would break no tie.
         "loved" => None,
-        other => find(other).map(|(field, _)| field),
+        other => find(other).map(|field| field.jam),
     }
 }
 
-/// Never empty. A title such as 1984 may be written as a number.
+/// Reads a text that is not empty. A title such as 1984 may be written as a number.
 pub(super) fn text(value: &Value) -> Option<String> {
     let text = match value {
         Value::String(text) => clean(text),
@@ -113,30 +128,29 @@ pub(super) fn text(value: &Value) -> Option<String> {
     (!text.is_empty()).then_some(text)
 }
 
-/// Also `30.0` and `"30"`.
+/// Reads a whole number, also from `30.0` and `"30"`.
 pub(super) fn integer(value: &Value) -> Option<i32> {
     let number: f64 = value.as_f64().or_else(|| value.as_str()?.trim().parse().ok())?;
     let whole = number as i32;
     (f64::from(whole) == number).then_some(whole)
 }
 
-fn find(name: &str) -> Option<(&'static str, Kind)> {
-    let found = FIELDS.iter().find(|(known, ..)| known.eq_ignore_ascii_case(name.trim()));
-    found.map(|&(_, field, kind)| (field, kind))
+fn find(name: &str) -> Option<&'static Field> {
+    FIELDS.iter().find(|field| field.navidrome.eq_ignore_ascii_case(name.trim()))
 }
 
 fn range(value: &Value) -> Option<&[Value; 2]> {
     value.as_array()?.as_slice().try_into().ok()
 }
 
-/// Only with the year first, since 01/02/2024 has two meanings.
+/// Reads a date. The year must come first, since 01/02/2024 has two meanings.
 fn date(value: &Value) -> Option<NaiveDate> {
     let dashed = value.as_str()?.trim().replace(['/', '.'], "-");
     let date = NaiveDate::parse_from_str(&dashed, "%Y-%m-%d").ok()?;
-    (1000..=9999).contains(&date.year()).then_some(date)
+    YEARS.contains(&date.year()).then_some(date)
 }
 
-/// The forms of Go's `ParseBool`.
+/// Reads a boolean in the forms that Go's `ParseBool` accepts.
 fn flag(value: &Value) -> Option<bool> {
     value.as_bool().or_else(|| match text(value)?.to_lowercase().as_str() {
         "1" | "t" | "true" => Some(true),

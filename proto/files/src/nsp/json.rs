@@ -2,12 +2,13 @@
 
 use std::str::Chars;
 
-/// Without comments, trailing commas and unusual spaces. Lines keep their numbers, so that errors
+/// Removes comments, trailing commas and unusual spaces. Lines keep their numbers, so that errors
 /// name the right one.
 pub(super) fn strict(text: &str) -> String {
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
     let mut strict = String::with_capacity(text.len());
     let mut rest = text.chars();
+
     while let Some(letter) = rest.next() {
         match letter {
             '"' => copy_string(&mut rest, &mut strict),
@@ -16,7 +17,7 @@ pub(super) fn strict(text: &str) -> String {
                 rest = after[after.find('\n').unwrap_or(after.len())..].chars();
             }
             '/' if rest.as_str().starts_with('*') => {
-                // Without its end, the slash stays and is reported.
+                // If the comment is not closed, the slash stays, and the parser reports it.
                 let Some((comment, after)) = rest.as_str()[1..].split_once("*/") else {
                     strict.push(letter);
                     break;
@@ -39,7 +40,7 @@ pub(super) fn strict(text: &str) -> String {
     strict
 }
 
-/// `rest` begins after the opening quote.
+/// Copies a string with its quotation marks. `rest` begins after the opening one.
 fn copy_string(rest: &mut Chars<'_>, strict: &mut String) {
     strict.push('"');
     let mut is_escaped = false;

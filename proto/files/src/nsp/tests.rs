@@ -84,6 +84,7 @@ fn every_rule_that_jam_lacks_is_named() {
         r#"{{"all": [{{"is": {{"year": 1}}}}, {{"any": [{rules}]}}], {}}}"#,
         rest.join(",")
     );
+
     let error = parse(&text).expect_err("it is refused");
     assert!(matches!(&error, NspError::Unsupported(all) if all.len() == 10), "{error}");
     for rule in lacking.into_iter().chain(rest) {
@@ -98,6 +99,7 @@ fn a_file_is_read_as_people_save_it() {
         written(&expected.rules),
         "genre is Jazz // /* no comment */, year over 1990, liked is yes, added before 2024-01-02"
     );
+
     for (plain, saved) in [
         ("\n", "\r\n"),
         ("\n", " // why\r"),
@@ -115,11 +117,13 @@ fn a_file_is_read_as_people_save_it() {
     ] {
         assert_eq!(parse(&PLAIN.replace(plain, saved)).as_ref(), Ok(&expected), "{saved:?}");
     }
+
     let with_mark = format!("\u{feff}{PLAIN}");
     let utf16: Vec<u8> = with_mark.encode_utf16().flat_map(u16::to_le_bytes).collect();
     for bytes in [with_mark.as_bytes(), &utf16[..]] {
         assert_eq!(parse(&decode_text(bytes)).as_ref(), Ok(&expected));
     }
+
     let misspelt = parse(&PLAIN.replace("limit", "limt")).expect("a playlist");
     assert_eq!(misspelt.unknown_keys, ["`limt`"]);
 }
@@ -128,11 +132,13 @@ fn a_file_is_read_as_people_save_it() {
 fn a_broken_file_is_refused_with_its_cause() {
     let both = r#"{"all": [{"is": {"year": 1}}], "any": []}"#;
     assert_eq!(parse(both), Err(NspError::TwoGroups));
+
     let error = parse(r#"{"all": [{"gt": {"duration": 39.5}}]}"#).expect_err("it has a fraction");
     assert!(error.to_string().contains("whole numbers"), "{error}");
     for text in ["[]", "{}", r#"{"all": []}"#] {
         assert_eq!(parse(text), Err(NspError::NoRules), "{text}");
     }
+
     let error = parse("/* one\rtwo */\r\n{\n\"all\" []}").expect_err("it lacks a colon");
     assert!(error.to_string().contains("line 4"), "{error}");
     for text in [String::new(), "/* open".to_owned(), "[".repeat(10_000)] {

@@ -33,6 +33,7 @@ fn spreadsheets_and_people_give_the_same_shares() {
     ] {
         assert_eq!(read(text.as_bytes()), expected, "{text}");
     }
+
     let latin: Vec<u8> = plain.chars().map(|it| it as u8).collect();
     assert_eq!(read(&latin), expected);
     let wide: Vec<u8> =
@@ -94,6 +95,7 @@ proptest! {
         let mut hundredths = holders;
         let rest = 10_000 - hundredths.iter().map(|it| it.1).sum::<u64>();
         hundredths.push(("Rest".to_owned(), rest));
+
         let mut writer = WriterBuilder::new()
             .delimiter(delimiter)
             .terminator(Terminator::Any(line_end))
@@ -105,6 +107,7 @@ proptest! {
             let share = format!("{}{point}{:02}", share / 100, share % 100);
             writer.write_record([share.as_str(), CODE, holder.as_str()])?;
         }
+
         let shares = parse(&decode_text(&writer.into_inner().expect("memory")))?;
         let read = shares[CODE].iter().map(|it| (it.holder.clone(), it.parts * 100 / PERCENT));
         prop_assert_eq!(Vec::from_iter(read), hundredths);

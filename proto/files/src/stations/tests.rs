@@ -38,6 +38,7 @@ fn encodings_and_line_ends_do_not_matter() {
     for bytes in [utf16, latin, with_mark, text.replace('\n', "").into_bytes()] {
         assert_eq!(read(bytes), ["Café=http://a/"]);
     }
+
     for line_end in ["\r", "\r\n", " \n", "\n  \n\n"] {
         let text = ["#EXTM3U", "#EXTINF:-1,Café", "http://a/", ""].join(line_end);
         assert_eq!(read(text), ["Café=http://a/"]);
@@ -45,7 +46,7 @@ fn encodings_and_line_ends_do_not_matter() {
 }
 
 #[test]
-fn other_files_are_named() {
+fn other_files_are_refused_with_the_reason() {
     let large = "#".repeat(FILE_BYTES_MAX + 1);
     for (text, error) in [
         ("#EXTM3U\n#EXT-X-VERSION:3\nhttp://a/1.ts\n", StationListError::Hls),
@@ -60,7 +61,7 @@ fn other_files_are_named() {
 }
 
 #[test]
-fn a_list_is_told_from_sound() {
+fn a_list_is_distinguished_from_audio() {
     assert!(is_list("audio/x-scpls", b"") && is_list("text/plain", b"\xef\xbb\xbf#EXTM3U\n"));
     assert!(!is_list("audio/mpeg", b"\xff\xfb\x90\x00") && !is_list("", b"OggS"));
 }

@@ -23,7 +23,7 @@ fn list(name: &str, flags: &str, ids: &[usize]) -> String {
 }
 
 #[test]
-fn only_what_the_person_chose_is_read() {
+fn built_in_playlists_and_computed_ratings_are_left_out() {
     let tracks = "<key>7</key><dict><key>Name</key><string>Salt &#38; Tar</string><key>Favorited</key><true/>\
         <key>Rating Computed</key><true/><key>Rating</key><integer>60</integer><key>Album Rating</key><integer>50</integer>\
         <key>Play Date UTC</key><date>1970-01-02T00:00:01Z</date></dict>\
@@ -34,6 +34,7 @@ fn only_what_the_person_chose_is_read() {
         list("Trips", "<key>Folder</key><true/>", &[7]),
         list("Coast", "", &[9, 8, 7, 9]),
     ];
+
     let Library { tracks, playlists } = parse(&export(tracks, &lists.concat())).expect("valid");
     assert_eq!(playlists, [Playlist { name: "Coast".into(), tracks: vec![1, 0, 1] }]);
     assert_eq!((&*tracks[0].entry.title, tracks[0].played_unix), ("Salt & Tar", 86_401));
