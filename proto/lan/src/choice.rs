@@ -14,6 +14,8 @@ const CONTAINER_ADAPTERS: &str = "(default switch),(wsl,(nat),docker,virtualbox,
 /// Name prefixes of VPNs and mobile modems. Some of them look like Ethernet.
 const TUNNELS: &str = "ipv6leak tap tun utun wg ww zt";
 const TUNNEL_ADAPTERS: &str = "nordlynx,tailscale,vpn,zerotier";
+/// A subnet with at most this many host bits connects only two machines.
+const LINK_HOST_BITS_MAX: u8 = 2;
 
 /// The machine's network at one moment.
 pub(crate) struct Network {
@@ -22,7 +24,7 @@ pub(crate) struct Network {
     states: Vec<(Ipv6Addr, State)>,
 }
 
-/// The least is the best. Each field only breaks the ties of those before it.
+/// The lowest rank is the best. Each field only breaks the ties of those before it.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     kind: Kind,
@@ -31,7 +33,7 @@ struct Rank {
     /// `u32::MAX` without a default route.
     metric: u32,
     /// Its name suggests a bridge for virtual machines, or its subnet a cable to one other machine.
-    is_doubtful: bool,
+    is_unlikely_lan: bool,
 }
 
 /// Where an interface leads, best first.
@@ -59,7 +61,7 @@ enum Class {
 }
 
 impl Network {
-    /// Has only the addresses that are up, and that a port `serves`.
+    /// Reads the addresses that are up, and that a port `serves`.
     pub fn read(serves: impl Fn(IpAddr) -> bool) -> Self {
         let mut addresses = interfaces::addresses();
         let routes = kernel::default_routes(&addresses);
@@ -83,10 +85,10 @@ impl Network {
         self.addresses.iter().filter(is_used).cloned().collect()
     }
 
-    /// The first wins a tie.
+    /// The best of these addresses. The first wins a tie.
     fn best_of<'a>(&self, addresses: impl Iterator<Item = &'a Address>) -> Option<IpAddr> {
         let ranked = addresses.filter_map(|address| Some((self.rank(address)?, address.ip())));
-        ranked.min_by(|one, other| one.0.cmp(&other.0)).map(|(_, ip)| ip)
+        ranked.min_by(|(one, _), (other, _)| one.cmp(other)).map(|(_, ip)| ip)
     }
 
     fn on_interface_of<'a>(&'a self, address: &'a Address) -> impl Iterator<Item = &'a Address> {
@@ -98,6 +100,7 @@ impl Network {
         let routes: Vec<&Route> =
             self.routes.iter().filter(|route| route.interface == address.interface).collect();
         let gateways: Vec<IpAddr> = routes.iter().filter_map(|route| route.gateway).collect();
+
         let kind = if is_tunnel(address) {
             Kind::Tunnel
         } else if routes.is_empty() && is_for_containers(address) {
@@ -109,6 +112,7 @@ impl Network {
         } else {
             Kind::LanWithGateway
         };
+
         let is_beside_gateway = gateways.iter().any(|gateway| address.subnet.contains(gateway));
         let host_bits = address.subnet.max_prefix_len() - address.subnet.prefix_len();
         Some(Rank {
@@ -116,11 +120,11 @@ impl Network {
             class,
             is_apart_from_gateway: !is_beside_gateway,
             metric: routes.iter().map(|route| route.metric).min().unwrap_or(u32::MAX),
-            is_doubtful: address.interface.starts_with("br") || host_bits <= 2,
+            is_unlikely_lan: address.interface.starts_with("br") || host_bits <= LINK_HOST_BITS_MAX,
         })
     }
 
-    /// `None`: no other machine can use it.
+    /// Classifies an address. Returns `None` if no other machine can use it.
     fn class(&self, address: &Address) -> Option<Class> {
         match address.ip() {
             IpAddr::V4(ip) => Some(match ip.octets() {
@@ -168,6 +172,8 @@ fn is_for_containers(address: &Address) -> bool {
         || (cfg!(windows) && address.ip() == IpAddr::from([192, 168, 56, 1]))
 }
 
+/// Whether the interface's name starts with one of the space-separated `prefixes`, or contains one
+/// of the comma-separated `parts`.
 fn is_named(address: &Address, prefixes: &str, parts: &str) -> bool {
     let name = address.interface.to_ascii_lowercase();
     prefixes.split(' ').any(|prefix| name.starts_with(prefix))

@@ -34,6 +34,7 @@ impl Address {
             IfAddr::V4(address) => address.prefixlen,
             IfAddr::V6(address) => ipv6_prefix_bits(address.prefixlen, interface.is_p2p()),
         };
+
         // Linux lists an alias such as `eth0:1` without the MAC address of its interface.
         let aliased = interface.name.split_once(':').map(|(name, _)| name);
         Some(Self {
@@ -47,10 +48,10 @@ impl Address {
     }
 }
 
-/// All of them, except loopback and IPv6 link-local addresses.
+/// All addresses of this machine, except loopback and IPv6 link-local ones.
 pub fn addresses() -> Vec<Address> {
     let interfaces = if_addrs::get_if_addrs().inspect_err(warn_once).unwrap_or_default();
-    interfaces.iter().filter(|it| !it.is_loopback()).filter_map(Address::of).collect()
+    interfaces.iter().filter(|interface| !interface.is_loopback()).filter_map(Address::of).collect()
 }
 
 /// DHCPv6 assigns an address without its prefix, as a /128. A length of 0 is unknown, and must not

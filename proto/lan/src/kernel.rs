@@ -1,4 +1,4 @@
-//! What the list of interfaces does not say: the default routes, and the state of IPv6 addresses.
+//! Reads the default routes and the state of IPv6 addresses, which the list of interfaces lacks.
 //!
 //! Linux has both in `/proc/net`. Other systems are only asked which address they would send from.
 
@@ -48,6 +48,7 @@ pub(crate) fn default_routes(addresses: &[Address]) -> Vec<Route> {
     let Ok(ipv4) = read_to_string("/proc/net/route") else {
         return ELSEWHERE.into_iter().filter_map(|target| route_to(target, addresses)).collect();
     };
+
     // A kernel without IPv6 has no such file.
     let ipv6 = read_to_string("/proc/net/ipv6_route").unwrap_or_default();
     ipv4.lines().filter_map(ipv4_route).chain(ipv6.lines().filter_map(ipv6_route)).collect()
@@ -61,24 +62,31 @@ pub(crate) fn ipv6_states() -> Vec<(Ipv6Addr, State)> {
 
 /// Connecting a UDP socket looks the route up, and sends nothing.
 fn route_to(target: IpAddr, addresses: &[Address]) -> Option<Route> {
-    let target = SocketAddr::new(target, 9);
+    const DISCARD_PORT: u16 = 9;
+
+    let target = SocketAddr::new(target, DISCARD_PORT);
     let socket = Socket::new(Domain::for_address(target), Type::DGRAM, None).ok()?;
     socket.connect(&target.into()).ok()?;
+
     let source = socket.local_addr().ok()?.as_socket()?.ip();
-    let address = addresses.iter().find(|it| it.ip() == source)?;
+    let address = addresses.iter().find(|address| address.ip() == source)?;
     Some(Route { interface: address.interface.clone(), gateway: None, metric: 0 })
 }
 
+/// Parses a row of `/proc/net/route`, if it is a default route: one whose mask is zero.
 fn ipv4_route(row: &str) -> Option<Route> {
     let columns: Vec<&str> = row.split_whitespace().collect();
     let [interface, _, gateway, flags, _, _, metric, "00000000", ..] = columns[..] else {
         return None;
     };
+
     // The kernel prints the bytes of the address as a number in its own byte order.
     let gateway = Ipv4Addr::from(hex(gateway)?.to_ne_bytes());
     route(interface, gateway.into(), hex(flags)?, metric.parse().ok()?)
 }
 
+/// Parses a row of `/proc/net/ipv6_route`, if it is a default route: one whose prefix length is
+/// zero.
 fn ipv6_route(row: &str) -> Option<Route> {
     let columns: Vec<&str> = row.split_whitespace().collect();
     let [_, "00", _, _, gateway, metric, _, _, flags, interface] = columns[..] else {
@@ -88,15 +96,21 @@ fn ipv6_route(row: &str) -> Option<Route> {
 }
 
 fn route(interface: &str, gateway: IpAddr, flags: u32, metric: u32) -> Option<Route> {
-    let gateway = Some(gateway).filter(|it| !it.is_unspecified());
-    (flags & REJECT == 0).then(|| Route { interface: interface.to_owned(), gateway, metric })
+    if flags & REJECT != 0 {
+        return None;
+    }
+
+    let gateway = if gateway.is_unspecified() { None } else { Some(gateway) };
+    Some(Route { interface: interface.to_owned(), gateway, metric })
 }
 
+/// Parses a row of `/proc/net/if_inet6`.
 fn ipv6_state(row: &str) -> Option<(Ipv6Addr, State)> {
     let columns: Vec<&str> = row.split_whitespace().collect();
     let [address, _, _, _, flags, _] = columns[..] else { return None };
     let flags = hex(flags)?;
     let has = |flag: u32| flags & flag != 0;
+
     let state = if has(DUPLICATE) || (has(TENTATIVE) && !has(OPTIMISTIC)) {
         State::Unusable
     } else if has(DEPRECATED) {

@@ -30,6 +30,7 @@ pub fn listen_ipv6(port: u16) -> Option<TcpListener> {
         socket.listen(BACKLOG)?;
         TcpListener::from_std(socket.into())
     };
+
     let report = |error: &io::Error| match error.kind() {
         io::ErrorKind::AddrInUse => {
             tracing::warn!("another program has IPv6 port {port}; stop it and restart to use IPv6");
@@ -62,6 +63,7 @@ impl BothFamilies {
             if is_neighbor(from.ip(), addresses().iter().map(|address| address.subnet)) {
                 return Ok((stream, from));
             }
+
             WARNED.call_once(|| {
                 tracing::warn!(
                     "refused {from}, which is on none of this machine's IPv6 networks; --listen '[::]:PORT' accepts \
@@ -95,8 +97,8 @@ mod tests {
 
     #[test]
     fn a_private_address_of_another_network_is_no_neighbor() {
-        let subnets: [IpNet; 3] =
-            ["fd00::5/64", "2001:db8::5/64", "10.0.0.5/8"].map(|it| it.parse().expect("a subnet"));
+        let subnets: [IpNet; 3] = ["fd00::5/64", "2001:db8::5/64", "10.0.0.5/8"]
+            .map(|text| text.parse().expect("a subnet"));
         let is_near = |ip: &str| is_neighbor(ip.parse().expect("an address"), subnets.into_iter());
         assert_eq!(["::1", "fe80::9", "fd00::9", "2001:db8::9"].map(is_near), [true; 4]);
         assert_eq!(["fd00:1::9", "2001:db8:0:1::9", "::ffff:127.0.0.1"].map(is_near), [false; 3]);

@@ -1,4 +1,4 @@
-//! Announces a port by mDNS. Each network is told only the address that it can reach.
+//! Announces a port by mDNS. Each network gets only the address that it can reach.
 
 use std::net::IpAddr;
 
@@ -6,7 +6,7 @@ use mdns_sd::{IfKind, IfPredicate, ServiceDaemon, ServiceInfo};
 
 use crate::scope::Scope;
 
-/// What to announce (RFC 6763).
+/// A service to announce (RFC 6763).
 #[derive(Clone, Copy, Debug)]
 pub struct Service<'a> {
     /// Such as `_http._tcp`.
@@ -25,7 +25,7 @@ pub struct Service<'a> {
 pub struct Announcement(ServiceDaemon);
 
 impl Announcement {
-    /// `None`: the port is on loopback, so nothing is sent.
+    /// Starts to announce. Returns `None` if the port is on loopback, where nothing is sent.
     ///
     /// # Errors
     /// If a name is invalid, or the system has no socket or thread left.
@@ -33,10 +33,12 @@ impl Announcement {
         if scope.fixed.is_some_and(|ip| ip.is_loopback()) {
             return Ok(None);
         }
+
         let kind = format!("{}.local.", service.kind);
         let host = format!("{}.local.", service.host);
         let info =
             ServiceInfo::new(&kind, service.instance, &host, (), service.port, service.text)?;
+
         let announcement = Self(ServiceDaemon::new()?);
         // The daemon asks again for each address every few seconds.
         let unused = IfPredicate::new(move |interface| !is_announced(scope, interface.ip()));

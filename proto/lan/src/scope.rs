@@ -16,14 +16,14 @@ pub struct Scope {
 }
 
 impl Scope {
-    /// That of a port that is bound to `ip`. `local_ipv6` counts only for `0.0.0.0`.
+    /// The scope of a port that is bound to `ip`. `local_ipv6` applies only to `0.0.0.0`.
     pub fn new(ip: IpAddr, local_ipv6: bool) -> Self {
         let fixed = Some(ip).filter(|ip| !ip.is_unspecified());
         let has_ipv4 = ip.is_ipv4() || (fixed.is_none() && ipv6_sockets_take_ipv4());
         Self { fixed, has_ipv4, has_ipv6: ip.is_ipv6() || local_ipv6 }
     }
 
-    /// Its part that a machine without IPv4 can reach.
+    /// The part of this scope that a machine without IPv4 can reach.
     #[must_use]
     pub fn without_ipv4(self) -> Self {
         Self { has_ipv4: false, ..self }
@@ -52,7 +52,8 @@ impl Scope {
     }
 }
 
-/// They don't on Windows, or with `net.ipv6.bindv6only=1`.
+/// Whether an IPv6 socket also accepts IPv4. It does not on Windows, or with
+/// `net.ipv6.bindv6only=1`.
 fn ipv6_sockets_take_ipv4() -> bool {
     let socket = Socket::new(Domain::IPV6, Type::STREAM, None);
     socket.and_then(|socket| socket.only_v6()).is_ok_and(|is_only_v6| !is_only_v6)
