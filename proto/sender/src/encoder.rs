@@ -17,7 +17,7 @@ const BITS_PER_SECOND: u32 = 160_000;
 pub struct Encoder(opusic_c::Encoder);
 
 impl Encoder {
-    /// At the start of a stream.
+    /// Creates the encoder for a new stream.
     ///
     /// # Errors
     /// If libopus fails.
@@ -29,7 +29,7 @@ impl Encoder {
         Ok(Self(encoder))
     }
 
-    /// Takes several milliseconds.
+    /// Encodes one chunk, which takes several milliseconds.
     ///
     /// # Errors
     /// If libopus fails.
@@ -41,6 +41,7 @@ impl Encoder {
             let length = self.0.encode_float_to_slice(samples, &mut packet)?;
             packets.push(packet[..length].to_vec());
         }
+
         let title = sound.title.clone();
         Ok(LiveChunk { epoch: sound.epoch, number: sound.number, packets, title })
     }

@@ -7,7 +7,7 @@ use jam_media::stream::StreamError;
 /// Why a source is not read any further.
 #[derive(Debug, thiserror::Error)]
 pub enum SourceError {
-    /// Raw samples, of which nobody has stated the format.
+    /// Raw samples without a stated format.
     #[error(
         "the sound has no WAV header; state its format, such as `--format 44100:16:2`, or convert it with `ffmpeg -i SOURCE -f wav -`"
     )]

@@ -17,6 +17,8 @@ const PIECE_FRAMES: usize = 1024;
 /// A source that can't wait may queue this much. A sender that is further behind has missed its
 /// chunks anyway.
 const BACKLOG_FRAMES_MAX: usize = 10 * FRAMES;
+/// The silence that pushes the last frames through the resampler and the encoder.
+const FLUSH_MS: usize = 20;
 
 pub(crate) struct Queue {
     state: Mutex<State>,
@@ -28,13 +30,13 @@ pub(crate) struct State {
     /// Interleaved stereo at the rate of chunks.
     pub samples: VecDeque<f32>,
     pub pacing: Pacing,
-    /// Of the newest sound.
+    /// The title of the newest sound.
     pub title: String,
     /// The value of `written_frames` at which `title` begins.
     title_from: u64,
-    /// Of the last chunk.
+    /// The title of the last chunk.
     chunk_title: String,
-    /// The only feed that may write.
+    /// The id of the only feed that may write.
     pub feed: u64,
     pub written_frames: u64,
     pub has_ended: bool,
@@ -103,20 +105,22 @@ impl Feed {
                 let frames = state.frames();
                 state.feed == self.id && state.pacing.must_wait(frames)
             };
+            // Only the wait matters here. `offer` takes the lock again, even if it is poisoned.
             drop(self.queue.changed.wait_while(self.queue.lock(), must_wait));
             self.offer(rate, piece)?;
         }
         Ok(())
     }
 
-    /// As [`Self::write`], for a source that can't wait. The oldest sound gives way.
+    /// As [`Self::write`], for a source that can't wait. The oldest sound is dropped to make room.
     ///
     /// # Errors
-    /// The same.
+    /// As [`Self::write`].
     pub fn offer(&mut self, rate: u32, stereo: &[f32]) -> Result<(), SourceError> {
         if !RATES.contains(&rate) {
             return Err(SourceError::Rate(rate));
         }
+
         let speed = self.state()?.pacing.speed();
         self.resampler.take_if(|resampler| resampler.in_rate() != rate);
         let resampler = self.resampler.get_or_insert_with(|| Resampler::new(rate, SAMPLE_RATE));
@@ -136,14 +140,15 @@ impl Feed {
     /// If the feed is closed.
     pub fn finish(mut self) -> Result<(), SourceError> {
         if let Some(rate) = self.resampler.as_ref().map(Resampler::in_rate) {
-            // 20 ms of silence push the last frames through the resampler and the encoder.
-            self.write(rate, &vec![0.0; 2 * (rate as usize / 50)])?;
+            let frames = rate as usize * FLUSH_MS / 1000;
+            self.write(rate, &vec![0.0; 2 * frames])?;
         }
         self.state()?.has_ended = true;
         Ok(())
     }
 
-    /// Sets the title of the following sound, as plain text within the limit.
+    /// Sets the title of the following sound, as plain text within the limit. A closed feed ignores
+    /// it.
     pub(crate) fn set_title(&self, title: &str) {
         let title = clean_text(&jam_media::clean(title));
         if let Ok(mut state) = self.state() {
@@ -164,7 +169,9 @@ impl Feed {
         self.state().is_err()
     }
 
+    /// Locks the queue, unless this feed is closed.
     fn state(&self) -> Result<MutexGuard<'_, State>, SourceError> {
-        Some(self.queue.lock()).filter(|state| state.feed == self.id).ok_or(SourceError::Closed)
+        let state = self.queue.lock();
+        if state.feed == self.id { Ok(state) } else { Err(SourceError::Closed) }
     }
 }

@@ -9,6 +9,8 @@ use std::io::{self, Read};
 use std::num::NonZeroUsize;
 
 const TITLE_START: &str = "StreamTitle='";
+/// The length byte counts blocks of this size.
+const BLOCK_BYTES: usize = 16;
 
 /// Reads a stream's sound, and reports each title on the way.
 pub struct Icy<R, F> {
@@ -28,8 +30,9 @@ impl<R: Read, F: FnMut(&str)> Icy<R, F> {
     fn read_text(&mut self) -> io::Result<()> {
         let mut length = [0];
         self.stream.read_exact(&mut length)?;
-        let mut text = vec![0; 16 * usize::from(length[0])];
+        let mut text = vec![0; BLOCK_BYTES * usize::from(length[0])];
         self.stream.read_exact(&mut text)?;
+
         let unpadded = text.split(|byte| *byte == 0).next().unwrap_or_default();
         if let Some(title) = title_in(&jam_media::decode_text(unpadded)) {
             (self.on_title)(title);
@@ -47,6 +50,7 @@ impl<R: Read, F: FnMut(&str)> Read for Icy<R, F> {
             }
             self.left = self.interval.get();
         }
+
         let wanted = buffer.len().min(self.left);
         let count = self.stream.read(&mut buffer[..wanted])?;
         self.left -= count;
@@ -54,7 +58,8 @@ impl<R: Read, F: FnMut(&str)> Read for Icy<R, F> {
     }
 }
 
-/// A title may contain `';`, so it ends only where another field or the end follows.
+/// Extracts the title. It may contain `';`, so it ends only where another field or the end of the
+/// text follows.
 fn title_in(text: &str) -> Option<&str> {
     let (_, rest) = text.split_once(TITLE_START)?;
     let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
@@ -62,6 +67,7 @@ fn title_in(text: &str) -> Option<&str> {
         let after = rest[at + 2..].trim_start();
         after.is_empty() || after.split_once('=').is_some_and(|(name, _)| is_name(name))
     };
+
     let end = rest.match_indices("';").map(|(at, _)| at).find(is_end);
     Some(end.map_or(rest.trim_end_matches('\''), |end| &rest[..end]))
 }

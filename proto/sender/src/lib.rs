@@ -1,7 +1,7 @@
 //! The sender of live sound, for `jam live` and for the node that fetches a station.
 //!
-//! **This crate is internal.** It is no interface for other programs, and any release may change
-//! it.
+//! **This crate is internal.** It is not an interface for other programs, and any release may
+//! change it.
 //!
 //! ```text
 //!  pipe ─▶ Pcm ──────┐

@@ -14,8 +14,8 @@ use jam_proto::time::{Flicks, SharedTime};
 const LEFT_OVER: Flicks = Flicks::from_millis(200);
 /// A source waits while the queue holds this many frames: a chunk, and twice [`LEFT_OVER`].
 pub(crate) const FULL_FRAMES: usize = FRAMES + 19_200;
-/// At first a pipe may queue this much. A writer with a clock and a backlog stays below it, and is
-/// then caught up with. One that reaches it writes as fast as it is read.
+/// At first a pipe may queue this much. A real-time writer with a backlog stays below it, and the
+/// sender then catches up. A writer that reaches it has no clock, and writes as fast as it is read.
 const UNCLOCKED_FRAMES: usize = 9 * FRAMES;
 /// How long a chunk waits for its sound, at the least and at the most.
 const GRACE_MIN: Flicks = Flicks::from_millis(300);
@@ -29,21 +29,21 @@ const STATION_LEAD_MIN: Flicks = Flicks::from_millis(2500);
 /// A station's first margin. Ogg arrives in pages of about a second.
 const STATION_MARGIN: Flicks = Flicks::from_millis(1500);
 /// After a stall of the whole machine, the source gets this long to catch up.
-const PATIENCE: Flicks = Flicks::from_millis(200);
+const CATCH_UP_TIME: Flicks = Flicks::from_millis(200);
 
 /// The speed changes every 10 s.
 const WINDOW_CHUNKS: u32 = 20;
-/// This is less than a cent of pitch, and more than crystals are off.
+/// The largest change of speed. It is less than a cent of pitch, and more than a crystal's drift.
 const STEERED_MAX: f64 = 500e-6;
 /// The error at which steering is at its limit. It gives a time constant of 200 s.
 const ERROR_SECS_MAX: f64 = 0.1;
-/// How much faster a station plays while it keeps the queue full. Its backlog is out of sight in
-/// the connection, and could grow without end if its clock is fast.
+/// How much faster a station plays while it keeps the queue full. Its backlog is hidden in the
+/// connection's buffers, and could grow without end if its clock is fast.
 const STEERED_WHEN_FULL: f64 = 200e-6;
 
 pub(crate) struct Pacing {
-    /// The steering while the source keeps the queue full. `None`: a pipe that may have a clock, so
-    /// it does not wait yet.
+    /// The steering while the source keeps the queue full. It is `None` for a pipe that may have
+    /// its own clock, which is not made to wait yet.
     steered_when_full: Option<f64>,
     lead_min: Flicks,
     lead_max: Flicks,
@@ -60,8 +60,8 @@ pub(crate) struct Pacing {
     speed: f64,
 }
 
-/// The order to make a chunk from the front of the queue. Silence stands in for what the queue
-/// lacks.
+/// An instruction to make a chunk from the front of the queue. Missing frames are filled with
+/// silence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Step {
     pub number: i64,
@@ -84,6 +84,7 @@ impl Pacing {
         let spare = Flicks((lead_max - USUAL_LEAD).0 / 2);
         let grace = (GRACE_MIN + spare).clamp(GRACE_MIN, GRACE_MAX);
         let lead_min = lead_max - grace;
+
         Self {
             steered_when_full: is_station.then_some(STEERED_WHEN_FULL),
             lead_min: if is_station { lead_min.min(STATION_LEAD_MIN) } else { lead_min },
@@ -117,6 +118,7 @@ impl Pacing {
         if self.epoch == Some(epoch) && now <= due(self.next) {
             return false;
         }
+
         self.epoch = Some(epoch);
         self.next = number_at(now + self.lead_min) + 1;
         self.is_flowing = false;
@@ -130,44 +132,53 @@ impl Pacing {
         if lead > self.lead_max || (frames == 0 && has_ended) {
             return None;
         }
+
         let slack = lead - self.lead_min;
         let margin = Flicks::from_frames(frames as u64, SAMPLE_RATE) - LENGTH + slack;
         let mut padding_frames = 0;
         if self.is_flowing && (frames >= FRAMES || has_ended) {
             match self.short_since {
-                // What arrived together with an awaited frame would have been late together with
-                // it.
+                // The chunk had to wait. The frames that came with the awaited ones were just as
+                // late, so they add no margin.
                 Some(_) => self.steer(slack, false),
                 None => self.steer(margin, frames >= FULL_FRAMES),
             }
         } else if self.is_flowing {
+            // The source is behind. Wait as long as possible, and then accept a gap.
             let short_since = *self.short_since.get_or_insert(now);
-            if slack > Flicks::ZERO || now.since(short_since) < PATIENCE {
+            if slack > Flicks::ZERO || now.since(short_since) < CATCH_UP_TIME {
                 return None;
             }
             self.is_flowing = false;
         } else if frames > 0 {
+            // Sound starts or resumes. Silence before it builds up the first margin.
             let missing = (self.first_margin - margin).as_frames(SAMPLE_RATE);
             padding_frames = usize::try_from(missing).unwrap_or(0);
             self.is_flowing = true;
             self.window = Window::default();
         } else if slack > Flicks::ZERO {
+            // There is no sound yet, and a silent chunk can still wait.
             return None;
         }
+
         let number = self.next;
         self.next += 1;
         self.short_since = None;
         Some(Step { number, padding_frames })
     }
 
+    /// Records the margin of a chunk, and adjusts the speed at the end of each window.
     fn steer(&mut self, margin: Flicks, is_full: bool) {
         let margin_min = self.window.margin_min.map_or(margin, |least| least.min(margin));
         self.window.margin_min = Some(margin_min);
         self.window.chunks += 1;
-        self.window.full_chunks += u32::from(is_full);
+        if is_full {
+            self.window.full_chunks += 1;
+        }
         if self.window.chunks < WINDOW_CHUNKS {
             return;
         }
+
         let target = self.lead_max - self.lead_min + LEFT_OVER;
         let error = (margin_min - target).as_secs_f64() / ERROR_SECS_MAX;
         let steered = match self.steered_when_full {

@@ -17,6 +17,8 @@ const HEADER_BYTES_MAX: usize = 1 << 20;
 /// Programs that write to a pipe don't know the length. They state 0, or about 2 or 4 GiB.
 const STATED_BYTES_MAX: u32 = 0x7fff_0000;
 const READ_BYTES: usize = 4096;
+/// A RIFF chunk starts with a name and a length, of four bytes each.
+const CHUNK_HEADER_BYTES: usize = 8;
 
 /// The layout of interleaved little-endian samples. As text it is `RATE:BITS:CHANNELS`, as in
 /// Snapcast.
@@ -44,6 +46,7 @@ impl FromStr for Format {
         let [rate, bits, channels] = parts[..] else {
             return Err("write RATE:BITS:CHANNELS, such as 44100:16:2");
         };
+
         let rate = rate.parse::<u32>().ok().filter(|rate| RATES.contains(rate));
         let rate = rate.ok_or("the rate must be between 8000 and 384000")?;
         let sample = match bits {
@@ -53,6 +56,7 @@ impl FromStr for Format {
             "f32" => Sample::F32,
             _ => return Err("the bits must be 16, 24, 32 or f32"),
         };
+
         let channels = channels.parse::<usize>().ok().filter(|count| matches!(count, 1 | 2));
         let channels = channels.ok_or("there must be 1 or 2 channels")?;
         Ok(Self { rate, sample, channels })
@@ -60,32 +64,50 @@ impl FromStr for Format {
 }
 
 impl Format {
-    /// From the body of a `fmt ` chunk.
+    /// Parses the body of a `fmt ` chunk.
     fn of_wav(body: &[u8]) -> Result<Self, SourceError> {
+        const INTEGER: u16 = 1;
+        const FLOAT: u16 = 3;
         const EXTENSIBLE: u16 = 0xfffe;
-        let half = |at: usize| match body.get(at..at + 2) {
+
+        // The offsets of the fields.
+        const ENCODING_AT: usize = 0;
+        const CHANNELS_AT: usize = 2;
+        const RATE_AT: usize = 4;
+        const FRAME_BYTES_AT: usize = 12;
+        const BITS_AT: usize = 14;
+        const EXTENSIBLE_ENCODING_AT: usize = 24;
+
+        let read_u16 = |at: usize| match body.get(at..at + 2) {
             Some(&[low, high]) => Ok(u16::from_le_bytes([low, high])),
             _ => Err(SourceError::Header("is damaged")),
         };
-        let encoding = if half(0)? == EXTENSIBLE { half(24)? } else { half(0)? };
-        let sample = match (encoding, half(14)?) {
-            (1, 8) => Sample::U8,
-            (1, 16) => Sample::I16,
-            (1, 24) => Sample::I24,
-            (1, 32) => Sample::I32,
-            (3, 32) => Sample::F32,
+
+        let encoding = match read_u16(ENCODING_AT)? {
+            EXTENSIBLE => read_u16(EXTENSIBLE_ENCODING_AT)?,
+            encoding => encoding,
+        };
+        let sample = match (encoding, read_u16(BITS_AT)?) {
+            (INTEGER, 8) => Sample::U8,
+            (INTEGER, 16) => Sample::I16,
+            (INTEGER, 24) => Sample::I24,
+            (INTEGER, 32) => Sample::I32,
+            (FLOAT, 32) => Sample::F32,
             _ => return Err(SourceError::Header("states a kind of samples that Jam can't read")),
         };
-        let channels = usize::from(half(2)?);
+
+        let channels = usize::from(read_u16(CHANNELS_AT)?);
         if !matches!(channels, 1 | 2) {
             return Err(SourceError::Header("states neither mono nor stereo"));
         }
-        let rate = u32::from(half(4)?) | (u32::from(half(6)?) << 16);
+
+        let rate = u32::from(read_u16(RATE_AT)?) | (u32::from(read_u16(RATE_AT + 2)?) << 16);
         if !RATES.contains(&rate) {
             return Err(SourceError::Rate(rate));
         }
+
         let format = Self { rate, sample, channels };
-        if usize::from(half(12)?) != format.frame_bytes() {
+        if usize::from(read_u16(FRAME_BYTES_AT)?) != format.frame_bytes() {
             return Err(SourceError::Header("states padded samples"));
         }
         Ok(format)
@@ -95,6 +117,7 @@ impl Format {
         self.channels * self.sample.bytes()
     }
 
+    /// Converts whole frames to interleaved stereo. A mono sample is used for both channels.
     fn to_stereo(self, frames: &[u8]) -> Vec<f32> {
         let width = self.sample.bytes();
         let sides = |frame: &[u8]| {
@@ -115,6 +138,7 @@ impl Sample {
     }
 
     fn value(self, bytes: &[u8]) -> f32 {
+        // The sample fills the high bytes, so that all integer widths have the same scale.
         let mut word = [0; 4];
         word[4 - bytes.len()..].copy_from_slice(bytes);
         match self {
@@ -166,7 +190,10 @@ impl Pcm {
     }
 
     pub(crate) fn write(&mut self, bytes: &[u8], feed: &mut Feed) -> Result<(), SourceError> {
-        self.push(bytes)?.iter().try_for_each(|block| feed.write(block.rate, &block.stereo))
+        for block in self.push(bytes)? {
+            feed.write(block.rate, &block.stereo)?;
+        }
+        Ok(())
     }
 
     /// Returns the sound that these bytes complete.
@@ -177,9 +204,11 @@ impl Pcm {
         self.pending.extend_from_slice(bytes);
         let mut blocks = Vec::new();
         loop {
+            // Bytes at the end that may be the start of a header stay pending until more arrive.
             let next = (0..self.pending.len()).find(|at| may_be_header(&self.pending[*at..]));
             let sound_bytes = next.unwrap_or(self.pending.len());
             let is_header = self.pending.len() - sound_bytes >= SIGNATURE.len();
+
             if sound_bytes > 0 {
                 blocks.extend(self.take_sound(sound_bytes, is_header)?);
             }
@@ -196,6 +225,7 @@ impl Pcm {
         let whole = count - count % format.frame_bytes();
         let sound = self.left.map_or(whole, |left| left.min(whole));
         let stereo = format.to_stereo(&self.pending[..sound]);
+
         self.left = self.left.map(|left| left - sound);
         self.pending.drain(..if is_last { count } else { whole });
         Ok((!stereo.is_empty()).then_some(Block { rate: format.rate, stereo }))
@@ -205,15 +235,16 @@ impl Pcm {
     fn take_header(&mut self) -> Result<bool, SourceError> {
         let mut format = None;
         let mut at = SIGNATURE.len();
-        while let Some(chunk) = self.pending.get(at..at + 8) {
+        while let Some(chunk) = self.pending.get(at..at + CHUNK_HEADER_BYTES) {
             let length = u32::from_le_bytes([chunk[4], chunk[5], chunk[6], chunk[7]]);
-            let body = at + 8;
+            let body = at + CHUNK_HEADER_BYTES;
             if chunk.starts_with(b"data") {
                 self.format = Some(format.ok_or(SourceError::Header("states no format"))?);
                 self.left = (1..STATED_BYTES_MAX).contains(&length).then_some(length as usize);
                 self.pending.drain(..body);
                 return Ok(true);
             }
+
             let end = body.saturating_add(length as usize);
             if end > HEADER_BYTES_MAX {
                 return Err(SourceError::Header("is larger than 1 MiB"));
@@ -222,6 +253,7 @@ impl Pcm {
                 let Some(fields) = self.pending.get(body..end) else { break };
                 format = Some(Format::of_wav(fields)?);
             }
+            // RIFF pads chunks to an even length.
             at = end.next_multiple_of(2);
         }
         Ok(false)

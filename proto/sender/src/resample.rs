@@ -32,6 +32,7 @@ impl Resampler {
             self.left.push(bounded(*left));
             self.right.push(bounded(*right));
         }
+
         let taps = self.filter.taps();
         while self.at as usize + taps <= self.left.len() {
             let span = self.at as usize..self.at as usize + taps;
@@ -39,6 +40,7 @@ impl Resampler {
             out.extend(self.filter.at(fraction, &self.left[span.clone()], &self.right[span]));
             self.at += self.ratio * speed;
         }
+
         let used = (self.at as usize).min(self.left.len());
         self.left.drain(..used);
         self.right.drain(..used);
@@ -68,6 +70,7 @@ mod tests {
             for block in input.chunks(2 * 37) {
                 resampler.run(block, speed, &mut out);
             }
+
             assert!(out.len() > 2 * 47_700, "{rate}");
             for (n, frame) in out.chunks(2).enumerate().skip(500) {
                 let error = frame[0] - tone(n as f64 * speed / 48_000.0);
@@ -77,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn any_float_comes_out_finite() {
+    fn non_finite_input_gives_finite_output() {
         let mut out = Vec::new();
         Resampler::new(48_000, 48_000).run(&[f32::NAN, f32::INFINITY].repeat(200), 1.0, &mut out);
         assert!(!out.is_empty() && out.iter().all(|sample| sample.is_finite()));

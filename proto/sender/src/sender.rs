@@ -31,33 +31,38 @@ pub struct Sound {
 }
 
 impl Sound {
-    /// Whether the source had nothing for it.
+    /// Whether the source had no sound for this chunk.
     pub fn is_gap(&self) -> bool {
         self.is_gap
     }
 }
 
 impl Sender {
-    /// For a stream with this delay.
+    /// Creates the sender of a stream with this delay.
     pub fn new(kind: Kind, delay_ms: u32) -> Self {
         let pacing = Pacing::new(kind, Flicks::from_millis(delay_ms.into()));
         Self { queue: Arc::new(Queue::new(pacing)), kind }
     }
 
-    /// Opens a feed, and closes the one before. What that one has queued still plays.
+    /// Opens a feed, and closes the previous one. The sound that is already queued still plays.
     pub fn feed(&self) -> Feed {
-        Feed::new(self.queue.clone(), self.close_feed())
+        let id = self.close_feed();
+        Feed::new(self.queue.clone(), id)
     }
 
     /// The next chunk, if its time has come. It never blocks.
     pub fn poll(&self, epoch: u64, now: SharedTime) -> Option<Sound> {
         let mut state = self.queue.lock();
-        if state.pacing.align(epoch, now) && self.kind == Kind::Capture {
+        let has_jumped = state.pacing.align(epoch, now);
+        // A capture continues with the present, so its queued sound is stale.
+        if has_jumped && self.kind == Kind::Capture {
             state.keep_newest(0);
         }
+
         let frames = state.frames();
         let has_ended = state.has_ended;
         let step = state.pacing.step(now, frames, has_ended)?;
+
         for _ in 0..2 * step.padding_frames {
             state.samples.push_front(0.0);
         }
@@ -65,6 +70,7 @@ impl Sender {
         let mut samples: Vec<f32> = state.samples.drain(..taken).collect();
         samples.resize(2 * FRAMES, 0.0);
         self.queue.changed.notify_all();
+
         let title = state.title_of_chunk();
         Some(Sound { epoch, number: step.number, samples, title, is_gap: frames == 0 })
     }
@@ -80,7 +86,7 @@ impl Sender {
         state.has_ended && state.samples.is_empty()
     }
 
-    /// Returns the id of the next feed.
+    /// Closes the current feed, and returns the id of the next one.
     fn close_feed(&self) -> u64 {
         let mut state = self.queue.lock();
         state.feed += 1;

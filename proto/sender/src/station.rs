@@ -31,16 +31,18 @@ impl Decoding {
     /// `title_interval` is the value of the response's `icy-metaint` header.
     ///
     /// # Errors
-    /// If there is no thread.
+    /// If the decoder's thread can't be started.
     pub fn start(feed: Feed, title_interval: Option<NonZeroUsize>) -> io::Result<Self> {
         let (bytes, pieces) = mpsc::channel(1);
         let (end, ended) = oneshot::channel();
         let body = Body { pieces, piece: Cursor::default() };
+
         spawn(move || {
-            // It writes no file for this.
+            // Decoding a stream writes no file to the scratch folder.
             let ffmpeg = Ffmpeg::find(&std::env::temp_dir());
+            let result = decode(Box::new(body), title_interval, feed, ffmpeg.as_ref());
             // Nobody waits for the result if the connection was dropped.
-            let _ = end.send(decode(Box::new(body), title_interval, feed, ffmpeg.as_ref()));
+            let _ = end.send(result);
         })?;
         Ok(Self { bytes, ended })
     }
@@ -54,7 +56,7 @@ impl Decoding {
     /// Waits until all bytes are decoded.
     ///
     /// # Errors
-    /// Why decoding ended before that.
+    /// If decoding ended early.
     pub async fn finish(self) -> Result<(), SourceError> {
         drop(self.bytes);
         // Only a decoder that has panicked sends nothing.
@@ -62,6 +64,7 @@ impl Decoding {
     }
 }
 
+/// Makes the pieces of the response readable for a blocking decoder.
 struct Body {
     pieces: mpsc::Receiver<Vec<u8>>,
     piece: Cursor<Vec<u8>>,
@@ -88,6 +91,7 @@ fn decode(
         Some(every) => Box::new(Icy::new(body, every, move |title: &str| titles.set_title(title))),
         None => body,
     };
+
     match stream::open(sound)? {
         Opened::Decoder(mut decoder) => copy_decoded(&mut decoder, &mut feed),
         Opened::Foreign(container, sound) => {
@@ -111,13 +115,15 @@ fn copy_decoded(decoder: &mut StreamDecoder, feed: &mut Feed) -> Result<(), Sour
     Ok(())
 }
 
-/// Other threads wait for ffmpeg's pipes, so that this one returns even if ffmpeg hangs. They end
-/// with ffmpeg.
+/// Passes the sound through ffmpeg. Other threads wait for its pipes, so that this one returns even
+/// if ffmpeg hangs. They end with ffmpeg.
 fn copy_through(ffmpeg: &mut Child, mut sound: Bytes, feed: &mut Feed) -> Result<(), SourceError> {
     let mut input = ffmpeg.stdin.take().expect("stdin is piped");
     let mut output = ffmpeg.stdout.take().expect("stdout is piped");
+
     // If this fails, ffmpeg has ended, and so does its output.
     spawn(move || drop(io::copy(&mut sound, &mut input)))?;
+
     let (sender, pieces) = sync_channel(1);
     spawn(move || {
         let mut piece = [0; READ_BYTES];
@@ -127,6 +133,7 @@ fn copy_through(ffmpeg: &mut Child, mut sound: Bytes, feed: &mut Feed) -> Result
             }
         }
     })?;
+
     let mut pcm = Pcm::new(None);
     let mut has_output = false;
     loop {

@@ -1,4 +1,4 @@
-//! Hours of sources, as numbers of frames.
+//! Simulates hours of sound from different sources, counting only frames.
 
 use super::*;
 
@@ -47,6 +47,7 @@ impl Rig {
                 self.read += piece;
                 self.queued += piece / self.pacing.speed();
             }
+
             let now = SharedTime::from_millis(self.ms);
             assert_eq!(self.pacing.align(1, now), self.polls == 1);
             let Some(step) = self.pacing.step(now, self.queued as usize, false) else { continue };

@@ -40,6 +40,7 @@ impl Heard {
         let decoding = thread::spawn(move || {
             decode(Box::new(Cursor::new(bytes)), interval, feed, ffmpeg.as_ref())
         });
+
         let mut left: Vec<f32> = Vec::new();
         let mut is_finished = false;
         while !is_finished {
@@ -48,6 +49,7 @@ impl Heard {
             queue.changed.notify_all();
             thread::yield_now();
         }
+
         let title = queue.lock().title.clone();
         Self { ended: decoding.join().expect("no panic"), left, title }
     }
@@ -100,7 +102,7 @@ fn a_chain_of_ogg_streams_plays_on_with_the_title_of_each() {
 }
 
 #[test]
-fn a_chain_of_links_without_sound_is_given_up() {
+fn a_chain_of_ogg_streams_without_sound_is_undecodable() {
     let link = encoded("-t 0.05 -c:a libvorbis -f ogg");
     let ended = Heard::of(link.repeat(40), 0, None).ended;
     assert!(matches!(ended, Err(SourceError::Stream(StreamError::Undecodable))), "{ended:?}");
@@ -126,7 +128,7 @@ fn he_aac_is_recognised_by_its_packets() {
 }
 
 #[test]
-fn other_answers_never_reach_ffmpeg() {
+fn responses_that_are_not_audio_never_reach_ffmpeg() {
     let playlist = b"#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\nsong.aac\n".to_vec();
     for bytes in [Vec::new(), b"<html>Offline</html>".to_vec(), playlist, vec![0; 2 << 20]] {
         let ended = Heard::of(bytes, 0, Ffmpeg::find(&std::env::temp_dir())).ended;
@@ -135,7 +137,7 @@ fn other_answers_never_reach_ffmpeg() {
 }
 
 #[test]
-fn sound_goes_on_after_damage_anywhere() {
+fn decoding_continues_after_damage_anywhere() {
     let streams = [encoded(MP3), encoded(AAC)];
     let config = ProptestConfig {
         cases: 32,
@@ -143,6 +145,7 @@ fn sound_goes_on_after_damage_anywhere() {
         failure_persistence: None,
         ..ProptestConfig::default()
     };
+
     let damage = (0..2usize, 0..4000usize, 0..600usize, prop::collection::vec(any::<u8>(), 0..600));
     let checked = TestRunner::new(config).run(&damage, |(stream, at, lost, junk)| {
         let whole = &streams[stream];
