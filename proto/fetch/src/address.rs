@@ -9,7 +9,7 @@ use crate::Error;
 /// The longest URL that is parsed.
 pub const URL_BYTES_MAX: usize = 8 << 10;
 
-/// An http or https URL, without its fragment.
+/// Parses an http or https URL, and removes its fragment.
 pub fn parse(text: &str) -> Result<Url, Error> {
     if text.len() > URL_BYTES_MAX {
         return Err(Error::LongUrl);
@@ -20,23 +20,30 @@ pub fn parse(text: &str) -> Result<Url, Error> {
     Ok(url)
 }
 
-/// A link as seen from `base`. It inherits the user name and password only within the same origin.
+/// Resolves a link relative to `base`. It inherits the user name and password only within the same
+/// origin.
 pub fn resolve(base: &Url, link: &str) -> Result<Url, Error> {
-    let mut url = parse(base.join(link).map_err(|_| Error::NotHttp)?.as_str())?;
+    let joined = base.join(link).map_err(|_| Error::NotHttp)?;
+    let mut url = parse(joined.as_str())?;
     if url.origin() == base.origin() && url.username().is_empty() {
-        let set = url.set_username(base.username()).and(url.set_password(base.password()));
-        set.map_err(|()| Error::NotHttp)?;
+        url.set_username(base.username()).map_err(|()| Error::NotHttp)?;
+        url.set_password(base.password()).map_err(|()| Error::NotHttp)?;
     }
     Ok(url)
 }
 
-/// A host that the user allows, with an optional port, spelled as in a parsed URL.
+/// Normalises an allowed host, with an optional port, to its spelling in a parsed URL.
 pub fn parse_allowed(text: &str) -> Result<String, Error> {
     if let Ok(address) = text.parse::<Ipv6Addr>() {
         return Ok(Host::<String>::Ipv6(address).to_string());
     }
-    let split = text.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?)));
-    let (host, port): (_, Option<u16>) = split.map_or((text, None), |it| (it.0, Some(it.1)));
+
+    let split =
+        text.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse::<u16>().ok()?)));
+    let (host, port) = match split {
+        Some((host, port)) => (host, Some(port)),
+        None => (text, None),
+    };
     let host = Host::parse(host).map_err(|_| {
         Error::Invalid("give a host name or an address, such as nas.local".to_owned())
     })?;
@@ -52,7 +59,7 @@ pub fn host_and_port(url: &Url) -> String {
 /// Whether `allowed`, from [`parse_allowed`], names the URL's host.
 pub fn is_allowed(url: &Url, allowed: &[String]) -> bool {
     let with_port = host_and_port(url);
-    allowed.iter().any(|it| Some(it.as_str()) == url.host_str() || *it == with_port)
+    allowed.iter().any(|host| Some(host.as_str()) == url.host_str() || *host == with_port)
 }
 
 /// Whether an address is on the public internet.
@@ -61,6 +68,7 @@ pub fn is_public(address: IpAddr) -> bool {
         IpAddr::V4(address) => return is_public_v4(address),
         IpAddr::V6(address) => address,
     };
+
     match address.segments() {
         // NAT64 and 6to4 lead to the IPv4 address that they contain.
         [0x64, 0xff9b, 0, 0, 0, 0, high, low] | [0x2002, high, low, ..] => {

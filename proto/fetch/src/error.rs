@@ -1,11 +1,12 @@
 //! Why a request failed.
 
+use http::StatusCode;
 use url::Url;
 
 use crate::address::URL_BYTES_MAX;
 
-/// Each message names the host and the port of a URL at most, and has no text that the server
-/// chose.
+/// Why a request failed. A message contains no more of a URL than its host and port, and no text
+/// that the server chose.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// Another scheme, or no URL at all.
@@ -21,21 +22,21 @@ pub enum Error {
     Private {
         /// As `HOST:PORT`.
         host: String,
-        /// The one that refused.
+        /// The machine that refused the request.
         machine: String,
     },
     /// No answer, or a broken transfer. Another attempt may succeed.
     #[error("can't fetch from {host}: {why}")]
     Unreachable {
-        /// Of the request that failed.
+        /// The host of the request that failed.
         host: String,
-        /// With what to do.
+        /// The cause, and what to do.
         why: String,
     },
     /// The answer has an error status.
     #[error("{host} answered with HTTP status {status}; {}", advice(*.status))]
     Status {
-        /// Of the request that failed.
+        /// The host of the request that failed.
         host: String,
         /// The HTTP status code.
         status: u16,
@@ -48,7 +49,11 @@ pub enum Error {
 impl Error {
     /// Whether the same request may succeed later.
     pub fn is_temporary(&self) -> bool {
-        matches!(self, Self::Unreachable { .. } | Self::Status { status: 408 | 429 | 500.., .. })
+        match self {
+            Self::Unreachable { .. } => true,
+            Self::Status { status, .. } => is_temporary_status(*status),
+            _ => false,
+        }
     }
 
     pub(crate) fn unreachable(url: &Url, why: impl Into<String>) -> Self {
@@ -56,10 +61,18 @@ impl Error {
     }
 }
 
+fn is_temporary_status(status: u16) -> bool {
+    status == StatusCode::REQUEST_TIMEOUT.as_u16()
+        || status == StatusCode::TOO_MANY_REQUESTS.as_u16()
+        || status >= StatusCode::INTERNAL_SERVER_ERROR.as_u16()
+}
+
 fn advice(status: u16) -> &'static str {
-    match status {
-        401 | 403 => "check the password or the token",
-        408 | 429 | 500.. => "try again later",
-        _ => "check the address",
+    if status == StatusCode::UNAUTHORIZED.as_u16() || status == StatusCode::FORBIDDEN.as_u16() {
+        "check the password or the token"
+    } else if is_temporary_status(status) {
+        "try again later"
+    } else {
+        "check the address"
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use http::StatusCode;
 use http_body_util::Full;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
@@ -22,10 +23,18 @@ use url::Url;
 use crate::icy::IcyAsHttp;
 use crate::{Error, Request, Response, address};
 
-/// Audio often passes through half a dozen counting services.
+/// Audio often passes through half a dozen analytics services.
 const REDIRECTS_MAX: usize = 10;
-/// Until the last response's headers.
+/// The time until the headers of the last response, including all redirects.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
+/// The statuses of the redirects that are followed.
+const REDIRECTS: [StatusCode; 5] = [
+    StatusCode::MOVED_PERMANENTLY,
+    StatusCode::FOUND,
+    StatusCode::SEE_OTHER,
+    StatusCode::TEMPORARY_REDIRECT,
+    StatusCode::PERMANENT_REDIRECT,
+];
 /// Limits the headers of a response.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
@@ -53,8 +62,8 @@ impl Fetcher {
 
     /// Follows redirects, and returns once the headers have arrived, whatever the status.
     pub async fn send(&self, request: Request) -> Result<Response, Error> {
-        let silent = Error::unreachable(&request.url, "it does not answer; try again later");
-        timeout(ANSWER_TIMEOUT, self.follow(request)).await.map_err(|_| silent)?
+        let timed_out = Error::unreachable(&request.url, "it does not answer; try again later");
+        timeout(ANSWER_TIMEOUT, self.follow(request)).await.map_err(|_| timed_out)?
     }
 
     /// Resolves a URL's host and applies the rules to it, without connecting. [`Self::send`] does
@@ -66,26 +75,32 @@ impl Fetcher {
     async fn follow(&self, mut request: Request) -> Result<Response, Error> {
         for _ in 0..=REDIRECTS_MAX {
             let response = self.hop(&request).await?;
-            let is_redirect = matches!(response.status(), 301..=303 | 307 | 308);
-            let Some(link) = response.header("location").filter(|_| is_redirect) else {
+            if !REDIRECTS.contains(&response.inner.status()) {
                 return Ok(response);
-            };
-            request.redirect(address::resolve(&response.url, &String::from_utf8_lossy(link))?)?;
+            }
+            let Some(link) = response.header("location") else { return Ok(response) };
+
+            let next = address::resolve(&response.url, &String::from_utf8_lossy(link))?;
+            request.redirect(next)?;
         }
+
         Err(Error::Invalid(format!(
             "the address redirects more than {REDIRECTS_MAX} times, the limit; check it"
         )))
     }
 
+    /// Sends one request on a new connection, without following a redirect.
     async fn hop(&self, request: &Request) -> Result<Response, Error> {
         let url = &request.url;
         let message = request.to_http()?;
-        let (reader, writer) = tokio::io::split(self.connect(url).await?);
+        let stream = self.connect(url).await?;
+        let (reader, writer) = tokio::io::split(stream);
         let stream = TokioIo::new(tokio::io::join(IcyAsHttp::new(reader), writer));
         let broken = |error: hyper::Error| match error.is_parse() {
             true => Error::unreachable(url, "it does not answer in HTTP; check the address"),
             false => Error::unreachable(url, "it closed the connection; try again later"),
         };
+
         // Radio servers are old, and not strict about headers.
         let mut options = http1::Builder::new();
         options.title_case_headers(true).max_buf_size(BUFFER_BYTES_MAX);
@@ -93,8 +108,9 @@ impl Fetcher {
         options.ignore_invalid_headers_in_responses(true);
         let (mut sender, connection) =
             options.handshake::<_, Full<Bytes>>(stream).await.map_err(broken)?;
+
         let mut task = JoinSet::new();
-        // Its error also reaches the response or its body.
+        // An error of the connection also reaches the response or its body.
         task.spawn(async move { drop(connection.await) });
         let inner = sender.send_request(message).await.map_err(broken)?;
         Ok(Response { url: url.clone(), inner, _connection: task })
@@ -102,7 +118,8 @@ impl Fetcher {
 
     async fn connect(&self, url: &Url) -> Result<Stream, Error> {
         let mut attempts = Vec::new();
-        for found in self.resolve(url).await? {
+        let addresses = self.resolve(url).await?;
+        for found in addresses {
             let net = self.world.net.clone();
             attempts.push(async move { net.dial(found).await });
         }
@@ -112,9 +129,11 @@ impl Fetcher {
                 "it accepts no connection; check the address, or try again later",
             )
         })?;
+
         if url.scheme() == "http" {
             return Ok(stream);
         }
+
         let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned())
             .map_err(|_| Error::unreachable(url, "no certificate can have that name; check it"))?;
@@ -125,16 +144,20 @@ impl Fetcher {
         }
     }
 
-    /// The addresses to connect to. One that is private refuses them all.
+    /// The addresses to connect to. If any of them is private, the host is refused, unless it is
+    /// allowed.
     async fn resolve(&self, url: &Url) -> Result<Vec<String>, Error> {
         let name = address::host_and_port(url);
         let found = self.world.net.lookup(name.clone()).await.map_err(|_| {
             Error::unreachable(url, "its name does not resolve; check the address and the network")
         })?;
-        let passes = |it: &String| it.parse::<SocketAddr>().is_ok_and(|it| is_remote(it.ip()));
-        match address::is_allowed(url, &self.allowed) || found.iter().all(passes) {
-            true => Ok(found),
-            false => Err(Error::Private { host: name, machine: self.machine.to_string() }),
+
+        let is_permitted =
+            |text: &String| text.parse::<SocketAddr>().is_ok_and(|socket| is_remote(socket.ip()));
+        if address::is_allowed(url, &self.allowed) || found.iter().all(is_permitted) {
+            Ok(found)
+        } else {
+            Err(Error::Private { host: name, machine: self.machine.to_string() })
         }
     }
 
@@ -145,18 +168,21 @@ impl Fetcher {
             let why = "https needs certificates that this machine lacks; install the package ca-certificates";
             return Err(Error::Invalid(why.to_owned()));
         };
+
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
         Ok(TlsConnector::from(Arc::new(config)))
     }
 }
 
-/// A machine's own network can have public addresses, as most homes with IPv6 do.
+/// Whether an address is public and outside this machine's own subnets. Those can have public
+/// addresses, as most homes with IPv6 do.
 fn is_remote(ip: IpAddr) -> bool {
     let ip = ip.to_canonical();
     address::is_public(ip) && !jam_lan::addresses().iter().any(|own| own.subnet.contains(&ip))
 }
 
-/// The library's own message quotes the names in the certificate.
+/// Describes a TLS failure. The message of rustls is not used, because it quotes the names in the
+/// certificate, which the server chose.
 fn explain_tls(error: &std::io::Error) -> &'static str {
     match error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>()) {
         Some(rustls::Error::InvalidCertificate(_)) => {

@@ -29,6 +29,8 @@ impl<R: AsyncRead + Unpin> AsyncRead for IcyAsHttp<R> {
         out: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
+
+        // Read until there are enough bytes to compare, or the stream ends.
         while !this.is_checked {
             let mut bytes = [0; ICY.len()];
             let mut read = ReadBuf::new(&mut bytes[this.start.len()..]);
@@ -39,6 +41,7 @@ impl<R: AsyncRead + Unpin> AsyncRead for IcyAsHttp<R> {
                 this.start = b"HTTP/1.0 ".to_vec();
             }
         }
+
         if this.start.is_empty() {
             return Pin::new(&mut this.inner).poll_read(context, out);
         }

@@ -1,4 +1,4 @@
-//! A request, and what of it each host along its redirects gets.
+//! A request, and which parts of it follow a redirect.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -11,7 +11,8 @@ use url::{Position, Url};
 
 use crate::Error;
 
-/// A user name and password in its URL are sent as basic authentication, and only to that origin.
+/// A GET or POST request. A user name and password in its URL are sent as basic authentication, and
+/// only to that origin.
 #[derive(Clone)]
 pub struct Request {
     pub(crate) url: Url,
@@ -42,7 +43,8 @@ impl Request {
     /// always secret.
     #[must_use]
     pub fn header(mut self, name: &'static str, value: impl Into<String>) -> Self {
-        let is_secret = ["authorization", "cookie"].iter().any(|it| it.eq_ignore_ascii_case(name));
+        let is_secret =
+            ["authorization", "cookie"].iter().any(|secret| secret.eq_ignore_ascii_case(name));
         self.headers.push(Header { name, value: value.into(), is_secret });
         self
     }
@@ -72,12 +74,12 @@ impl Request {
         for header in &self.headers {
             request = request.header(header.name, header.value.as_str());
         }
-        let mut request =
-            request.body(Full::new(self.body.clone().unwrap_or_default())).map_err(|_| {
-                let why =
-                    "the address or the token has characters that HTTP does not allow; check it";
-                Error::Invalid(why.to_owned())
-            })?;
+        let body = Full::new(self.body.clone().unwrap_or_default());
+        let mut request = request.body(body).map_err(|_| {
+            let why = "the address or the token has characters that HTTP does not allow; check it";
+            Error::Invalid(why.to_owned())
+        })?;
+
         let defaults = [
             // Shoutcast answers an agent that looks like a browser with its status page.
             (USER_AGENT, concat!("Jam/", env!("CARGO_PKG_VERSION"))),
@@ -99,6 +101,7 @@ fn basic_credentials(url: &Url) -> Option<HeaderValue> {
     if url.username().is_empty() && url.password().is_none() {
         return None;
     }
+
     let pair = format!("{}:{}", url.username(), url.password().unwrap_or_default());
     let bytes: Vec<u8> = percent_decode_str(&pair).collect();
     HeaderValue::try_from(format!("Basic {}", STANDARD.encode(bytes))).ok()

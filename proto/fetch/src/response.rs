@@ -13,7 +13,7 @@ use crate::Error;
 
 const STALL_MAX: Duration = Duration::from_secs(20);
 
-/// Dropping it closes the connection.
+/// A response whose headers have arrived. Dropping it closes the connection.
 pub struct Response {
     pub(crate) url: Url,
     pub(crate) inner: http::Response<Incoming>,
@@ -22,7 +22,7 @@ pub struct Response {
 }
 
 impl Response {
-    /// Where the redirects ended. It may hold a password.
+    /// The URL at which the redirects ended. It may hold a password.
     pub fn url(&self) -> &Url {
         &self.url
     }
@@ -61,6 +61,7 @@ impl Response {
                 Ok(None) => return Ok(None),
                 Ok(Some(Ok(frame))) => match frame.into_data() {
                     Ok(bytes) if !bytes.is_empty() => return Ok(Some(bytes)),
+                    // Trailers and empty frames are skipped.
                     _ => continue,
                 },
                 Ok(Some(Err(_))) => "the transfer broke off; try again later",

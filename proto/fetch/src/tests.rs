@@ -59,6 +59,7 @@ async fn serve(mut stream: DuplexStream, answer: String, requests: Arc<Mutex<Vec
     let count = stream.read(&mut request).await.expect("a request");
     let request = String::from_utf8_lossy(&request[..count]).into_owned();
     requests.lock().expect("no panic").push(request);
+
     for byte in answer.trim_end_matches(STALL).bytes() {
         if stream.write_all(&[byte]).await.is_err() {
             return;
@@ -105,11 +106,13 @@ async fn a_private_host_gets_no_connection_also_after_a_redirect() {
 
 #[tokio::test(start_paused = true)]
 async fn the_flag_that_the_refusal_names_allows_the_host() {
-    let strict = network(&[], &[]).0.on_machine("node 2 (bob)");
+    let (strict, _) = network(&[], &[]);
+    let strict = strict.on_machine("node 2 (bob)");
     let refusal = text(strict.send(get("http://nas.example/")).await).await;
     let refusal = refusal.expect_err("it is private").to_string();
     assert!(refusal.contains("node 2 (bob) does not allow it"), "{refusal}");
     assert!(refusal.contains("`--allow-fetch nas.example:80`, on every machine"), "{refusal}");
+
     let (fetcher, _) = network(&[OK], &["nas.example:80"]);
     assert_eq!(text(fetcher.send(get("http://nas.example/")).await).await, Ok("ok".to_owned()));
 }
@@ -122,6 +125,7 @@ async fn credentials_stay_with_their_origin() {
     for (request, credentials) in cases {
         let (fetcher, internet) = network(&[&redirect("/2"), &redirect("//b.example/3"), OK], &[]);
         text(fetcher.send(request.header("icy-metadata", "1")).await).await.expect("an answer");
+
         let requests = internet.requests();
         assert_eq!(
             Vec::from_iter(requests.iter().map(|it| it.contains(credentials))),
@@ -168,6 +172,7 @@ async fn failures_say_what_to_do_and_name_only_the_host() {
         (endless.as_str(), "more than 10 times", false),
         (local_file.as_str(), "http:// or https://", false),
     ];
+
     for (answer, advice, is_temporary) in cases {
         let (fetcher, _) = network(&[answer; 11], &[]);
         let sent = fetcher.send(get("http://ann:s3cr3t@a.example/s3cr3t")).await;
