@@ -32,32 +32,40 @@ pub struct Download {
 }
 
 impl Download {
-    /// Takes time in proportion to the number of songs.
+    /// Prepares a download and computes its length, in a time proportional to the number of songs.
     pub fn new(state: State, with_songs: bool) -> Self {
         let songs = if with_songs { state.songs() } else { BTreeMap::new() };
         let head = BackupHead { has_songs: with_songs, ..state.head };
         let state: Vec<_> = state_pieces(head, state.bytes).collect();
+
         let mut bytes = Position::FIRST.offset + state.iter().map(frames::length).sum::<u64>();
-        let (zeros, chunk) = (Bytes::from(vec![0; CHUNK_BYTES_MAX]), CHUNK_BYTES_MAX as u64);
+
+        // A frame's length does not depend on the values of its data, so zeros stand in for songs.
+        let zeros = Bytes::from(vec![0; CHUNK_BYTES_MAX]);
+        let piece_bytes = CHUNK_BYTES_MAX as u64;
         for (&id, &length) in &songs {
-            let frame =
+            let frame_bytes =
                 |data: u64| frames::length(&piece(id, length, zeros.slice(..data as usize)));
-            let full = length.saturating_sub(1) / chunk;
-            bytes += full * frame(chunk) + frame(length - full * chunk);
+            let pieces_before_last = length.saturating_sub(1) / piece_bytes;
+            let last_piece_bytes = length - pieces_before_last * piece_bytes;
+            bytes += pieces_before_last * frame_bytes(piece_bytes) + frame_bytes(last_piece_bytes);
         }
+
         Self { bytes, songs, state }
     }
 
-    /// The file. `read` gives a song's bytes, in chunks of any size. The stream ends at its first
-    /// error.
+    /// Streams the file. `read` supplies a song's bytes, in chunks of any size. The stream ends at
+    /// its first error.
     pub fn stream(
         self,
         mut read: impl FnMut(ContentHash) -> Chunks + Send + 'static,
     ) -> BoxStream<'static, Result<Bytes, Flaw>> {
         let songs = stream::iter(self.songs).flat_map(move |(id, bytes)| song(id, bytes, read(id)));
         let pieces = songs.chain(stream::iter(self.state).map(Ok)).boxed();
+
         stream::try_unfold((pieces, Position::FIRST), |(mut pieces, mut position)| async move {
             let Some(piece) = pieces.try_next().await? else { return Ok(None) };
+
             let mut frame = Vec::with_capacity(frames::length(&piece) as usize);
             if position.offset == Position::FIRST.offset {
                 frames::begin(&mut frame)?;
@@ -73,24 +81,44 @@ fn piece(id: ContentHash, song_bytes: u64, data: Bytes) -> BackupPiece {
     BackupPiece { head: None, song: id.to_wire(), song_bytes, data }
 }
 
+/// The progress of cutting one song into pieces.
+struct SongProgress {
+    chunks: Chunks,
+    /// Bytes that were read, and are in no piece yet.
+    buffer: BytesMut,
+    hasher: SongHasher,
+    /// The bytes of the song that are in no piece yet.
+    bytes_left: u64,
+}
+
 /// Cuts a song into the pieces that [`Download::new`] has counted, and verifies its hash.
 fn song(
     id: ContentHash,
     bytes: u64,
     chunks: Chunks,
 ) -> impl Stream<Item = Result<BackupPiece, Flaw>> + Send {
-    let start = Some((chunks, BytesMut::new(), SongHasher::default(), bytes));
-    stream::try_unfold(start, move |reading| async move {
-        let Some((mut chunks, mut buffer, mut hasher, left)) = reading else { return Ok(None) };
-        let size = left.min(CHUNK_BYTES_MAX as u64);
-        while (buffer.len() as u64) < size {
-            let chunk = chunks.try_next().await?.ok_or_else(|| {
+    let start = SongProgress {
+        chunks,
+        buffer: BytesMut::new(),
+        hasher: SongHasher::default(),
+        bytes_left: bytes,
+    };
+
+    stream::try_unfold(Some(start), move |progress| async move {
+        let Some(mut progress) = progress else { return Ok(None) };
+
+        let size = progress.bytes_left.min(CHUNK_BYTES_MAX as u64);
+        while (progress.buffer.len() as u64) < size {
+            let chunk = progress.chunks.try_next().await?.ok_or_else(|| {
                 io::Error::other(format!("no node provided song {id}; see `jam cluster check`"))
             })?;
-            buffer.extend_from_slice(&chunk);
+            progress.buffer.extend_from_slice(&chunk);
         }
-        let next = piece(id, bytes, buffer.split_to(size as usize).freeze());
-        let has_more = hasher.add(&next)?.is_none();
-        Ok::<_, Flaw>(Some((next, has_more.then_some((chunks, buffer, hasher, left - size)))))
+
+        let data = progress.buffer.split_to(size as usize).freeze();
+        progress.bytes_left -= size;
+        let next = piece(id, bytes, data);
+        let has_more = progress.hasher.add(&next)?.is_none();
+        Ok::<_, Flaw>(Some((next, has_more.then_some(progress))))
     })
 }

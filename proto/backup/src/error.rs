@@ -3,45 +3,46 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// What is wrong with the bytes of a backup.
+/// The reason why a backup's bytes can't be used.
 #[derive(Debug, thiserror::Error)]
 pub enum Flaw {
-    /// They are of something else.
+    /// The file is not a backup.
     #[error("it is not a Jam backup")]
     Foreign,
-    /// They are of a later format or feature level.
+    /// The backup has a later format or feature level.
     #[error("a newer build wrote it ({0}); install that build")]
     Newer(String),
-    /// The file ends too early.
+    /// The file is truncated at this offset.
     #[error("it is cut off at byte {0}; use another backup")]
     Torn(u64),
-    /// A frame is not as it was written.
+    /// The frame at this offset is corrupt.
     #[error("it is damaged in the frame at byte {0}; use another backup")]
     Damaged(u64),
-    /// The frames are whole, and what they say can't be.
+    /// The frames are intact, but their contents are invalid.
     #[error("it is invalid: {0}")]
     Senseless(String),
-    /// The bytes of a song don't have its hash.
+    /// The bytes of a song don't match its hash.
     #[error("the bytes of song {0} are damaged; make the backup again, or use another one")]
     WrongSong(String),
-    /// The same in a store, where the next backup would not read the song again.
+    /// A song in an object store is corrupt. The next backup would not replace it, because it does
+    /// not read stored songs.
     #[error("its bytes are damaged; remove this object, and make the backup again")]
     WrongObject,
-    /// It was written with all songs.
+    /// The backup was written with all songs, and this many are missing now.
     #[error("it has lost {0} files of songs; make the backup again, or use another one")]
     LacksSongs(usize),
-    /// The store holds none, or not this one.
+    /// The store has no backup, or not the requested one.
     #[error("there is no backup; check the URL")]
     Absent,
-    /// The store does not answer, or refuses.
+    /// The store is unreachable, or refuses the request.
     #[error("the store can't be used; check that it exists, its credentials and the network ({})", jam_store::told(.0))]
     Store(#[from] object_store::Error),
-    /// They could not be read or written.
+    /// Reading or writing failed.
     #[error(transparent)]
     Io(#[from] io::Error),
 }
 
-/// Why a backup can't be written or read, and which file it is about.
+/// Why a backup can't be written or read, with the path concerned.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// The file can't be used.
@@ -63,7 +64,7 @@ pub enum BackupError {
     NotEmpty(PathBuf),
 }
 
-/// Gives an error the file that it is about.
+/// Attaches a path to an error.
 pub(crate) trait At<T> {
     fn at(self, path: &Path) -> Result<T, BackupError>;
 }

@@ -5,8 +5,8 @@
 //! frame = length (u32, big-endian), an encoded jam.v1.BackupPiece, checksum (16 bytes)
 //! ```
 //!
-//! A checksum is the beginning of the BLAKE3 hash of the checksum before it and the piece. So a
-//! frame fits only in its own place.
+//! A checksum is the start of the BLAKE3 hash of the previous checksum and the piece. So a frame is
+//! valid only at its original position.
 
 use std::io::{self, Read, Seek, Write};
 
@@ -18,9 +18,10 @@ use prost::Message;
 use crate::error::Flaw;
 
 const MAGIC: &[u8; 11] = b"jam backup\n";
-/// Whoever changes the framing, or what an older reader must not ignore, raises this number.
+/// Raise this number when the framing changes, or when something is added that an older reader must
+/// not ignore.
 const FORMAT: u8 = 1;
-/// A length has no checksum of its own, so no more memory than this is taken on its word.
+/// Limits the allocation for a piece, because its length has no checksum of its own.
 const PIECE_BYTES_MAX: usize = 2 * CHUNK_BYTES_MAX;
 const LENGTH_BYTES: usize = 4;
 const CHECKSUM_BYTES: usize = 16;
@@ -28,7 +29,7 @@ const CHECKSUM_BYTES: usize = 16;
 /// the order of their numbers.
 const HEAD_TAG: u8 = 0x0a;
 
-/// The place between two frames.
+/// The boundary between two frames, with the checksum of the earlier one.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Position {
     pub offset: u64,
@@ -39,7 +40,8 @@ impl Position {
     /// Before the first frame.
     pub const FIRST: Self = Self { offset: MAGIC.len() as u64 + 1, checksum: [0; CHECKSUM_BYTES] };
 
-    fn behind(self, piece: &[u8]) -> Self {
+    /// The position after a frame that starts here and holds this encoded piece.
+    fn after(self, piece: &[u8]) -> Self {
         let mut checksum = [0; CHECKSUM_BYTES];
         blake3::Hasher::new()
             .update(&self.checksum)
@@ -51,17 +53,17 @@ impl Position {
     }
 }
 
-/// Writes what stands before [`Position::FIRST`].
+/// Writes the file header, which ends at [`Position::FIRST`].
 pub(crate) fn begin(to: &mut impl Write) -> io::Result<()> {
     to.write_all(&[&MAGIC[..], &[FORMAT]].concat())
 }
 
-/// The bytes that [`write()`] writes for a piece.
+/// The number of bytes that [`write()`] writes for a piece.
 pub(crate) fn length(piece: &BackupPiece) -> u64 {
     (LENGTH_BYTES + piece.encoded_len() + CHECKSUM_BYTES) as u64
 }
 
-/// Writes a frame at `position`, and moves that behind it.
+/// Writes a frame at `position`, and advances `position` past it.
 pub(crate) fn write(
     to: &mut impl Write,
     position: &mut Position,
@@ -71,7 +73,8 @@ pub(crate) fn write(
     if piece.len() > PIECE_BYTES_MAX {
         return Err(io::Error::other(format!("a piece of {} bytes is too large", piece.len())));
     }
-    *position = position.behind(&piece);
+
+    *position = position.after(&piece);
     to.write_all(&(piece.len() as u32).to_be_bytes())?;
     to.write_all(&piece)?;
     to.write_all(&position.checksum)
@@ -80,17 +83,17 @@ pub(crate) fn write(
 /// Reads frames.
 pub(crate) struct Frames<R> {
     source: R,
-    /// Behind the last frame that was read.
+    /// The position after the last frame that was read.
     pub position: Position,
 }
 
 impl<R: Read> Frames<R> {
     pub fn open(mut source: R) -> Result<Self, Flaw> {
-        let begin = up_to(&mut source, MAGIC.len() + 1)?;
-        match begin.strip_prefix(MAGIC) {
+        let header = up_to(&mut source, MAGIC.len() + 1)?;
+        match header.strip_prefix(MAGIC) {
             Some([FORMAT]) => Ok(Self { source, position: Position::FIRST }),
             Some([format]) if *format > FORMAT => Err(Flaw::Newer(format!("format {format}"))),
-            _ if MAGIC.starts_with(&begin) => Err(Flaw::Torn(begin.len() as u64)),
+            _ if MAGIC.starts_with(&header) => Err(Flaw::Torn(header.len() as u64)),
             _ => Err(Flaw::Foreign),
         }
     }
@@ -103,12 +106,14 @@ impl<R: Read> Frames<R> {
         if length > PIECE_BYTES_MAX {
             return Err(Flaw::Damaged(at));
         }
+
         let mut piece = up_to(&mut self.source, length + CHECKSUM_BYTES)?;
         if piece.len() < length + CHECKSUM_BYTES {
             return Err(Flaw::Torn(at + (LENGTH_BYTES + piece.len()) as u64));
         }
+
         let checksum = piece.split_off(length);
-        self.position = self.position.behind(&piece);
+        self.position = self.position.after(&piece);
         if checksum != self.position.checksum {
             return Err(Flaw::Damaged(at));
         }
@@ -117,10 +122,8 @@ impl<R: Read> Frames<R> {
 
     /// Checks that nothing follows.
     pub fn end(mut self) -> Result<(), Flaw> {
-        match up_to(&mut self.source, 1)?.is_empty() {
-            true => Ok(()),
-            false => Err(Flaw::Damaged(self.position.offset)),
-        }
+        let rest = up_to(&mut self.source, 1)?;
+        if rest.is_empty() { Ok(()) } else { Err(Flaw::Damaged(self.position.offset)) }
     }
 }
 
@@ -128,7 +131,9 @@ impl<R: Read> Frames<R> {
 /// no checksum.
 pub(crate) fn find_head(mut file: impl Read + Seek) -> Result<BackupHead, Flaw> {
     Frames::open(&mut file)?;
+
     loop {
+        // Read the frame's length, and the first byte of its piece.
         let at = file.stream_position()?;
         let start: [u8; LENGTH_BYTES + 1] =
             up_to(&mut file, LENGTH_BYTES + 1)?.try_into().map_err(|_| Flaw::Torn(at))?;
@@ -137,16 +142,19 @@ pub(crate) fn find_head(mut file: impl Read + Seek) -> Result<BackupHead, Flaw> 
         if !(1..=PIECE_BYTES_MAX).contains(&length) {
             return Err(Flaw::Damaged(at));
         }
+
+        // Go back to the start of the piece.
         file.seek_relative(-1)?;
         if tag == HEAD_TAG {
-            let piece = BackupPiece::decode(Bytes::from(up_to(&mut file, length)?));
+            let bytes = up_to(&mut file, length)?;
+            let piece = BackupPiece::decode(Bytes::from(bytes));
             return piece.ok().and_then(|piece| piece.head).ok_or(Flaw::Damaged(at));
         }
         file.seek_relative((length + CHECKSUM_BYTES) as i64)?;
     }
 }
 
-/// So many bytes; fewer only at the end.
+/// Reads `count` bytes, or fewer at the end of the source.
 pub(crate) fn up_to(source: &mut impl Read, count: usize) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::with_capacity(count);
     source.take(count as u64).read_to_end(&mut bytes)?;

@@ -2,17 +2,17 @@
 //!
 //! A backup is one file, or a folder. A file holds the songs and then the state, in [`frames`] with
 //! checksums. A folder holds the state as such a file, `state.jam`, and each song as
-//! `songs/ab/<hash>`, as a node does. The state is written last and gets its name by a rename. So a
-//! backup that has its name is whole, and one that broke off can be continued.
+//! `songs/ab/<hash>`, as a node does. The state is written last, and renamed into place. So a
+//! backup under its final name is complete, and an interrupted one can be resumed.
 //!
 //! An object store holds many backups, which share their songs: [`BackupStore`]. A node sends a
 //! file to a browser as a [`Download`].
 //!
-//! `jam` writes backups with a [`Writer`], and has [`check`] and [`restore`] read them. A restored
-//! data folder holds the songs and the file [`SEED`]. The node that founds a cluster on that folder
-//! reads it with [`read_state`].
+//! `jam` writes backups with a [`Writer`], and reads them with [`check`] and [`restore`]. A
+//! restored data folder holds the songs and the file [`SEED`]. The node that founds a cluster on
+//! that folder reads it with [`read_state`].
 //!
-//! All that works on files blocks.
+//! All functions that work on files block.
 
 mod download;
 mod error;

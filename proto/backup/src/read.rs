@@ -1,4 +1,4 @@
-//! Reads a backup from its first byte to its last, and believes nothing that it has not checked.
+//! Reads a backup from its first byte to its last, and verifies everything that it reads.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -14,54 +14,54 @@ use crate::frames::{self, Frames};
 use crate::songs::{self, SongHasher};
 use crate::state::{State, StateReader};
 
-/// What a backup holds.
+/// The contents of a backup.
 #[derive(Debug)]
 pub struct Contents {
     /// Its state.
     pub state: State,
-    /// Files of songs that the state needs and the backup has.
+    /// The number of song files that the state needs and the backup has.
     pub files: usize,
-    /// Their bytes.
+    /// The total size of those files.
     pub bytes: u64,
-    /// Files of songs that the state needs and the backup does not have.
+    /// The number of song files that the state needs and the backup lacks.
     pub lacking: usize,
 }
 
 impl Contents {
-    /// Of a state, where `has` says which of its songs are there.
+    /// Counts the songs of a state. `has` holds those that the backup has.
     pub(crate) fn of(state: State, has: &BTreeSet<ContentHash>) -> Self {
-        let (there, lacking): (Vec<_>, Vec<_>) =
+        let (present, lacking): (Vec<_>, Vec<_>) =
             state.songs().into_iter().partition(|(id, _)| has.contains(id));
-        let bytes = there.iter().map(|(_, bytes)| bytes).sum();
-        Self { state, files: there.len(), bytes, lacking: lacking.len() }
+        let bytes = present.iter().map(|(_, bytes)| bytes).sum();
+        Self { state, files: present.len(), bytes, lacking: lacking.len() }
     }
 
-    /// A backup that was written with all songs must still have them.
+    /// Checks that a backup that was written with all songs still has them.
     pub(crate) fn complete(self) -> Result<Self, Flaw> {
-        match self.state.head.has_songs && self.lacking > 0 {
-            true => Err(Flaw::LacksSongs(self.lacking)),
-            false => Ok(self),
+        if self.state.head.has_songs && self.lacking > 0 {
+            return Err(Flaw::LacksSongs(self.lacking));
         }
+        Ok(self)
     }
 }
 
 /// Checks all of a backup, which is a file or a folder.
 ///
 /// # Errors
-/// The first thing that is wrong with it.
+/// If it can't be read, or is damaged or incomplete.
 pub fn check(path: &Path) -> Result<Contents, BackupError> {
     read(path, |_| Ok(()))
 }
 
-/// Checks the bytes of a backup file, which `path` names.
+/// Checks a backup file from a reader. `path` is used in errors.
 ///
 /// # Errors
-/// The first thing that is wrong with it.
+/// As [`check`].
 pub fn check_from(source: impl Read, path: &Path) -> Result<Contents, BackupError> {
     read_from(source, path, |_| Ok(()))
 }
 
-/// As [`check_from`], and gives the pieces of its songs to `take`.
+/// As [`check_from`], and passes the pieces of its songs to `take`.
 pub(crate) fn read_from(
     source: impl Read,
     path: &Path,
@@ -71,12 +71,13 @@ pub(crate) fn read_from(
     Contents::of(state, &has).complete().at(path)
 }
 
-/// Reads the state from the bytes of a backup file, which `path` names.
+/// Reads the state from a backup file. `path` is used in errors.
 ///
 /// # Errors
-/// The first thing that is wrong with it.
+/// If the file can't be read, or is damaged.
 pub fn read_state(source: impl Read, path: &Path) -> Result<State, BackupError> {
-    Ok(read_file(source, path, &mut |_| Ok(()))?.0)
+    let (state, _) = read_file(source, path, &mut |_| Ok(()))?;
+    Ok(state)
 }
 
 /// Finds out where and when a backup file was taken. It skips the songs, and verifies nothing.
@@ -87,33 +88,43 @@ pub fn read_head(source: impl Read + Seek, path: &Path) -> Result<BackupHead, Ba
     frames::find_head(source).at(path)
 }
 
-/// As [`check`], and gives the pieces of its songs to `take`.
+/// As [`check`], and passes the pieces of its songs to `take`.
 pub(crate) fn read(
     path: &Path,
     mut take: impl FnMut(&BackupPiece) -> Result<(), BackupError>,
 ) -> Result<Contents, BackupError> {
     let file = if path.is_dir() { path.join(STATE_FILE) } else { path.to_owned() };
-    let (state, mut has) = read_file(File::open(&file).at(&file)?, &file, &mut take)?;
+    let source = File::open(&file).at(&file)?;
+    let (state, mut has) = read_file(source, &file, &mut take)?;
+
     if path.is_dir() {
-        for song in state.songs() {
-            has.extend(songs::read(path, song, &mut take)?.then_some(song.0));
+        for (id, song_bytes) in state.songs() {
+            let is_present = songs::read(path, id, song_bytes, &mut take)?;
+            if is_present {
+                has.insert(id);
+            }
         }
     }
+
     Contents::of(state, &has).complete().at(path)
 }
 
+/// Reads all frames of a file. Returns the state, and the songs that the file holds.
 fn read_file(
     source: impl Read,
     path: &Path,
     take: &mut impl FnMut(&BackupPiece) -> Result<(), BackupError>,
 ) -> Result<(State, BTreeSet<ContentHash>), BackupError> {
     let mut frames = Frames::open(source).at(path)?;
-    let (mut hasher, mut reader) = (SongHasher::default(), StateReader::default());
+    let mut hasher = SongHasher::default();
+    let mut reader = StateReader::default();
     let mut has = BTreeSet::new();
+
     loop {
         let piece = frames.next().at(path)?;
         if !piece.song.is_empty() {
-            has.extend(hasher.add(&piece).at(path)?);
+            let completed = hasher.add(&piece).at(path)?;
+            has.extend(completed);
             take(&piece)?;
         } else if let Some(state) = reader.add(piece).at(path)? {
             frames.end().at(path)?;

@@ -8,27 +8,28 @@ use crate::read::{Contents, read, read_from};
 use crate::songs;
 use crate::write::Writer;
 
-/// In a data folder: the state that its node founds a cluster with.
+/// The file in a data folder that holds the state with which its node founds a cluster.
 pub const SEED: &str = "restore.jam";
-/// The same file until a restore has ended.
+/// The name of that file until the restore has finished.
 pub const UNFINISHED_SEED: &str = "restore.jam.part";
 
 /// Checks a backup, and copies it into a data folder that is empty.
 ///
 /// # Errors
-/// If the folder is in use, or the backup is not whole. Then the folder has no [`SEED`].
+/// If the folder is in use, or the backup is incomplete. The folder then has no [`SEED`].
 pub fn restore(backup: &Path, data: &Path) -> Result<Contents, BackupError> {
-    // A name that was mistyped makes no folder.
+    // Fail on a mistyped name before the data folder is created.
     backup.metadata().at(backup)?;
+
     let mut writer = seed_writer(data)?;
     let contents = read(backup, |piece| writer.add(piece))?;
     writer.finish(contents.state)
 }
 
-/// As [`restore`], from the bytes of a backup file, which `path` names.
+/// As [`restore`], for a backup file from a reader. `path` is used in errors.
 ///
 /// # Errors
-/// The same.
+/// As [`restore`].
 pub fn restore_from(source: impl Read, path: &Path, data: &Path) -> Result<Contents, BackupError> {
     let mut writer = seed_writer(data)?;
     let contents = read_from(source, path, |piece| writer.add(piece))?;
@@ -44,8 +45,8 @@ pub fn seed_writer(data: &Path) -> Result<Writer, BackupError> {
     Writer::in_folder(data, SEED)
 }
 
-/// Checks that a data folder holds nothing but what an earlier attempt left, or what a new file
-/// system has.
+/// Checks that a data folder is empty, apart from the remains of an earlier attempt and the
+/// `lost+found` of a new file system.
 ///
 /// # Errors
 /// If it holds more.
@@ -54,6 +55,7 @@ pub fn expect_empty(data: &Path) -> Result<(), BackupError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         listed => listed.at(data)?,
     };
+
     let harmless = [songs::FOLDER, UNFINISHED_SEED, "lost+found"];
     for entry in entries {
         let name = entry.at(data)?.file_name();

@@ -14,12 +14,13 @@ use crate::read::Contents;
 use crate::songs::SongHasher;
 use crate::state::{State, state_pieces};
 
-/// Unlike a [`Writer`](crate::Writer), it cannot resume, and its caller makes the bytes durable.
+/// Writes one backup file. Unlike a [`Writer`](crate::Writer), it cannot resume, and its caller
+/// makes the bytes durable.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct SequentialWriter<W> {
     output: W,
-    /// For errors.
+    /// Used in errors.
     path: PathBuf,
     position: Position,
     hasher: SongHasher,
@@ -27,7 +28,7 @@ pub struct SequentialWriter<W> {
 }
 
 impl<W: Write> SequentialWriter<W> {
-    /// Begins a backup in `output`, which `path` names.
+    /// Begins a backup in `output`. `path` is used in errors.
     ///
     /// # Errors
     /// If it can't be written.
@@ -47,14 +48,14 @@ impl<W: Write> SequentialWriter<W> {
         state.songs().into_iter().filter(|(id, _)| !self.has.contains(id)).collect()
     }
 
-    /// Takes the next piece of a song.
+    /// Writes the next piece of a song.
     ///
     /// # Errors
-    /// If the song does not have its hash, or can't be written.
+    /// If the song does not match its hash, or can't be written.
     pub fn add(&mut self, piece: &BackupPiece) -> Result<(), BackupError> {
-        let whole = self.hasher.add(piece).at(&self.path)?;
+        let completed = self.hasher.add(piece).at(&self.path)?;
         frames::write(&mut self.output, &mut self.position, piece).at(&self.path)?;
-        self.has.extend(whole);
+        self.has.extend(completed);
         Ok(())
     }
 

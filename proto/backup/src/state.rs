@@ -13,14 +13,14 @@ use prost::Message;
 
 use crate::error::Flaw;
 
-/// A state that was found whole, and that this build can read.
+/// A complete state that this build can read.
 #[derive(Debug)]
 pub struct State {
     /// Where and when it was taken.
     pub head: BackupHead,
-    /// What it holds.
+    /// The decoded state.
     pub shard: Shard,
-    /// As the node encoded it.
+    /// The state as the node encoded it.
     pub(crate) bytes: Bytes,
 }
 
@@ -31,23 +31,25 @@ impl State {
         Self { head, shard, bytes }
     }
 
-    /// The songs that it needs, and what was made of them: their hashes and lengths.
+    /// The hashes and lengths of the songs that it needs, and of the files derived from them.
     pub fn songs(&self) -> BTreeMap<ContentHash, u64> {
         self.shard.needed().filter_map(|hash| Some((hash, self.shard.blob(&hash)?))).collect()
     }
 }
 
-/// Cuts an encoded state into pieces.
+/// Cuts an encoded state into pieces. The first one has the head, even if the state is empty.
 pub fn state_pieces(head: BackupHead, mut bytes: Bytes) -> impl Iterator<Item = BackupPiece> {
     let mut head = Some(BackupHead { state_bytes: bytes.len() as u64, ..head });
     std::iter::from_fn(move || {
         let data = bytes.split_to(bytes.len().min(CHUNK_BYTES_MAX));
-        let is_due = head.is_some() || !data.is_empty();
-        is_due.then(|| BackupPiece { head: head.take(), data, ..BackupPiece::default() })
+        if head.is_none() && data.is_empty() {
+            return None;
+        }
+        Some(BackupPiece { head: head.take(), data, ..BackupPiece::default() })
     })
 }
 
-/// Puts a state together from its pieces.
+/// Reassembles a state from its pieces.
 #[derive(Debug, Default)]
 pub struct StateReader {
     head: Option<BackupHead>,
@@ -55,24 +57,27 @@ pub struct StateReader {
 }
 
 impl StateReader {
-    /// Takes the next piece. Answers the state once it is whole.
+    /// Adds the next piece. Returns the state once it is complete.
     ///
     /// # Errors
-    /// If the pieces make no state, or one of a feature level that this build does not know.
+    /// If the pieces are not a valid state, or its feature level is newer than this build.
     pub fn add(&mut self, piece: BackupPiece) -> Result<Option<State>, Flaw> {
-        let senseless = |why: &dyn std::fmt::Display| Flaw::Senseless(why.to_string());
+        let invalid = |why: &dyn std::fmt::Display| Flaw::Senseless(why.to_string());
+
+        // The first piece must have a head, and no later one may.
         let head = self.head.take().xor(piece.head);
-        let head = head.ok_or_else(|| senseless(&"its state does not begin with one header"))?;
+        let head = head.ok_or_else(|| invalid(&"its state does not begin with one header"))?;
         self.bytes.extend_from_slice(&piece.data);
         if (self.bytes.len() as u64) < head.state_bytes {
             self.head = Some(head);
             return Ok(None);
         }
+
         let bytes = self.bytes.split().freeze();
-        let wire = ShardSnapshot::decode(bytes.clone()).map_err(|error| senseless(&error))?;
+        let wire = ShardSnapshot::decode(bytes.clone()).map_err(|error| invalid(&error))?;
         level::check_snapshot(&wire, FeatureLevel::CURRENT)
             .map_err(|newer| Flaw::Newer(format!("feature level {}", newer.needed)))?;
-        let shard = Shard::from_wire(&wire).map_err(|error| senseless(&error))?;
+        let shard = Shard::from_wire(&wire).map_err(|error| invalid(&error))?;
         Ok(Some(State { head, shard, bytes }))
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! <name>.jam        one backup: a file of frames that holds only the state
-//! <name>.jam.part   the same while its songs are on their way
+//! <name>.jam.part   the same while its songs are being uploaded
 //! files/ab/<hash>   the songs of all of them
 //! ```
 //!
@@ -36,18 +36,19 @@ const SONGS: &str = "files";
 #[derive(Clone, Debug)]
 pub struct BackupStore {
     store: Store,
-    /// For errors.
+    /// Used in errors.
     url: PathBuf,
 }
 
 impl BackupStore {
-    /// Whether it can be used shows with the first call.
+    /// Opens a store without contacting it, so only the first call shows whether it works.
     ///
     /// # Errors
-    /// If there is no such folder, or what `AWS_*` says can't be.
+    /// If there is no such folder, or the `AWS_*` variables are invalid.
     pub fn open(url: &StoreUrl) -> Result<Self, BackupError> {
         let text = PathBuf::from(url.to_string());
-        Ok(Self { store: url.open().at(&text)?, url: text })
+        let store = url.open().at(&text)?;
+        Ok(Self { store, url: text })
     }
 
     /// The URL of one backup.
@@ -64,7 +65,8 @@ impl BackupStore {
     pub async fn names(&self) -> Result<Vec<BackupName>, BackupError> {
         let listed = self.store.objects.list_with_delimiter(Some(&self.store.base)).await;
         let objects = listed.at(&self.url)?.objects;
-        // What has another name is none of ours.
+
+        // Objects with other names are not backups.
         let names = objects.iter().filter_map(|object| object.location.filename()?.parse().ok());
         let mut names: Vec<BackupName> = names.collect();
         names.sort();
@@ -78,23 +80,27 @@ impl BackupStore {
     pub async fn state(&self, name: &BackupName) -> Result<State, BackupError> {
         let url = self.url_of(name);
         let found = self.store.objects.get(&self.state_path(name)).await.at(&url)?;
-        read_state(&found.bytes().await.at(&url)?[..], &url)
+        let bytes = found.bytes().await.at(&url)?;
+        read_state(&bytes[..], &url)
     }
 
-    /// The songs that are there, with their lengths.
+    /// The songs in the store, with their lengths. Other objects are ignored.
     async fn songs(&self) -> Result<BTreeMap<ContentHash, u64>, BackupError> {
         let mut songs = BTreeMap::new();
         let mut objects = self.store.objects.list(Some(&self.store.base.clone().join(SONGS)));
         while let Some(object) = objects.try_next().await.at(&self.url)? {
-            let hash = object.location.filename().and_then(|it| blake3::Hash::from_hex(it).ok());
-            let id = hash.map(|hash| ContentHash(*hash.as_bytes()));
-            let ours = id.filter(|id| self.song_path(id) == object.location);
-            songs.extend(ours.map(|id| (id, object.size)));
+            let hash =
+                object.location.filename().and_then(|name| blake3::Hash::from_hex(name).ok());
+            let Some(hash) = hash else { continue };
+            let id = ContentHash(*hash.as_bytes());
+            if self.song_path(&id) == object.location {
+                songs.insert(id, object.size);
+            }
         }
         Ok(songs)
     }
 
-    /// It is no error if there is no such object.
+    /// Deletes an object, if it exists.
     async fn remove(&self, path: &Path) -> Result<(), BackupError> {
         match self.store.objects.delete(path).await {
             Err(object_store::Error::NotFound { .. }) => Ok(()),

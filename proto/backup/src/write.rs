@@ -1,4 +1,4 @@
-//! Writes a backup: first the songs, then the state. It goes on where an earlier attempt broke off.
+//! Writes a backup: first the songs, then the state. It resumes an interrupted attempt.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
@@ -16,17 +16,17 @@ use crate::read::Contents;
 use crate::songs::{self, SongHasher};
 use crate::state::{State, state_pieces};
 
-/// A backup that is being written. What was there under its name stays until [`Writer::finish`].
+/// A backup that is being written. An earlier backup of that name stays until [`Writer::finish`].
 #[derive(Debug)]
 pub struct Writer {
-    /// The name that the file gets when it is whole.
+    /// The final name of the file.
     path: PathBuf,
-    /// The file until then. It is locked.
+    /// The file under its temporary name. It is locked.
     unfinished: File,
     position: Position,
-    /// Where songs are kept as files of their own; `None`: they go into the one file.
+    /// The folder in which each song is a file. With `None`, songs go into the backup file.
     folder: Option<PathBuf>,
-    /// The file of the song that is on its way into that folder.
+    /// The file of the song that is being written into that folder.
     song: Option<File>,
     hasher: SongHasher,
     has: BTreeSet<ContentHash>,
@@ -36,11 +36,12 @@ impl Writer {
     /// Begins a backup. It is a folder if `path` is one or ends with a slash, and a file otherwise.
     ///
     /// # Errors
-    /// If it can't be written there, or would overwrite what is no backup.
+    /// If it can't be written there, or would overwrite a file that is not a backup.
     pub fn open(path: &Path) -> Result<Self, BackupError> {
-        match is_folder(path) {
-            true => Self::in_folder(path, STATE_FILE),
-            false => Self::at(path.to_owned(), None),
+        if is_folder(path) {
+            Self::in_folder(path, STATE_FILE)
+        } else {
+            Self::at(path.to_owned(), None)
         }
     }
 
@@ -67,50 +68,55 @@ impl Writer {
                 return Err(BackupError::InTheWay(name.clone()));
             }
         }
+
         let mut unfinished = private_file(&part).at(&part)?;
         match system::try_lock(&unfinished) {
             Err(TryLockError::WouldBlock) => return Err(BackupError::InUse(path)),
             locked => locked.map_err(io::Error::from).at(&part)?,
         }
+
         let (position, has) = resume(&mut unfinished).at(&part)?;
         let hasher = SongHasher::default();
         Ok(Self { path, unfinished, position, folder, song: None, hasher, has })
     }
 
-    /// The songs of a state that are not here yet. It reads those that are: one that is damaged
-    /// counts as not here.
+    /// The songs of a state that the backup does not have yet. It verifies the others, and counts a
+    /// damaged or unreadable one as missing.
     pub fn lacking(&mut self, state: &State) -> Vec<(ContentHash, u64)> {
         let mut lacking = Vec::new();
-        for song @ (id, _) in state.songs() {
-            let is_whole = |folder| matches!(songs::read(folder, song, &mut |_| Ok(())), Ok(true));
-            if self.has.contains(&id) || self.folder.as_deref().is_some_and(is_whole) {
+        for (id, song_bytes) in state.songs() {
+            let is_intact =
+                |folder| matches!(songs::read(folder, id, song_bytes, &mut |_| Ok(())), Ok(true));
+            if self.has.contains(&id) || self.folder.as_deref().is_some_and(is_intact) {
                 self.has.insert(id);
             } else {
-                lacking.push(song);
+                lacking.push((id, song_bytes));
             }
         }
         lacking
     }
 
-    /// Takes the next piece of a song. The song counts once it is whole and has its hash.
+    /// Writes the next piece of a song. The song counts once it is complete and matches its hash.
     ///
     /// # Errors
-    /// If the song does not have its hash, or can't be written.
+    /// If the song does not match its hash, or can't be written.
     pub fn add(&mut self, piece: &BackupPiece) -> Result<(), BackupError> {
-        let whole = self.hasher.add(piece).at(&self.path)?;
+        let completed = self.hasher.add(piece).at(&self.path)?;
         match self.folder.clone() {
             None => frames::write(&mut self.unfinished, &mut self.position, piece).at(&self.path)?,
-            Some(folder) => self.add_to_folder(&folder, piece, whole).at(&folder)?,
+            Some(folder) => self.add_to_folder(&folder, piece, completed).at(&folder)?,
         }
-        self.has.extend(whole);
+        self.has.extend(completed);
         Ok(())
     }
 
+    /// Appends a piece to a temporary file. After a song's last piece, `completed` has the song's
+    /// id, and the file is moved into place.
     fn add_to_folder(
         &mut self,
         folder: &Path,
         piece: &BackupPiece,
-        whole: Option<ContentHash>,
+        completed: Option<ContentHash>,
     ) -> io::Result<()> {
         let part = folder.join(songs::FOLDER).join("next.part");
         let file = match &mut self.song {
@@ -122,8 +128,10 @@ impl Writer {
                 self.song.insert(file)
             }
         };
+
         file.write_all(&piece.data)?;
-        let Some(id) = whole else { return Ok(()) };
+        let Some(id) = completed else { return Ok(()) };
+
         file.sync_all()?;
         self.song = None;
         let path = songs::path(folder, &id);
@@ -137,11 +145,13 @@ impl Writer {
     /// If it can't be written, or would replace a backup of another cluster.
     pub fn finish(mut self, state: State) -> Result<Contents, BackupError> {
         expect_same_cluster(&self.path, &state).at(&self.path)?;
+
         let mut contents = Contents::of(state, &self.has);
         contents.state.head.has_songs = contents.lacking == 0;
         for piece in state_pieces(contents.state.head.clone(), contents.state.bytes.clone()) {
             frames::write(&mut self.unfinished, &mut self.position, &piece).at(&self.path)?;
         }
+
         self.unfinished.sync_all().at(&self.path)?;
         rename(&unfinished_name(&self.path), &self.path).at(&self.path)?;
         Ok(contents)
@@ -158,13 +168,15 @@ fn expect_same_cluster(file: &Path, state: &State) -> Result<(), Flaw> {
     let owner = match File::open(file).map_err(Flaw::from).and_then(frames::find_head) {
         Ok(head) => head.cluster_id,
         Err(Flaw::Io(error)) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        // These can't be restored. Opening a writer refuses a file that is not a backup.
+        // Such files can't be restored anyway. Opening a writer refuses a file that is not a
+        // backup.
         Err(Flaw::Torn(_) | Flaw::Damaged(_) | Flaw::Foreign) => return Ok(()),
         Err(unreadable) => return Err(unreadable),
     };
     if owner == state.head.cluster_id {
         return Ok(());
     }
+
     let message = format!(
         "it is a backup of another cluster ({}; this one is {}), so it was not replaced. If this cluster has lost its data, \
          restore that backup. Otherwise rename the file, or back up to another path",
@@ -174,20 +186,24 @@ fn expect_same_cluster(file: &Path, state: &State) -> Result<(), Flaw> {
     Err(io::Error::new(io::ErrorKind::AlreadyExists, message).into())
 }
 
-/// Cuts an unfinished file behind its last whole song. Answers where that is, and which songs it
-/// has.
+/// Truncates an unfinished file after its last complete song. Returns that position, and the songs
+/// before it.
 fn resume(file: &mut File) -> io::Result<(Position, BTreeSet<ContentHash>)> {
-    let (mut position, mut has) = (Position::FIRST, BTreeSet::new());
+    let mut position = Position::FIRST;
+    let mut has = BTreeSet::new();
+
+    // A new file has no header yet.
     if let Ok(mut frames) = Frames::open(&*file) {
         let mut hasher = SongHasher::default();
-        // Whatever ends this, all before it was checked, and all behind it is written anew.
-        while let Ok(whole) = frames.next().and_then(|piece| hasher.add(&piece)) {
-            if let Some(id) = whole {
+        // Any error ends the loop: everything before it is verified, and the rest is written again.
+        while let Ok(completed) = frames.next().and_then(|piece| hasher.add(&piece)) {
+            if let Some(id) = completed {
                 has.insert(id);
                 position = frames.position;
             }
         }
     }
+
     file.rewind()?;
     frames::begin(file)?;
     file.set_len(position.offset)?;
@@ -206,7 +222,7 @@ fn private_file(path: &Path) -> io::Result<File> {
     system::open_private(File::options().read(true).write(true).create(true).truncate(false), path)
 }
 
-/// Makes a folder whose name survives a power cut.
+/// Creates a folder and its parents, so that they survive a power cut.
 fn make_folder(folder: &Path) -> io::Result<()> {
     if folder.is_dir() {
         return Ok(());
@@ -216,6 +232,7 @@ fn make_folder(folder: &Path) -> io::Result<()> {
     system::sync_path(parent(folder))
 }
 
+/// Renames a file, so that the new name survives a power cut.
 fn rename(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
     system::sync_path(parent(to))

@@ -7,7 +7,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use jam_proto::wire::v1::BackupHead;
 
-/// Enough to tell the clusters of one store apart.
+/// How much of the cluster id a name has. It is enough to distinguish the clusters of one store.
 const CLUSTER_BYTES: usize = 4;
 
 /// Who made a backup.
@@ -19,7 +19,8 @@ pub enum Maker {
     Scheduled,
 }
 
-/// Names of one cluster sort by its log, because a node's clock may be wrong.
+/// The name of a backup. Names of one cluster sort by log index, because a node's clock may be
+/// wrong.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BackupName {
     pub(super) cluster: String,
@@ -32,17 +33,17 @@ pub struct BackupName {
 
 impl BackupName {
     pub(super) fn of(head: &BackupHead, maker: Maker) -> Self {
-        // humantime writes no year behind 9999.
+        // humantime can't format a year after 9999.
         let taken_unix = head.taken_unix.clamp(0, u32::MAX.into());
-        let (cluster, index) = (short(&head.cluster_id), head.index);
-        Self { cluster, index, taken_unix, maker, is_finished: true }
+        let cluster = short(&head.cluster_id);
+        Self { cluster, index: head.index, taken_unix, maker, is_finished: true }
     }
 
     pub(super) fn unfinished(&self) -> Self {
         Self { is_finished: false, ..self.clone() }
     }
 
-    /// Whether the schedule of this cluster has made it, and has finished it.
+    /// Whether this is a finished, scheduled backup of that cluster.
     pub fn is_scheduled_by(&self, cluster_id: &[u8]) -> bool {
         self.is_finished && self.maker == Maker::Scheduled && self.is_of(cluster_id)
     }
@@ -59,7 +60,7 @@ fn short(cluster_id: &[u8]) -> String {
 impl fmt::Display for BackupName {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let taken = UNIX_EPOCH + Duration::from_secs(self.taken_unix.unsigned_abs());
-        // Some file systems take no colon.
+        // Some file systems allow no colon in a name.
         let taken = humantime::format_rfc3339_seconds(taken).to_string().replace(':', "");
         let maker = match self.maker {
             Maker::Manual => "manual",
@@ -82,8 +83,11 @@ impl FromStr for BackupName {
 fn parse(text: &str) -> Option<BackupName> {
     let (stem, end) = text.split_once(".jam")?;
     let [time, cluster, index, maker] = stem.split('_').collect::<Vec<_>>().try_into().ok()?;
+
+    // Put back the colons of `2026-12-25T18:42:30Z`.
     let time = format!("{}:{}:{}", time.get(..13)?, time.get(13..15)?, time.get(15..)?);
     let taken = humantime::parse_rfc3339(&time).ok()?.duration_since(UNIX_EPOCH).ok()?;
+
     Some(BackupName {
         cluster: cluster.to_owned(),
         index: index.parse().ok()?,

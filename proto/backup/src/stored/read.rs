@@ -23,10 +23,12 @@ impl BackupStore {
     pub async fn find(&self, wanted: Option<&BackupName>) -> Result<BackupName, BackupError> {
         let found = match wanted {
             Some(wanted) => {
-                self.names().await?.into_iter().find(|name| name.is_finished && name == wanted)
+                let names = self.names().await?;
+                names.into_iter().find(|name| name.is_finished && name == wanted)
             }
             None => self.latest_per_cluster().await?.pop(),
         };
+
         let url = wanted.map_or_else(|| self.url.clone(), |name| self.url_of(name));
         found.ok_or(Flaw::Absent).at(&url)
     }
@@ -38,6 +40,7 @@ impl BackupStore {
     pub async fn latest_per_cluster(&self) -> Result<Vec<BackupName>, BackupError> {
         let mut names = self.names().await?;
         names.retain(|name| name.is_finished);
+
         let clusters = names.chunk_by(|one, other| one.cluster == other.cluster);
         let mut latest: Vec<_> = clusters.filter_map(<[_]>::last).cloned().collect();
         latest.sort_by_key(|name| name.taken_unix);
@@ -47,12 +50,18 @@ impl BackupStore {
     /// Checks all of a backup.
     ///
     /// # Errors
-    /// The first thing that is wrong with it.
+    /// If it can't be read, or is damaged or incomplete.
     pub async fn check(&self, name: &BackupName) -> Result<Contents, BackupError> {
-        let (state, mut has) = (self.state(name).await?, BTreeSet::new());
-        for song in state.songs() {
-            has.extend(self.read_song(song, |_| Ok(())).await?.then_some(song.0));
+        let state = self.state(name).await?;
+
+        let mut has = BTreeSet::new();
+        for (id, song_bytes) in state.songs() {
+            let is_present = self.read_song(id, song_bytes, |_| Ok(())).await?;
+            if is_present {
+                has.insert(id);
+            }
         }
+
         Contents::of(state, &has).complete().at(&self.url_of(name))
     }
 
@@ -60,23 +69,31 @@ impl BackupStore {
     /// folder.
     ///
     /// # Errors
-    /// If the folder is in use, or the backup is not whole.
+    /// If the folder is in use, or the backup is incomplete.
     pub async fn restore(&self, name: &BackupName, data: &Path) -> Result<Contents, BackupError> {
         let state = self.state(name).await?;
-        let (mut writer, mut lacking) = (seed_writer(data)?, 0);
-        for song in writer.lacking(&state) {
-            lacking += usize::from(!self.read_song(song, |piece| writer.add(piece)).await?);
+        let mut writer = seed_writer(data)?;
+
+        let mut lacking = 0;
+        for (id, song_bytes) in writer.lacking(&state) {
+            let is_present = self.read_song(id, song_bytes, |piece| writer.add(piece)).await?;
+            if !is_present {
+                lacking += 1;
+            }
         }
+
         if state.head.has_songs && lacking > 0 {
             return Err(Flaw::LacksSongs(lacking)).at(&self.url_of(name));
         }
         writer.finish(state)
     }
 
-    /// Gives the pieces of a song of so many bytes to `take`. False: the store does not have it.
+    /// Reads and verifies a song, and passes its pieces to `take`. Returns whether the store has
+    /// the song.
     async fn read_song(
         &self,
-        (id, song_bytes): (ContentHash, u64),
+        id: ContentHash,
+        song_bytes: u64,
         mut take: impl FnMut(&BackupPiece) -> Result<(), BackupError>,
     ) -> Result<bool, BackupError> {
         let url = self.song_url(&id);
@@ -87,12 +104,14 @@ impl BackupStore {
         if found.meta.size != song_bytes {
             return Err(Flaw::WrongObject).at(&url);
         }
-        let (mut chunks, mut hasher) = (found.into_stream(), SongHasher::default());
+
+        let mut chunks = found.into_stream();
+        let mut hasher = SongHasher::default();
         while let Some(data) = chunks.try_next().await.at(&url)? {
             let piece = BackupPiece { head: None, song: id.to_wire(), song_bytes, data };
-            let whole = hasher.add(&piece).map_err(|_| Flaw::WrongObject).at(&url)?;
+            let completed = hasher.add(&piece).map_err(|_| Flaw::WrongObject).at(&url)?;
             take(&piece)?;
-            if whole.is_some() {
+            if completed.is_some() {
                 return Ok(true);
             }
         }

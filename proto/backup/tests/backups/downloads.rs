@@ -14,11 +14,14 @@ use super::{Test, flaw, hash};
 
 /// The announced length, and all bytes of the stream, when a node gives `given` for `song`.
 async fn download(song: &[u8], given: &[u8], with_songs: bool) -> (usize, Vec<u8>) {
-    let (id, bytes) = (hash(song).to_wire(), song.len() as u64);
+    let id = hash(song).to_wire();
+    let bytes = song.len() as u64;
     let tracks = vec![Track { id, bytes, frames: 1, sample_rate: 48_000, ..Track::default() }];
     let shard = Shard::from_wire(&ShardSnapshot { tracks, ..Default::default() }).expect("a state");
+
     let download = Download::new(State::of(BackupHead::default(), shard), with_songs);
     let announced = download.bytes as usize;
+
     let chunks: Vec<_> = given.chunks(100_003).map(Bytes::copy_from_slice).collect();
     let frames = download.stream(move |_| stream::iter(chunks.clone()).map(Ok).boxed());
     let frames: Vec<_> = frames.collect().await;
@@ -44,7 +47,8 @@ async fn a_download_has_its_announced_length_and_is_intact() -> Test {
 #[tokio::test]
 async fn a_download_with_a_missing_short_or_damaged_song_is_cut_off() -> Test {
     let home = tempfile::tempdir()?;
-    let (path, song) = (home.path().join("file"), vec![7; 2 * CHUNK_BYTES_MAX]);
+    let path = home.path().join("file");
+    let song = vec![7; 2 * CHUNK_BYTES_MAX];
     for given in [Vec::new(), song[1..].to_vec(), vec![8; song.len()]] {
         let (announced, file) = download(&song, &given, true).await;
         assert!(file.len() < announced);

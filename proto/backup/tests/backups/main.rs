@@ -1,5 +1,5 @@
-//! Backups as files and folders: whole ones are read, all others are refused, and one that broke
-//! off is continued.
+//! Backups as files and folders: intact ones are read, all others are refused, and an interrupted
+//! one is resumed.
 #![allow(missing_docs)]
 
 mod downloads;
@@ -28,7 +28,8 @@ fn hash(song: &[u8]) -> ContentHash {
 
 fn state_at(level: u32) -> Result<State, Flaw> {
     let track = |song: &[u8]| {
-        let (id, bytes) = (hash(song).to_wire(), song.len() as u64);
+        let id = hash(song).to_wire();
+        let bytes = song.len() as u64;
         Track { id, bytes, frames: 1, sample_rate: 48_000, ..Track::default() }
     };
     let snapshot = ShardSnapshot { tracks: SONGS.map(track).into(), level, ..Default::default() };
@@ -38,17 +39,21 @@ fn state_at(level: u32) -> Result<State, Flaw> {
 }
 
 fn pieces(song: &'static [u8]) -> impl Iterator<Item = BackupPiece> {
-    let (id, song_bytes) = (hash(song).to_wire(), song.len() as u64);
+    let id = hash(song).to_wire();
+    let song_bytes = song.len() as u64;
     let piece = move |data| BackupPiece { head: None, song: id.clone(), song_bytes, data };
     song.chunks(10).map(Bytes::from_static).map(piece)
 }
 
-/// Makes a backup with all songs. Answers how many of them it had to write.
+/// Makes a backup with all songs. Returns how many of them it had to write.
 fn back_up(path: &Path) -> Result<usize, Box<dyn std::error::Error>> {
-    let (mut writer, state) = (Writer::open(path)?, state_at(0)?);
+    let mut writer = Writer::open(path)?;
+    let state = state_at(0)?;
     let lacking = writer.lacking(&state);
     let wanted = SONGS.into_iter().filter(|song| lacking.iter().any(|(id, _)| *id == hash(song)));
-    wanted.flat_map(pieces).try_for_each(|piece| writer.add(&piece))?;
+    for piece in wanted.flat_map(pieces) {
+        writer.add(&piece)?;
+    }
     assert_eq!(writer.finish(state)?.lacking, 0);
     Ok(lacking.len())
 }
@@ -61,18 +66,21 @@ fn flaw(path: &Path) -> Flaw {
 }
 
 #[test]
-fn a_file_and_a_folder_restore_to_the_same() -> Test {
+fn a_file_and_a_folder_restore_to_the_same_data() -> Test {
     for name in ["file", "new/folder/"] {
         let home = tempfile::tempdir()?;
-        let (backup, data) = (home.path().join(name), home.path().join("data"));
+        let backup = home.path().join(name);
+        let data = home.path().join("data");
         back_up(&backup)?;
         assert_eq!(backup.metadata()?.permissions().mode() & 0o077, 0, "it is private");
+
         let contents = restore(&backup, &data)?;
         assert_eq!((contents.files, contents.bytes, contents.state.head.index), (2, 32, 7));
         for song in SONGS {
             let name = hash(song).to_string();
             assert_eq!(fs::read(data.join("songs").join(&name[..2]).join(&name))?, song);
         }
+
         let seed = data.join(SEED);
         assert_eq!(
             jam_backup::read_state(fs::File::open(&seed)?, &seed)?.shard,
@@ -84,11 +92,12 @@ fn a_file_and_a_folder_restore_to_the_same() -> Test {
 }
 
 #[test]
-fn every_flipped_bit_and_every_cut_is_refused_with_its_place() -> Test {
+fn every_flipped_bit_and_truncation_is_refused_with_its_offset() -> Test {
     let home = tempfile::tempdir()?;
     let path = home.path().join("file");
     back_up(&path)?;
     let whole = fs::read(&path)?;
+
     for at in 0..whole.len() {
         fs::write(&path, &whole[..at])?;
         assert!(matches!(flaw(&path), Flaw::Torn(end) if end == at as u64), "cut at {at}");
@@ -105,6 +114,7 @@ fn every_flipped_bit_and_every_cut_is_refused_with_its_place() -> Test {
             }
         }
     }
+
     fs::write(&path, [&whole[..], b"more"].concat())?;
     assert!(matches!(flaw(&path), Flaw::Damaged(_)));
     let data = home.path().join("data");
@@ -114,17 +124,19 @@ fn every_flipped_bit_and_every_cut_is_refused_with_its_place() -> Test {
 }
 
 #[test]
-fn a_backup_that_broke_off_is_continued_and_leaves_the_one_before() -> Test {
+fn an_interrupted_backup_is_resumed_and_keeps_the_previous_one() -> Test {
     for name in ["file", "folder/"] {
         let home = tempfile::tempdir()?;
         let path = home.path().join(name);
         Writer::open(&path)?.finish(state_at(0)?)?;
+
         let mut writer = Writer::open(&path)?;
         assert!(matches!(Writer::open(&path), Err(BackupError::InUse(_))));
-        pieces(SONGS[0])
-            .chain(pieces(SONGS[1]).take(1))
-            .try_for_each(|piece| writer.add(&piece))?;
+        for piece in pieces(SONGS[0]).chain(pieces(SONGS[1]).take(1)) {
+            writer.add(&piece)?;
+        }
         drop(writer);
+
         assert!(!check(&path)?.state.head.has_songs, "the one before is whole");
         assert_eq!(back_up(&path)?, 1);
         assert_eq!(check(&path)?.files, 2);
@@ -133,25 +145,28 @@ fn a_backup_that_broke_off_is_continued_and_leaves_the_one_before() -> Test {
 }
 
 #[test]
-fn a_folder_that_lost_a_song_says_so_and_is_mended_by_the_next_backup() -> Test {
+fn a_damaged_song_in_a_folder_is_reported_and_repaired_by_the_next_backup() -> Test {
     let home = tempfile::tempdir()?;
     assert_eq!((back_up(home.path())?, back_up(home.path())?), (2, 0));
+
     let name = hash(SONGS[0]).to_string();
     let song = home.path().join("songs").join(&name[..2]).join(&name);
     fs::write(&song, SONGS[0].to_ascii_uppercase())?;
     assert!(matches!(flaw(home.path()), Flaw::WrongSong(song) if song == name));
     assert_eq!((back_up(home.path())?, check(home.path())?.lacking), (1, 0));
+
     fs::remove_file(song)?;
     assert!(matches!(flaw(home.path()), Flaw::LacksSongs(1)));
     Ok(())
 }
 
 #[test]
-fn nothing_wrong_gets_in_and_nothing_else_is_overwritten() -> Test {
+fn invalid_input_is_refused_and_other_files_are_not_overwritten() -> Test {
     let home = tempfile::tempdir()?;
     let path = home.path().join("tune.flac");
     fs::write(&path, "somebody's own file")?;
     assert!(matches!(Writer::open(&path), Err(BackupError::InTheWay(_))));
+
     let mut writer = Writer::open(&home.path().join("file"))?;
     let wrong = pieces(SONGS[0]).map(|piece| BackupPiece { song: vec![1; 32], ..piece });
     assert!(wrong.into_iter().try_for_each(|piece| writer.add(&piece)).is_err());
@@ -179,8 +194,10 @@ fn a_backup_of_another_cluster_or_a_newer_format_is_not_replaced() -> Test {
     let home = tempfile::tempdir()?;
     let path = home.path().join("file");
     back_up(&path)?;
-    let (whole, mut other) = (fs::read(&path)?, state_at(0)?);
+    let whole = fs::read(&path)?;
+    let mut other = state_at(0)?;
     other.head.cluster_id = vec![9; 16];
+
     // The format's number, and a byte of a song.
     for (at, why) in [(11, "newer build"), (55, "another cluster")] {
         let mut changed = whole.clone();
@@ -189,11 +206,13 @@ fn a_backup_of_another_cluster_or_a_newer_format_is_not_replaced() -> Test {
         let refused = Writer::open_for(&path, &other).expect_err(why).to_string();
         assert!(refused.contains(why), "{refused}");
     }
+
     for at in 0..whole.len() {
         fs::write(&path, &whole[..at])?;
         Writer::open_for(&path, &state_at(0)?)
             .expect("a cluster replaces its own truncated backup");
     }
+
     fs::write(&path, &whole)?;
     assert!(Writer::open(&path)?.finish(other).is_err());
     assert_eq!(fs::read(&path)?, whole);

@@ -32,7 +32,8 @@ fn open(folder: &Path) -> BackupStore {
 
 fn state(cluster: u8, index: u64, taken_unix: i64, songs: &[&str]) -> State {
     let track = |song: &&str| {
-        let (id, bytes) = (hash(song).to_wire(), song.len() as u64);
+        let id = hash(song).to_wire();
+        let bytes = song.len() as u64;
         Track { id, bytes, frames: 1, sample_rate: 48_000, ..Track::default() }
     };
     let snapshot =
@@ -45,7 +46,8 @@ fn state(cluster: u8, index: u64, taken_unix: i64, songs: &[&str]) -> State {
 /// Sends `bytes` as those of `song`.
 async fn send(upload: &mut Upload, song: &str, bytes: &str) -> Result<(), BackupError> {
     for data in bytes.as_bytes().chunks(3).map(Bytes::copy_from_slice) {
-        let (song_bytes, song) = (song.len() as u64, hash(song).to_wire());
+        let song_bytes = song.len() as u64;
+        let song = hash(song).to_wire();
         upload.add(&BackupPiece { head: None, song, song_bytes, data }).await?;
     }
     Ok(())
@@ -56,12 +58,14 @@ async fn back_up(store: &BackupStore, maker: Maker, state: State, songs: &[&str]
     for song in songs {
         send(&mut upload, song, song).await.expect("it is taken");
     }
-    upload.finish::<BackupError>(Ok(())).await.expect("it is whole").0
+    let (name, _) = upload.finish::<BackupError>(Ok(())).await.expect("it is whole");
+    name
 }
 
 #[tokio::test]
-async fn a_backup_that_broke_off_is_none_and_is_continued() -> Test {
-    let (home, songs) = (tempfile::tempdir()?, ["first", "second"]);
+async fn an_interrupted_upload_is_not_a_backup_and_is_resumed() -> Test {
+    let home = tempfile::tempdir()?;
+    let songs = ["first", "second"];
     let store = open(home.path());
     let mut upload = store.begin(state(1, 7, 0, &songs), true, Maker::Manual).await?;
     send(&mut upload, "first", "first").await?;
@@ -82,14 +86,18 @@ async fn a_backup_that_broke_off_is_none_and_is_continued() -> Test {
 }
 
 #[tokio::test]
-async fn a_damaged_or_lost_song_is_refused_and_a_restore_goes_on() -> Test {
-    let (home, data, songs) = (tempfile::tempdir()?, tempfile::tempdir()?, ["first", "second"]);
+async fn a_damaged_or_lost_song_is_refused_and_a_restore_resumes() -> Test {
+    let home = tempfile::tempdir()?;
+    let data = tempfile::tempdir()?;
+    let songs = ["first", "second"];
     let store = open(home.path());
     let name = back_up(&store, Maker::Manual, state(1, 7, 0, &songs), &songs).await;
+
     fs::write(object(home.path(), "second"), "sekond")?;
     let refused = store.check(&name).await.expect_err("it is damaged").to_string();
     assert!(refused.contains(&hash("second").to_string()), "{refused}");
     assert!(store.restore(&name, data.path()).await.is_err());
+
     fs::remove_file(object(home.path(), "second"))?;
     assert!(store.check(&name).await.is_err() && store.restore(&name, data.path()).await.is_err());
     assert!(!data.path().join(SEED).exists());
@@ -103,9 +111,10 @@ async fn a_damaged_or_lost_song_is_refused_and_a_restore_goes_on() -> Test {
 }
 
 #[tokio::test]
-async fn pruning_takes_only_what_no_backup_needs() -> Test {
+async fn pruning_removes_only_what_no_backup_needs() -> Test {
     let home = tempfile::tempdir()?;
-    let (store, keep) = (open(home.path()), NonZeroUsize::new(2).expect("not 0"));
+    let store = open(home.path());
+    let keep = NonZeroUsize::new(2).expect("not 0");
     let mut kept = Vec::new();
     // The clock of the first leader is ahead.
     for (cluster, index, taken_unix, maker, song) in [
@@ -120,6 +129,7 @@ async fn pruning_takes_only_what_no_backup_needs() -> Test {
     }
     assert_eq!(store.find(None).await?, kept[4]);
     assert_eq!(store.latest_per_cluster().await?, [kept[2].clone(), kept[4].clone()]);
+
     let _foreign = store.begin(state(2, 2, 11, &[]), true, Maker::Scheduled).await?;
     let mut upload = store.begin(state(1, 5, 50, &["coming"]), true, Maker::Manual).await?;
     send(&mut upload, "coming", "coming").await?;
