@@ -11,12 +11,15 @@ const NOT_IN_UNIT_TESTS: &str = "#[cfg(not(test))]";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=wire");
+
     let mut files: Vec<_> = std::fs::read_dir("wire")?
         .map(|entry| entry.map(|entry| entry.path()))
         .collect::<Result<_, _>>()?;
     files.sort();
+
     let mut compiler = Compiler::new(["wire"])?;
     compiler.include_source_info(true).include_imports(true).open_files(files)?;
+
     let rpc = std::env::var_os("CARGO_FEATURE_RPC").is_some();
     let mut builder = tonic_prost_build::configure();
     for file in compiler.descriptor_pool().files().filter(has_json_call) {
@@ -24,6 +27,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             builder = builder.message_attribute(format!(".{}", message.full_name()), JSON);
         }
     }
+
     builder
         .codec_path("crate::codec::Lean")
         .build_client(rpc)
@@ -60,7 +64,8 @@ fn has_json_call(file: &FileDescriptor) -> bool {
     methods.any(|method| {
         let options = method.options();
         let declaration = options.get_extension(&call);
-        declaration.as_message().and_then(|it| it.get_field_by_name("json")?.as_bool())
-            == Some(true)
+        let json =
+            declaration.as_message().and_then(|fields| fields.get_field_by_name("json")?.as_bool());
+        json == Some(true)
     })
 }

@@ -1,4 +1,4 @@
-//! What stands in a certificate.
+//! Reads the fields of a certificate.
 
 use std::net::IpAddr;
 use std::time::SystemTime;
@@ -9,26 +9,28 @@ use x509_parser::parse_x509_certificate;
 
 use crate::unix_secs;
 
-/// What stands in a certificate, as far as Jam asks.
+/// The fields of a certificate that Jam uses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contents {
-    /// The names that are URIs.
+    /// The subject alternative names that are URIs.
     pub uris: Vec<String>,
     /// The names and IP addresses of the machine.
     pub hosts: Vec<String>,
-    /// When it begins to hold, in seconds since 1970.
+    /// When it becomes valid, in seconds since 1970.
     pub begins_unix: i64,
-    /// When it ends, in seconds since 1970.
+    /// When it expires, in seconds since 1970.
     pub expires_unix: i64,
 }
 
 impl Contents {
-    /// Of a certificate in DER. `None`: it is none.
+    /// Parses a certificate in DER. Returns `None` if it is malformed.
     pub fn parse(der: &[u8]) -> Option<Self> {
         let (_, certificate) = parse_x509_certificate(der).ok()?;
         let names = certificate.subject_alternative_name().ok()?;
         let names = names.map_or(&[][..], |extension| &extension.value.general_names);
-        let (mut uris, mut hosts) = (Vec::new(), Vec::new());
+
+        let mut uris = Vec::new();
+        let mut hosts = Vec::new();
         for name in names {
             match name {
                 GeneralName::URI(uri) => uris.push((*uri).to_owned()),
@@ -37,6 +39,7 @@ impl Contents {
                 _ => {}
             }
         }
+
         let validity = certificate.validity();
         Some(Self {
             uris,
@@ -46,7 +49,7 @@ impl Contents {
         })
     }
 
-    /// Whether it holds at this time of day.
+    /// Whether `now` is within the validity period.
     pub fn is_valid_at(&self, now: SystemTime) -> bool {
         (self.begins_unix..=self.expires_unix).contains(&unix_secs(now))
     }
@@ -59,9 +62,9 @@ fn ip(bytes: &[u8]) -> Option<IpAddr> {
     }
 }
 
-/// The day of a time, as people write it: `2027-03-09`. By UTC.
+/// Formats a time as a date in UTC, such as `2027-03-09`.
 pub fn day(unix_secs: i64) -> String {
-    // No certificate names a year that this does not have.
+    // Every year that a certificate can state is within the range of `OffsetDateTime`.
     let date = OffsetDateTime::from_unix_timestamp(unix_secs).unwrap_or(OffsetDateTime::UNIX_EPOCH);
     format!("{:04}-{:02}-{:02}", date.year(), u8::from(date.month()), date.day())
 }

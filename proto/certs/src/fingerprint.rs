@@ -1,4 +1,4 @@
-//! A certificate's fingerprint, by which it is known without its file.
+//! A certificate's fingerprint, which identifies it without its file.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,7 +10,7 @@ use ring::digest::{SHA256, digest};
 pub struct Fingerprint([u8; 32]);
 
 impl Fingerprint {
-    /// Of a certificate in DER.
+    /// Hashes a certificate in DER.
     pub fn of(certificate: &[u8]) -> Self {
         let hash = digest(&SHA256, certificate);
         Self(hash.as_ref().try_into().expect("SHA-256 has 32 bytes"))
@@ -44,12 +44,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_read_as_it_is_printed() {
+    fn a_printed_fingerprint_is_parsed_back() {
         let fingerprint = Fingerprint::of(b"abc");
         let text = fingerprint.to_string();
         // FIPS 180-2, appendix B.1.
         assert!(text.starts_with("ba7816bf8f01cfea"), "{text}");
         assert_eq!(text.parse(), Ok(fingerprint));
+
         let pairs: Vec<&str> = (0..32).map(|at| &text[at * 2..][..2]).collect();
         assert_eq!(pairs.join(":").to_uppercase().parse(), Ok(fingerprint));
         for wrong in ["", "ba7816", &format!("{text}00"), &text.replace('b', "x")] {

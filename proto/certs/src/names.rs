@@ -1,4 +1,4 @@
-//! Whom a certificate names.
+//! The names of clusters and nodes in certificates.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,11 +7,11 @@ use jam_proto::limits::PLACE_MAX;
 
 use crate::Contents;
 
-/// All names that matter here begin so.
+/// The prefix of Jam's URIs in a certificate.
 const SCHEME: &str = "jam://";
 const NAME_CHARS_MAX: usize = 63;
 
-/// What an operator calls a cluster. It stands in the certificates of its nodes.
+/// The name that an operator gives a cluster. The certificates of its nodes contain it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterName(String);
 
@@ -19,21 +19,22 @@ impl FromStr for ClusterName {
     type Err = String;
 
     /// # Errors
-    /// It has other characters than those that stand for themselves in a URI.
+    /// If it is empty or too long, or has characters other than a-z, 0-9, `-`, `.` and `_`, which
+    /// need no escaping in a URI.
     fn from_str(text: &str) -> Result<Self, String> {
-        let fits =
+        let is_allowed =
             |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '.' | '_');
-        match (1..=NAME_CHARS_MAX).contains(&text.len()) && text.chars().all(fits) {
-            true => Ok(Self(text.to_owned())),
-            false => Err(format!(
+        if !(1..=NAME_CHARS_MAX).contains(&text.len()) || !text.chars().all(is_allowed) {
+            return Err(format!(
                 "a cluster's name has 1 to {NAME_CHARS_MAX} of the characters a-z, 0-9, '-', '.' and '_'"
-            )),
+            ));
         }
+        Ok(Self(text.to_owned()))
     }
 }
 
 impl ClusterName {
-    /// In the certificate of its CA.
+    /// The URI that names the cluster in its CA's certificate.
     pub(crate) fn uri(&self) -> String {
         format!("{SCHEME}{self}")
     }
@@ -50,36 +51,37 @@ impl fmt::Display for ClusterName {
     }
 }
 
-/// A node, as its certificate names it: `jam://NAME/node/PLACE`. Neither part changes when the node
-/// is replaced.
+/// A node, as its certificate names it: `jam://NAME/node/ID`. Neither part changes when the node is
+/// replaced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeName {
-    /// What the operator calls the cluster: `--cluster-name`.
+    /// The cluster's name: `--cluster-name`.
     pub cluster: ClusterName,
-    /// The node's place in it: `--id`.
+    /// The node id: `--id`.
     pub place: u64,
 }
 
-/// A certificate is not that of a node of this cluster.
+/// Why a certificate does not belong to a node of this cluster.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WrongName {
-    /// It has no name of the kind.
+    /// It has no node name.
     #[error("the certificate is not a node certificate: it has no name like jam://NAME/node/ID")]
     NoNode,
-    /// It has several, so nobody could say which node it is.
+    /// It has several `jam://` names, so the node is ambiguous.
     #[error("the certificate names several nodes")]
     Several,
-    /// It is that of another cluster's node.
+    /// It belongs to a node of another cluster.
     #[error("the certificate is for {0}, which is a node of another cluster")]
     OtherCluster(NodeName),
 }
 
 impl NodeName {
-    /// The node of `cluster` whose certificate has these URIs. This is the rule by which nodes know
-    /// each other: the CA's signature alone would let in whatever else has a certificate of it.
+    /// Validates that a certificate with these URIs belongs to a node of `cluster`, and returns
+    /// that node. Nodes authenticate each other by this rule. The CA's signature alone would admit
+    /// any other holder of a certificate from that CA.
     ///
     /// # Errors
-    /// It is none.
+    /// If the URIs don't name exactly one node of `cluster`.
     pub fn judge(cluster: &ClusterName, uris: &[String]) -> Result<Self, WrongName> {
         let mut names = uris.iter().filter(|uri| uri.starts_with(SCHEME));
         let name = match (names.next(), names.next()) {
@@ -87,22 +89,24 @@ impl NodeName {
             (Some(_), Some(_)) => return Err(WrongName::Several),
             (None, _) => return Err(WrongName::NoNode),
         };
-        match name.cluster == *cluster {
-            true => Ok(name),
-            false => Err(WrongName::OtherCluster(name)),
+
+        if name.cluster != *cluster {
+            return Err(WrongName::OtherCluster(name));
         }
+        Ok(name)
     }
 
-    /// The node that a certificate names, which was judged before.
+    /// The node that a certificate names. The certificate must already have passed [`Self::judge`].
     pub fn named_by(contents: &Contents) -> Option<Self> {
         contents.uris.iter().find_map(|uri| Self::parse(uri))
     }
 
     fn parse(uri: &str) -> Option<Self> {
-        let (cluster, place) = uri.strip_prefix(SCHEME)?.split_once("/node/")?;
-        let name = Self { cluster: cluster.parse().ok()?, place: place.parse().ok()? };
-        // A number may be written in several ways, a name only in one.
-        ((1..=PLACE_MAX).contains(&name.place) && name.to_string() == uri).then_some(name)
+        let (cluster, node_id) = uri.strip_prefix(SCHEME)?.split_once("/node/")?;
+        let name = Self { cluster: cluster.parse().ok()?, place: node_id.parse().ok()? };
+        // Each node has one spelling, so `03` and `+3` are refused.
+        let is_canonical = name.to_string() == uri;
+        ((1..=PLACE_MAX).contains(&name.place) && is_canonical).then_some(name)
     }
 }
 
@@ -119,7 +123,7 @@ mod tests {
     #[test]
     fn only_a_node_of_the_same_cluster_is_a_peer() {
         let home: ClusterName = "home".parse().expect("a name");
-        for (uris, judged) in [
+        for (uris, expected) in [
             (&["jam://home/node/3"][..], Ok(3)),
             (&["https://example.net/", "jam://home/node/99"], Ok(99)),
             (&[], Err("no name like")),
@@ -139,10 +143,10 @@ mod tests {
             (&["jam://home/node/1", "jam://home/else"], Err("several nodes")),
         ] {
             let uris: Vec<String> = uris.iter().map(|uri| (*uri).to_owned()).collect();
-            match (NodeName::judge(&home, &uris), judged) {
-                (Ok(name), Ok(place)) => assert_eq!(name.place, place, "{uris:?}"),
-                (Err(wrong), Err(said)) => assert!(wrong.to_string().contains(said), "{wrong}"),
-                (judged, _) => panic!("{uris:?}: {judged:?}"),
+            match (NodeName::judge(&home, &uris), expected) {
+                (Ok(name), Ok(node_id)) => assert_eq!(name.place, node_id, "{uris:?}"),
+                (Err(error), Err(text)) => assert!(error.to_string().contains(text), "{error}"),
+                (result, _) => panic!("{uris:?}: {result:?}"),
             }
         }
     }

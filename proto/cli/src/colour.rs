@@ -1,4 +1,4 @@
-//! Colours, where there is a terminal that has them and `NO_COLOR` does not forbid them.
+//! Coloured output, if the terminal supports it and `NO_COLOR` is not set.
 
 use std::fmt::Display;
 use std::io::{stderr, stdout};
@@ -13,15 +13,16 @@ pub fn has_coloured_errors() -> bool {
     AutoStream::choice(&stderr()) != ColorChoice::Never
 }
 
-/// An error, as a program says it on standard error.
+/// Formats an error message for standard error, with the program's name before it.
 pub fn spoken(program: &str, sentence: &str) -> String {
-    match has_coloured_errors() {
-        true => format!("{ERROR}{program}:{ERROR:#} {sentence}"),
-        false => format!("{program}: {sentence}"),
+    if has_coloured_errors() {
+        format!("{ERROR}{program}:{ERROR:#} {sentence}")
+    } else {
+        format!("{program}: {sentence}")
     }
 }
 
-/// A text for standard output in this style, if that shows colours.
+/// Applies a style to a text, if standard output shows colours.
 pub fn coloured(style: Style, text: impl Display) -> String {
     match AutoStream::choice(&stdout()) {
         ColorChoice::Never => text.to_string(),

@@ -1,4 +1,4 @@
-//! What is wrong with a command line, in one sentence.
+//! Turns clap's usage errors into one sentence.
 
 use std::ffi::OsString;
 
@@ -7,22 +7,26 @@ use clap::{Command, Error};
 
 use crate::Program;
 
+/// A command name of up to this length is suggested after one typo, and a longer one after two.
+const SHORT_NAME_BYTES_MAX: usize = 5;
+
 impl Program {
-    /// What is wrong with this process's command line, and what to do. `command` is the one that
-    /// could not read it.
+    /// The message for a usage error in this process's command line, which also says what to do.
+    /// `command` is the one that failed to parse it.
     pub fn complaint(&self, error: &Error, command: &Command) -> String {
         self.complaint_about(error, command, std::env::args_os())
     }
 
-    /// The same for another command line, which begins with the program's name.
+    /// As [`Self::complaint`], for another command line, which begins with the program's name.
     pub fn complaint_about(
         &self,
         error: &Error,
         command: &Command,
         line: impl Iterator<Item = OsString>,
     ) -> String {
-        let (path, command) = addressed(command, line);
-        let what = match (error.kind(), error.get(ContextKind::InvalidArg)) {
+        let (path, command) = innermost_command(command, line);
+
+        let message = match (error.kind(), error.get(ContextKind::InvalidArg)) {
             (ErrorKind::InvalidSubcommand, _) => {
                 return self.unknown_command(error, &path, command);
             }
@@ -30,13 +34,7 @@ impl Program {
                 unknown_argument(error, word)
             }
             (ErrorKind::MissingRequiredArgument, Some(ContextValue::Strings(missing))) => {
-                let mut missing: Vec<String> = missing.iter().map(|name| plain(name)).collect();
-                match (missing.pop(), missing.join(", ")) {
-                    (Some(last), others) if !others.is_empty() => {
-                        format!("{others} and {last} are missing")
-                    }
-                    (last, _) => format!("{} is missing", last.unwrap_or_default()),
-                }
+                missing_arguments(missing)
             }
             (
                 ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand | ErrorKind::MissingSubcommand,
@@ -44,7 +42,8 @@ impl Program {
             ) => "a command is missing".to_owned(),
             _ => first_paragraph(&error.to_string()),
         };
-        if what.ends_with('?') { what } else { format!("{what}; see `{path} --help`") }
+
+        if message.ends_with('?') { message } else { format!("{message}; see `{path} --help`") }
     }
 
     fn unknown_command(&self, error: &Error, path: &str, command: &Command) -> String {
@@ -52,21 +51,24 @@ impl Program {
             Some(ContextValue::String(word)) => word.as_str(),
             _ => "",
         };
-        let meant: Vec<String> =
-            self.meant_by(word, command).iter().map(|name| format!("`{path} {name}`")).collect();
-        match meant.is_empty() {
-            true => format!("there is no command '{word}'; see `{path} --help`"),
-            false => format!("there is no command '{word}'; did you mean {}?", meant.join(" or ")),
+
+        let suggestions: Vec<String> =
+            self.suggestions(word, command).iter().map(|name| format!("`{path} {name}`")).collect();
+        if suggestions.is_empty() {
+            format!("there is no command '{word}'; see `{path} --help`")
+        } else {
+            format!("there is no command '{word}'; did you mean {}?", suggestions.join(" or "))
         }
     }
 
-    /// The commands that somebody may have meant: by what other programs call them, by their name
-    /// below another command, or else by how they are written.
-    fn meant_by(&self, word: &str, command: &Command) -> Vec<String> {
+    /// The commands that an unknown word may mean: its synonyms, or else nested commands of that
+    /// name, or else commands with a similar spelling.
+    fn suggestions(&self, word: &str, command: &Command) -> Vec<String> {
         let names = || {
             let commands = command.get_subcommands().filter(|command| !command.is_hide_set());
             commands.map(Command::get_name)
         };
+
         let synonym = self.synonyms.iter().find(|(synonym, _)| *synonym == word);
         if let Some((_, meant)) = synonym {
             let is_known = |line: &str| names().any(|name| line.split(' ').next() == Some(name));
@@ -76,62 +78,82 @@ impl Program {
                 return known;
             }
         }
+
         let parents = command.get_subcommands().filter(|parent| {
-            parent.get_subcommands().any(|below| below.get_name() == word && !below.is_hide_set())
+            parent.get_subcommands().any(|child| child.get_name() == word && !child.is_hide_set())
         });
         let nested: Vec<String> =
             parents.map(|parent| format!("{} {word}", parent.get_name())).collect();
         if !nested.is_empty() {
             return nested;
         }
-        names().filter(|name| is_like(word, name)).map(str::to_owned).collect()
+
+        names().filter(|name| is_similar(word, name)).map(str::to_owned).collect()
     }
 }
 
-/// The command that a line of words is about, with all of its words.
-fn addressed(command: &Command, line: impl Iterator<Item = OsString>) -> (String, &Command) {
-    let (mut path, mut at) = (command.get_name().to_owned(), command);
+/// The innermost subcommand that a command line names, with its full name, such as
+/// `jam cluster backup`.
+fn innermost_command(
+    command: &Command,
+    line: impl Iterator<Item = OsString>,
+) -> (String, &Command) {
+    let mut path = command.get_name().to_owned();
+    let mut current = command;
     for word in line.skip(1) {
-        if let Some(below) = at.find_subcommand(&word) {
-            path = format!("{path} {}", below.get_name());
-            at = below;
+        if let Some(child) = current.find_subcommand(&word) {
+            path = format!("{path} {}", child.get_name());
+            current = child;
         }
     }
-    (path, at)
+    (path, current)
 }
 
 fn unknown_argument(error: &Error, word: &str) -> String {
-    let what = match word.starts_with('-') {
-        true => format!("there is no flag '{word}'"),
-        false => format!("unexpected argument '{word}'"),
+    let message = if word.starts_with('-') {
+        format!("there is no flag '{word}'")
+    } else {
+        format!("unexpected argument '{word}'")
     };
+
     match error.get(ContextKind::SuggestedArg) {
-        Some(ContextValue::String(meant)) => format!("{what}; did you mean '{meant}'?"),
-        _ => what,
+        Some(ContextValue::String(meant)) => format!("{message}; did you mean '{meant}'?"),
+        _ => message,
     }
 }
 
-/// An argument without the marks that a usage line has.
-fn plain(name: &str) -> String {
+fn missing_arguments(names: &[String]) -> String {
+    let mut names: Vec<String> = names.iter().map(|name| without_brackets(name)).collect();
+    let last = names.pop().unwrap_or_default();
+    let others = names.join(", ");
+    if others.is_empty() {
+        format!("{last} is missing")
+    } else {
+        format!("{others} and {last} are missing")
+    }
+}
+
+/// Turns `<NAME>` into `NAME`.
+fn without_brackets(name: &str) -> String {
     match name.strip_prefix('<') {
         Some(inner) if !inner.contains('<') => inner.replace('>', ""),
         _ => name.to_owned(),
     }
 }
 
-/// Of an error by clap, all but its mark, the usage and the hints.
+/// One of clap's messages as a single line, without its prefix, the usage and the hints.
 fn first_paragraph(text: &str) -> String {
     let text = text.trim_start_matches("error: ");
     let lines = text.lines().map(str::trim).take_while(|line| !line.is_empty());
     lines.collect::<Vec<_>>().join(" ")
 }
 
-/// Whether one word begins as the other, or has one letter that is another, missing, too many or
-/// out of place; two in a long one.
-fn is_like(word: &str, name: &str) -> bool {
-    let most = if name.len() > 5 { 2 } else { 1 };
-    let begins = word.len() > 1 && (name.starts_with(word) || word.starts_with(name));
-    begins || strsim::osa_distance(word, name) <= most
+/// Whether one word is a prefix of the other, or they differ only by typos: a wrong, missing or
+/// extra letter, or two swapped ones.
+fn is_similar(word: &str, name: &str) -> bool {
+    let typos_max = if name.len() > SHORT_NAME_BYTES_MAX { 2 } else { 1 };
+    let is_prefix = word.len() > 1 && (name.starts_with(word) || word.starts_with(name));
+    is_prefix || strsim::osa_distance(word, name) <= typos_max
 }
 
 #[cfg(test)]
@@ -148,8 +170,8 @@ mod tests {
         synonyms: &[("stop", &["pause"]), ("list", &["queue", "rooms"])],
     };
 
-    /// What is said of a line.
-    fn said(line: &str) -> String {
+    /// The error message for a command line.
+    fn message_for(line: &str) -> String {
         let force = Arg::new("force").long("force").action(ArgAction::SetTrue);
         let secs = Arg::new("secs").long("secs").value_parser(clap::value_parser!(u8));
         let create = Command::new("create")
@@ -160,13 +182,14 @@ mod tests {
         let shift = Command::new("move").args(entry);
         let mut command = Command::new("jam").subcommands([create, shift]).subcommands(others);
         command = command.subcommand_required(true);
+
         let words = || line.split(' ').map(OsString::from);
         let error = command.try_get_matches_from_mut(words()).expect_err(line);
         PROGRAM.complaint_about(&error, &command, words())
     }
 
     #[test]
-    fn each_complaint_is_one_sentence_that_says_what_to_do() {
+    fn each_usage_error_is_one_sentence_that_says_what_to_do() {
         for (line, want) in [
             ("jam", "a command is missing; see `jam --help`"),
             ("jam create", "NAME is missing; see `jam create --help`"),
@@ -182,12 +205,12 @@ mod tests {
             ),
             ("jam frobnicate", "there is no command 'frobnicate'; see `jam --help`"),
         ] {
-            assert_eq!(said(line), want, "{line}");
+            assert_eq!(message_for(line), want, "{line}");
         }
     }
 
     #[test]
-    fn a_wrong_command_brings_up_the_one_that_was_meant() {
+    fn an_unknown_command_gets_a_suggestion() {
         for (line, want) in [
             ("jam stop", "`jam pause`"),
             ("jam list", "`jam queue` or `jam rooms`"),
@@ -196,7 +219,7 @@ mod tests {
         ] {
             let word = line.trim_start_matches("jam ");
             let want = format!("there is no command '{word}'; did you mean {want}?");
-            assert_eq!(said(line), want);
+            assert_eq!(message_for(line), want);
         }
     }
 }

@@ -7,7 +7,7 @@
 //! - `--version` names the commit that the program was built from, where the build knew it.
 //! - Shells complete the words of each program.
 //!
-//! `tests/command_lines.rs` holds every command of every program to these rules.
+//! `tests/command_lines.rs` checks these rules for every command of every program.
 
 mod colour;
 mod complaint;
@@ -42,7 +42,7 @@ pub struct Program {
     pub commit: Option<&'static str>,
     /// The exit code of wrong usage.
     pub usage_code: u8,
-    /// What people type who mean another command.
+    /// The synonyms from which commands are suggested.
     pub synonyms: Synonyms,
 }
 
@@ -50,8 +50,8 @@ impl Program {
     /// Reads this process's command line.
     ///
     /// # Errors
-    /// If there is nothing to do: help or the version was asked for, or the usage is wrong. That is
-    /// answered already, and this is the exit code.
+    /// If the program has nothing more to do, because help or the version was requested, or the
+    /// usage is wrong. The output is already printed, and the error is the exit code.
     pub fn read<T: Parser>(&self) -> Result<T, ExitCode> {
         self.read_line(std::env::args_os())
     }
@@ -59,47 +59,48 @@ impl Program {
     /// As [`Self::read`], for a command line to which the program has added flags.
     ///
     /// # Errors
-    /// The same.
+    /// As [`Self::read`].
     pub fn read_line<T: Parser>(
         &self,
         line: impl IntoIterator<Item = OsString>,
     ) -> Result<T, ExitCode> {
         let factory = || self.prepare(T::command());
-        // A shell that completes a word runs the program with a variable of its own.
+        // To complete a word, a shell runs the program with `COMPLETE` set. This call then exits.
         CompleteEnv::with_factory(factory).complete();
+
         let mut command = factory();
-        let read = command.try_get_matches_from_mut(line);
-        let read = read.and_then(|mut matches| {
+        let matches = command.try_get_matches_from_mut(line);
+        let parsed = matches.and_then(|mut matches| {
             T::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
         });
-        read.map_err(|error| self.answer(&error, &command))
+        parsed.map_err(|error| self.report(&error, &command))
     }
 
-    /// Gives a command what all of Jam's have: the version with its commit, and the rules of
-    /// [`with_rules`].
+    /// Adds the version with its commit to a command, and applies [`with_rules`].
     pub fn prepare(&self, command: Command) -> Command {
         let version = match self.commit.filter(|commit| !commit.is_empty()) {
             Some(commit) => format!("{} ({commit})", self.version),
             None => self.version.to_owned(),
         };
-        // It lives as long as the process.
+        // clap needs a static string, and the command lives as long as the process.
         with_rules(command.version(&*version.leak()))
     }
 
-    /// Answers a command line with nothing to do, and returns the exit code.
-    fn answer(&self, error: &Error, command: &Command) -> ExitCode {
+    /// Prints the help, the version or a usage error, and returns the exit code.
+    fn report(&self, error: &Error, command: &Command) -> ExitCode {
         let has_json = command.get_arguments().any(|arg| arg.get_long() == Some("json"));
         let is_json = has_json && is_json_asked_for();
         if error.use_stderr() && (is_json || !is_help(error)) {
             let message = self.complaint(error, command);
             return self.fail(is_json, "usage", &message, self.usage_code);
         }
-        // Nobody is left to tell if it can't be printed.
+
+        // If printing fails, there is nowhere left to report that.
         let _ = error.print();
         if error.use_stderr() { ExitCode::from(self.usage_code) } else { ExitCode::SUCCESS }
     }
 
-    /// Says an error, for programs or for people, and returns the exit code.
+    /// Prints an error as JSON or as text, and returns the exit code.
     pub fn fail(&self, is_json: bool, kind: &str, message: &str, code: u8) -> ExitCode {
         if is_json {
             println!("{}", json!({"error": {"code": kind, "message": message}}));
@@ -115,8 +116,8 @@ pub fn is_help(error: &Error) -> bool {
     error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand
 }
 
-/// Has every flag of a command read its variable, and every path refuse a `~` that no shell has
-/// expanded.
+/// Makes every flag of a command read its environment variable, and every path argument refuse a
+/// `~` that the shell did not expand.
 pub fn with_rules(command: Command) -> Command {
     command.mut_args(with_rules_of_arg).mut_subcommands(with_rules)
 }
@@ -124,11 +125,14 @@ pub fn with_rules(command: Command) -> Command {
 fn with_rules_of_arg(arg: Arg) -> Arg {
     let arg = values::with_expanded_paths(arg);
     let Some(flag) = arg.get_long() else { return arg };
+
     let name = variable(flag);
+    // An empty variable counts as unset.
     if std::env::var_os(&name).is_some_and(|value| value.is_empty()) {
         return arg.env(Resettable::Reset);
     }
-    // It lives as long as the process.
+
+    // clap needs a static string, and the command lives as long as the process.
     let arg = arg.env(&*name.leak());
     match arg.get_action() {
         ArgAction::SetTrue => arg.value_parser(FalseyValueParser::new()),
@@ -136,18 +140,19 @@ fn with_rules_of_arg(arg: Arg) -> Arg {
     }
 }
 
-/// The variable of a flag.
+/// The name of a flag's environment variable.
 pub fn variable(flag: &str) -> String {
     format!("JAM_{}", flag.replace('-', "_").to_uppercase())
 }
 
-/// Whether JSON is asked for, where the command line can't be read.
+/// Whether JSON output is requested. This works even if the command line can't be parsed.
 pub fn is_json_asked_for() -> bool {
     if std::env::args_os().any(|arg| arg == "--json") {
         return true;
     }
+
     let value = std::env::var(variable("json")).unwrap_or_default().to_lowercase();
-    // As FalseyValueParser has it.
+    // These are the values that `FalseyValueParser` reads as false.
     !matches!(&*value, "" | "0" | "f" | "false" | "n" | "no" | "off")
 }
 
@@ -168,6 +173,7 @@ mod tests {
             let command = program(commit).prepare(Command::new("jam"));
             command.get_version().map(str::to_owned)
         };
+
         assert_eq!(version(Some("abc1234")).as_deref(), Some("1.2.3 (abc1234)"));
         assert_eq!(version(Some("")).as_deref(), Some("1.2.3"));
         assert_eq!(version(None).as_deref(), Some("1.2.3"));

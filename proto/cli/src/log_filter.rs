@@ -11,6 +11,7 @@ use std::cmp::Reverse;
 pub fn with_moved_targets(filter: &str, moved: &[(&str, &str)]) -> String {
     let stays_in_crate = |(old, new): &(&str, &str)| old.split(':').next() == new.split(':').next();
     let (within, across): (Vec<_>, Vec<_>) = moved.iter().copied().partition(stays_in_crate);
+
     let mut directives: Vec<String> = filter.split(',').map(str::to_owned).collect();
     follow_moves(&mut directives, &within);
     follow_moves(&mut directives, &across);
@@ -20,9 +21,13 @@ pub fn with_moved_targets(filter: &str, moved: &[(&str, &str)]) -> String {
 /// Appends the moved directives. Where several would select the same events, the one that was the
 /// most specific is kept.
 fn follow_moves(directives: &mut Vec<String>, moved: &[(&str, &str)]) {
-    // Of two equal directives the later one counts, and the sort is stable.
+    // Of two equal directives the later one counts, so reverse them before the stable sort.
     let mut sources: Vec<String> = directives.iter().rev().cloned().collect();
-    sources.sort_by_key(|directive| Reverse(split_target(directive).0.len()));
+    sources.sort_by_key(|directive| {
+        let (target, _) = split_target(directive);
+        Reverse(target.len())
+    });
+
     for source in &sources {
         let (target, rest) = split_target(source);
         for (old, new) in moved {
@@ -40,6 +45,7 @@ fn follow_moves(directives: &mut Vec<String>, moved: &[(&str, &str)]) {
     }
 }
 
+/// Splits a directive into its target and the rest, which is a span filter or a level.
 fn split_target(directive: &str) -> (&str, &str) {
     let trimmed = directive.trim();
     trimmed.split_at(trimmed.find(['[', '=']).unwrap_or(trimmed.len()))

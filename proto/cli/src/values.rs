@@ -7,30 +7,32 @@ use std::time::Duration;
 use clap::Arg;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 
+/// The limit for a time span without a unit. `Duration::from_secs_f64` panics on huge numbers.
+const PLAIN_SECS_MAX: f64 = 1e9;
+
 /// Reads a time span: `90` or `2.5` are seconds, and `20s`, `1m 30s` or `2h` name their unit.
 ///
 /// # Errors
-/// What it should look like.
+/// If it has another form. The message gives examples.
 pub fn time_span(text: &str) -> Result<Duration, String> {
-    let plain = text.parse::<f64>().ok().filter(|secs| (0.0..=1e9).contains(secs));
+    let plain = text.parse::<f64>().ok().filter(|secs| (0.0..=PLAIN_SECS_MAX).contains(secs));
     plain
         .map(Duration::from_secs_f64)
         .or_else(|| humantime::parse_duration(text).ok())
         .ok_or_else(|| "must be a time span, such as 10, 0.5, 20s or 1h30m".to_owned())
 }
 
-/// Refuses a path that begins with `~`. A shell puts the home folder there; where it did not, since
-/// the word was quoted or stood behind `=`, the path would name a folder that is called `~`.
+/// Refuses a path that begins with `~`. A shell replaces that with the home folder, unless the word
+/// is quoted or follows `=`. The path would then name a folder that is called `~`.
 ///
 /// # Errors
-/// What to write instead.
+/// If the path begins with `~`. The message says what to write instead.
 pub fn expanded(path: PathBuf) -> Result<PathBuf, String> {
-    match begins_with_tilde(&path) {
-        true => Err("the shell did not expand ~; write $HOME, \
-                     or take the ~ out of the quotes"
-            .to_owned()),
-        false => Ok(path),
+    if begins_with_tilde(&path) {
+        let why = "the shell did not expand ~; write $HOME, or take the ~ out of the quotes";
+        return Err(why.to_owned());
     }
+    Ok(path)
 }
 
 fn begins_with_tilde(path: &Path) -> bool {
@@ -38,7 +40,7 @@ fn begins_with_tilde(path: &Path) -> bool {
     first.is_some_and(|first| first.as_os_str().as_encoded_bytes().starts_with(b"~"))
 }
 
-/// The same for an argument, if that is a path.
+/// Applies [`expanded`] to an argument, if that is a path.
 pub(crate) fn with_expanded_paths(arg: Arg) -> Arg {
     if arg.get_value_parser().type_id() == TypeId::of::<PathBuf>() {
         arg.value_parser(PathBufValueParser::new().try_map(expanded))
@@ -66,6 +68,7 @@ mod tests {
         for (path, is_right) in [("~/x", false), ("~ann", false), ("./~/x", true), ("a~", true)] {
             assert_eq!(expanded(path.into()).is_ok(), is_right, "{path}");
         }
+
         let path = Arg::new("path").value_parser(clap::value_parser!(PathBuf));
         let command = clap::Command::new("jam").arg(with_expanded_paths(path));
         let refused = command.try_get_matches_from(["jam", "~/x"]).expect_err("it is refused");

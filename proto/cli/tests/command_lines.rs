@@ -1,5 +1,5 @@
-//! Every command of every program keeps the rules of command lines. The commands are found by
-//! reading `--help`, as people do, so a new one is held to the rules as well.
+//! Checks that every command of every program follows the rules for command lines. The commands are
+//! found by reading `--help`, so a new one is checked as well.
 //!
 //! The programs are those that `cargo build --workspace --bins` has built.
 
@@ -21,18 +21,19 @@ const JAM_CHAOS: Program = Program { name: "jam-chaos", usage: 254 };
 const JAM_EAR: Program = Program { name: "jam-ear", usage: 254 };
 const PROGRAMS: [Program; 4] = [JAM, JAMD, JAM_CHAOS, JAM_EAR];
 
-/// A command, by the words that call it; none are the program itself.
+/// A command, with the words that call it. Without words, it is the program itself.
 struct Verb {
     words: Vec<String>,
-    help: Ran,
-    /// The names of the commands below it.
+    help: Outcome,
+    /// The names of its subcommands.
     below: Vec<String>,
 }
 
 impl Program {
     /// Each command that `--help` leads to.
     fn verbs(self) -> Vec<Verb> {
-        let (mut all, mut waiting) = (Vec::new(), vec![Vec::new()]);
+        let mut all = Vec::new();
+        let mut waiting = vec![Vec::new()];
         while let Some(words) = waiting.pop() {
             let help = self.run(&with(&words, &["--help"]), &[]);
             let below = commands_in(&help.stdout);
@@ -42,25 +43,26 @@ impl Program {
         all
     }
 
-    /// Runs it with these words, where no variable but these says anything, and nothing of the
-    /// machine's is used.
-    fn run(self, words: &[impl AsRef<str>], variables: &[(&str, &str)]) -> Ran {
+    /// Runs the program with these arguments, with only these environment variables, and without
+    /// the user's home folder.
+    fn run(self, words: &[impl AsRef<str>], variables: &[(&str, &str)]) -> Outcome {
         let program = folder().join(self.name);
         let home = std::env::temp_dir().join("no-home-of-anybody");
         let mut command = Command::new(&program);
         command.env_clear().env("HOME", home).envs(variables.iter().copied());
         command.args(words.iter().map(AsRef::as_ref)).stdin(Stdio::null());
+
         let output = command.output().unwrap_or_else(|error| {
             panic!("{}: {error}; run `cargo build --workspace --bins` first", program.display())
         });
-        Ran::of(&output)
+        Outcome::of(&output)
     }
 
-    /// What a shell is given for the last of these words.
+    /// The completions that a shell gets for the last of these words.
     fn complete(self, words: &[impl AsRef<str>]) -> Vec<String> {
-        let place = words.len().to_string();
+        let index = words.len().to_string();
         let variables =
-            [("COMPLETE", "bash"), ("_CLAP_COMPLETE_INDEX", &*place), ("_CLAP_IFS", "\n")];
+            [("COMPLETE", "bash"), ("_CLAP_COMPLETE_INDEX", &*index), ("_CLAP_IFS", "\n")];
         let line = ["--", self.name].into_iter().chain(words.iter().map(AsRef::as_ref));
         let given = self.run(&line.collect::<Vec<_>>(), &variables).stdout;
         given.lines().map(str::to_owned).collect()
@@ -71,27 +73,28 @@ fn with(words: &[String], more: &[&str]) -> Vec<String> {
     words.iter().cloned().chain(more.iter().map(|word| (*word).to_owned())).collect()
 }
 
-/// Where cargo puts programs: this test lies one folder below.
+/// The folder in which Cargo puts programs. This test's executable is one folder below it.
 fn folder() -> PathBuf {
     let own = std::env::current_exe().expect("this test is a program");
-    own.ancestors().nth(2).expect("it lies in a target folder").to_owned()
+    own.ancestors().nth(2).expect("it is in a target folder").to_owned()
 }
 
+/// The exit code and the output of a run.
 #[derive(Debug)]
-struct Ran {
+struct Outcome {
     code: i32,
     stdout: String,
     stderr: String,
 }
 
-impl Ran {
+impl Outcome {
     fn of(output: &Output) -> Self {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let code = output.status.code().expect("it ends by itself");
         Self { code, stdout: text(&output.stdout), stderr: text(&output.stderr) }
     }
 
-    /// It said one sentence, after the name of who says it, and nothing else.
+    /// Whether the only output is one line on standard error, which starts with the program's name.
     fn is_one_sentence_of(&self, name: &str) -> bool {
         self.stdout.is_empty()
             && self.stderr.starts_with(&format!("{name}: "))
@@ -99,7 +102,7 @@ impl Ran {
             && !self.stderr.trim_end().ends_with(':')
     }
 
-    /// It said the same to a program.
+    /// Whether the only output is an error in JSON.
     fn is_json_error(&self) -> bool {
         let error: Value = serde_json::from_str(&self.stdout).unwrap_or_default();
         let message = error["error"]["message"].as_str().unwrap_or_default();
@@ -122,8 +125,8 @@ fn sections<'a>(help: &'a str, kind: &str) -> impl Iterator<Item = &'a str> {
     headings.flat_map(move |heading| section(help, heading))
 }
 
-/// What a line says that is indented by so many columns; deeper ones go on with what stands above
-/// them.
+/// The text of a line that is indented by exactly `indent` columns. Lines that are indented further
+/// continue the entry above them.
 fn entry(line: &str, indent: usize) -> Option<&str> {
     let text = line.trim_start();
     (line.len() - text.len() == indent && !text.is_empty()).then_some(text)
@@ -135,30 +138,41 @@ fn commands_in(help: &str) -> Vec<String> {
     names.filter(|name| *name != "help").map(str::to_owned).collect()
 }
 
-/// Each flag of a help text, with all that is said of it.
-fn flags_in(help: &str) -> Vec<(String, String)> {
+/// A flag in a help text.
+struct Flag {
+    /// The long name, without dashes.
+    name: String,
+    /// All lines about it, joined with spaces.
+    description: String,
+}
+
+fn flags_in(help: &str) -> Vec<Flag> {
     flags_of(sections(help, "options:"))
 }
 
 fn flag_names(help: &str, heading: &str) -> Vec<String> {
-    flags_of(section(help, heading)).into_iter().map(|(name, _)| name).collect()
+    flags_of(section(help, heading)).into_iter().map(|flag| flag.name).collect()
 }
 
-fn flags_of<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<(String, String)> {
-    let mut flags: Vec<(String, String)> = Vec::new();
+fn flags_of<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Flag> {
+    let mut flags: Vec<Flag> = Vec::new();
     for line in lines {
         let begins = entry(line, 2).or_else(|| entry(line, 6));
         if let Some(text) = begins.filter(|text| text.starts_with('-')) {
             let long = text.split([' ', ',']).find_map(|word| word.strip_prefix("--"));
             let name = long.expect("each flag has a long form").split(['=', '[']).next();
-            flags.push((name.unwrap_or_default().to_owned(), String::new()));
+            flags.push(Flag {
+                name: name.unwrap_or_default().to_owned(),
+                description: String::new(),
+            });
         }
-        if let Some((_, said)) = flags.last_mut() {
-            said.push_str(line.trim());
-            said.push(' ');
+        if let Some(flag) = flags.last_mut() {
+            flag.description.push_str(line.trim());
+            flag.description.push(' ');
         }
     }
-    flags.retain(|(name, _)| !matches!(name.as_str(), "help" | "version"));
+
+    flags.retain(|flag| !matches!(flag.name.as_str(), "help" | "version"));
     flags
 }
 
@@ -169,13 +183,17 @@ fn every_command_has_help_with_an_example_and_variables() {
             let what = format!("{} {words:?}", program.name);
             assert_eq!((help.code, &*help.stderr), (0, ""), "{what}");
             assert!(help.stdout.contains("\nExample"), "{what} has no example:\n{}", help.stdout);
-            for (flag, said) in flags_in(&help.stdout) {
+
+            for Flag { name: flag, description } in flags_in(&help.stdout) {
                 let variable = format!("[env: {}", jam_cli::variable(&flag));
                 let is_named =
-                    ["=", "]"].iter().any(|end| said.contains(&format!("{variable}{end}")));
+                    ["=", "]"].iter().any(|end| description.contains(&format!("{variable}{end}")));
                 let is_typed_only = words.first().is_some_and(|verb| verb == "host")
                     && ["keep-logins", "recover", "restore", "yes"].contains(&flag.as_str());
-                assert_eq!(is_named, !is_typed_only, "{what} --{flag} and {variable}: {said}");
+                assert_eq!(
+                    is_named, !is_typed_only,
+                    "{what} --{flag} and {variable}: {description}"
+                );
             }
         }
     }
@@ -185,6 +203,7 @@ fn every_command_has_help_with_an_example_and_variables() {
 fn reference_entry(program: Program, Verb { words, help, .. }: &Verb) -> String {
     let title = format!("{} {}", program.name, words.join(" "));
     let level = if words.is_empty() { "##" } else { "###" };
+
     let mut lines = Vec::new();
     let mut is_repeated = false;
     for line in help.stdout.lines() {
@@ -195,6 +214,7 @@ fn reference_entry(program: Program, Verb { words, help, .. }: &Verb) -> String 
             lines.push(line.trim_end());
         }
     }
+
     format!("{level} {}\n\n```text\n{}\n```\n\n", title.trim_end(), lines.join("\n").trim_end())
 }
 
@@ -206,6 +226,7 @@ fn the_reference_has_every_command() {
     let reference = std::fs::read_to_string(path).expect("the reference");
     let (introduction, rest) = reference.split_once("\n## jam\n").expect("the first command");
     let (_, keys) = rest.split_once("\n## Keys\n").expect("the keys");
+
     let mut page = format!("{introduction}\n");
     for program in [JAM, JAMD] {
         let mut verbs = program.verbs();
@@ -218,6 +239,7 @@ fn the_reference_has_every_command() {
         page += &reference_entry(JAMD, &Verb { words: vec![name.into()], help, below: Vec::new() });
     }
     page += &format!("## Keys\n{keys}");
+
     if std::env::var_os("UPDATE_EXPECT").is_some() {
         std::fs::write(path, page).expect("the reference is writable");
     } else {
@@ -236,6 +258,7 @@ fn every_command_of_jam_is_in_exactly_one_group() {
     listed.sort_unstable();
     accepted.sort_unstable();
     assert_eq!(listed, accepted, "the help misreads the table in client/src/commands.rs");
+
     let skip = section(&help, "Playback commands:").find(|line| line.starts_with("  skip "));
     assert!(skip.is_some_and(|line| line.ends_with("[alias: next]")), "{help}");
     assert!(help.contains("`jamd --help`"), "{help}");
@@ -250,9 +273,11 @@ fn the_flags_of_a_command_come_before_the_global_ones() {
     for Verb { words, help, .. } in JAM.verbs() {
         let mut expected = flag_names(&help.stdout, "Options:");
         expected.extend(global.iter().cloned());
-        let listed: Vec<String> = flags_in(&help.stdout).into_iter().map(|flag| flag.0).collect();
+        let listed: Vec<String> =
+            flags_in(&help.stdout).into_iter().map(|flag| flag.name).collect();
         assert_eq!(listed, expected, "{words:?}");
     }
+
     let manual = JAM.run(&["man", "add"], &[]).stdout;
     let (own, global) = manual.split_once("GLOBAL OPTIONS").expect("a section of global flags");
     assert!(own.contains(r"\-\-next") && global.contains(r"\-\-servers"), "{manual}");
@@ -275,13 +300,13 @@ fn wrong_usage_is_one_sentence_with_its_exit_code() {
         for Verb { words, help, .. } in program.verbs() {
             let what = format!("{} {words:?}", program.name);
             let wrong = with(&words, &["--no-such-flag"]);
-            let ran = program.run(&wrong, &[]);
-            assert_eq!(ran.code, program.usage, "{what}: {ran:?}");
-            assert!(ran.is_one_sentence_of(program.name), "{what}: {ran:?}");
-            if flags_in(&help.stdout).iter().any(|(flag, _)| flag == "json") {
-                let ran = program.run(&wrong, &[("JAM_JSON", "1")]);
-                assert_eq!(ran.code, program.usage, "{what}: {ran:?}");
-                assert!(ran.is_json_error(), "{what}: {ran:?}");
+            let outcome = program.run(&wrong, &[]);
+            assert_eq!(outcome.code, program.usage, "{what}: {outcome:?}");
+            assert!(outcome.is_one_sentence_of(program.name), "{what}: {outcome:?}");
+            if flags_in(&help.stdout).iter().any(|flag| flag.name == "json") {
+                let outcome = program.run(&wrong, &[("JAM_JSON", "1")]);
+                assert_eq!(outcome.code, program.usage, "{what}: {outcome:?}");
+                assert!(outcome.is_json_error(), "{what}: {outcome:?}");
             }
         }
     }
@@ -292,12 +317,13 @@ fn shells_complete_every_command_and_flags() {
     for program in PROGRAMS {
         for Verb { words, below, .. } in program.verbs() {
             for name in below {
-                // Without its beginning an alias may stand for it.
+                // The name is typed, because an empty word may be completed to an alias instead.
                 let given = program.complete(&with(&words, &[&name]));
                 assert!(given.contains(&name), "{} {words:?} {name}: {given:?}", program.name);
             }
         }
     }
+
     for (program, begun, flag) in
         [(JAMD, "--da", "--data"), (JAM_EAR, "--hea", "--heard"), (JAM, "--serv", "--servers")]
     {
@@ -305,10 +331,10 @@ fn shells_complete_every_command_and_flags() {
     }
 }
 
-/// Each command of `jam` without any arguments, while no node runs: it does what needs none, or
-/// says in one sentence why not.
+/// Runs each command of `jam` without arguments, while no node runs. It either succeeds, or says in
+/// one sentence why not.
 #[test]
-fn commands_are_quiet_and_end_with_a_code_of_the_contract() {
+fn commands_are_quiet_and_exit_with_a_documented_code() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let state = home.path().to_str().expect("UTF-8");
     // With a free port, `jam host` would start a party on the network and never end.
@@ -321,18 +347,20 @@ fn commands_are_quiet_and_end_with_a_code_of_the_contract() {
         ("JAM_STATE_DIR", state),
         ("JAM_CACHE_DIR", state),
     ];
+
     for Verb { words, below, .. } in JAM.verbs() {
         if !below.is_empty() {
             continue;
         }
-        let ran = JAM.run(&with(&words, &["--quiet"]), &variables);
-        match ran.code {
-            0 => assert_eq!(ran.stderr, "", "{words:?}"),
-            1 | 2 => assert!(ran.is_one_sentence_of("jam"), "{words:?}: {ran:?}"),
-            code => panic!("{words:?} ended with {code}: {ran:?}"),
+        let outcome = JAM.run(&with(&words, &["--quiet"]), &variables);
+        match outcome.code {
+            0 => assert_eq!(outcome.stderr, "", "{words:?}"),
+            1 | 2 => assert!(outcome.is_one_sentence_of("jam"), "{words:?}: {outcome:?}"),
+            code => panic!("{words:?} ended with {code}: {outcome:?}"),
         }
+
         let json = JAM.run(&with(&words, &["--json"]), &variables);
-        assert_eq!(json.code, ran.code, "{words:?}: {json:?}");
+        assert_eq!(json.code, outcome.code, "{words:?}: {json:?}");
         assert!(json.code == 0 || json.is_json_error(), "{words:?}: {json:?}");
     }
 }
@@ -347,14 +375,14 @@ fn a_name_that_jam_chaos_does_not_know_is_wrong_usage() {
         &["sim", "--plan", "/nowhere.json", "--keep", "/tmp"],
         &["soak", "--hours", "0"],
     ] {
-        let ran = JAM_CHAOS.run(words, &[]);
-        assert_eq!(ran.code, 254, "{words:?}: {ran:?}");
-        assert!(ran.is_one_sentence_of("jam-chaos"), "{words:?}: {ran:?}");
+        let outcome = JAM_CHAOS.run(words, &[]);
+        assert_eq!(outcome.code, 254, "{words:?}: {outcome:?}");
+        assert!(outcome.is_one_sentence_of("jam-chaos"), "{words:?}: {outcome:?}");
     }
 }
 
 #[test]
-fn jam_chaos_reads_variables_and_speaks_json() {
+fn jam_chaos_reads_variables_and_prints_json() {
     let listed = JAM_CHAOS.run(&["list"], &[("JAM_JSON", "1")]).stdout;
     let first: Value = serde_json::from_str(listed.lines().next().expect("a line")).expect("JSON");
     assert!(first["scenario"].is_string(), "{listed}");
@@ -366,24 +394,26 @@ fn jam_chaos_reads_variables_and_speaks_json() {
 #[test]
 fn the_version_may_name_a_commit() {
     for program in PROGRAMS {
-        let said = program.run(&["--version"], &[]).stdout;
-        let rest = said.trim_end().strip_prefix(&format!("{} 0.", program.name)).expect("a name");
+        let printed = program.run(&["--version"], &[]).stdout;
+        let rest =
+            printed.trim_end().strip_prefix(&format!("{} 0.", program.name)).expect("a name");
         if let Some((_, commit)) = rest.split_once(" (") {
             let commit = commit.strip_suffix(')').expect("it ends");
             let is_hexadecimal = commit.bytes().all(|byte| byte.is_ascii_hexdigit());
-            assert!(commit.len() >= 7 && is_hexadecimal, "{said}");
+            assert!(commit.len() >= 7 && is_hexadecimal, "{printed}");
         }
     }
 }
 
 #[test]
-fn scripts_keep_the_same_rules() {
+fn scripts_follow_the_same_rules() {
     let top = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the workspace");
     let run = |script: &Path, word: &str, variables: &[(&str, &str)]| {
         let mut command = Command::new(script);
         command.arg(word).envs(variables.iter().copied()).stdin(Stdio::null());
-        Ran::of(&command.output().expect("bash runs it"))
+        Outcome::of(&command.output().expect("bash runs it"))
     };
+
     let scripts = std::fs::read_dir(top.join("scripts")).expect("a folder").flatten();
     let scripts = scripts.map(|entry| entry.path()).filter(|path| path.extension().is_none());
     for script in scripts.filter(|path| path.is_file()) {
@@ -395,6 +425,7 @@ fn scripts_keep_the_same_rules() {
         assert_eq!(wrong.code, 2, "{name}: {wrong:?}");
         assert!(wrong.is_one_sentence_of(&name), "{name}: {wrong:?}");
     }
+
     let cluster = top.join("scripts/cluster");
     let empty = tempfile::tempdir().expect("a temporary folder");
     let folder = empty.path().to_str().expect("UTF-8");

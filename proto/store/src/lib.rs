@@ -16,7 +16,7 @@ pub use url::StoreUrl;
 /// backup's two get twice this each.
 pub const UPLOAD_BYTES_PER_SEC_MIN: u64 = 10_000;
 
-/// What a [`StoreUrl`] names.
+/// An open store: the result of [`StoreUrl::open`].
 #[derive(Clone, Debug)]
 pub struct Store {
     /// The bucket or the folder.
@@ -25,7 +25,7 @@ pub struct Store {
     pub base: Path,
 }
 
-/// An error and all that it came from, in one line.
+/// Formats an error and its chain of sources as one line.
 pub fn told(error: &dyn std::error::Error) -> String {
     let mut line = error.to_string();
     let mut source = error.source();
@@ -37,6 +37,7 @@ pub fn told(error: &dyn std::error::Error) -> String {
         }
         source = error.source();
     }
-    // Stores answer with XML.
+
+    // Stores respond with XML, which has line breaks.
     line.split_whitespace().collect::<Vec<_>>().join(" ")
 }

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use crate::UPLOAD_BYTES_PER_SEC_MIN;
 
-/// For the store's response, on top of the time to send the body.
+/// The time for the store's response, on top of the time to send the body.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
@@ -44,11 +44,14 @@ impl HttpService for Clients {
         if request.method() != "PUT" || bytes == 0 {
             return self.others.execute(request).await;
         }
+
         let sending_secs = bytes / UPLOAD_BYTES_PER_SEC_MIN;
         let upload = async {
-            let (head, body) = self.uploads.execute(request).await?.into_parts();
-            // Read here, because no timeout would cover it later.
-            Ok(HttpResponse::from_parts(head, body.bytes().await?.into()))
+            let response = self.uploads.execute(request).await?;
+            let (head, body) = response.into_parts();
+            // The body is read here, because no timeout would cover it later.
+            let body = body.bytes().await?;
+            Ok(HttpResponse::from_parts(head, body.into()))
         };
         timeout(Duration::from_secs(sending_secs) + RESPONSE_TIMEOUT, upload)
             .await
@@ -83,6 +86,7 @@ mod tests {
             let mut request =
                 HttpRequest::new(object_store::PutPayload::from(vec![0; bytes]).into());
             *request.method_mut() = reqwest::Method::PUT;
+
             let response = Clients { uploads: store.clone(), others: store }.call(request).await;
             assert_eq!(
                 response.err().map(|error| error.kind()),

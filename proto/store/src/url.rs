@@ -1,4 +1,4 @@
-//! Which store is meant, and how it is reached.
+//! Parses the URL of a store, and configures its client.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -29,10 +29,10 @@ enum StoreKind {
 }
 
 impl StoreUrl {
-    /// The store. Whether it can be used shows with the first call.
+    /// Opens the store without contacting it, so only the first call shows whether it works.
     ///
     /// # Errors
-    /// If there is no such folder, or what `AWS_*` says can't be.
+    /// If there is no such folder, or the `AWS_*` variables are invalid.
     pub fn open(&self) -> Result<Store, object_store::Error> {
         match &self.kind {
             StoreKind::Folder(folder) => {
@@ -47,7 +47,8 @@ impl StoreUrl {
     }
 }
 
-/// With what `AWS_*` in the environment says of it: `AWS_ENDPOINT`, `AWS_REGION`, keys, …
+/// The client of a bucket, configured by the `AWS_*` variables: `AWS_ENDPOINT`, `AWS_REGION`, the
+/// keys and others.
 #[cfg(feature = "s3")]
 fn bucket(name: &str) -> Result<object_store::aws::AmazonS3, object_store::Error> {
     use std::time::Duration;
@@ -55,16 +56,18 @@ fn bucket(name: &str) -> Result<object_store::aws::AmazonS3, object_store::Error
     use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
     use object_store::{ClientConfigKey, RetryConfig};
 
-    // Fails only if there is one already, and any will do.
+    // This fails only if a provider is installed already, and any provider will do.
     let _ = rustls::crypto::ring::default_provider().install_default();
+
     let mut builder = AmazonS3Builder::from_env().with_bucket_name(name);
     let endpoints = [AmazonS3ConfigKey::S3Endpoint, AmazonS3ConfigKey::Endpoint];
     let endpoint = endpoints.iter().find_map(|key| builder.get_config_value(key));
     if endpoint.is_some_and(|endpoint| endpoint.starts_with("http://")) {
         builder = builder.with_allow_http(true);
     }
+
     let retry = RetryConfig {
-        // Whoever calls tries again, but not so soon.
+        // Callers retry too, but after a longer pause.
         max_retries: 2,
         retry_timeout: Duration::from_secs(20),
         ..RetryConfig::default()
@@ -73,8 +76,9 @@ fn bucket(name: &str) -> Result<object_store::aws::AmazonS3, object_store::Error
     if builder.get_config_value(&read_timeout).is_none() {
         builder = builder.with_config(read_timeout, "30s");
     }
+
     builder
-        // Its default of 30 s is for a whole request, and a big song over a slow line may take
+        // The default of 30 s covers a whole request, and a big song on a slow connection may take
         // longer.
         .with_config(AmazonS3ConfigKey::Client(ClientConfigKey::Timeout), "1day")
         .with_http_connector(crate::timeouts::Connector)
@@ -105,14 +109,16 @@ impl FromStr for StoreUrl {
     }
 }
 
+/// Parses `BUCKET/PREFIX`. Returns `None` if that is malformed, and an error in a build without S3.
 #[cfg(feature = "s3")]
 fn of_bucket(rest: &str) -> Option<Result<StoreKind, String>> {
     let (name, prefix) = rest.split_once('/').unwrap_or((rest, ""));
-    // Of a bucket's name; a user, a port or a query would otherwise become part of one.
-    let fits = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
-    if name.is_empty() || !name.bytes().all(fits) {
+    // Without this check, a user, a port or a query would become part of the bucket's name.
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
+    if name.is_empty() || !name.bytes().all(is_allowed) {
         return None;
     }
+
     let prefix = Path::parse(prefix.trim_end_matches('/')).ok()?;
     Some(Ok(StoreKind::Bucket { name: name.to_owned(), prefix }))
 }
@@ -129,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn urls_that_name_a_place() {
+    fn a_folder_url_is_parsed_and_malformed_urls_are_refused() {
         let folder: StoreUrl = "file:///srv/jam".parse().expect("a folder");
         assert_eq!(folder.kind, StoreKind::Folder(PathBuf::from("/srv/jam")));
         for wrong in [
@@ -148,7 +154,7 @@ mod tests {
 
     #[cfg(feature = "s3")]
     #[test]
-    fn buckets() {
+    fn a_bucket_url_is_split_into_name_and_prefix() {
         for (text, prefix) in [("s3://songs", ""), ("s3://songs/", ""), ("s3://songs/a/b/", "a/b")]
         {
             let url: StoreUrl = text.parse().expect(text);

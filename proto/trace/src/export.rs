@@ -1,4 +1,4 @@
-//! Makes spans of steps, and has OpenTelemetry's SDK send them from a thread of its own.
+//! Turns steps into spans, which OpenTelemetry's SDK sends from its own thread.
 
 use std::time::{Duration, SystemTime};
 
@@ -12,7 +12,7 @@ use opentelemetry_sdk::trace::{
 
 use crate::{Exporter, Step, Trace};
 
-/// A collector that is down holds the end of a process up for no longer.
+/// The longest time for which an unreachable collector delays the exit of a process.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) fn exporter(
@@ -23,16 +23,19 @@ pub(crate) fn exporter(
     if !endpoint.starts_with("http://") && !endpoint.starts_with("https://") {
         return Err("it must look like http://HOST:4318".to_owned());
     }
-    // Fails only if there is one already, and any will do.
+
+    // This fails only if a provider is installed already, and any provider will do.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let exporter = SpanExporter::builder()
         .with_http()
         .with_protocol(Protocol::HttpBinary)
         .with_endpoint(format!("{}/v1/traces", endpoint.trim_end_matches('/')))
-        .build();
-    let mut batches = BatchSpanProcessor::builder(exporter.map_err(|it| it.to_string())?).build();
-    let named = std::env::var("OTEL_SERVICE_NAME").ok().filter(|name| !name.is_empty());
-    let service = named.unwrap_or_else(|| service.to_owned());
+        .build()
+        .map_err(|error| error.to_string())?;
+    let mut batches = BatchSpanProcessor::builder(exporter).build();
+
+    let configured_name = std::env::var("OTEL_SERVICE_NAME").ok().filter(|name| !name.is_empty());
+    let service = configured_name.unwrap_or_else(|| service.to_owned());
     let resource = Resource::builder().with_service_name(service).with_attributes([
         KeyValue::new("service.instance.id", instance),
         KeyValue::new("service.version", env!("CARGO_PKG_VERSION")),
@@ -43,37 +46,26 @@ pub(crate) fn exporter(
 
 impl Exporter for BatchSpanProcessor {
     fn record(&self, trace: Trace, step: Step, began: SystemTime) {
-        let id = |of: Place| SpanId::from_bytes(trace.hash(of));
-        let leaf = || RandomIdGenerator::default().new_span_id();
-        let (mut ended, mut attributes) = (SystemTime::now(), Vec::new());
-        let (name, span_kind, own, parent) = match step {
-            Step::Send(what) => (what, SpanKind::Client, id(Place::Send), SpanId::INVALID),
-            Step::Submit { has_parent } => {
-                let parent = if has_parent { id(Place::Send) } else { SpanId::INVALID };
-                ("submit", SpanKind::Server, id(Place::Submit), parent)
-            }
-            Step::Commit(what) => {
-                attributes.push(KeyValue::new("jam.command", what));
-                ("commit", SpanKind::Producer, id(Place::Commit), id(Place::Submit))
-            }
-            Step::Apply(node) => {
-                ("apply", SpanKind::Consumer, id(Place::Apply(node)), id(Place::Commit))
-            }
-            Step::Deliver(node) => ("deliver", SpanKind::Producer, leaf(), id(Place::Apply(node))),
-            Step::Listen { node, ahead } => {
-                ended = began + ahead;
-                ("listen", SpanKind::Consumer, leaf(), id(Place::Apply(node)))
-            }
+        let outline = Outline::of(trace, step);
+        let ended = match step {
+            Step::Listen { ahead, .. } => began + ahead,
+            _ => SystemTime::now(),
         };
+
+        let mut attributes = Vec::new();
+        if let Step::Commit(command) = step {
+            attributes.push(KeyValue::new("jam.command", command));
+        }
         attributes.push(KeyValue::new("jam.revision", trace.revision as i64));
-        let trace_id = TraceId::from_bytes(trace.hash(Place::Trace));
+
+        let trace_id = TraceId::from_bytes(trace.hash(SharedId::Trace));
         let state = TraceState::NONE;
         self.on_end(SpanData {
-            span_context: SpanContext::new(trace_id, own, TraceFlags::SAMPLED, false, state),
-            parent_span_id: parent,
+            span_context: SpanContext::new(trace_id, outline.id, TraceFlags::SAMPLED, false, state),
+            parent_span_id: outline.parent,
             parent_span_is_remote: false,
-            span_kind,
-            name: name.into(),
+            span_kind: outline.kind,
+            name: outline.name.into(),
             start_time: began,
             end_time: ended.max(began),
             attributes,
@@ -86,14 +78,69 @@ impl Exporter for BatchSpanProcessor {
     }
 
     fn finish(&self) {
-        // The SDK logs what goes wrong, and traces are worth no other exit code.
+        // The SDK logs failures, and lost traces must not change the exit code.
         let _ = self.shutdown_with_timeout(FINISH_TIMEOUT);
     }
 }
 
-/// What has an id that other processes must know.
+/// The name and kind of a step's span, and its position in the tree.
+struct Outline {
+    name: &'static str,
+    kind: SpanKind,
+    id: SpanId,
+    parent: SpanId,
+}
+
+impl Outline {
+    fn of(trace: Trace, step: Step) -> Self {
+        let shared = |id: SharedId| SpanId::from_bytes(trace.hash(id));
+        // No other span refers to a leaf, so its id can be random.
+        let leaf = || RandomIdGenerator::default().new_span_id();
+
+        match step {
+            Step::Send(command) => Self {
+                name: command,
+                kind: SpanKind::Client,
+                id: shared(SharedId::Send),
+                parent: SpanId::INVALID,
+            },
+            Step::Submit { has_parent } => Self {
+                name: "submit",
+                kind: SpanKind::Server,
+                id: shared(SharedId::Submit),
+                parent: if has_parent { shared(SharedId::Send) } else { SpanId::INVALID },
+            },
+            Step::Commit(_) => Self {
+                name: "commit",
+                kind: SpanKind::Producer,
+                id: shared(SharedId::Commit),
+                parent: shared(SharedId::Submit),
+            },
+            Step::Apply(node) => Self {
+                name: "apply",
+                kind: SpanKind::Consumer,
+                id: shared(SharedId::Apply(node)),
+                parent: shared(SharedId::Commit),
+            },
+            Step::Deliver(node) => Self {
+                name: "deliver",
+                kind: SpanKind::Producer,
+                id: leaf(),
+                parent: shared(SharedId::Apply(node)),
+            },
+            Step::Listen { node, .. } => Self {
+                name: "listen",
+                kind: SpanKind::Consumer,
+                id: leaf(),
+                parent: shared(SharedId::Apply(node)),
+            },
+        }
+    }
+}
+
+/// The ids that several processes must agree on: that of the trace, and those of parent spans.
 #[derive(Clone, Copy)]
-enum Place {
+enum SharedId {
     Trace,
     Send,
     Submit,
@@ -102,16 +149,18 @@ enum Place {
 }
 
 impl Trace {
-    /// Builds of different versions make one tree only while this stays as it is.
-    fn hash<const BYTES: usize>(self, of: Place) -> [u8; BYTES] {
-        let (place, node) = match of {
-            Place::Trace => (0, 0),
-            Place::Send => (1, 0),
-            Place::Submit => (2, 0),
-            Place::Commit => (3, 0),
-            Place::Apply(node) => (4, node),
+    /// Derives an id. This must not change, or builds of different versions no longer make one
+    /// tree.
+    fn hash<const BYTES: usize>(self, of: SharedId) -> [u8; BYTES] {
+        let (tag, node) = match of {
+            SharedId::Trace => (0, 0),
+            SharedId::Send => (1, 0),
+            SharedId::Submit => (2, 0),
+            SharedId::Commit => (3, 0),
+            SharedId::Apply(node) => (4, node),
         };
-        let words = [self.revision, self.effective_at as u64, place, node].map(u64::to_be_bytes);
+
+        let words = [self.revision, self.effective_at as u64, tag, node].map(u64::to_be_bytes);
         let mut id = [0; BYTES];
         blake3::Hasher::new().update(words.as_flattened()).finalize_xof().fill(&mut id);
         id

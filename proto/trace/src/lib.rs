@@ -9,11 +9,11 @@
 //!       └ listen       each listener that follows that node
 //! ```
 //!
-//! No context travels with a command. Each process makes the ids from what the reply and the event
-//! both say: the revision, and the instant of the effect. So a span is recorded after its work.
-//! Why: `docs/decisions/0068-traces-without-a-context.md`.
+//! No context travels with a command. Each process derives the ids from two values that both the
+//! reply and the event have: the revision, and the time of the effect. So a span is recorded after
+//! its work. The reasons are in `docs/decisions/0068-traces-without-a-context.md`.
 //!
-//! Until [`start`] is called, [`Began::now`] reads one atomic and answers `None`, and nothing else
+//! Until [`start`] is called, [`Began::now`] reads one atomic and returns `None`, and nothing else
 //! happens.
 
 #[cfg(feature = "otlp")]
@@ -29,11 +29,11 @@ use jam_proto::wire::v1::SubmitReply;
 /// The metadata by which a sender says that it records the root of the tree.
 pub const TRACED_KEY: &str = "jam-traced";
 
-/// Where spans go.
+/// The destination of spans.
 trait Exporter: Send + Sync {
-    /// Never waits: what finds no room is dropped.
+    /// Queues a span. It never waits, and drops the span if the queue is full.
     fn record(&self, trace: Trace, step: Step, began: SystemTime);
-    /// Sends what is left, but waits only briefly.
+    /// Sends the remaining spans, but waits only briefly.
     fn finish(&self);
 }
 
@@ -45,22 +45,30 @@ pub struct Tracing(());
 
 impl Drop for Tracing {
     fn drop(&mut self) {
-        EXPORTER.get().inspect(|exporter| exporter.finish());
+        if let Some(exporter) = EXPORTER.get() {
+            exporter.finish();
+        }
     }
 }
 
 /// The collector of `--otlp-endpoint`, or else that of `OTEL_EXPORTER_OTLP_ENDPOINT`. The variable
 /// may be meant for other programs, so a value that this build can't use is ignored.
 pub fn endpoint(flag: Option<&str>) -> Option<String> {
+    if let Some(url) = flag {
+        return Some(url.to_owned());
+    }
+    if !cfg!(feature = "otlp") {
+        return None;
+    }
+
     let is_http = |url: &String| url.starts_with("http://") || url.starts_with("https://");
-    let shared = std::env::var("OTEL_EXPORTER_OTLP_ENDPOINT").ok().filter(is_http);
-    flag.map(str::to_owned).or(shared.filter(|_| cfg!(feature = "otlp")))
+    std::env::var("OTEL_EXPORTER_OTLP_ENDPOINT").ok().filter(is_http)
 }
 
-/// Has this process send its spans to a collector, by OTLP over HTTP.
+/// Makes this process send its spans to a collector, by OTLP over HTTP.
 ///
 /// # Errors
-/// A sentence, if `endpoint` is no URL, or if this build can't.
+/// If `endpoint` is not a URL, or this build lacks the feature `otlp`.
 pub fn start(endpoint: &str, service: &'static str, instance: String) -> Result<Tracing, String> {
     let exporter = exporter(endpoint, service, instance);
     let exporter = exporter.map_err(|why| format!("--otlp-endpoint {endpoint}: {why}"))?;
@@ -76,7 +84,7 @@ fn exporter(_: &str, _: &str, _: String) -> Result<Box<dyn Exporter>, String> {
     Err("this program was built without traces; build it with: cargo build --features otlp".into())
 }
 
-/// Which command a span is about. It names no room and no person.
+/// Identifies the command that a span is about. It names no room and no person.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Trace {
     revision: u64,
@@ -84,40 +92,43 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// `None`: the command was rejected.
+    /// The trace of a reply's command, or `None` if the command was rejected.
     pub fn of_reply(reply: &SubmitReply) -> Option<Self> {
         let SubmitReply { revision, effective_at, .. } = *reply;
         reply.rejection.is_none().then_some(Self { revision, effective_at })
     }
 
-    /// By the last event of a command. `None`: the cluster did this by itself.
+    /// The trace of a command, from its last event. Returns `None` if the cluster caused the event
+    /// by itself.
     pub fn of_event(event: &Event) -> Option<Self> {
-        let (revision, effective_at) = (event.revision.0, event.effective_at.0);
+        let revision = event.revision.0;
+        let effective_at = event.effective_at.0;
         (event.by != Author::default()).then_some(Self { revision, effective_at })
     }
 }
 
-/// A place in the tree.
+/// A stage of a command, which becomes one span of the tree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// A client sends this command, until it has the reply.
+    /// A client sends the named command, and waits for the reply.
     Send(&'static str),
     /// A node serves the request.
     Submit {
         /// Whether the sender records [`Step::Send`].
         has_parent: bool,
     },
-    /// The leader proposes this command, until it has applied it.
+    /// The leader proposes the named command. The span ends when the leader has applied it.
     Commit(&'static str),
-    /// The node of this id has applied it.
+    /// The node with this id has applied the command.
     Apply(u64),
-    /// From then until a watcher of that node takes the event.
+    /// The time from then until a watcher of that node takes the event.
     Deliver(u64),
-    /// A listener has the event, until that is due.
+    /// A listener has the event, and waits until it is due.
     Listen {
         /// The id of the node that sent it.
         node: u64,
-        /// How long that is; 0 if it is late, or if the listener does not know the time.
+        /// The time until the event is due. It is 0 if the event is late, or if the listener does
+        /// not know the time.
         ahead: Duration,
     },
 }
@@ -127,7 +138,7 @@ pub enum Step {
 pub struct Began(SystemTime);
 
 impl Began {
-    /// `None`: this process records no traces.
+    /// The current time, or `None` if this process records no traces.
     #[inline]
     pub fn now() -> Option<Self> {
         EXPORTER.get().map(|_| Self(SystemTime::now()))
