@@ -7,10 +7,10 @@ document.addEventListener('click', (event) => {
   location.reload();
 });
 
-// Every view waits for the login, so its round trip passes while the bundle loads. main.js takes the answer.
+// Every view waits for the login, so the login's round trip overlaps with loading the bundle. main.js takes the answer.
 Object.assign(globalThis, { jamEarlyResume: resumeLogin().catch(() => null) });
 
-/** One attempt at the `resume` of net/nodes.js. Null: the app has to ask by itself, which is a harmless repeat. */
+/** Tries the `resume` request of net/nodes.js once. After null, the app repeats the request, which is harmless. */
 async function resumeLogin() {
   const TIMEOUT_MS = 4_000;
   const salt = localStorage.getItem('jam.salt');

@@ -1,11 +1,13 @@
 // Runs the bundles that cluster/web/src/bundler.rs makes of the other modules. It cannot import any of them.
 
-/** @typedef {Record<string, (loader: Loader) => object>} Definitions Functions that run a module, by its path. */
+/**
+ * @typedef {Record<string, (loader: Loader) => object>} Definitions For each path, the function that runs the module.
+ */
 
 export class Loader {
   /** @type {Map<string, object>} */
   #exports = new Map();
-  /** Those that have loaded or are loading. @type {Map<string, Promise<void>>} */
+  /** The bundles that have loaded or are loading. @type {Map<string, Promise<void>>} */
   #bundles = new Map();
   #failures = 0;
   #definitions;
@@ -13,8 +15,8 @@ export class Loader {
   #importUrl;
 
   /**
-   * @param {Definitions} definitions Those of the main bundle.
-   * @param {string} url The main bundle's.
+   * @param {Definitions} definitions The modules of the main bundle.
+   * @param {string} url The URL of the main bundle.
    * @param {(url: string) => Promise<{default: Definitions}>} importUrl
    */
   constructor(definitions, url, importUrl) {
@@ -24,7 +26,7 @@ export class Loader {
   }
 
   /**
-   * Takes the place of an `import` statement.
+   * Replaces an `import` statement.
    * @param {string} name
    */
   require(name) {
@@ -34,7 +36,7 @@ export class Loader {
   }
 
   /**
-   * Takes the place of `import(…)`. Unlike that, it tries again when it is called after a failure.
+   * Replaces `import(…)`. Unlike a native import, it tries again when it is called after a failure.
    * @param {string} name
    * @param {string[]} bundles
    */
@@ -65,7 +67,8 @@ export class Loader {
 
   /** @param {string} bundle */
   async #import(bundle) {
-    // Browsers remember that a URL has failed. A fragment makes it another one, except to their caches.
+    // Browsers remember that a module URL has failed. A fragment makes the URL new to them, but not to their HTTP
+    // caches.
     const fragment = this.#failures > 0 ? `#${this.#failures}` : '';
     try {
       const loaded = await this.#importUrl(`${this.#folder}bundles/${bundle}${fragment}`);

@@ -13,7 +13,11 @@ for (const link of document.querySelectorAll('link')) {
 }
 
 async function start() {
-  if (recallInTab('local')) (await import('./local/routing.js')).restore();
+  if (recallInTab('local')) {
+    const routing = await import('./local/routing.js');
+    routing.restore();
+  }
+
   const { root, outlet } = shell();
   document.body.replaceChildren(root);
   startRoutes(outlet);

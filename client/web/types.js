@@ -6,17 +6,28 @@
  * @typedef {Partial<import('./wire.js').Row> & {type: string, id: string, title: string}} Row
  */
 
-/** @typedef {Row & {entry?: number, added_by?: string, plays?: number}} ListedRow With what its list says of it. */
+/** @typedef {Row & {entry?: number, added_by?: string, plays?: number}} ListedRow A row with the fields of its list. */
 
-/** @template Item @typedef {{rows: Item[], total: number, headings?: number, initials?: import('./wire.js').Initial[]}} Page */
-/** @template Item @typedef {(offset: number, limit: number) => Promise<Page<Item>>} Source */
+/**
+ * @template Item
+ * @typedef {{rows: Item[], total: number, headings?: number, initials?: import('./wire.js').Initial[]}} Page
+ */
 
-/** @typedef {{title: string, songs: Row[] | Source<Row>, index: number}} Among A song's position in a list that has no id. */
+/**
+ * @template Item
+ * @typedef {(offset: number, limit: number) => Promise<Page<Item>>} Source
+ */
+
+/**
+ * A song's position in a list that has no id.
+ * @typedef {{title: string, songs: Row[] | Source<Row>, index: number}} Among
+ */
 
 /**
  * @typedef {object} SongOptions
  * @property {Row} [within] Playing the song goes on with this album, artist, playlist or library.
- * @property {{order?: string, order_seed?: number, arrangement?: import('./wire.js').Arrangement, first_entry?: number, among?: Among}} [from] Its list's order, or its position there.
+ * @property {{order?: string, order_seed?: number, arrangement?: import('./wire.js').Arrangement, first_entry?: number,
+ *   among?: Among}} [from] Its list's order, or its position there.
  * @property {string} [number] Replaces the cover.
  * @property {string} [albumArtist] The page names them, so the row does not.
  * @property {string} [detail]
@@ -29,9 +40,29 @@
 /** @typedef {import('./wire.js').PlayedSong} Play */
 /** @typedef {{id: string, name: string, kind: string}} Account */
 /** @typedef {{id: string, purpose: string, room: string | null, uses_left: number, expires_unix: number}} Invite */
-/** @typedef {{invite: LinkTarget | null, needs_setup: boolean, open_registration: boolean, provider?: string | null}} Preview */
-/** @typedef {{purpose: string, name?: string, host?: string, room?: string, role?: string, members?: number, song?: {title: string, artist: string} | null, uses_left: number, expires_unix: number}} LinkTarget */
-/** @typedef {import('./api.js').Entry & {index: number, before_ms: number, requested?: boolean, list?: string}} TimedEntry Only the history has the last two. */
+/**
+ * @typedef {{invite: LinkTarget | null, needs_setup: boolean, open_registration: boolean, provider?: string | null}}
+ *   Preview
+ */
+
+/**
+ * @typedef {object} LinkTarget What an invite or another link leads to.
+ * @property {string} purpose
+ * @property {string} [name]
+ * @property {string} [host]
+ * @property {string} [room]
+ * @property {string} [role]
+ * @property {number} [members]
+ * @property {{title: string, artist: string} | null} [song]
+ * @property {number} uses_left
+ * @property {number} expires_unix
+ */
+
+/**
+ * Only entries of the history have `requested` and `list`.
+ * @typedef {import('./api.js').Entry & {index: number, before_ms: number, requested?: boolean, list?: string}}
+ *   TimedEntry
+ */
 
 /** @typedef {import('./wire.js').RoomCursor} RoomCursor */
 /** @typedef {import('./wire.js').RoomLibrary} RoomLibrary */
@@ -65,14 +96,14 @@
  * @property {string} key Changes with the song.
  * @property {boolean} isPlaying
  * @property {boolean} isShared Other people hear it too.
- * @property {boolean} [isEpisode] A room does not know.
+ * @property {boolean} [isEpisode] Absent for a room, which does not know.
  * @property {boolean} [isBuffering]
  * @property {number} positionMs
  * @property {number} rate
  * @property {string} repeat
  * @property {{id: string, title: string, shuffle: boolean} | null} list
  * @property {(right: string) => boolean} may
- * @property {(ability: import('./api.js').Ability) => boolean} [forbids] What the sound rules out.
+ * @property {(ability: import('./api.js').Ability) => boolean} [forbids] Whether the current sound rules this out.
  * @property {(ms: number) => Promise<boolean>} seek
  * @property {() => unknown} toggle
  * @property {() => unknown} skip
@@ -85,7 +116,8 @@
  * @typedef {object} Hooks
  * @property {(method: string, request: object, send: () => Promise<unknown>) => Promise<unknown>} [rpc]
  * @property {(request: string) => Promise<Response | undefined>} [cover]
- * @property {(row: Row, placement: import('./local/routing.js').Placement) => Promise<unknown> | null} [add] Null leaves it to the room.
+ * @property {(row: Row, placement: import('./local/routing.js').Placement) => Promise<unknown> | null} [add] Null
+ *   leaves it to the room.
  */
 
 /** @typedef {(context: Context) => HTMLElement | Promise<HTMLElement>} View */

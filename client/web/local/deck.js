@@ -1,4 +1,4 @@
-// Plays downloads and episodes with a media element, in no room.
+// Plays downloads and episodes with a media element, outside any room.
 
 import { keep, recall } from '../kept.js';
 import { needsToken } from '../net/failure.js';
@@ -22,9 +22,12 @@ export const SPEEDS = [0.75, 1, 1.25, 1.5, 1.75, 2, 2.5, 3];
 /** Later in a song, "Previous" goes to its start. */
 const RESTART_AFTER_MS = 3_000;
 const RETRY_MS = 2_000;
-/** A stream that is needed and brings nothing for so long is opened again, perhaps at another node. */
+/** A stream that is needed and delivers nothing for this long is opened again, perhaps at another node. */
 const STALL_MS = 10_000;
-/** An element that has data and says that it plays, but stands still for so long, is frozen. AirPlay takes seconds to start. */
+/**
+ * An element that has data and says that it plays, but stands still for this long, is frozen. AirPlay takes seconds to
+ * start.
+ */
 const FROZEN_MS = 4_000;
 const NO_LIST = { id: '', title: '' };
 
@@ -35,18 +38,21 @@ audio.crossOrigin = 'anonymous';
 
 class LocalDeck {
   queue = new LocalQueue(NO_LIST, []);
-  /** What the user wants. The element may still be loading. */
+  /** Whether the user wants it to play. The element may still be loading. */
   isPlaying = false;
   isShared = false;
-  /** For episodes. */
+  /** The playback speed of episodes. */
   speed = SPEEDS.find((speed) => `${speed}` === recall('speed')) ?? 1;
-  /** Asked when a song ends. True leaves the next one paused. */
+  /** Called when a song ends. If it returns true, the next song starts paused. */
   pausesAtEnd = () => false;
   /** @type {Source | null} */
   #source = null;
   /** Null until the song's starting position is known. @type {Hearing | null} */
   #hearing = null;
-  /** Opened ahead: a locked iPhone may suspend a page that waits in silence. @type {{item?: Item, source?: Source}} */
+  /**
+   * The next song is opened in advance, because a locked iPhone may suspend a page that waits in silence.
+   * @type {{item?: Item, source?: Source}}
+   */
   #ahead = {};
   /** Numbers the attempts to load, so that a late one is dropped. */
   #attempt = 0;
@@ -65,16 +71,26 @@ class LocalDeck {
     audio.onloadedmetadata = () => {
       if (this.#hearing?.positionMs) audio.currentTime = this.#hearing.positionMs / 1000;
     };
-    audio.onplaying = audio.onwaiting = changed;
+    audio.onplaying = changed;
+    audio.onwaiting = changed;
+
     // A call or unplugged headphones pause the element, and the end of a call resumes it.
-    audio.onpause = () => this.#source && audio.paused && !audio.ended && !audio.error && this.pause();
-    audio.onplay = () => this.#source && !audio.paused && !this.isPlaying && this.play();
+    audio.onpause = () => {
+      if (this.#source && audio.paused && !audio.ended && !audio.error) this.pause();
+    };
+    audio.onplay = () => {
+      if (this.#source && !audio.paused && !this.isPlaying) this.play();
+    };
+
     audio.onended = () => {
       if (this.pausesAtEnd()) this.isPlaying = false;
       this.#select(this.queue.following);
     };
     audio.onerror = () => this.#recover();
-    events.addEventListener('tick', () => decks.local && this.#tick());
+
+    events.addEventListener('tick', () => {
+      if (decks.local) this.#tick();
+    });
     addEventListener('pagehide', () => this.#hearing?.endWithPage());
   }
 
@@ -112,16 +128,22 @@ class LocalDeck {
 
   may = () => true;
 
-  /** Call it inside a tap that leads to `start`. */
+  /** Gets the browser's permission to play. Call it inside a tap that leads to `start`. */
   unlock() {
     if (!this.#source) audio.load();
   }
 
-  /** @param {LocalQueue} queue @param {{fromMs?: number, isPaused?: boolean}} options Without `fromMs`, an episode resumes. */
+  /**
+   * @param {LocalQueue} queue
+   * @param {{fromMs?: number, isPaused?: boolean}} options Without `fromMs`, an episode resumes.
+   */
   start(queue, { fromMs, isPaused = false } = {}) {
     sound.stop();
     if (sound.isInterrupted) sound.mute(false);
-    [decks.local, this.queue, this.isPlaying] = [this, queue, !isPaused];
+
+    decks.local = this;
+    this.queue = queue;
+    this.isPlaying = !isPaused;
     this.#select(queue.current, fromMs);
     if (fromMs !== undefined && !isPaused) this.#hearing?.jump(fromMs);
   }
@@ -130,7 +152,10 @@ class LocalDeck {
   async stop() {
     const ending = this.#release();
     closeSource(this.#ahead.source);
-    [decks.local, this.queue, this.isPlaying, this.#ahead] = [null, new LocalQueue(NO_LIST, []), false, {}];
+    decks.local = null;
+    this.queue = new LocalQueue(NO_LIST, []);
+    this.isPlaying = false;
+    this.#ahead = {};
     this.#empty();
     await ending;
   }
@@ -150,6 +175,7 @@ class LocalDeck {
     else if (this.#source) this.#resume();
     else if (!this.#isOpening) this.#open();
     changed();
+
     const movedMs = await hearing?.movedElsewhere();
     if (movedMs && hearing === this.#hearing) this.seek(movedMs);
   }
@@ -210,12 +236,20 @@ class LocalDeck {
     changed();
   }
 
-  /** @param {Item | undefined} item @param {number} [fromMs] */
+  /**
+   * @param {Item | undefined} item
+   * @param {number} [fromMs]
+   */
   #select(item, fromMs) {
-    if (!item) return void this.stop();
+    if (!item) {
+      this.stop();
+      return;
+    }
+
     this.#release();
     this.queue.jump(item);
     if (fromMs !== undefined) this.#hearing = new Hearing(item, fromMs);
+
     if (this.#ahead.item === item && this.#ahead.source) {
       this.#attach(this.#ahead.source);
       this.#ahead = {};
@@ -225,11 +259,15 @@ class LocalDeck {
     }
   }
 
+  /** Closes the current song. Returns a promise for saving what was heard of it. */
   #release() {
     this.#advance();
     const ending = this.#hearing?.end();
     closeSource(this.#source);
-    [this.#source, this.#hearing, this.#isConverted, this.#isOpening] = [null, null, false, false];
+    this.#source = null;
+    this.#hearing = null;
+    this.#isConverted = false;
+    this.#isOpening = false;
     this.#attempt += 1;
     changed();
     return ending;
@@ -254,7 +292,9 @@ class LocalDeck {
 
   /** @param {Source} source */
   #attach(source) {
-    [this.#source, this.#isOpening, this.queue.current.isEpisode] = [source, false, source.isEpisode];
+    this.#source = source;
+    this.#isOpening = false;
+    this.queue.current.isEpisode = source.isEpisode;
     this.#hearing ??= new Hearing(this.queue.current, source.startMs);
     this.#watchdog = new Watchdog();
     audio.src = source.url;
@@ -266,15 +306,21 @@ class LocalDeck {
     this.#progressMs = performance.now();
     this.#adjust();
     // Other failures come as an error event, or mean that another song has taken over.
-    audio.play().catch(({ name }) => name === 'NotAllowedError' && this.pause());
+    audio.play().catch(({ name }) => {
+      if (name === 'NotAllowedError') this.pause();
+    });
   }
 
+  /** Applies the volume and the speed to the element. */
   #adjust() {
     // On iOS the slider is hidden, and the device's buttons set the volume.
     audio.volume = isIos ? 1 : (sound.volume / 100) ** 3;
     audio.muted = sound.isMuted;
     // Browsers keep the pitch by default.
-    if (audio.playbackRate !== this.rate) audio.playbackRate = audio.defaultPlaybackRate = this.rate;
+    if (audio.playbackRate !== this.rate) {
+      audio.defaultPlaybackRate = this.rate;
+      audio.playbackRate = this.rate;
+    }
   }
 
   #advance() {
@@ -283,9 +329,11 @@ class LocalDeck {
 
   #tick() {
     if (player.state !== 'remote' || visit.isWall) return this.giveWay();
+
     this.#adjust();
     // Downloads of earlier releases have no length.
     if (this.song && Number.isFinite(audio.duration)) this.song.length_ms ||= Math.round(audio.duration * 1000);
+
     if (!this.isBuffering) this.#progressMs = performance.now();
     else if (performance.now() - this.#progressMs > STALL_MS) this.#recover();
     this.#checkClock();
@@ -298,6 +346,7 @@ class LocalDeck {
       this.#watchdog = new Watchdog();
       return;
     }
+
     if (this.#watchdog.read(audio.currentTime, performance.now())) this.#isFrozen = false;
     if (!this.#watchdog.isFrozenFor(FROZEN_MS)) return;
     if (this.#isFrozen) {
@@ -320,23 +369,33 @@ class LocalDeck {
     else closeSource(source);
   }
 
+  /** Handles an error or a stall by retrying, asking for another format, or giving up on the song. */
   async #recover() {
-    const [source, attempt, code] = [this.#source, this.#attempt, audio.error?.code];
+    const source = this.#source;
+    const attempt = this.#attempt;
+    const code = audio.error?.code;
     if (!source) return;
+
     const isUnplayable = code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED || code === MediaError.MEDIA_ERR_DECODE;
     if (source.file) {
       // The next update fetches it again.
       if (code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED) removeFiles([source.file]);
       return this.#giveUp('Its download is damaged or gone.');
     }
-    [this.#source, this.#isOpening] = [null, true];
+
+    this.#source = null;
+    this.#isOpening = true;
     this.#empty();
     const failure = await diagnose(source);
     if (attempt !== this.#attempt) return;
-    if (failure) this.#fail(failure);
-    else if (!isUnplayable) this.#retry();
-    else if (this.#isConverted) this.#giveUp('This browser cannot play its format.');
-    else {
+
+    if (failure) {
+      this.#fail(failure);
+    } else if (!isUnplayable) {
+      this.#retry();
+    } else if (this.#isConverted) {
+      this.#giveUp('This browser cannot play its format.');
+    } else {
       this.#isConverted = true;
       this.#open();
     }
@@ -354,10 +413,16 @@ class LocalDeck {
   #retry() {
     const attempt = this.#attempt;
     this.#isOpening = false;
-    setTimeout(() => attempt === this.#attempt && this.isPlaying && this.#open(), RETRY_MS);
+    setTimeout(() => {
+      if (attempt === this.#attempt && this.isPlaying) this.#open();
+    }, RETRY_MS);
   }
 
-  /** It never wraps around, so a queue of broken songs ends. A book does not skip a part. @param {string} why */
+  /**
+   * Skips a song that cannot be played. It never wraps around, so a queue of broken songs ends. A book stops instead of
+   * skipping a part.
+   * @param {string} why
+   */
   #giveUp(why) {
     toast(`${this.song?.title} could not be played. ${why}`);
     this.#select(this.isEpisode ? undefined : this.queue.upcoming[0]);

@@ -8,7 +8,7 @@ import { positionsSaved, saveWhileClosing, setPosition } from '../state/bookmark
 import { loadEpisode } from '../state/current.js';
 import { attempt } from '../ui/overlays.js';
 
-/** Divides the time after which a play counts, so a play is stored as soon as it counts. */
+/** The time after which a play counts is a multiple of this, so a play is stored as soon as it counts. */
 const STORE_PLAY_MS = 5_000;
 const SAVE_POSITION_MS = 15_000;
 const SAME_POSITION_MS = 2_000;
@@ -27,48 +27,63 @@ export class Hearing {
   /** The position that the cluster has, as far as this page knows. */
   #knownMs;
 
-  /** @param {import('./queue.js').Item} item @param {number} positionMs */
+  /**
+   * @param {import('./queue.js').Item} item
+   * @param {number} positionMs
+   */
   constructor(item, positionMs) {
     this.#item = item;
     this.#knownMs = positionMs;
     this.positionMs = positionMs;
   }
 
-  /** @param {number} positionMs @param {boolean} isAudible */
+  /**
+   * @param {number} positionMs
+   * @param {boolean} isAudible
+   */
   advance(positionMs, isAudible) {
     if (positionMs <= this.positionMs) return;
+
     const before = this.#heardMs;
     if (isAudible) this.#heardMs += positionMs - this.positionMs;
     this.#atUnix ||= Math.floor(Date.now() / 1000);
-    [this.positionMs, this.#isUnsaved] = [positionMs, true];
+    this.positionMs = positionMs;
+    this.#isUnsaved = true;
+
     if (Math.floor(this.#heardMs / STORE_PLAY_MS) > Math.floor(before / STORE_PLAY_MS)) this.#storePlay(true);
     if (performance.now() - this.#savedAtMs >= SAVE_POSITION_MS) this.save();
   }
 
   /** @param {number} positionMs */
   jump(positionMs) {
-    [this.positionMs, this.#isUnsaved] = [positionMs, true];
+    this.positionMs = positionMs;
+    this.#isUnsaved = true;
     this.save();
   }
 
   async save() {
     if (!this.#item.isEpisode || !this.#isUnsaved) return;
     const positionMs = Math.round(this.positionMs);
-    [this.#isUnsaved, this.#savedAtMs] = [false, performance.now()];
+    this.#isUnsaved = false;
+    this.#savedAtMs = performance.now();
+
     try {
       await setPosition(this.#item.song.id, { position_ms: positionMs });
       this.#knownMs = positionMs;
     } catch {
+      // The next save tries again.
       this.#isUnsaved = true;
     }
   }
 
-  /** The position that another device has saved since this one did, or null. */
+  /** The position that another device has saved since this one did. Null if there is none, or it cannot be read. */
   async movedElsewhere() {
     if (!this.#item.isEpisode) return null;
     const savedAtMs = this.#savedAtMs;
     await positionsSaved();
-    const storedMs = (await loadEpisode(this.#item.song.id).catch(() => null))?.position_ms;
+    const episode = await loadEpisode(this.#item.song.id).catch(() => null);
+
+    const storedMs = episode?.position_ms;
     const hasMoved = storedMs && Math.abs(storedMs - this.#knownMs) > SAME_POSITION_MS;
     return hasMoved && savedAtMs === this.#savedAtMs ? storedMs : null;
   }
@@ -77,9 +92,11 @@ export class Hearing {
     const saving = this.save();
     const batch = this.#takeBatch();
     // The history misses this play if no node answers.
-    await Promise.all([saving, batch ? rpc('Offline/Record', batch).catch(() => {}) : this.#storePlay(false)]);
+    const recording = batch ? rpc('Offline/Record', batch).catch(() => {}) : this.#storePlay(false);
+    await Promise.all([saving, recording]);
   }
 
+  /** Like `end`, for a page that is closing and cannot wait for an answer. */
   endWithPage() {
     if (this.#item.isEpisode && this.#isUnsaved) saveWhileClosing(this.#item.song.id, Math.round(this.positionMs));
     const batch = this.#takeBatch();
@@ -90,14 +107,19 @@ export class Hearing {
     return { id: this.#item.song.id, at_unix: this.#atUnix, heard_ms: Math.floor(this.#heardMs) };
   }
 
+  /** The play as a batch to send now. Null if nothing was heard, or if the ledger of the downloads will send it. */
   #takeBatch() {
     if (recall('downloads') || this.#heardMs < 1) return null;
     const plays = [this.#play];
-    [batches.number, this.#heardMs] = [batches.number + 1, 0];
+    batches.number += 1;
+    this.#heardMs = 0;
     return { ...batches, plays };
   }
 
-  /** @param {boolean} isOpen */
+  /**
+   * Writes the play to the ledger of the downloads, if there is one.
+   * @param {boolean} isOpen Whether the play may still grow.
+   */
   async #storePlay(isOpen) {
     if (!recall('downloads') || this.#heardMs < 1) return;
     await attempt(() => notePlay(this.#serial, this.#play, isOpen));

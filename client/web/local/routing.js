@@ -18,78 +18,120 @@ import { ITEMS_MAX, LocalQueue } from './queue.js';
 /** @import {Among, Row} from '../types.js' */
 /** @typedef {import('../state/queueing.js').Placement & {among?: Among}} Placement */
 
-/** Of the songs that move into a room, or survive a reload. */
+/** Limits on the songs that move into a room or survive a reload: in all, and before the current song. */
 const WINDOW = { max: 1_000, earlier: 100 };
 const LOOKUP_IDS_MAX = 200;
-/** What `Offline/List` can list. */
+const PAGE_ROWS = 500;
+/** A title has 300 bytes at most. */
+const TITLE_CHARS_MAX = 75;
+/** The ids that `Offline/List` accepts. */
 const LISTABLE = /^(likes$|(song|album|artist|genre|playlist)-)/;
 
 /** Counts the requests to play, so that a slow one does not replace a later one. */
 let starts = 0;
-/** Whose queue it is. It does not outlast their login. @type {string | null | undefined} */
+/**
+ * The id of the person who owns the queue. The queue does not outlast their login.
+ * @type {string | null | undefined}
+ */
 let owner;
 
 /** Whether nobody else would miss the sound, and the user has not sent it to another speaker. */
 export const isAlone = () => !visit.isJam && (!!decks.local || !sound.elsewhere);
 
-/** Call it inside a tap. @param {() => Promise<LocalQueue>} build @param {number} [fromMs] */
+/**
+ * Plays a queue on this device. Call it inside a tap.
+ * @param {() => Promise<LocalQueue>} build
+ * @param {number} [fromMs]
+ */
 export async function playHere(build, fromMs) {
-  const own = ++starts;
+  const startNumber = ++starts;
   local.unlock();
   const queue = await build();
-  if (own !== starts) return;
+  if (startNumber !== starts) return;
+
   owner = nodes.person?.id;
   if (!visit.isJam) keepInTab('displaced', '');
   pauseIfAlone();
   local.start(queue, { fromMs });
 }
 
-/** Call it inside a tap. @param {Row} row @param {Placement} placement */
+/**
+ * Call it inside a tap.
+ * @param {Row} row
+ * @param {Placement} placement
+ */
 export const playListHere = (row, placement = {}) =>
   playHere(async () => {
     const { among, shuffle } = placement;
-    const [songs, first] = [await songsOf(row, placement), among ? row.id : placement.first];
+    const songs = await songsOf(row, placement);
+    const first = among ? row.id : placement.first;
     const start = shuffle ? Math.floor(Math.random() * songs.length) : 0;
     const index = first ? indexOf(songs, first, placement) : start;
     if (index < 0) throw new Error('this song is not downloaded');
+
     const items = songs.map((song) => ({ song }));
     const queue = new LocalQueue(among ? { id: '', title: among.title } : row, items, index);
     if (shuffle) queue.shuffle(true);
     return queue;
   });
 
-/** A list may hold a song twice. @param {Row[]} songs @param {string} id @param {Placement} placement */
+/**
+ * Finds a song, preferring the position that was tapped, since a list may hold a song twice.
+ * @param {Row[]} songs
+ * @param {string} id
+ * @param {Placement} placement
+ */
 function indexOf(songs, id, { among, first_entry: entry = 0 }) {
   const hint = among?.index ?? entry - 1;
   return songs[hint]?.id === id ? hint : songs.findIndex((song) => song.id === id);
 }
 
-/** Those that can play now. @param {Row} row @param {Placement} placement */
+/**
+ * The songs of a row that can play now.
+ * @param {Row} row
+ * @param {Placement} placement
+ */
 async function songsOf(row, { among, ids = [row.id], order, order_seed: seed, ...more }) {
   const arrangement = more.arrangement ?? (order ? { order, seed } : undefined);
   const saved = () => ids.flatMap((id) => rowsWithin(offlineLists(), 'song', id, arrangement));
+
   /** @type {import('../types.js').Source<Row>} */
   const arranged = async (offset, limit) => {
     const { entries, total } = await rpc('Browse/Page', { type: 'song', within: row.id, arrangement, offset, limit });
     return { rows: entries.map((entry) => entry.row), total };
   };
-  const source = among?.songs ?? (offline.isOn ? saved() : arrangement ? arranged : await listed(ids, saved));
+
+  let source = among?.songs;
+  if (offline.isOn) source ??= saved();
+  else source ??= arrangement ? arranged : await listed(ids, saved);
   const all = await rowsOf(source);
+
   const canStream = (/** @type {Row} */ { state = '' }) => !offline.isOn && !/missing|offline|restricted/.test(state);
   const songs = all.filter((song) => downloadOf(song.id) || canStream(song));
   if (songs.length === 0) throw new Error(offline.isOn ? 'this is not downloaded' : 'none of these songs is available');
   return songs;
 }
 
-/** A list may have changed since its download, or be gone. @param {string[]} ids @param {() => Row[]} saved */
+/**
+ * Reads songs from a node, since a list may have changed since its download. If that fails, as for a deleted list, it
+ * returns the downloaded songs.
+ * @param {string[]} ids
+ * @param {() => Row[]} saved
+ */
 async function listed(ids, saved) {
   try {
     /** @type {Row[]} */
     const songs = [];
-    const step = ids.length > 1 && ids.every((id) => id.startsWith('song-')) ? LOOKUP_IDS_MAX : 1;
-    for (let at = 0; at < ids.length; at += step) {
-      if (step > 1) songs.push(...(await rpc('Catalog/Get', { ids: ids.slice(at, at + step) })).rows);
-      else for (const { song } of (await readList(ids[at])).songs) songs.push(song);
+    if (ids.length > 1 && ids.every((id) => id.startsWith('song-'))) {
+      for (let at = 0; at < ids.length; at += LOOKUP_IDS_MAX) {
+        const { rows } = await rpc('Catalog/Get', { ids: ids.slice(at, at + LOOKUP_IDS_MAX) });
+        songs.push(...rows);
+      }
+    } else {
+      for (const id of ids) {
+        const list = await readList(id);
+        for (const { song } of list.songs) songs.push(song);
+      }
     }
     return songs;
   } catch (failure) {
@@ -104,19 +146,26 @@ async function rowsOf(source) {
   /** @type {Row[]} */
   const rows = [];
   for (;;) {
-    const page = await source(rows.length, 500);
+    const page = await source(rows.length, PAGE_ROWS);
     rows.push(...page.rows);
     if (page.rows.length === 0 || rows.length >= Math.min(page.total, ITEMS_MAX)) return rows;
   }
 }
 
-/** @param {Row} row @param {Placement} placement */
+/**
+ * @param {Row} row
+ * @param {Placement} placement
+ */
 async function requestHere(row, placement) {
   const songs = await songsOf(row, placement);
   if (!decks.local) return playListHere(row, placement);
+
   const { queue } = local;
   const added = queue.request(songs, placement.when === 'next');
-  toast(`Added ${row.title}`, () => [queue.remove(added), changed()]);
+  toast(`Added ${row.title}`, () => {
+    queue.remove(added);
+    changed();
+  });
   changed();
 }
 
@@ -128,8 +177,9 @@ hooks.add = (row, placement) => {
     if (decks.local && !visit.isJam) local.stop();
     return null;
   }
+
   const isListable = (placement.ids ?? [row.id]).every((id) => LISTABLE.test(id));
-  // A room that still sounds from its buffer is not interrupted for a request.
+  // A room that still plays from its buffer is not interrupted for a request.
   const isHere = offline.isOn ? sound.state !== 'playing' : decks.local && isAlone() && isListable;
   return isHere ? attempt(() => requestHere(row, placement)) : null;
 };
@@ -140,12 +190,14 @@ function queueWindow() {
   return { items: items.slice(from, from + WINDOW.max), index: index - from };
 }
 
-/** Goes on in the personal room, where other speakers and people can join. Call it inside a tap. */
+/** Continues in the personal room, where other speakers and people can join. Call it inside a tap. */
 export async function moveToRoom() {
-  const [{ queue, positionMs }, { items, index }] = [local, queueWindow()];
-  const title = [...(queue.list.title || 'Downloads')].slice(0, 75).join('');
+  const { queue, positionMs } = local;
+  const { items, index } = queueWindow();
+  const title = [...(queue.list.title || 'Downloads')].slice(0, TITLE_CHARS_MAX).join('');
   local.stop();
   sound.listen();
+
   try {
     const ids = items.map(({ song }) => song.id);
     await enqueue({ type: 'list', id: '', title }, { when: 'now', ids, title, first_entry: index + 1 });
@@ -156,11 +208,15 @@ export async function moveToRoom() {
   await seek(positionMs);
 }
 
-/** Brings back, paused, what this tab played before a reload, or before a jam. @param {'local' | 'displaced'} key */
+/**
+ * Brings back, paused, what this tab played before a reload, or before a jam.
+ * @param {'local' | 'displaced'} key
+ */
 export function restore(key = 'local') {
   const saved = JSON.parse(recallInTab(key) || 'null');
   keepInTab(key, '');
   if (!saved || saved.person !== nodes.person?.id) return;
+
   owner = saved.person;
   const queue = Object.assign(new LocalQueue(saved.list, saved.items, saved.index), saved.modes);
   local.start(queue, { fromMs: saved.positionMs, isPaused: true });
@@ -171,20 +227,26 @@ function remember(key = 'local') {
   const saved = { ...queueWindow(), list, modes: { repeat, isShuffled }, positionMs: local.positionMs };
   keepInTab(key, decks.local ? JSON.stringify({ ...saved, person: owner }) : '');
 }
+
 // A phone may discard a hidden page without a further event.
-document.addEventListener('visibilitychange', () => document.hidden && remember());
+document.addEventListener('visibilitychange', () => {
+  if (document.hidden) remember();
+});
 addEventListener('pagehide', () => remember());
 
-events.addEventListener('room', () => visit.room && !visit.isResumed && local.giveWay());
+events.addEventListener('room', () => {
+  if (visit.room && !visit.isResumed) local.giveWay();
+});
 events.addEventListener('displaced', () => remember('displaced'));
 
 let wasInJam = false;
 
-/** What a jam has displaced returns after it, unless the user's own room has played since. */
+/** Restores the queue that a jam has displaced when the jam is over, unless the user's own room has played since. */
 export function restoreAfterJam() {
   if (visit.room && !visit.state) return;
   const hasLeft = wasInJam && !visit.isJam;
   wasInJam = visit.isJam;
+
   if (visit.isJam || decks.local || !recallInTab('displaced')) return;
   if (visit.isPlaying && visit.hasSound) keepInTab('displaced', '');
   else if (hasLeft) restore('displaced');

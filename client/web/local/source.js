@@ -1,4 +1,4 @@
-// Where the media element gets a song: from its download, or in ranges from a node.
+// Finds the URL from which the media element gets a song: its download, or a stream from a node.
 
 import { failureOf, UNANSWERED } from '../net/failure.js';
 import { downloadOf, urlOf } from '../offline/store.js';
@@ -7,10 +7,13 @@ import { nodes } from '../state/app.js';
 import { loadEpisode } from '../state/current.js';
 import { sound } from '../state/sound.js';
 
-/** @typedef {{url: string, origin: string, file?: string, isEpisode: boolean, startMs: number}} Source `file` names a download. */
+/**
+ * `file` is set for a download, and is its name.
+ * @typedef {{url: string, origin: string, file?: string, isEpisode: boolean, startMs: number}} Source
+ */
 
 const PROBE_TIMEOUT_MS = 5_000;
-/** As the lowest rendition. */
+/** The bitrate of the lowest rendition. */
 const SAVER_KBPS = 24;
 
 /**
@@ -21,9 +24,11 @@ const SAVER_KBPS = 24;
  */
 export async function openSource({ song, isEpisode = false }, isConverted = false) {
   const file = downloadOf(song.id);
+  // A download must also play without a node, so it does not depend on this lookup.
   const episode = file ? isEpisode && (await loadEpisode(song.id).catch(() => null)) : await loadEpisode(song.id);
   const about = { isEpisode: isEpisode || !!episode, startMs: episode && !episode.finished ? episode.position_ms : 0 };
   if (file) return { ...about, url: await urlOf(file), origin: '', file: file.name };
+
   const { ticket } = await nodes.post('/web/ticket', { song: song.id });
   const query = new URLSearchParams({ ...(ticket && { ticket }), ...(isConverted && { format: 'opus' }) });
   if (sound.savesData && playsOpus()) query.set('kbps', `${SAVER_KBPS}`);
@@ -35,11 +40,24 @@ export function closeSource(source) {
   if (source?.file) URL.revokeObjectURL(source.url);
 }
 
-/** A media element does not say why a stream has failed. Null: the node does send it. @param {Source} source */
+/**
+ * Asks the node why a stream has failed, since a media element does not say. Null if the node does send it.
+ * @param {Source} source
+ */
 export async function diagnose({ url, origin }) {
-  const failure = await fetch(url, { headers: { range: 'bytes=0-0' }, signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) })
-    .then(async (it) => (it.ok ? null : failureOf(it.status, (name) => it.headers.get(name), await it.text())))
-    .catch(() => UNANSWERED);
+  const failure = await probe(url).catch(() => UNANSWERED);
   if (failure) await nodes.recover(origin, failure);
   return failure;
+}
+
+/**
+ * Requests a stream's first byte.
+ * @param {string} url
+ */
+async function probe(url) {
+  const answer = await fetch(url, { headers: { range: 'bytes=0-0' }, signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) });
+  if (answer.ok) return null;
+
+  const body = await answer.text();
+  return failureOf(answer.status, (name) => answer.headers.get(name), body);
 }

@@ -1,4 +1,4 @@
-// Where a proxy has mounted the app.
+// The path at which a proxy has mounted the app.
 
 const { protocol, pathname } = new URL(import.meta.url);
 

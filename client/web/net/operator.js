@@ -9,16 +9,27 @@ const TIMEOUT_MS = 20_000;
 
 export const BACKUP_URL = `${BASE}/web/session/backup`;
 
-/** @param {Nodes} nodes @returns {Promise<{token: string, lifetime_secs: number, address: string, is_https: boolean}>} */
+/**
+ * @param {Nodes} nodes
+ * @returns {Promise<{token: string, lifetime_secs: number, address: string, is_https: boolean}>}
+ */
 export const createJoinToken = (nodes) => post(nodes, `${BASE}/web/session/join-token`);
 
-/** Lets this browser start a download within a minute. @param {Nodes} nodes @returns {Promise<{songs_bytes: number, library_not_contained: number}>} */
+/**
+ * Lets this browser start a download within a minute.
+ * @param {Nodes} nodes
+ * @returns {Promise<{songs_bytes: number, library_not_contained: number}>}
+ */
 export const prepareBackup = (nodes) => post(nodes, BACKUP_URL);
 
-/** @param {Nodes} nodes @param {string} url */
+/**
+ * @param {Nodes} nodes
+ * @param {string} url
+ */
 async function post(nodes, url) {
   // This also postpones the next renewal, which would replace the cookie during the request.
   await nodes.renew();
+
   const request = { method: 'POST', headers: nodes.headers(), signal: AbortSignal.timeout(TIMEOUT_MS) };
   const answer = await fetch(url, request).catch(() => null);
   if (!answer) throw new Error('the machine that served this page does not answer; start it, or log in at another one');

@@ -1,13 +1,14 @@
 // A socket over plain HTTP requests, with the few members of a WebSocket that socket.js uses.
 //
-// Each side numbers its messages and repeats them until they are acknowledged, so a lost or repeated request does no harm.
+// Each side numbers its messages and repeats them until they are acknowledged, so a lost or repeated request is
+// harmless.
 
 import { failureOf } from './failure.js';
 
 /** @import {Outgoing} from '../wire.js' */
 /** @typedef {{socket: string, received: number, first: number, messages: object[]}} Batch */
 
-/** After so many failed requests in a row, the socket closes. Its owner notices requests that hang. */
+/** After this many failed requests in a row, the socket closes. Its owner notices requests that hang. */
 const FAILURES_MAX = 3;
 
 export class PolledSocket {
@@ -16,7 +17,7 @@ export class PolledSocket {
   /** @type {(() => void) | null} */
   onclose = null;
   #id = '';
-  /** What the node has not acknowledged. @type {Outgoing[]} */
+  /** The messages that the node has not acknowledged. @type {Outgoing[]} */
   #outbox = [];
   #acknowledged = 0;
   #received = 0;
@@ -24,18 +25,26 @@ export class PolledSocket {
   #expectsMessage = true;
   /** Whether a request is waiting for the node's next message. */
   #isWaiting = false;
-  #life = new AbortController();
-  /** Only the room's socket is sent messages unasked. The other one leaves its connection free: a browser has six to a host. */
+  #lifetime = new AbortController();
+  /**
+   * Only the room's socket gets unsolicited messages. The clock's socket leaves its connection free, because a browser
+   * has only six to a host.
+   */
   #alwaysWaits;
   #nodes;
   #origin;
 
-  /** @param {import('./nodes.js').Nodes} nodes @param {string} origin @param {string} path @param {Outgoing} hello */
+  /**
+   * @param {import('./nodes.js').Nodes} nodes
+   * @param {string} origin
+   * @param {string} path
+   * @param {Outgoing} hello
+   */
   constructor(nodes, origin, path, hello) {
     this.#nodes = nodes;
     this.#origin = origin;
     this.#alwaysWaits = path === '/web/room';
-    addEventListener('pagehide', () => this.close(), { signal: this.#life.signal });
+    addEventListener('pagehide', () => this.close(), { signal: this.#lifetime.signal });
     this.#exchange(path, hello, true);
   }
 
@@ -48,9 +57,9 @@ export class PolledSocket {
   }
 
   close() {
-    if (this.#life.signal.aborted) return;
-    this.#life.abort();
-    // If this is lost, the node ends the socket after its silence.
+    if (this.#lifetime.signal.aborted) return;
+    this.#lifetime.abort();
+    // If this request is lost, the node closes the socket after a period of silence.
     if (this.#id) this.#post('/web/poll', { socket: this.#id, close: true }, { keepalive: true }).catch(() => {});
   }
 
@@ -61,17 +70,24 @@ export class PolledSocket {
     this.#exchange('/web/poll', { ...batch, wait }, wait);
   }
 
-  /** @param {string} path @param {object} request @param {boolean} waits */
+  /**
+   * @param {string} path
+   * @param {object} request
+   * @param {boolean} waits
+   */
   async #exchange(path, request, waits) {
-    const { signal } = this.#life;
+    const { signal } = this.#lifetime;
     this.#isWaiting ||= waits;
+    // A failed request is counted below, and repeated.
     const reply = await this.#post(path, request, { signal }).catch(() => null);
     if (signal.aborted) return;
+
     if (waits) this.#isWaiting = false;
     if (reply && 'error' in reply) return this.#deliver({ type: 'bye', error: reply.error });
     this.#failures = reply ? 0 : this.#failures + 1;
     if (reply) this.#take(reply);
     if (!this.#id || this.#failures >= FAILURES_MAX) return this.onclose?.();
+
     const mustRepeat = !reply && this.#outbox.length > 0;
     if (!signal.aborted && (mustRepeat || (this.#expectsMessage && !this.#isWaiting))) this.#poll();
   }
@@ -83,6 +99,7 @@ export class PolledSocket {
       this.#outbox = this.#outbox.slice(received - this.#acknowledged);
       this.#acknowledged = received;
     }
+
     for (const message of messages.slice(this.#received - first)) {
       this.#received += 1;
       this.#expectsMessage = this.#alwaysWaits;
@@ -108,6 +125,7 @@ export class PolledSocket {
     const body = JSON.stringify(request);
     const response = await fetch(this.#origin + path, { method: 'POST', headers, body, ...options });
     const text = await response.text();
+
     const header = (/** @type {string} */ name) => response.headers.get(name);
     if (header('jam-error')) return { error: failureOf(response.status, header, text) };
     const batch = JSON.parse(text);

@@ -1,4 +1,4 @@
-// Decides when to save where the user is in an episode.
+// Decides when to save the user's position in an episode.
 
 /** @typedef {{track: string, positionMs: number}} Position */
 
@@ -18,14 +18,19 @@ export class PositionSaver {
     this.#save = save;
   }
 
-  /** @param {number} nowMs @param {Position | null} heard Null unless an episode is audible on this device. */
+  /**
+   * @param {number} nowMs
+   * @param {Position | null} heard Null unless an episode is audible on this device.
+   */
   observe(nowMs, heard) {
     if (heard?.track !== this.#run?.track) {
       this.flush();
       this.#run = heard && { track: heard.track, sinceMs: nowMs, savedMs: nowMs };
     }
+
     if (!this.#run || nowMs - this.#run.sinceMs < SETTLE_MS) return;
     this.#unsaved = heard;
+
     if (nowMs - this.#run.savedMs < SAVE_EVERY_MS) return;
     this.#run.savedMs = nowMs;
     this.flush();

@@ -6,7 +6,7 @@ const TIMEOUT_MS = 2_000;
 
 /** The folder of this page's files, `…/web/app/VERSION/`. */
 export const FILES_URL = new URL('../', import.meta.url).href;
-/** Has the `version` of the node's files, and their `names`. */
+/** This file has the `version` of the node's files, and their `names`. */
 export const INDEX_PATH = `${BASE}/web/app/files.json`;
 
 /** The error for a file that has not loaded. Its `code` is `outdated` if only a reload can help. */
@@ -14,8 +14,9 @@ export async function loadFailure() {
   const index = await fetch(INDEX_PATH, { signal: AbortSignal.timeout(TIMEOUT_MS) })
     .then((answer) => answer.json())
     .catch(() => null);
-  if (!index?.version || FILES_URL.endsWith(`/${index.version}/`))
+  if (!index?.version || FILES_URL.endsWith(`/${index.version}/`)) {
     return new Error('part of the app did not load. Check your connection');
+  }
 
   const error = new Error('the server has another version of Jam now. Reload the page to open this');
   return Object.assign(error, { code: 'outdated' });

@@ -1,4 +1,4 @@
-// What the rest of the app calls: the start without a node, the download dialog, and the end of a login.
+// The entry points of downloads: starting without a node, the download dialog, and the end of a login.
 
 import { keep, recall } from '../kept.js';
 import { local } from '../local/deck.js';
@@ -8,7 +8,7 @@ import { currentPath, go } from '../state/address.js';
 import { events, nodes, offline, rpc } from '../state/app.js';
 import { h } from '../ui/dom.js';
 import { ask, select } from '../ui/forms.js';
-import { insist, stayOfflineUntil, watchConnection } from './connection.js';
+import { retryForever, stayOfflineUntil, watchConnection } from './connection.js';
 import { add, exclusively, progress, update } from './downloads.js';
 import { sendPlays } from './plays.js';
 import { removeShell, saveShell } from './shell-copy.js';
@@ -34,37 +34,48 @@ let timer = 0;
 /** @param {number} ms */
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Without a node, the app starts as the owner of the downloads, with them as its library. @param {() => Promise<void>} startApp */
+/**
+ * Without a node, the app starts as the owner of the downloads, with them as its library.
+ * @param {() => Promise<void>} startApp
+ */
 export async function startWithDownloads(startApp) {
   const view = currentPath() === '/downloads' && new URLSearchParams(location.search).get('view');
   if (view) history.replaceState(null, '', `${location.origin}${BASE}/${view}`);
-  const connected = insist(() => nodes.renew());
+
+  const connected = retryForever(() => nodes.renew());
   // The Downloads view reports a store that does not open.
   await load().catch(() => {});
   watchConnection();
-  if (await Promise.race([connected, sleep(navigator.onLine ? START_TIMEOUT_MS : 0)])) await startApp();
+
+  const timeout = sleep(navigator.onLine ? START_TIMEOUT_MS : 0);
+  const isConnected = await Promise.race([connected, timeout]);
+  if (isConnected) await startApp();
   else await startOffline(startApp, connected);
   await startCheckIns();
+
   if (!recall('downloads')) return;
   const { connection } = /** @type {{connection?: {type?: string, saveData?: boolean}}} */ (navigator);
   if (connection?.type !== 'cellular' && !connection?.saveData) update();
-  // The earlier copy stays, and the next start tries again.
+  // If this fails, the earlier copy stays, and the next start tries again.
   saveShell().catch(() => {});
 }
 
-/** @param {() => Promise<void>} startApp @param {Promise<unknown>} connected */
+/**
+ * @param {() => Promise<void>} startApp
+ * @param {Promise<unknown>} connected
+ */
 async function startOffline(startApp, connected) {
   const id = recall('downloads');
   if (id === NOBODY) nodes.needsLogin = false;
   else nodes.person = { id, name: recall('downloads-name') || 'You' };
-  const back = stayOfflineUntil(
-    connected.then(() => {
-      if (!nodes.token) nodes.person = null;
-    }),
-    true,
-  );
+
+  const renewed = connected.then(() => {
+    if (!nodes.token) nodes.person = null;
+  });
+  const backOnline = stayOfflineUntil(renewed, true);
+
   await startApp();
-  await back;
+  await backOnline;
 }
 
 function startCheckIns() {
@@ -77,9 +88,10 @@ function startCheckIns() {
 /** Reports plays and resumes an update, or removes the downloads if their login has ended. */
 async function checkIn() {
   const owner = recall('downloads');
-  // A guest's login returns if it was the server's date that was wrong.
+  // A guest's lapsed login becomes valid again if the server's date was wrong.
   if (!owner || nodes.isLapsed || offline.isOn) return;
   if (owner !== NOBODY && owner !== nodes.person?.id) return forgetDownloads();
+
   keep('downloads-name', nodes.person?.name ?? '');
   try {
     await rpc('Offline/Lease');
@@ -95,6 +107,7 @@ async function checkIn() {
 export function askToDownload({ id, title }) {
   const qualities = playsOpus() ? QUALITIES : { 0: QUALITIES[0] };
   const quality = select(qualities, recall('download-quality') ?? '160', { name: 'kbps', id: 'download-quality' });
+
   ask(`Download ${title}`, 'Download', [h('label', 'field', 'Quality', quality)], async ({ kbps }) => {
     await checkIn();
     await saveShell();
@@ -103,13 +116,17 @@ export function askToDownload({ id, title }) {
     // Without this, a browser that is short of space may delete them.
     navigator.storage?.persist();
     await add(id, Number(kbps));
+
     watchConnection();
     startCheckIns();
     go('/downloads');
   });
 }
 
-/** Reports the last plays, ends the login, and removes the downloads. @param {() => unknown} end */
+/**
+ * Reports the last plays, ends the login, and removes the downloads.
+ * @param {() => unknown} end
+ */
 export async function endWithDownloads(end) {
   await local.stop();
   await checkIn();
@@ -119,7 +136,11 @@ export async function endWithDownloads(end) {
 
 async function forgetDownloads() {
   await local.stop();
-  await exclusively(() => transact((tables) => Object.values(tables).map((table) => table.clear())));
+  await exclusively(() =>
+    transact((tables) => {
+      for (const table of Object.values(tables)) table.clear();
+    }),
+  );
   await removeShell();
   keep('downloads', '');
   keep('downloads-name', '');

@@ -3,7 +3,20 @@
 /** @import {Row} from '../types.js' */
 /** @import {List} from './store.js' */
 /** @typedef {Partial<import('../wire.js').Arrangement>} Arrangement */
-/** @typedef {{type?: string, within?: string, ids?: string[], playlist?: string, order?: string, words?: string, role?: string, offset?: number, limit?: number, arrangement?: Arrangement}} Query */
+
+/**
+ * @typedef {object} Query The fields of all requests that `answer` handles.
+ * @property {string} [type]
+ * @property {string} [within]
+ * @property {string[]} [ids]
+ * @property {string} [playlist]
+ * @property {string} [order]
+ * @property {string} [words]
+ * @property {string} [role]
+ * @property {number} [offset]
+ * @property {number} [limit]
+ * @property {Arrangement} [arrangement]
+ */
 
 const PAGE_ROWS = 50;
 const collator = new Intl.Collator(undefined, { numeric: true, sensitivity: 'base' });
@@ -24,12 +37,21 @@ const ORDERS = {
 /** @param {string} id */
 export const isPlaylist = (id) => /^(likes$|playlist-)/.test(id);
 
-/** Undefined if only a node can tell. @param {List[]} lists @param {string} method @param {Query} query */
+/**
+ * Answers a call from the downloads. Undefined if only a node can answer it.
+ * @param {List[]} lists
+ * @param {string} method
+ * @param {Query} query
+ */
 export function answer(lists, method, query) {
   const { type = '', within = '', order, words, offset = 0, limit, arrangement = { order, words } } = query;
-  /** @template Item @param {Item[]} all */
+  /**
+   * @template Item
+   * @param {Item[]} all
+   */
   const page = (all) => ({ rows: all.slice(offset, offset + (limit || PAGE_ROWS)), total: all.length });
   const listed = (kind = type) => (query.role === 'guest' ? [] : rowsWithin(lists, kind, within, arrangement));
+
   switch (method) {
     case 'Catalog/Get': {
       const rows = (query.ids ?? []).flatMap((id) => find(lists, id) ?? []);
@@ -61,11 +83,18 @@ export function answer(lists, method, query) {
   }
 }
 
-/** @param {List[]} lists @param {string} type @param {string} within An id; empty for everything. @param {Arrangement} arrangement */
+/**
+ * The filtered and sorted rows of one type.
+ * @param {List[]} lists
+ * @param {string} type
+ * @param {string} within The id of a list, or an empty string for all downloads.
+ * @param {Arrangement} arrangement
+ */
 export function rowsWithin(lists, type, within, arrangement = {}) {
   const { order, reverse, words = '', genre, year_min: from = 0, year_max: until } = arrangement;
   const isAll = !within || within === 'library';
   const songs = isAll ? allSongs(lists) : songsOf(lists, within);
+
   const wanted = folded(words).split(/\s+/);
   const rows = (type === 'song' ? songs : groupsOf(songs, type)).filter(
     (row) =>
@@ -74,12 +103,16 @@ export function rowsWithin(lists, type, within, arrangement = {}) {
       yearOf(row) >= from &&
       yearOf(row) <= (until || Infinity),
   );
+
   const compare = ORDERS[order ?? ''] ?? (isAll || type !== 'song' ? ORDERS.name : null);
   if (compare) rows.sort(compare);
   return reverse ? rows.reverse() : rows;
 }
 
-/** @param {List} list @returns {Row} */
+/**
+ * @param {List} list
+ * @returns {Row}
+ */
 export const listRow = ({ id, title, songs, playlist }) => ({
   ...playlist?.row,
   ...summary(songs),
@@ -89,31 +122,54 @@ export const listRow = ({ id, title, songs, playlist }) => ({
   title,
 });
 
-/** Without a role, its page offers no edits. @param {List} list */
+/**
+ * The role is empty, so the playlist's page offers no edits.
+ * @param {List} list
+ */
 const playlistOf = (list) => ({ visibility: 'private', ...list.playlist, row: listRow(list), role: '', editors: [] });
 
-/** @param {List[]} lists @param {string} id */
+/**
+ * @param {List[]} lists
+ * @param {string} id
+ */
 function find(lists, id) {
   if (id.startsWith('track-')) return allSongs(lists).find(({ track }) => `track-${track}` === id);
   const list = lists.find((list) => list.id === id);
   return rowsWithin(lists, id.split('-')[0], id).find((row) => row.id === id) ?? (list && listRow(list));
 }
 
-/** @param {List[]} lists @returns {Row[]} */
+/**
+ * @param {List[]} lists
+ * @returns {Row[]}
+ */
 const allSongs = (lists) => [...new Map(lists.flatMap(({ songs }) => songs).map((song) => [song.id, song])).values()];
 
-/** @param {List[]} lists @param {string} id @returns {Row[]} */
+/**
+ * @param {List[]} lists
+ * @param {string} id
+ * @returns {Row[]}
+ */
 function songsOf(lists, id) {
-  const has = (/** @type {Row} */ song) => song.id === id || linksOf(song, id.split('-')[0]).some((it) => it.id === id);
-  return lists.find((list) => list.id === id)?.songs ?? allSongs(lists).filter(has).sort(ORDERS.album);
+  const [type] = id.split('-');
+  const belongs = (/** @type {Row} */ song) => song.id === id || linksOf(song, type).some((link) => link.id === id);
+  return lists.find((list) => list.id === id)?.songs ?? allSongs(lists).filter(belongs).sort(ORDERS.album);
 }
 
-/** @param {Row} song @param {string} type */
+/**
+ * A song's albums, artists or genres.
+ * @param {Row} song
+ * @param {string} type
+ */
 function linksOf({ album_id: id, album = '', artists, genres }, type) {
   return { album: id ? [{ id, name: album }] : [], artist: artists, genre: genres }[type] ?? [];
 }
 
-/** @param {Row[]} songs @param {string} type @returns {Row[]} */
+/**
+ * Groups songs into albums, artists or genres.
+ * @param {Row[]} songs
+ * @param {string} type
+ * @returns {Row[]}
+ */
 function groupsOf(songs, type) {
   /** @type {Map<string, {title: string, members: Row[]}>} */
   const groups = new Map();
@@ -123,10 +179,11 @@ function groupsOf(songs, type) {
       groups.get(id)?.members.push(song);
     }
   }
+
   return [...groups].map(([id, { title, members }]) => {
     const [{ album_artist: credit, artist, artists = [], date, genres }] = members;
-    const own = artists.filter(({ name }) => !credit || credit.includes(name));
-    const more = type === 'album' && { artist: credit || artist, artists: own, date, genres };
+    const credited = artists.filter(({ name }) => !credit || credit.includes(name));
+    const more = type === 'album' && { artist: credit || artist, artists: credited, date, genres };
     return { type, id, title, ...summary(members), ...more };
   });
 }
@@ -142,5 +199,8 @@ const summary = (songs) => ({
 /** @param {Row} row */
 const yearOf = ({ date = '' }) => Number(date.slice(0, 4)) || 0;
 
-/** @param {string} text */
+/**
+ * Removes accents and case, for searching.
+ * @param {string} text
+ */
 const folded = (text) => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();

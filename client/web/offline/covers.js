@@ -1,4 +1,4 @@
-// One cover for each album that has a downloaded song.
+// Stores one cover for each album that has a downloaded song.
 
 import { BASE } from '../net/base.js';
 import { nodes } from '../state/app.js';
@@ -6,29 +6,46 @@ import { stored } from './store.js';
 
 const CACHE = `jam${BASE} covers`;
 const TIMEOUT_MS = 15_000;
+const COVER_SIZE = 600;
 
-/** @param {string} name As in a URL. */
+/** @param {string} name A cover's name, encoded for a URL. */
 const keyOf = (name) => `${location.origin}${BASE}/web/covers/${name}`;
-const needed = () =>
-  new Set(stored.lists.flatMap(({ songs }) => songs.flatMap(({ cover }) => (cover ? encodeURIComponent(cover) : []))));
+
+function neededKeys() {
+  const songs = stored.lists.flatMap((list) => list.songs);
+  return new Set(songs.flatMap(({ cover }) => (cover ? keyOf(encodeURIComponent(cover)) : [])));
+}
 
 /** @param {string} request A cover's name and query. */
 export const savedCover = (request) => caches.match(keyOf(request.split('?')[0]), { cacheName: CACHE });
 
-/** Without its cover a song still plays, and the next update tries again. @param {string} [cover] */
+/**
+ * Ignores a failed fetch, since a song plays without its cover and the next update tries again.
+ * @param {string} [cover]
+ */
 export async function saveCover(cover) {
   const name = encodeURIComponent(cover ?? '');
   if (!name || (await savedCover(name))) return;
+
   const request = { headers: nodes.headers(), signal: AbortSignal.timeout(TIMEOUT_MS) };
-  const picture = await fetch(`${nodes.origin}/web/covers/${name}?size=600`, request)
+  const picture = await fetch(`${nodes.origin}/web/covers/${name}?size=${COVER_SIZE}`, request)
     .then((answer) => (answer.ok ? answer.blob() : null))
     .catch(() => null);
-  if (picture) await (await caches.open(CACHE)).put(keyOf(name), new Response(picture));
+  if (!picture) return;
+
+  const cache = await caches.open(CACHE);
+  await cache.put(keyOf(name), new Response(picture));
 }
 
 export async function pruneCovers() {
-  const keys = new Set([...needed()].map(keyOf));
-  if (keys.size === 0) return void (await caches.delete(CACHE));
+  const keys = neededKeys();
+  if (keys.size === 0) {
+    await caches.delete(CACHE);
+    return;
+  }
+
   const cache = await caches.open(CACHE);
-  for (const { url } of await cache.keys()) if (!keys.has(url)) await cache.delete(url);
+  for (const { url } of await cache.keys()) {
+    if (!keys.has(url)) await cache.delete(url);
+  }
 }

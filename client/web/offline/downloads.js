@@ -15,7 +15,7 @@ const DEFAULT_BYTES_MAX = 2e9;
 
 export const progress = {
   isRunning: false,
-  /** The connection was lost, so the update goes on when it is back. */
+  /** Whether the connection was lost. The update resumes when it is back. */
   isInterrupted: false,
   /** @type {Song | null} */
   song: null,
@@ -25,15 +25,21 @@ export const progress = {
 let running = new AbortController();
 
 export const bytesMax = () => Number(recall('download-limit') ?? DEFAULT_BYTES_MAX);
+
 /** @param {string} bytes */
 export const setBytesMax = (bytes) => keep('download-limit', bytes);
+
 export const pause = () => running.abort();
 
-/** Stops this page's update, and waits for those of other pages. @param {(signal: AbortSignal) => Promise<unknown>} work */
+/**
+ * Runs work on the downloads, after it has stopped this page's update and waited for those of other pages.
+ * @param {(signal: AbortSignal) => Promise<unknown>} work
+ */
 export async function exclusively(work) {
   pause();
   running = new AbortController();
   const { signal } = running;
+
   await navigator.locks.request('jam.downloads', async () => {
     await load();
     await work(signal);
@@ -42,7 +48,11 @@ export async function exclusively(work) {
   });
 }
 
-/** Resolves once the list is saved. Its songs come in the background. @param {string} id @param {number} kbps */
+/**
+ * Resolves once the list is saved. Its songs come in the background.
+ * @param {string} id
+ * @param {number} kbps
+ */
 export async function add(id, kbps) {
   await exclusively(() => refresh(id, kbps));
   update();
@@ -55,72 +65,93 @@ export async function remove(id) {
   if (wasRunning) update();
 }
 
-/** Reads what each list holds now, and fetches what is not here. */
+/** Reads what each list holds now, and fetches the songs that are missing. */
 export const update = () =>
   exclusively(async (signal) => {
     Object.assign(progress, { isRunning: true, isInterrupted: false, problems: new Map() });
+
     /** @param {(list: List) => Promise<void>} step */
     const forEachList = async (step) => {
       for (const list of stored.lists) {
         if (signal.aborted || progress.isInterrupted) return;
-        await step(list).catch((failure) => signal.aborted || report(list, failure));
+        await step(list).catch((failure) => {
+          if (!signal.aborted) report(list, failure);
+        });
       }
     };
+
     try {
       await forEachList(({ id, kbps }) => refresh(id, kbps));
       await prune();
       await forEachList((list) => complete(list, signal));
     } finally {
-      [progress.isRunning, progress.song] = [false, null];
+      progress.isRunning = false;
+      progress.song = null;
       changed();
     }
   });
 
-/** @param {List} list @param {{name?: string, code?: string}} failure */
+/**
+ * @param {List} list
+ * @param {{name?: string, code?: string}} failure
+ */
 function report(list, failure, about = '') {
   const isFull = failure.name === 'QuotaExceededError';
   progress.problems.set(list.id, isFull ? 'This browser has no space left.' : about + explain(failure));
   progress.isInterrupted = failure.code === 'unreachable';
 }
 
-/** @param {string} id @param {number} kbps */
+/**
+ * Reads a list from a node, and stores it with the name of each song's file.
+ * @param {string} id
+ * @param {number} kbps
+ */
 async function refresh(id, kbps) {
-  const before = new Map(stored.lists.find((list) => list.id === id)?.songs.map((it) => [it.id, playable(it)?.name]));
+  const storedSongs = stored.lists.find((list) => list.id === id)?.songs ?? [];
+  const before = new Map(storedSongs.map((song) => [song.id, playable(song)?.name]));
   const read = await readList(id);
   const covers = new Map(
     read.songs.filter(({ song }) => song.cover && song.album_id).map(({ song }) => [song.album_id, song.cover]),
   );
+
   const songs = read.songs.map(({ song, version }) => ({
     ...song,
     cover: covers.get(song.album_id) ?? song.cover,
     file: `${song.id} ${version} ${kbps}`,
     previous: before.get(song.id),
   }));
+
   /** @type {List} */
   const list = { id, title: read.title, kbps, songs };
   if (isPlaylist(id)) list.playlist = (await rpc('Playlists/Show', { playlist: id, limit: 1 })).playlist;
   await transact(({ lists }) => lists.put(list));
 }
 
-/** @param {List} list @param {AbortSignal} signal */
+/**
+ * Fetches the missing songs and covers of a list.
+ * @param {List} list
+ * @param {AbortSignal} signal
+ */
 async function complete(list, signal) {
   const current = new Set(stored.lists.flatMap(({ songs }) => songs.map((song) => song.file)));
   for (const song of list.songs) {
     signal.throwIfAborted();
     await saveCover(song.cover);
     if (stored.files.get(song.file)?.isComplete) continue;
+
     const replaced = song.previous && !current.has(song.previous) ? [song.previous] : [];
     const ownBytes = [song.file, ...replaced].reduce((sum, name) => sum + (stored.files.get(name)?.stored ?? 0), 0);
     progress.song = song;
     changed();
+
     try {
       if (['missing', 'offline'].includes(song.state)) throw { message: `its file is ${song.state}` };
       await fetchSong({ song, kbps: list.kbps, bytesMax: bytesMax() - usedBytes() + ownBytes, signal });
       await removeFiles(replaced);
     } catch (caught) {
       const failure = /** @type {{code?: string}} */ (caught);
-      const meetsAll = ['unreachable', 'logged_out'].includes(failure.code ?? '');
-      if (meetsAll || caught === FULL || caught instanceof Error) throw caught;
+      const affectsEverySong = ['unreachable', 'logged_out'].includes(failure.code ?? '');
+      if (affectsEverySong || caught === FULL || caught instanceof Error) throw caught;
       report(list, failure, `${song.title}: `);
     }
   }

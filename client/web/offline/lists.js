@@ -1,8 +1,11 @@
-// Reading all songs of an album, a playlist or another list from a node.
+// Reads all songs of an album, a playlist or another list from a node.
 
 import { rpc } from '../state/app.js';
 
-/** Starts over if the list changes meanwhile. @param {string} id */
+/**
+ * Starts over if the list changes meanwhile.
+ * @param {string} id
+ */
 export async function readList(id) {
   let list = await rpc('Offline/List', { id });
   while (list.songs.length < list.total) {

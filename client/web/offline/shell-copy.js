@@ -13,6 +13,7 @@ export const isSupported = () => 'serviceWorker' in navigator && 'locks' in navi
 export async function saveShell() {
   await navigator.serviceWorker.register(`${BASE}/web/app/offline/worker.js`, { scope: `${BASE}/` });
   const cache = await caches.open(CACHE);
+
   // The document is saved each time, because its policy names the nodes, which may have changed.
   const [page, index] = await Promise.all([fetch(DOCUMENT_PATH), fetch(INDEX_PATH)]);
   /** @type {{version: string, names: string[]}} */
@@ -21,7 +22,8 @@ export async function saveShell() {
   if (!isSameVersion) throw new Error('the server is being upgraded; try again');
 
   const paths = names.map((name) => `${BASE}/web/app/${name}`);
-  const saved = await (await cache.match(INDEX_PATH, { ignoreVary: true }))?.json();
+  const savedIndex = await cache.match(INDEX_PATH, { ignoreVary: true });
+  const saved = await savedIndex?.json();
   if (saved?.version !== version) await cache.addAll(paths);
   await cache.put(DOCUMENT_PATH, page);
   await cache.put(INDEX_PATH, index);
@@ -44,5 +46,6 @@ async function removeOthers(cache, paths) {
 
 export async function removeShell() {
   await caches.delete(CACHE);
-  await (await navigator.serviceWorker.getRegistration(`${BASE}/`))?.unregister();
+  const registration = await navigator.serviceWorker.getRegistration(`${BASE}/`);
+  await registration?.unregister();
 }

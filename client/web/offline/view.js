@@ -26,18 +26,20 @@ const size = (bytes) => (bytes < 1e9 ? `${+(bytes / 1e6).toFixed(1)} MB` : `${+(
 export async function downloadsView({ signal }) {
   if (!isSupported()) return h('div', 'view', heading('Downloads'), empty('download', 'Not available', UNSUPPORTED));
   await load();
-  let life = new AbortController();
-  signal.addEventListener('abort', () => life.abort());
+
+  let sections = new AbortController();
+  signal.addEventListener('abort', () => sections.abort());
   const lists = live(
     signal,
     () => [stored.lists.map(({ id, title, songs }) => [id, title, songs.map((song) => song.file)])],
     () => {
-      life.abort();
-      life = new AbortController();
-      if (stored.lists.length > 0) return stored.lists.map((list) => listSection(list, life.signal));
+      sections.abort();
+      sections = new AbortController();
+      if (stored.lists.length > 0) return stored.lists.map((list) => listSection(list, sections.signal));
       return empty('download', 'No downloads', 'Choose “Download” in the menu of an album, a playlist or your likes.');
     },
   );
+
   const action = button('', () => attempt(progress.isRunning ? pause : update), { id: 'update-downloads' });
   watch(signal, () => {
     write(action, progress.isRunning ? 'Pause' : 'Update');
@@ -48,44 +50,59 @@ export async function downloadsView({ signal }) {
 
 /** @param {AbortSignal} signal */
 function status(signal) {
-  const [text, bar] = [h('p', { id: 'download-status', className: 'quiet' }), h('progress', { ariaLabel: 'Download' })];
+  const text = h('p', { id: 'download-status', className: 'quiet' });
+  const bar = h('progress', { ariaLabel: 'Download' });
   const limit = select(Object.fromEntries(LIMITS.map((bytes) => [bytes, size(bytes)])), `${bytesMax()}`, {
     id: 'download-limit',
   });
-  limit.onchange = () => [setBytesMax(limit.value), attempt(update)];
+  limit.onchange = () => {
+    setBytesMax(limit.value);
+    attempt(update);
+  };
+
   watch(signal, () => {
     const { song } = progress;
     const file = song && stored.files.get(song.file);
     write(text, `${size(usedBytes())} on this device${song ? ` · downloading ${song.title}` : ''}`);
-    [bar.hidden, bar.value] = [!song, file ? file.stored / file.bytes : 0];
+    bar.hidden = !song;
+    bar.value = file ? file.stored / file.bytes : 0;
   });
+
   return [h('div', 'group', setting('Size limit', limit)), h('div', '', text, bar)];
 }
 
-/** @param {List} list @param {AbortSignal} signal */
+/**
+ * @param {List} list
+ * @param {AbortSignal} signal
+ */
 function listSection(list, signal) {
-  const [{ id, title, kbps, songs }, item] = [list, listRow(list)];
-  const [count, problem] = [h('span', ''), h('p', { className: 'problem', role: 'status' })];
+  const { id, title, kbps, songs } = list;
+  const item = listRow(list);
+  const count = h('span', '');
+  const problem = h('p', { className: 'problem', role: 'status' });
+
   const erase = async () => {
     if (await confirm(`Remove ${title}?`, 'It is removed from this device only.', 'Remove')) await remove(id);
   };
-  const starts = [
+  const playButtons = [
     iconButton('play', `Play ${title}`, () => attempt(() => playListHere(item))),
     iconButton('shuffle', `Shuffle ${title}`, () => attempt(() => playListHere(item, { shuffle: true }))),
   ];
+
   watch(signal, () => {
-    const here = songs.filter(playable).length;
-    write(count, `${here} of ${counted(songs.length, 'song')}`);
+    const downloaded = songs.filter(playable).length;
+    write(count, `${downloaded} of ${counted(songs.length, 'song')}`);
     write(problem, progress.problems.get(id) ?? '');
-    for (const start of starts) start.disabled = here === 0;
+    for (const playButton of playButtons) playButton.disabled = downloaded === 0;
   });
+
   const main = link(pathOf(item), 'main', cover(item), lines(title, count, kbps ? `${kbps} kbit/s` : 'original'));
   main.id = `download-${id}`;
   const row = h(
     'div',
     'row',
     main,
-    starts,
+    playButtons,
     iconButton('close', `Remove ${title}`, () => attempt(erase)),
   );
   return h('div', '', row, problem);

@@ -1,5 +1,5 @@
-// Chooses each segment's quality, and says which fetches to abort. Sound comes before quality: what
-// is needed soon is fetched at a rate that arrives quickly, and replaced when there is time.
+// Chooses each segment's quality, and says which fetches to abort. Continuous sound has priority over quality: a
+// segment that is needed soon is fetched at a bitrate that arrives quickly, and is replaced when there is time.
 
 import { LinkMeter } from './link-meter.js';
 import { choose, KBPS_MAX, wants } from './plan.js';
@@ -34,11 +34,11 @@ import { OVERLAP_NS } from './song-buffer.js';
 const QUALITY_KBPS_MAX = { saver: 0, automatic: KBPS_MAX, highest: Infinity };
 /** Segments are at most this long. */
 const SEGMENT_SECS = 5;
-/** What a segment takes in a compressed manifest, which is mostly its hash. */
+/** The size of a segment's entry in a compressed manifest, which is mostly its hash. */
 const MANIFEST_BYTES_PER_SEGMENT = 45;
 /** An output buffer may begin a little before the position that is wanted. */
 const BEFORE_NS = 20e6;
-/** What is needed soon counts on this share of the link. A segment then takes about a second. */
+/** A segment that is needed soon counts on this share of the link. It then takes about a second. */
 const QUICK_SHARE = 0.4;
 /** A better quality begins at least this far ahead, because a hidden page has scheduled 4 s. */
 const UPGRADE_LEAD_NS = 5e9;
@@ -119,10 +119,10 @@ export class BitrateRules {
 
   /**
    * @param {Song} song
-   * @param {number} lineKbps
+   * @param {number} linkKbps
    */
-  #choose(song, lineKbps, kbpsMax = Infinity) {
-    return choose(song, this.decodesOpus, lineKbps, Math.min(kbpsMax, QUALITY_KBPS_MAX[this.quality]));
+  #choose(song, linkKbps, kbpsMax = Infinity) {
+    return choose(song, this.decodesOpus, linkKbps, Math.min(kbpsMax, QUALITY_KBPS_MAX[this.quality]));
   }
 
   /**
@@ -143,19 +143,19 @@ export class BitrateRules {
 
   /**
    * @param {Want} want
-   * @param {number | undefined} lastKbps Of the sound before the gap.
+   * @param {number | undefined} lastKbps The bitrate of the sound before the gap.
    */
   #quickChoice({ song, kind }, lastKbps) {
-    const lineKbps = kind === 'start' ? 0 : QUICK_SHARE * this.link.kbps;
-    if (kind !== 'urgent' || lastKbps === undefined) return this.#choose(song, lineKbps);
+    const linkKbps = kind === 'start' ? 0 : QUICK_SHARE * this.link.kbps;
+    if (kind !== 'urgent' || lastKbps === undefined) return this.#choose(song, linkKbps);
 
     // Any other quality costs a second segment, for the overlap.
-    const same = this.#choose(song, lineKbps, lastKbps);
-    return same.kbps === lastKbps ? same : this.#choose(song, lineKbps / 2, lastKbps);
+    const same = this.#choose(song, linkKbps, lastKbps);
+    return same.kbps === lastKbps ? same : this.#choose(song, linkKbps / 2, lastKbps);
   }
 
   /**
-   * Where to go on at the quality for the long run. Lower qualities stay as a fallback.
+   * Where to continue at the long-term quality. Lower qualities stay as a fallback.
    * @param {Want} want
    * @param {SongBuffer} buffer
    * @param {number} gapNs
@@ -196,7 +196,7 @@ export class BitrateRules {
   }
 
   /**
-   * Where the song will be in so many milliseconds. Wants are renewed only once a second.
+   * The song's position in `inMs` milliseconds. Wants are renewed only once a second.
    * @param {Want} want
    */
   #positionNs({ fromNs, inNs }, inMs = 0) {

@@ -1,7 +1,7 @@
-// Which part of the stereo sound a page plays. Two pages that take one side each make a stereo pair.
+// Selects the part of the stereo sound that a page plays. Two pages that take one side each make a stereo pair.
 
 /**
- * The channels of a buffer. The browser plays a single one on both sides.
+ * The channels for an output buffer. The browser plays a single channel on both sides.
  * @param {Float32Array[]} channels
  * @param {string} channel `left`, `right` or `mono`. Anything else is stereo.
  */

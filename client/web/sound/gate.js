@@ -1,4 +1,5 @@
-// The gate lets a player's sound out only for a stretch of shared time. Two gates that share an instant make a cross-fade.
+// The gate lets a player's sound out only for a stretch of shared time. Two gates that share an instant make a
+// cross-fade.
 
 /** The fade is linear, since both devices play the same signal and their amplitudes add up. */
 const FADE_SECS = 0.05;
@@ -6,7 +7,10 @@ const FADE_SECS = 0.05;
 export class Gate {
   fromNs = -Infinity;
   untilNs = Infinity;
-  /** What an output has been told: its last level, and when it reaches that. @type {{gain: AudioParam, level: number, secs: number} | null} */
+  /**
+   * The last level that was scheduled on an output, and when it is reached.
+   * @type {{gain: AudioParam, level: number, secs: number} | null}
+   */
   #planned = null;
 
   /** Whether no end is planned. */
@@ -16,12 +20,18 @@ export class Gate {
 
   /** @param {boolean} isOpen */
   reset(isOpen) {
-    [this.fromNs, this.untilNs] = isOpen ? [-Infinity, Infinity] : [Infinity, -Infinity];
+    this.fromNs = isOpen ? -Infinity : Infinity;
+    this.untilNs = isOpen ? Infinity : -Infinity;
   }
 
-  /** Opens at `atNs`, or stays open if it has not closed yet. @param {number} atNs @param {number} nowNs */
+  /**
+   * Opens at `atNs`, or stays open if it has not closed yet.
+   * @param {number} atNs
+   * @param {number} nowNs
+   */
   open(atNs, nowNs) {
-    [this.fromNs, this.untilNs] = [this.untilNs > nowNs ? Math.min(this.fromNs, atNs) : atNs, Infinity];
+    this.fromNs = this.untilNs > nowNs ? Math.min(this.fromNs, atNs) : atNs;
+    this.untilNs = Infinity;
   }
 
   /** @param {number} atNs */
@@ -35,14 +45,18 @@ export class Gate {
    * @param {import('./scheduler.js').Line} line
    */
   apply(output, line) {
-    const [gain, earliestSecs] = [output.gate.gain, output.earliest() / output.rate];
+    const gain = output.gate.gain;
+    const earliestSecs = output.earliest() / output.rate;
     const secsAt = (/** @type {number} */ ns) => (ns - line.originNs) / line.stepNs / output.rate;
+
     if (this.#planned?.gain !== gain) {
-      const level = Number(secsAt(this.fromNs) <= earliestSecs && earliestSecs < secsAt(this.untilNs));
+      const isOpenNow = secsAt(this.fromNs) <= earliestSecs && earliestSecs < secsAt(this.untilNs);
+      const level = isOpenNow ? 1 : 0;
       gain.value = level;
       this.#planned = { gain, level, secs: 0 };
     }
-    const level = Number(this.isOpen);
+
+    const level = this.isOpen ? 1 : 0;
     if (level === this.#planned.level) return;
     const secs = Math.max(secsAt(this.isOpen ? this.fromNs : this.untilNs), earliestSecs, this.#planned.secs);
     gain.setValueAtTime(1 - level, secs).linearRampToValueAtTime(level, secs + FADE_SECS);

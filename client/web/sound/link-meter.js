@@ -12,13 +12,13 @@ const SUSTAINED = { ms: 8_000, bytes: 500_000 };
 const SAMPLES_MAX = 100;
 /** The steady rate stays put until it is this many times the sustained one. */
 const HYSTERESIS = 1.25;
-/** After so long without a sample, the link may be a different one. */
+/** After this long without a sample, the link may be a different one. */
 const STALE_MS = 30_000;
 
 /** @typedef {{ms: number, bytes: number}} Sample */
 
 export class LinkMeter {
-  /** The lower of the recent and the sustained rate. It decides what has to arrive soon. */
+  /** The lower of the recent and the sustained rate. It sets the quality of segments that have to arrive soon. */
   kbps = Infinity;
   /** The sustained rate, without its small dips. It decides the quality in the long run. */
   steadyKbps = Infinity;
@@ -50,7 +50,7 @@ export class LinkMeter {
     this.steadyKbps = kbps;
   }
 
-  /** Call it with each request. So neither idle time nor the wait for a dead node counts. */
+  /** Call it with each request, so that neither idle time nor the wait for a dead node counts. */
   startWindow() {
     this.#windowStartMs = performance.now();
     this.#windowBytes = 0;
@@ -58,7 +58,7 @@ export class LinkMeter {
 
   /**
    * Returns whether the rates were updated.
-   * @param {number} bytes What has just arrived.
+   * @param {number} bytes How many bytes have just arrived.
    */
   add(bytes) {
     this.#windowBytes += bytes;
@@ -74,8 +74,8 @@ export class LinkMeter {
    */
   finish(answerBytes) {
     const sample = this.#window();
-    const isTelling = answerBytes >= ANSWER_BYTES_MIN || kbpsOf(sample) > this.kbps;
-    if (sample.bytes > 0 && isTelling) this.#record(sample);
+    const isSignificant = answerBytes >= ANSWER_BYTES_MIN || kbpsOf(sample) > this.kbps;
+    if (sample.bytes > 0 && isSignificant) this.#record(sample);
   }
 
   #window() {

@@ -1,4 +1,5 @@
-// Live sound for the scheduler: a song whose position is shared time itself, so a missing chunk moves no other.
+// Presents live sound to the scheduler as a song whose position is shared time itself, so that a missing chunk shifts
+// no other chunk.
 
 import { CHUNK_NS, chunkAt, LiveFeed } from '../net/live.js';
 import { Decoding, decodesOpus } from './opus.js';
@@ -12,18 +13,25 @@ import { endOf, positionAt } from './timeline.js';
 const RATE = 48_000;
 const PACKET_FRAMES = 960;
 const CHUNK_FRAMES = 24_000;
-/** What is decoded before a chunk: 240 ms, as for a song's segments. */
+/** The packets that are decoded before a chunk. They last 240 ms, as for a song's segments. */
 const PREROLL_PACKETS = 12;
 /** Beside a missing chunk, the sound fades in 5 ms. */
 const FADE_FRAMES = 240;
 /** Chunks are kept for 2 s after they were due: as preroll, and for an output that is early. */
 const PAST_CHUNKS = 4;
 
-/** The room's spans, with the live sound cut in. @param {Span[]} spans @param {Live | null} live @returns {Span[]} */
+/**
+ * The room's spans, with the live sound cut in.
+ * @param {Span[]} spans
+ * @param {Live | null} live
+ * @returns {Span[]}
+ */
 export function withLive(spans, live) {
   if (!live) return spans;
+
   const { stream, from_ns: fromNs } = live;
   const untilNs = live.until_ns ?? Infinity;
+
   const before = spans
     .filter((span) => span.from_ns < fromNs)
     .map((span) => ({ ...span, until_ns: Math.min(endOf(span), fromNs) }));
@@ -32,6 +40,7 @@ export function withLive(spans, live) {
     .map((span) =>
       span.from_ns < untilNs ? { ...span, from_ns: untilNs, position_ns: positionAt(span, untilNs) } : span,
     );
+
   const song = {
     entry: stream,
     track: `live ${stream}`,
@@ -50,15 +59,15 @@ export function withLive(spans, live) {
   return [...before, own, ...after];
 }
 
-/** Keeps the chunks of one stream here, and gives the scheduler their samples. */
+/** Buffers the chunks of one stream, and gives the scheduler their samples. */
 export class LiveSound {
   /** By number. @type {Map<number, Chunk & {decoding?: Decoding}>} */
   #chunks = new Map();
-  /** A lower number that is not here will not come any more. */
+  /** The highest chunk number so far. A missing chunk with a lower number will never arrive. */
   #newest = -Infinity;
-  /** Of the stream whose chunks are here. */
+  /** The path of the stream whose chunks are buffered. */
   #path = '';
-  /** Null until the browser was tried. @type {import('../net/live.js').Format | null} */
+  /** Null until the browser's decoder has been tested. @type {import('../net/live.js').Format | null} */
   #format = null;
   /** @type {Promise<void> | undefined} */
   #trial;
@@ -80,11 +89,15 @@ export class LiveSound {
     this.#wake = wake;
   }
 
-  /** Fetches this stream, or none. What is here of the last one can still be read. @param {string} path Of a `Stream`, or empty. */
+  /**
+   * Fetches this stream, or none. The buffered chunks of the last stream can still be read.
+   * @param {string} path The path of a `Stream`, or an empty string.
+   */
   follow(path) {
     if (!path) return this.#stopFetching();
     if (path !== this.#path) this.#drop();
     this.#path = path;
+
     this.#trial ??= decodesOpus().then((decodes) => this.#use(decodes ? 'opus' : 'pcm'));
     if (!this.#format) return;
     this.#feed ??= new LiveFeed(this.#nodes, { path, format: this.#format }, this.#nowNs, (chunks) =>
@@ -92,23 +105,34 @@ export class LiveSound {
     );
   }
 
-  /** The instant up to which the sound is here without a hole. @param {number} ns */
+  /**
+   * The instant up to which the sound is buffered without a gap.
+   * @param {number} ns
+   */
   heldUntil(ns) {
     let number = chunkAt(ns);
     while (this.#chunks.has(number)) number += 1;
     return Math.max(ns, number * CHUNK_NS);
   }
 
-  /** Undefined if that chunk is not here. @param {number} ns */
+  /**
+   * Undefined if the chunk at that instant is not buffered.
+   * @param {number} ns
+   */
   titleAt(ns) {
     return this.#chunks.get(chunkAt(ns))?.title;
   }
 
-  /** Null while the samples are on their way. They last until the next read. @param {number} fromNs @param {number} toNs */
+  /**
+   * Returns null while the samples are on their way. They stay valid until the next read.
+   * @param {number} fromNs
+   * @param {number} toNs
+   */
   read(fromNs, toNs) {
     const first = Math.floor(((fromNs - MARGIN_NS) / 1e9) * RATE);
     const end = Math.ceil(((toNs + MARGIN_NS) / 1e9) * RATE);
     if (end > (this.#newest + 1) * CHUNK_FRAMES) return null;
+
     const channels = this.#scratch.take(end - first);
     let isWhole = true;
     for (let from = first; from < end; ) {
@@ -118,33 +142,47 @@ export class LiveSound {
       if (!this.#copy(number, from - number * CHUNK_FRAMES, into)) isWhole = false;
       from = to;
     }
+
     return isWhole
       ? { sampleRate: RATE, first, channels, isOpus: true, version: `${this.#path} ${this.#format}` }
       : null;
   }
 
-  /** Copies a chunk from its frame `skipped` on. False: it is being decoded. @param {number} number @param {number} skipped @param {Float32Array[]} into */
+  /**
+   * Copies a chunk from its frame `skipped` on. Returns false while it is being decoded.
+   * @param {number} number
+   * @param {number} skipped
+   * @param {Float32Array[]} into
+   */
   #copy(number, skipped, into) {
     const chunk = this.#chunks.get(number);
     if (!chunk) {
       for (const channel of into) channel.fill(0);
       return true;
     }
-    if (this.#format === 'pcm') copyPcm(chunk.parts[0], skipped, into);
-    else {
+
+    if (this.#format === 'pcm') {
+      copyPcm(chunk.parts[0], skipped, into);
+    } else {
       chunk.decoding ??= this.#decode(chunk);
       const { channels, first, until } = chunk.decoding;
       if (until < skipped + into[0].length) return false;
-      for (const [n, channel] of into.entries())
+      for (const [n, channel] of into.entries()) {
         channel.set(channels[n].subarray(skipped - first, skipped - first + channel.length));
+      }
     }
+
     if (!this.#chunks.has(number - 1)) fade(into, (frame) => skipped + frame);
-    if (number < this.#newest && !this.#chunks.has(number + 1))
+    if (number < this.#newest && !this.#chunks.has(number + 1)) {
       fade(into, (frame) => CHUNK_FRAMES - 1 - skipped - frame);
+    }
     return true;
   }
 
-  /** Its frames count from the chunk's start. @param {Chunk} chunk */
+  /**
+   * Starts decoding a chunk. The frames count from the chunk's start.
+   * @param {Chunk} chunk
+   */
   #decode({ number, parts }) {
     const preroll = this.#chunks.get(number - 1)?.parts.slice(-PREROLL_PACKETS) ?? [];
     const packets = [...preroll, ...parts].map((data, index) => {
@@ -162,8 +200,11 @@ export class LiveSound {
       if (!this.#chunks.has(chunk.number)) this.#chunks.set(chunk.number, chunk);
       this.#newest = Math.max(this.#newest, chunk.number);
     }
+
     const oldest = chunkAt(this.#nowNs() ?? 0) - PAST_CHUNKS;
-    for (const number of this.#chunks.keys()) if (number < oldest) this.#chunks.delete(number);
+    for (const number of this.#chunks.keys()) {
+      if (number < oldest) this.#chunks.delete(number);
+    }
     this.#wake();
   }
 
@@ -187,7 +228,12 @@ export class LiveSound {
   }
 }
 
-/** The bytes may lie at an odd offset. @param {Uint8Array} bytes @param {number} skipped @param {Float32Array[]} into */
+/**
+ * Uses a `DataView`, because the bytes may start at an odd offset.
+ * @param {Uint8Array} bytes
+ * @param {number} skipped
+ * @param {Float32Array[]} into
+ */
 function copyPcm(bytes, skipped, [left, right]) {
   const samples = new DataView(bytes.buffer, bytes.byteOffset + 4 * skipped);
   for (let frame = 0; frame < left.length; frame += 1) {
@@ -196,10 +242,14 @@ function copyPcm(bytes, skipped, [left, right]) {
   }
 }
 
-/** @param {Float32Array[]} channels @param {(frame: number) => number} distance From the silence, in frames. */
+/**
+ * @param {Float32Array[]} channels
+ * @param {(frame: number) => number} distance A frame's distance from the silence.
+ */
 function fade(channels, distance) {
   for (const channel of channels) {
-    for (let frame = 0; frame < channel.length; frame += 1)
+    for (let frame = 0; frame < channel.length; frame += 1) {
       channel[frame] *= Math.min(1, distance(frame) / FADE_FRAMES);
+    }
   }
 }

@@ -1,4 +1,5 @@
-// Decodes Opus by `decodeAudioData`, which needs no secure origin. Browsers may trim or shift the sound, so each is tested first.
+// Decodes Opus with `decodeAudioData`, which needs no secure origin. Browsers may trim or shift the sound, so each
+// browser is tested first.
 
 import { oggFile } from './ogg.js';
 
@@ -12,29 +13,37 @@ const TRIAL_PACKETS = [
   '/LPG/3arQ/x7CvQ0pBmYl1FHPmG9QeEBegUmI7FL7IP576V7bfFBY2sqz+sCHb23U4GYIpxV24GYmvWh',
   '/LGqGjZpZld7XpjIxlgO9arIAiBLH6bsirARXwFREcIDgwsLm0PsHARpIt7yHlhfxLe8tdLvI4Qf+Juh',
 ];
-/** A frame, and the two samples that libopus decodes there. */
+/** The samples that libopus decodes at some frames. */
 const TRIAL_SAMPLES = [
-  [500, -0.1996, -0.4218],
-  [1211, -0.4107, 0.0547],
-  [2000, 0.0578, -0.1536],
-  [2879, 0.4634, 0.2831],
+  { frame: 500, samples: [-0.1996, -0.4218] },
+  { frame: 1211, samples: [-0.4107, 0.0547] },
+  { frame: 2000, samples: [0.0578, -0.1536] },
+  { frame: 2879, samples: [0.4634, 0.2831] },
 ];
 /** Allows a fixed-point decoder. A shift by one frame is off by thirty times as much. */
 const TOLERANCE = 0.002;
 
-/** At Opus's own rate, so that the browser does not resample. @type {OfflineAudioContext | undefined} */
+/** It runs at Opus's own rate, so that the browser does not resample. @type {OfflineAudioContext | undefined} */
 let context;
 
-/** Rejects unless every frame came out. @param {Packet[]} packets @returns {Promise<Float32Array[]>} */
+/**
+ * Rejects unless every frame came out.
+ * @param {Packet[]} packets
+ * @returns {Promise<Float32Array[]>}
+ */
 export async function decodeAsOgg(packets) {
   context ??= new OfflineAudioContext(2, 1, RATE);
   const sound = await context.decodeAudioData(oggFile(packets));
-  if (sound.length !== packets[packets.length - 1].end - packets[0].first)
+  if (sound.length !== packets[packets.length - 1].end - packets[0].first) {
     throw new Error('the browser changed the length');
+  }
   return [sound.getChannelData(0), sound.getChannelData(1)];
 }
 
-/** Whether this browser puts each sample of a known sound at its frame. @returns {Promise<boolean>} */
+/**
+ * Whether this browser puts each sample of a known sound at its frame.
+ * @returns {Promise<boolean>}
+ */
 export async function decodesOggExactly() {
   const packets = TRIAL_PACKETS.map((text, n) => ({
     data: Uint8Array.from(atob(text), (byte) => byte.charCodeAt(0)),
@@ -43,7 +52,8 @@ export async function decodesOggExactly() {
   }));
   const channels = await decodeAsOgg(packets).catch(() => null);
   if (!channels) return false;
-  return TRIAL_SAMPLES.every(([frame, ...wanted]) =>
-    wanted.every((sample, n) => Math.abs(channels[n][frame] - sample) < TOLERANCE),
+
+  return TRIAL_SAMPLES.every(({ frame, samples }) =>
+    samples.every((sample, n) => Math.abs(channels[n][frame] - sample) < TOLERANCE),
   );
 }

@@ -18,26 +18,40 @@ const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/** A file that decodes to exactly the frames of these packets. @param {Packet[]} packets @returns {ArrayBuffer} */
+/**
+ * A file that decodes to exactly the frames of these packets.
+ * @param {Packet[]} packets
+ * @returns {ArrayBuffer}
+ */
 export function oggFile(packets) {
   const pages = [page([HEAD], 0, 0, FIRST_PAGE), page([TAGS], 1, 0, 0)];
   for (let at = 0; at < packets.length; at += PAGE_PACKETS) {
     const own = packets.slice(at, at + PAGE_PACKETS);
-    const [data, frames] = [own.map((packet) => packet.data), own[own.length - 1].end - packets[0].first];
+    const data = own.map((packet) => packet.data);
+    const frames = own[own.length - 1].end - packets[0].first;
     pages.push(page(data, pages.length, frames, at + PAGE_PACKETS >= packets.length ? LAST_PAGE : 0));
   }
   return concatenated(pages).buffer;
 }
 
-/** @param {Uint8Array[]} packets @param {number} number @param {number} frames @param {number} flags */
+/**
+ * One Ogg page.
+ * @param {Uint8Array[]} packets
+ * @param {number} number The page's sequence number.
+ * @param {number} frames The granule position.
+ * @param {number} flags
+ */
 function page(packets, number, frames, flags) {
   const lacing = packets.flatMap(({ length }) => [...Array(Math.floor(length / 255)).fill(255), length % 255]);
   const bytes = concatenated([new Uint8Array(PAGE_HEADER_BYTES), lacing, ...packets]);
+
+  // The offsets are those of the page header in RFC 3533, section 6.
   const view = new DataView(bytes.buffer);
   bytes.set([...ascii('OggS'), 0, flags]);
   view.setUint32(6, frames, true);
   view.setUint32(18, number, true);
   view.setUint8(26, lacing.length);
+
   const checksum = bytes.reduce((crc, byte) => (crc << 8) ^ CRC_TABLE[(crc >>> 24) ^ byte], 0);
   view.setInt32(22, checksum, true);
   return bytes;

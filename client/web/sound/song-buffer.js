@@ -1,4 +1,4 @@
-// What is here of one song, at all its qualities, and which of them sounds.
+// The buffered segments of one song at all its qualities, and the choice of the quality that plays.
 
 /** @import {Choice, Want} from './plan.js' */
 /** @import {Rendition} from './rendition.js' */
@@ -8,9 +8,9 @@
  * A long one shrinks while it waits.
  */
 export const OVERLAP_NS = 400e6;
-/** What has been played stays for a seek back. */
+/** This much of the sound that has been played stays buffered, for a seek back. */
 const BEHIND_NS = 60e9;
-/** A better quality takes over only if it will last so long, so that the sound does not flap. */
+/** A better quality takes over only if it will last this long, so that the sound does not flap. */
 const UPGRADE_RUN_NS = 20e9;
 
 export class SongBuffer {
@@ -20,7 +20,7 @@ export class SongBuffer {
    */
   #renditions = [];
   /**
-   * The one that was read last.
+   * The rendition that was read last.
    * @type {Rendition | undefined}
    */
   playing;
@@ -32,7 +32,7 @@ export class SongBuffer {
   }
 
   /**
-   * Undefined until its manifest is here.
+   * Undefined until the rendition's manifest has arrived.
    * @param {Choice} choice
    */
   find({ quality, isPcm }) {
@@ -40,7 +40,7 @@ export class SongBuffer {
   }
 
   /**
-   * The position up to which the song is here without a hole.
+   * The position up to which the song is buffered without a gap.
    * @param {number} ns
    * @param {number} kbpsMin Lower qualities do not count.
    */
@@ -65,7 +65,7 @@ export class SongBuffer {
   }
 
   /**
-   * The best quality that is here at a position, if there is one.
+   * The best quality that is buffered at a position, if there is one.
    * @param {number} ns
    */
   kbpsAt(ns) {
@@ -73,7 +73,7 @@ export class SongBuffer {
   }
 
   /**
-   * The first segment stays.
+   * Drops the segments that are far from every want, except for the song's first segment.
    * @param {Want[]} wants
    */
   dropUnwanted(wants) {

@@ -1,17 +1,23 @@
-// Adding or playing by a tap. queueing.js does the work, and loads after the first sound.
+// Adds or plays a row after a tap. The work is done by queueing.js, which loads after the first sound.
 
 import { attempt } from '../ui/overlays.js';
 import { changes, hooks, isGuest, offline, watch } from './app.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 
-/** @typedef {'now' | 'list' | 'next' | 'end'} When With `list`, songs become the room's list, which follows the current song and the requests. */
+/**
+ * With `list`, the songs become the room's list, which plays after the current song and the requests.
+ * @typedef {'now' | 'list' | 'next' | 'end'} When
+ */
 
 /** @param {When} when */
 export const mayAdd = (when = 'end') =>
   visit.room ? visit.may({ now: 'back', list: 'back', next: 'add_next', end: 'add' }[when]) : !isGuest();
 
-/** For *Play* and *Shuffle* on a list, which cut off no song in a jam. Offline, they play on this device. @returns {When} */
+/**
+ * When *Play* and *Shuffle* start a list. In a jam they cut off no song. Offline, they play on this device.
+ * @returns {When}
+ */
 export const whenListsPlay = () => (visit.isJam && !offline.isOn ? 'list' : 'now');
 
 const areRequestsClosed = () => !!visit.state?.requests_closed;
@@ -21,7 +27,11 @@ watch(undefined, () => {
   for (const element of document.querySelectorAll('.requesting')) requesting(element);
 });
 
-/** Dims a button while requests are closed. A tap still says why. @template {Element} T @param {T} element */
+/**
+ * Dims a button while requests are closed. A tap still says why.
+ * @template {Element} T
+ * @param {T} element
+ */
 export function requesting(element) {
   element.classList.add('requesting');
   element.ariaDisabled = `${areRequestsClosed()}`;
@@ -30,8 +40,12 @@ export function requesting(element) {
 
 /** @type {typeof import('./queueing.js').submit} */
 export async function add(row, placement = {}, say) {
-  const here = hooks.add?.(row, placement);
-  if (here) return void (await here);
+  const addedLocally = hooks.add?.(row, placement);
+  if (addedLocally) {
+    await addedLocally;
+    return;
+  }
+
   if (placement.when === 'now' || placement.when === 'list' || !visit.current) sound.listenIfAlone();
   await attempt(async () => (await import('./queueing.js')).submit(row, placement, say));
 }

@@ -7,26 +7,40 @@ import { events } from './app.js';
 export const currentPath = () => location.pathname.slice(BASE.length).replace(/\/+$/, '') || '/';
 
 /** Builds the current view again. */
-export const reload = () => void events.dispatchEvent(new Event('navigate'));
+export function reload() {
+  events.dispatchEvent(new Event('navigate'));
+}
 
-/** @param {string} path @param {{replace?: boolean}} options */
+/**
+ * @param {string} path
+ * @param {{replace?: boolean}} options
+ */
 export function go(path, { replace = false } = {}) {
   const isSame = BASE + path === location.pathname + location.search;
   history[replace || isSame ? 'replaceState' : 'pushState']({ key: Math.random() }, '', BASE + path);
   reload();
 }
 
-/** Records a view's state in the address, without a step for Back. @param {Record<string, string>} values */
+/**
+ * Records a view's state in the address, without adding a history entry.
+ * @param {Record<string, string>} values
+ */
 export function setQuery(values) {
   const query = `${new URLSearchParams(Object.entries(values).filter(([, value]) => value))}`;
   history.replaceState(history.state, '', location.pathname + (query && `?${query}`));
 }
 
-/** The secret in a link. Chat programs append punctuation, which is ignored. @param {string} prefix */
+/**
+ * The secret in a link. Chat programs append punctuation, which is ignored.
+ * @param {string} prefix
+ */
 export const linkSecret = (prefix = '') =>
   location.hash.match(new RegExp(`^#${prefix}([0-9a-f]{32})(?![0-9a-f])`, 'i'))?.[1].toLowerCase() ?? '';
 
-/** A room's code as nodes write it. @param {string} typed */
+/**
+ * Normalizes a typed room code to the form that nodes use.
+ * @param {string} typed
+ */
 export const roomCode = (typed) =>
   typed
     .toUpperCase()

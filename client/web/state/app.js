@@ -1,4 +1,4 @@
-// What lives as long as the page: the connection, the player, and the signal that tells views to redraw.
+// State that lasts as long as the page: the connection, the player, and the events that make views redraw.
 
 import { recall } from '../kept.js';
 import { Nodes } from '../net/nodes.js';
@@ -19,9 +19,9 @@ export const clock = new Clock(clockResolutionNs());
 export const player = new Player(clock, nodes);
 /** `tick` fires after each change and periodically; `draw` follows it while the page is visible. */
 export const events = new EventTarget();
-/** On while no node answers a page that has downloads. */
+/** `isOn` is set while the page has downloads and no node answers. */
 export const offline = { isOn: false };
-/** Where downloads step in, once their modules are loaded. @type {import('../types.js').Hooks} */
+/** Lets downloads take over calls, once their modules are loaded. @type {import('../types.js').Hooks} */
 export const hooks = {};
 
 export const isGuest = () => nodes.person?.kind === 'guest';
@@ -44,13 +44,17 @@ export function changed() {
 }
 document.addEventListener('visibilitychange', changed);
 
-/** Calls `draw` now and after each change. @param {AbortSignal | undefined} signal @param {() => void} draw */
+/**
+ * Calls `draw` now and after each change.
+ * @param {AbortSignal | undefined} signal
+ * @param {() => void} draw
+ */
 export function watch(signal, draw) {
   events.addEventListener('draw', draw, { signal });
   draw();
 }
 
-/** A function that says whether its argument differs from that of the previous call. */
+/** Returns a function that says whether its argument differs from that of the previous call. */
 export function changes() {
   let last = '';
   return (/** @type {unknown} */ value) => {
@@ -78,7 +82,7 @@ export function rpc(method, request) {
 }
 
 /**
- * Joins the lookups of a moment into one request, and sends one request at a time.
+ * Joins the lookups of a short period into one request, and sends one request at a time.
  * @template Answer
  * @param {(ids: string[]) => Promise<Answer>} ask
  * @returns {(id: string) => Promise<Answer>}
@@ -88,18 +92,20 @@ export function batched(ask) {
   let batch = null;
   /** @type {Promise<Answer> | null} */
   let previous = null;
+
   return (id) => {
     if (!batch || batch.ids.length >= BATCH_IDS_MAX) {
       /** @type {string[]} */
       const ids = [];
-      const answer = Promise.allSettled([previous, new Promise((resolve) => setTimeout(resolve, BATCH_MS))]).then(
-        () => {
-          if (batch?.ids === ids) batch = null;
-          return ask(ids);
-        },
-      );
-      [batch, previous] = [{ ids, answer }, answer];
+      const delay = new Promise((resolve) => setTimeout(resolve, BATCH_MS));
+      const answer = Promise.allSettled([previous, delay]).then(() => {
+        if (batch?.ids === ids) batch = null;
+        return ask(ids);
+      });
+      batch = { ids, answer };
+      previous = answer;
     }
+
     batch.ids.push(id);
     return batch.answer;
   };

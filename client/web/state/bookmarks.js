@@ -1,4 +1,4 @@
-// Saving where the user is in an episode.
+// Saves the user's position in an episode.
 
 import { PositionSaver } from '../net/positions.js';
 import { events, nodes, rpc, userName } from './app.js';
@@ -6,14 +6,19 @@ import { currentEpisode } from './current.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 
-/** The last call wins, so they go one at a time. @type {Promise<unknown>} */
+/** The last call wins, so calls are sent one at a time. @type {Promise<unknown>} */
 let saving = Promise.resolve();
 
-/** Fires `positions` on the app's events. @param {string} id @param {{position_ms?: number, clear?: boolean}} change */
+/**
+ * Fires `positions` on the app's events.
+ * @param {string} id
+ * @param {{position_ms?: number, clear?: boolean}} change
+ */
 export function setPosition(id, change) {
   const saved = saving.then(() => rpc('Podcasts/SetPosition', { id, ...change }));
   saving = saved.then(
     () => events.dispatchEvent(new Event('positions')),
+    // The caller gets the failure from `saved`, and later saves must still be sent.
     () => {},
   );
   return saved;
@@ -21,25 +26,31 @@ export function setPosition(id, change) {
 
 export const positionsSaved = () => saving;
 
-/** For episodes that play in a room. */
+/** Saves the positions of episodes that play in a room. */
 export function startSavingPositions() {
   // If a save fails, the previous one stands until the next.
   const saver = new PositionSaver(({ track, positionMs }) =>
     setPosition(`track-${track}`, { position_ms: positionMs }).catch(() => {}),
   );
+
   events.addEventListener('tick', () => {
-    const [{ current }, positionMs] = [visit, Math.round(visit.positionMs)];
+    const { current } = visit;
+    const positionMs = Math.round(visit.positionMs);
     // Between two entries the position reads 0.
     const isAudible = sound.state === 'playing' && !sound.isMuted && !visit.isWall && positionMs > 0;
     const heard = current && isAudible && currentEpisode().value ? { track: current.track, positionMs } : null;
     saver.observe(performance.now(), heard);
   });
+
   addEventListener('pagehide', () =>
     saver.flush(({ track, positionMs }) => saveWhileClosing(`track-${track}`, positionMs)),
   );
 }
 
-/** @param {string} id @param {number} positionMs */
+/**
+ * @param {string} id
+ * @param {number} positionMs
+ */
 export function saveWhileClosing(id, positionMs) {
   const user = nodes.person ? '' : userName();
   nodes.postOnExit('/web/api/Podcasts/SetPosition', { id, position_ms: positionMs, user });

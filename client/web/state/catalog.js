@@ -1,4 +1,4 @@
-// Reading the library. A guest reads it through the room that they are in.
+// Reads the library. A guest reads it through the room that they are in.
 
 import { batched, events, isGuest, rpc } from './app.js';
 import { visit } from './visit.js';
@@ -13,15 +13,25 @@ import { visit } from './visit.js';
  * @param {Exact<Given, Request<`Catalog/${Name}`>>} request
  */
 export function catalog(method, request) {
-  /** @type {[`Catalog/${'Get' | 'List' | 'Search'}`, object]} */
-  const [name, fields] = [`Catalog/${method}`, request];
+  // These variables widen the generic types, which tsc cannot check in a spread.
+  /** @type {`Catalog/${'Get' | 'List' | 'Search'}`} */
+  const name = `Catalog/${method}`;
+  /** @type {object} */
+  const fields = request;
   return rpc(name, { room: isGuest() ? visit.code : '', ...fields });
 }
 
-/** @param {Request<'Catalog/List'>} request @returns {Source<Row>} */
+/**
+ * @param {Request<'Catalog/List'>} request
+ * @returns {Source<Row>}
+ */
 export const listing = (request) => (offset, limit) => catalog('List', { ...request, offset, limit });
 
-/** A queue entry or an upload as a row. @param {Omit<Row, 'id' | 'type'> & {has_cover?: boolean}} song @returns {Row} */
+/**
+ * A queue entry or an upload as a row.
+ * @param {Omit<Row, 'id' | 'type'> & {has_cover?: boolean}} song
+ * @returns {Row}
+ */
 export const asRow = ({ title, artist, album, length_ms, track, has_cover }) => ({
   type: 'song',
   id: `track-${track}`,
@@ -38,9 +48,13 @@ const lookUp = batched((ids) => catalog('Get', { ids }));
 const byTrack = new Map();
 events.addEventListener('room', () => byTrack.clear());
 
-/** The library's row for a track, if the user may see one. Otherwise the given row. @param {Row} song */
+/**
+ * The library's row for a track. If the user may see none or the lookup fails, it is the given row.
+ * @param {Row} song
+ */
 export async function resolve(song) {
   if (!song.id.startsWith('track-')) return song;
+
   if (!byTrack.has(song.id)) {
     const found = lookUp(song.id).then(({ rows }) => rows.find((row) => row.track === song.track));
     byTrack.set(

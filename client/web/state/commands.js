@@ -13,7 +13,7 @@ const SLOW_MS = 1_000;
 const NEXT_REPEAT = { off: 'all', all: 'one' };
 const OFFLINE = { code: 'offline', message: 'no connection, so nothing was changed', outcome: 'later', wait_ms: null };
 
-/** The room for an edit, or a failure at once if it cannot be reached. */
+/** Returns the room for an edit. Throws a failure at once if the room cannot be reached. */
 export function connectedRoom() {
   if (!visit.room || visit.trouble === 'lost') throw OFFLINE;
   noteEdit();
@@ -21,14 +21,14 @@ export function connectedRoom() {
 }
 
 /**
- * Resolves with whether it was applied.
+ * Resolves with whether the command was applied.
  * @template {Command} Given
  * @param {import('../calls.js').OneOf<Given, Command>} request
  */
 export const command = async (request) => (await submit(request)) !== null;
 
 /**
- * Resolves with the answer, or with null after it has shown why there is none.
+ * Resolves with the answer. After a failure, it shows the reason and resolves with null.
  * @template {Command} Given
  * @param {import('../calls.js').OneOf<Given, Command>} request
  */
@@ -37,6 +37,7 @@ export async function submit(request) {
   const slow = setTimeout(() => {
     dismiss = toast('Waiting for the server…');
   }, SLOW_MS);
+
   try {
     return await connectedRoom().send(request);
   } catch (failure) {
@@ -48,7 +49,7 @@ export async function submit(request) {
   }
 }
 
-/** Commands name the song or the live sound that was seen, so that two who skip at once skip one song. */
+/** Commands name the song or live sound that the user saw, so that two people who skip at once skip only one song. */
 const seenEntry = () => visit.playing.id;
 
 /** @param {'play' | 'pause' | 'skip' | 'back' | 'vote'} kind */

@@ -1,4 +1,5 @@
-// Covers need the token, so they are fetched and shown as blobs. They yield to the sound, which shares six connections with them.
+// Loads covers. They need the token, so they are fetched and shown as blobs. They yield to the sound, with which they
+// share the browser's six connections.
 
 import { events, hooks, isGuest, nodes, player } from './app.js';
 import { resolve } from './catalog.js';
@@ -10,32 +11,39 @@ const PARALLEL = 2;
 const CACHED_MAX = 600;
 const TIMEOUT_MS = 15_000;
 
-/** Blob URLs, least recently used first. Empty: there is no such cover. @type {Map<string, string>} */
+/** Blob URLs, least recently used first. An empty URL means that there is no such cover. @type {Map<string, string>} */
 const cache = new Map();
 /** @type {{key: string, isWanted: () => boolean, done: (url: string) => void}[]} */
 const waiting = [];
 /** @type {Set<string>} */
 const loading = new Set();
 
-/** @param {string | undefined} cover @param {number} size */
+/**
+ * @param {string | undefined} cover
+ * @param {number} size
+ */
 const keyOf = (cover, size) => `${encodeURIComponent(cover ?? '')}?size=${size}`;
 
 /** @param {string | undefined} cover */
 const largestCachedSide = (cover) => SIDES.findLast((side) => cache.has(keyOf(cover, side))) ?? 0;
 
-/** The URL of the largest picture that is here, or an empty string. @param {import('../types.js').Row} row */
+/**
+ * The URL of the largest cached picture, or an empty string.
+ * @param {import('../types.js').Row} row
+ */
 export const cachedCover = ({ cover }) => cache.get(keyOf(cover, largestCachedSide(cover))) ?? '';
 
 /**
  * Resolves with a URL, or with an empty string.
  * @param {import('../types.js').Row} row
- * @param {number} size In pixels. A larger picture is used if one is here.
+ * @param {number} size In pixels. A larger picture is used if one is cached.
  * @param {() => boolean} isWanted Rows that have scrolled away cost no request.
  * @returns {Promise<string>}
  */
 export async function coverUrl(row, size, isWanted = () => true) {
   const cover = row.cover || (await resolve(row)).cover;
   if (!cover) return '';
+
   const wanted = SIDES.find((side) => side >= size) ?? Math.max(...SIDES);
   const key = keyOf(cover, Math.max(wanted, largestCachedSide(cover)));
   return new Promise((done) => {
@@ -44,11 +52,13 @@ export async function coverUrl(row, size, isWanted = () => true) {
   });
 }
 
+/** Answers the waiting jobs from the cache, and starts as many fetches as are allowed. */
 function advance() {
   const isTuningIn = player.state === 'joining' && !!visit.room;
   for (const job of waiting.splice(0)) {
     const url = cache.get(job.key);
     if (url !== undefined) remember(job.key, url);
+
     if (url !== undefined || !job.isWanted()) job.done(url ?? '');
     else if (isTuningIn || loading.size >= PARALLEL || loading.has(job.key)) waiting.push(job);
     else load(job.key).then(job.done);
@@ -56,7 +66,10 @@ function advance() {
 }
 events.addEventListener('tick', advance);
 
-/** A slow cover says nothing about a node, so this causes no failover. @param {string} key */
+/**
+ * A slow cover does not show that a node has failed, so this causes no failover.
+ * @param {string} key
+ */
 async function load(key) {
   loading.add(key);
   try {
@@ -69,16 +82,21 @@ async function load(key) {
   } catch {
     // The placeholder stays, and the next view asks again.
   }
+
   loading.delete(key);
   queueMicrotask(advance);
   return cache.get(key) ?? '';
 }
 
-/** @param {string} key @param {string} url */
+/**
+ * @param {string} key
+ * @param {string} url
+ */
 function remember(key, url) {
   cache.delete(key);
   cache.set(key, url);
   if (cache.size <= CACHED_MAX) return;
+
   const [[oldest, oldUrl]] = cache;
   cache.delete(oldest);
   URL.revokeObjectURL(oldUrl);

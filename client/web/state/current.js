@@ -1,4 +1,4 @@
-// What the current entry has besides its tags: lyrics, or an episode's chapters. Each is fetched when it is first read.
+// The current entry's lyrics, and its chapters if it is an episode. Each is fetched when it is first read.
 
 import { changed, isGuest, rpc } from './app.js';
 import { deck } from './deck.js';
@@ -9,7 +9,7 @@ import { visit } from './visit.js';
 const RETRY_MS = 5_000;
 
 /**
- * While it loads, the result has neither a value nor a failure.
+ * Returns a getter for something about the current song. While that loads, the result has no value and no failure.
  * @template Value
  * @param {(id: string) => Promise<Value>} load
  */
@@ -19,28 +19,36 @@ function ofCurrent(load) {
   return () => {
     const { song, key } = deck();
     if (key !== found.key) found = { key, retryMs: 0 };
-    const own = found;
-    if (song && own.retryMs <= performance.now()) {
-      own.retryMs = Infinity;
+
+    const result = found;
+    if (song && result.retryMs <= performance.now()) {
+      result.retryMs = Infinity;
       load(song.id)
         .then(
-          (value) => Object.assign(own, { value, failure: undefined }),
-          (failure) => Object.assign(own, { failure, retryMs: performance.now() + RETRY_MS }),
+          (value) => Object.assign(result, { value, failure: undefined }),
+          (failure) => Object.assign(result, { failure, retryMs: performance.now() + RETRY_MS }),
         )
         .then(changed);
     }
-    return own;
+    return result;
   };
 }
 
-/** @param {string} id @returns {Promise<Lyrics>} */
+/**
+ * @param {string} id
+ * @returns {Promise<Lyrics>}
+ */
 export const loadLyrics = (id) => rpc('Lyrics/Get', { id, room: isGuest() ? visit.code : '' });
 
-/** Null if it is music. @param {string} id @returns {Promise<Episode | null>} */
+/**
+ * Resolves with null for music.
+ * @param {string} id
+ * @returns {Promise<Episode | null>}
+ */
 export const loadEpisode = async (id) => (await rpc('Podcasts/List', { id })).episodes[0] ?? null;
 
 export const currentLyrics = ofCurrent(loadLyrics);
 export const currentEpisode = ofCurrent(loadEpisode);
 
-/** A room does not know, because an episode may be private. The library answers for this user. */
+/** A room does not know this, because an episode may be private. So the library is asked, as this user. */
 export const isEpisode = () => !!(deck().isEpisode ?? currentEpisode().value);

@@ -1,4 +1,4 @@
-// What the player shows and controls: the room, or what this device plays by itself (local/deck.js).
+// The playback that the player shows and controls: the room's, or this device's own (local/deck.js).
 
 import { asRow } from './catalog.js';
 import { control, cycleRepeat, seek, toggle } from './commands.js';
@@ -49,10 +49,10 @@ const room = {
   cycleRepeat,
 };
 
-/** `local` is set while it has a song. @type {{local: Deck | null}} */
+/** `local` is set while the local deck has a song. @type {{local: Deck | null}} */
 export const decks = { local: null };
 
 export const deck = () => decks.local ?? room;
 
-/** Empty if there is no queue. */
+/** The path of the queue's view. It is empty if there is no queue. */
 export const queuePath = () => (decks.local ? '/j/here' : visit.code && `/j/${visit.code}`);

@@ -1,4 +1,4 @@
-// Playing episodes: on this device at any speed, or in the room.
+// Plays episodes, either on this device at any speed or in the room.
 
 import { LocalQueue } from '../local/queue.js';
 import { isAlone, playHere } from '../local/routing.js';
@@ -12,11 +12,14 @@ import { visit } from './visit.js';
 
 /** @import {Episode} from '../types.js' */
 
+const PAGE_PARTS = 500;
+
 /** @param {Episode} episode */
 export const isCurrent = ({ song }) => (decks.local ?? currentEpisode().value)?.song?.id === song.id;
 
 /**
- * Call it inside a tap. Alone it plays now, and a book goes on with its next part. In a jam it joins the queue.
+ * Call it inside a tap. For a lone listener the episode plays now, and a book continues with its next part. In a jam,
+ * it joins the queue.
  * @param {Episode} episode
  * @param {number} [fromMs] Without it, the episode resumes.
  */
@@ -28,14 +31,20 @@ export async function playEpisode(episode, fromMs) {
     if (!deck().isPlaying && deck().may('pause')) await deck().toggle();
     return;
   }
+
   if (isAlone()) return playEpisodeHere(episode, fromMs);
+
   if (fromMs !== undefined) await setPosition(song.id, { position_ms: fromMs });
   if (visit.isJam || !mayAdd('now')) await add(song);
   else if (book && song.album_id) await add({ ...song, id: song.album_id }, { when: 'now', first: song.id });
   else await add(song, { when: 'now' });
 }
 
-/** Outside any room. Call it inside a tap. @param {Episode} episode @param {number} [fromMs] */
+/**
+ * Plays on this device, outside any room. Call it inside a tap.
+ * @param {Episode} episode
+ * @param {number} [fromMs]
+ */
 export const playEpisodeHere = ({ song, book }, fromMs) =>
   playHere(async () => {
     learnNodes();
@@ -45,18 +54,22 @@ export const playEpisodeHere = ({ song, book }, fromMs) =>
     return new LocalQueue({ id: song.album_id, title: song.album }, items, Math.max(0, index));
   }, fromMs);
 
-/** Only a room's socket names the other nodes, which a stream needs when its own fails. */
+/** Opens the personal room if it can. Only a room's socket names the other nodes, which a stream needs for failover. */
 async function learnNodes() {
-  const own = !visit.room && hasAccount() && (await rpc('Speakers/PersonalRoom').catch(() => null));
-  if (own && !visit.room) await visit.open(own.room, { isResumed: true });
+  if (visit.room || !hasAccount()) return;
+  const personal = await rpc('Speakers/PersonalRoom').catch(() => null);
+  if (personal && !visit.room) await visit.open(personal.room, { isResumed: true });
 }
 
-/** @param {string} id */
+/**
+ * All parts of a book.
+ * @param {string} id
+ */
 async function partsOf(id) {
   /** @type {Episode['song'][]} */
   const parts = [];
   for (;;) {
-    const { episodes, total } = await rpc('Podcasts/List', { id, offset: parts.length, limit: 500 });
+    const { episodes, total } = await rpc('Podcasts/List', { id, offset: parts.length, limit: PAGE_PARTS });
     parts.push(...episodes.map(({ song }) => song));
     if (episodes.length === 0 || parts.length >= total) return parts;
   }

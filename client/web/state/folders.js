@@ -4,49 +4,92 @@ import { findBeside } from './beside.js';
 import { discNumber, isAudioExtension, isCompanion, isLitter, sortKey } from './file-names.js';
 
 /** @import {Uploaded} from '../net/upload.js' */
-/** @typedef {{file: File, path: string, folder: string, disc: number, cover?: File, lyrics?: File}} Found `folder` is the album's. `disc` is 0 outside a disc folder. */
 
-/** By folder, then by name. A file chosen by itself is kept, so that the node says what is wrong with it. @param {(File | FileSystemEntry)[]} dropped */
+/**
+ * @typedef {object} Found
+ * @property {File} file
+ * @property {string} path
+ * @property {string} folder The album's folder.
+ * @property {number} disc 0 outside a disc folder.
+ * @property {File} [cover]
+ * @property {File} [lyrics]
+ */
+
+/** Sorts a song without a track number after the others. */
+const LAST_NUMBER = 1e9;
+
+/**
+ * Returns the songs by folder, and then by name. A file that was chosen by itself is always kept, so that the node can
+ * say what is wrong with it.
+ * @param {(File | FileSystemEntry)[]} dropped
+ */
 export async function findSongs(dropped) {
   const keyOf = (/** @type {string} */ path) => path.split('/').map(sortKey).join('');
-  const all = (await Promise.all(dropped.map(walk)))
+  const walked = await Promise.all(dropped.map(walk));
+  const all = walked
     .flat()
     .map((song) => ({ song, key: `${keyOf(song.folder)}\0${keyOf(song.path)}` }))
-    .sort((a, b) => Number(a.key > b.key) - Number(a.key < b.key))
+    .sort((a, b) => compare(a.key, b.key))
     .map(({ song }) => song);
-  const songs = all.filter(({ file: { name }, folder, disc }) =>
-    folder || disc
-      ? isAudioExtension(name.split('.').slice(1).pop() ?? '')
-      : all.length === 1 || !(isLitter(name) || isCompanion(name)),
-  );
+
+  const songs = all.filter(({ file: { name }, folder, disc }) => {
+    if (folder || disc) return isAudioExtension(name.split('.').slice(1).pop() ?? '');
+    return all.length === 1 || !(isLitter(name) || isCompanion(name));
+  });
+
   const beside = findBeside(all);
   return songs.map((song) => ({ ...song, ...beside.get(song.file) }));
 }
 
-/** @param {File} file @param {string} path @returns {Found[]} */
+/**
+ * Compares by code units, regardless of the locale.
+ * @param {string} a
+ * @param {string} b
+ */
+function compare(a, b) {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
+}
+
+/**
+ * @param {File} file
+ * @param {string} path
+ * @returns {Found[]}
+ */
 function found(file, path) {
   const folders = path.split('/').slice(0, -1);
   const disc = discNumber(folders.at(-1) ?? '');
   return [{ file, path, disc, folder: (disc ? folders.slice(0, -1) : folders).join('/') }];
 }
 
-/** Leaves out the litter below an entry. @param {File | FileSystemEntry} entry @returns {Promise<Found[]>} */
+/**
+ * Lists the files at or below an entry, without the hidden and system files below it.
+ * @param {File | FileSystemEntry} entry
+ * @returns {Promise<Found[]>}
+ */
 async function walk(entry) {
   if (entry instanceof File) {
     const path = entry.webkitRelativePath || entry.name;
     return path.split('/').slice(1).some(isLitter) ? [] : found(entry, path);
   }
-  if (entry.isFile)
-    return found(
-      await new Promise((...settle) => /** @type {FileSystemFileEntry} */ (entry).file(...settle)),
-      entry.fullPath,
-    );
-  const [reader, all] = [/** @type {FileSystemDirectoryEntry} */ (entry).createReader(), /** @type {Found[][]} */ ([])];
+
+  if (entry.isFile) {
+    const fileEntry = /** @type {FileSystemFileEntry} */ (entry);
+    const file = await new Promise((resolve, reject) => fileEntry.file(resolve, reject));
+    return found(file, entry.fullPath);
+  }
+
+  const reader = /** @type {FileSystemDirectoryEntry} */ (entry).createReader();
+  /** @type {Found[][]} */
+  const all = [];
   for (;;) {
-    /** A reader gives a part of its folder at a time. @type {FileSystemEntry[]} */
-    const entries = await new Promise((...settle) => reader.readEntries(...settle));
+    /** A reader returns only a part of its folder at a time. @type {FileSystemEntry[]} */
+    const entries = await new Promise((resolve, reject) => reader.readEntries(resolve, reject));
     if (entries.length === 0) return all.flat();
-    all.push(...(await Promise.all(entries.filter(({ name }) => !isLitter(name)).map(walk))));
+
+    const wanted = entries.filter(({ name }) => !isLitter(name));
+    const below = await Promise.all(wanted.map(walk));
+    all.push(...below);
   }
 }
 
@@ -57,10 +100,14 @@ export class AlbumOrder {
   /** @type {Uploaded | null} */
   #last = null;
 
-  /** Returns the songs that can be queued now. @param {Uploaded} song */
+  /**
+   * Returns the songs that can be queued now.
+   * @param {Uploaded} song
+   */
   push(song) {
     if (!song.number && !song.album) return [song];
     this.#waiting.push(song);
+
     const ready = [];
     for (;;) {
       const last = this.#last;
@@ -69,12 +116,12 @@ export class AlbumOrder {
           (disc || 1) === 1 && number === (last?.number ?? 0) + 1 && album === (last?.album ?? album),
       );
       if (next < 0) return ready;
-      [this.#last] = this.#waiting.splice(next, 1);
+      this.#last = this.#waiting.splice(next, 1)[0];
       ready.push(this.#last);
     }
   }
 
-  /** The folder is done. Returns the rest. */
+  /** Call it when the whole folder is uploaded. Returns the remaining songs in order. */
   finish() {
     const albums = [this.#last?.album, ...this.#waiting.map(({ album }) => album)];
     this.#last = null;
@@ -84,7 +131,7 @@ export class AlbumOrder {
         (a, b) =>
           albums.indexOf(a.album) - albums.indexOf(b.album) ||
           (a.disc || 1) - (b.disc || 1) ||
-          (a.number || 1e9) - (b.number || 1e9),
+          (a.number || LAST_NUMBER) - (b.number || LAST_NUMBER),
       );
   }
 }

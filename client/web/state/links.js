@@ -16,13 +16,21 @@ export async function publicLink(path) {
   return (url ?? reachable ?? nodes.origin) + path;
 }
 
-/** @param {string} invite @returns {Promise<import('../types.js').Preview>} */
+/**
+ * @param {string} invite
+ * @returns {Promise<import('../types.js').Preview>}
+ */
 export const preview = (invite) => nodes.post('/web/preview', { invite });
 
 /** Reuses a link while it works, since a person may have only so many. @type {Map<string, string>} */
 const secrets = new Map();
 
-/** An invite to the current room. @param {string} role @param {number} uses @param {number} hours */
+/**
+ * An invite to the current room.
+ * @param {string} role
+ * @param {number} uses
+ * @param {number} hours
+ */
 export async function roomInvite(role, uses, hours) {
   const key = [visit.code, role, uses, hours].join();
   let secret = uses > 1 ? secrets.get(key) : '';
@@ -34,7 +42,11 @@ export async function roomInvite(role, uses, hours) {
   return { secret, uses, expiresUnix: /** @type {number} */ (made.expires_unix) };
 }
 
-/** The guest link that `jam host` and the walls show too. If it exists already, it keeps its terms. @param {number} uses @param {number} hours */
+/**
+ * The guest link that `jam host` and the walls show too. If it exists already, it keeps its terms.
+ * @param {number} uses
+ * @param {number} hours
+ */
 export async function sharedInvite(uses, hours) {
   const asked = { room: visit.code, role: 'guest', secret: '', uses, lifetime_secs: hours * 3600 };
   const made = await nodes.post('/web/invites', asked);
@@ -46,11 +58,19 @@ export async function sharedInvite(uses, hours) {
 /** What this browser shares with the walls that it set up for the current room. */
 export const wallKey = () => recall(`wall.${visit.code}`);
 
-/** The secret that the wall shows, or null. @param {string} key @returns {Promise<string | null>} */
+/**
+ * The secret that the wall shows, or null.
+ * @param {string} key
+ * @returns {Promise<string | null>}
+ */
 export const wallSecret = async (key, create = false) =>
   (await nodes.post('/web/wall', { room: visit.code, key, create })).secret;
 
-/** What a wall needs: an invite as a listener, and the key of its guest link. @param {number} uses @param {number} hours */
+/**
+ * What a wall needs: an invite as a listener, and the key of its guest link.
+ * @param {number} uses
+ * @param {number} hours
+ */
 export async function wallAccess(uses, hours) {
   const key = wallKey() || randomHex(32);
   await wallSecret(key, true);

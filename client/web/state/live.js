@@ -1,10 +1,10 @@
-// What the page shows of live sound: its title, and what is wrong with it.
+// The title of live sound and its problems, as the page shows them.
 
 import { changed, events, player, rpc } from './app.js';
 import { visit } from './visit.js';
 
 const ASK_EVERY_MS = 2_000;
-/** A failure is shown for so long. */
+/** How long a failure is shown. */
 const FAILURE_NS = 30e9;
 const NAMES_MAX = 5;
 const UNKNOWN = { key: '', title: '', problem: '' };
@@ -15,16 +15,18 @@ let askAtMs = 0;
 const currentKey = () => (visit.live ? `${visit.code} ${visit.live.stream}` : '');
 const details = () => (known.key === currentKey() && visit.isPlaying ? known : UNKNOWN);
 
-// A page that plays has the title from the sound. Any other asks for it, and learns why there is no sound.
+// A page that plays gets the title with the sound. Any other page asks for it, and also learns why there is no sound.
 events.addEventListener('tick', async () => {
   const { live, code } = visit;
   if (!live || live.hold) return;
+
   const key = currentKey();
   const title = player.liveTitle;
   if (title !== undefined) known = { key, title, problem: '' };
   if (title !== undefined || performance.now() < askAtMs) return;
+
   askAtMs = Infinity;
-  // Without an answer the name stands for the title, and the page shows connection trouble by itself.
+  // Without an answer, the name replaces the title. Connection trouble is shown elsewhere.
   const reply = await rpc('Live/Show', { room: code }).catch(() => null);
   askAtMs = performance.now() + ASK_EVERY_MS;
   if (reply?.stream !== live.stream || player.liveTitle !== undefined) return;
@@ -32,7 +34,10 @@ events.addEventListener('tick', async () => {
   changed();
 });
 
-/** The live sound as a row, if it takes the place of the current song. @returns {import('../types.js').Row | null} */
+/**
+ * The live sound as a row, if it replaces the current song.
+ * @returns {import('../types.js').Row | null}
+ */
 export function liveRow() {
   if (!visit.live) return null;
   const { name } = visit.live;
@@ -49,7 +54,7 @@ export function liveProblem() {
   return isRecent ? `${failure.name} has ended: ${failure.problem}` : '';
 }
 
-/** A sentence about those who cannot hear the live sound, or empty. */
+/** A sentence about the listeners who cannot hear the live sound. It is empty if there are none. */
 export function upgradeAdvice() {
   const outdated = (visit.live && visit.room?.here.listeners.filter((listener) => listener.must_upgrade)) || [];
   const names = [...new Set(outdated.map(({ user }) => user))];

@@ -1,4 +1,5 @@
-// The current song in the tab's title and on the lock screen, and the buttons there and on a headset.
+// Shows the current song in the tab's title and on the lock screen, and handles the lock screen's and headset's
+// buttons.
 
 import { holdLockScreen } from '../sound/phone.js';
 import { attempt } from '../ui/overlays.js';
@@ -11,25 +12,38 @@ import { areControlledMuted, controlled, muteControlled, remoteAction } from './
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 
-export const JUMP_SECS = { back: 15, forward: 30 };
+/** @import {Row} from '../types.js' */
 
-/** Unlike `control`, this waits for the socket, which a sleeping phone has lost. @param {'play' | 'pause'} kind */
+export const JUMP_SECS = { back: 15, forward: 30 };
+const COVER_SIZE = 512;
+
+/**
+ * Unlike `control`, this waits for the socket, which a sleeping phone has lost.
+ * @param {'play' | 'pause'} kind
+ */
 const send = (kind) => attempt(() => visit.room?.send({ kind, entry: visit.current?.entry ?? 0 }));
 
 /**
- * Alone it pauses the music, in a jam it mutes this device, and on a remote it does `remoteAction`. Android also sends it when
- * headphones are unplugged.
+ * Pauses the music of a lone listener, mutes this device in a jam, and does the `remoteAction` on a remote. Android
+ * also sends this action when headphones are unplugged.
  */
 export async function pauseForMe() {
-  if (decks.local) return void (decks.local.isPlaying && decks.local.toggle());
+  if (decks.local) {
+    if (decks.local.isPlaying) decks.local.toggle();
+    return;
+  }
+
   const action = remoteAction();
-  if (action === 'pause') send('pause');
-  else if (action === 'mute') muteControlled(true);
-  else if (visit.isJam || (visit.isPlaying && !(await control('pause')))) {
+  if (action === 'pause') {
+    send('pause');
+  } else if (action === 'mute') {
+    muteControlled(true);
+  } else if (visit.isJam || (visit.isPlaying && !(await control('pause')))) {
     sound.mute(true);
     // The page then offers to turn the sound back on.
     sound.isInterrupted = true;
   }
+
   // While the element plays, the system ignores `playbackState`, and its button sends another pause.
   player.release();
 }
@@ -39,73 +53,120 @@ function resume() {
   const isMutedJam = !isRemote && visit.isJam && sound.isMuted;
   if (!isRemote) sound.mute(false);
   else if (areControlledMuted()) muteControlled(false);
+
   if (deck().isPlaying) return;
   if (decks.local) decks.local.toggle();
   else if (visit.may('pause') && !isMutedJam) send('play');
 }
 
-/** A page without an output gets the lock screen only for its user's speakers, since that stops the phone's other audio. */
+/**
+ * Taking the lock screen stops the phone's other audio. So a page without an output takes it only to control its user's
+ * speakers.
+ */
 function controlsHouse() {
-  const hasShared = sound.speaker?.house.some((it) => it.room === visit.code);
+  const hasShared = sound.speaker?.house.some((speaker) => speaker.room === visit.code);
   return player.state === 'remote' && !!remoteAction() && (controlled().length > 0 || !!hasShared);
 }
 
 export function startLockScreen() {
-  const [isNewSong, isNewText, isNewState, isNewPosition, areNewActions] = Array.from({ length: 5 }, changes);
-  let cover = '';
+  const isNewState = changes();
+  const updateSession = sessionUpdater();
   let holdsLockScreen = false;
+
   // The element may start only inside a tap.
-  addEventListener('click', () => holdsLockScreen && player.state === 'remote' && holdLockScreen());
+  addEventListener('click', () => {
+    if (holdsLockScreen && player.state === 'remote') holdLockScreen();
+  });
+
   events.addEventListener('tick', () => {
     const { live, isPlaying, isShared, positionMs, rate } = deck();
     const song = live ?? deck().song;
     const isHere = player.state !== 'remote';
     const isMuted = remoteAction() ? areControlledMuted() : sound.isMuted;
-    const sounds = isPlaying && !!song && !isMuted;
+    const isAudible = isPlaying && !!song && !isMuted;
+
     const title = [song?.title, (!decks.local && visit.state?.name) || 'Jam'].filter(Boolean).join(' · ');
     if (document.title !== title) document.title = title;
-    if (isNewState([isHere, sounds, isPlaying]) && isHere) {
-      if (sounds) player.wake();
+
+    if (isNewState([isHere, isAudible, isPlaying]) && isHere) {
+      if (isAudible) player.wake();
       // In a jam the page stays awake, since somebody else may resume.
       else if (!isPlaying && !isShared) player.release();
     }
-    if (holdsLockScreen !== (sounds && controlsHouse())) {
+    if (holdsLockScreen !== (isAudible && controlsHouse())) {
       holdsLockScreen = !holdsLockScreen;
       if (holdsLockScreen) holdLockScreen();
       else if (!isHere) player.release();
     }
+
     const session = navigator.mediaSession;
-    if (!session) return;
+    if (session) updateSession(session, { song, isLive: !!live, isHere, isAudible, isShared, positionMs, rate });
+  });
+  changed();
+}
+
+/**
+ * @typedef {object} Playback
+ * @property {Row | null} song The song, or the live sound.
+ * @property {boolean} isLive
+ * @property {boolean} isHere Whether this page has an output.
+ * @property {boolean} isAudible
+ * @property {boolean} isShared
+ * @property {number} positionMs
+ * @property {number} rate
+ */
+
+/**
+ * Returns a function that passes the changes of the playback on to the system's media session.
+ * @returns {(session: MediaSession, playback: Playback) => void}
+ */
+function sessionUpdater() {
+  const isNewSong = changes();
+  const isNewText = changes();
+  const isNewPosition = changes();
+  const areNewActions = changes();
+  let cover = '';
+
+  const loadCover = async (/** @type {Row} */ song) => {
+    const url = await coverUrl(song, COVER_SIZE);
+    if (deck().song?.id === song.id) cover = url;
+    changed();
+  };
+
+  return (session, { song, isLive, isHere, isAudible, isShared, positionMs, rate }) => {
     if (isNewSong(song?.id ?? '')) {
       cover = '';
-      if (song && !live)
-        coverUrl(song, 512).then((url) => {
-          if (deck().song?.id === song.id) cover = url;
-          changed();
-        });
+      if (song && !isLive) loadCover(song);
     }
-    const [album, artwork] = [isShared ? visit.state?.name : song?.album, cover ? [{ src: cover }] : []];
+
+    const album = isShared ? visit.state?.name : song?.album;
+    const artwork = cover ? [{ src: cover }] : [];
     const text = { title: song?.title ?? 'Nothing is playing', artist: song?.artist, album, artwork };
     if (isNewText(text)) session.metadata = new MediaMetadata(text);
-    session.playbackState = sounds ? 'playing' : 'paused';
-    // The system advances the position by itself, so it is told only of jumps.
-    const anchorSecs = Math.round((positionMs - (sounds ? performance.now() * rate : 0)) / 1000);
+    session.playbackState = isAudible ? 'playing' : 'paused';
+
+    // The system advances the position by itself, so it gets an update only after a jump.
+    const anchorSecs = Math.round((positionMs - (isAudible ? performance.now() * rate : 0)) / 1000);
     if (isNewPosition([anchorSecs, song?.length_ms, rate, isHere])) {
       const duration = (song?.length_ms ?? 0) / 1000;
       const position = Math.max(0, Math.min(duration, positionMs / 1000));
       session.setPositionState?.(duration ? { duration, position, playbackRate: rate } : undefined);
     }
+
     const handlers = Object.entries(actions());
     if (!areNewActions([isHere, handlers.map(([, handler]) => !handler)])) return;
-    for (const [action, handler] of handlers)
+    for (const [action, handler] of handlers) {
       session.setActionHandler(/** @type {MediaSessionAction} */ (action), handler || null);
-  });
-  changed();
+    }
+  };
 }
 
-/** False hides a button. @returns {Partial<Record<MediaSessionAction, MediaSessionActionHandler | false>>} */
+/**
+ * The handler of each button. False hides the button.
+ * @returns {Partial<Record<MediaSessionAction, MediaSessionActionHandler | false>>}
+ */
 function actions() {
-  // A thumb in a pocket must not seek for a whole party.
+  // An accidental touch must not seek for a whole party.
   const seeks = deck().may('seek') && !deck().isShared;
   const jumps = seeks && isEpisode();
   const jump = (/** @type {number} */ secs) => deck().seek(deck().positionMs + 1000 * secs);

@@ -1,4 +1,4 @@
-// What the ways of logging in share: polling, and the trip to the OpenID Connect provider.
+// Code that the login methods share: polling, and the redirect to the OpenID Connect provider and back.
 
 import { keep, recall } from '../kept.js';
 import { BASE } from '../net/base.js';
@@ -12,7 +12,8 @@ export const HOME = location.origin + BASE;
 const POLL_MS = 1_000;
 
 /**
- * Repeats `ask` until it gives something or is refused. It outlasts outages, and resolves with null once it is aborted.
+ * Repeats `ask` until it returns something or is refused. It keeps trying during outages, and resolves with null once
+ * it is aborted.
  * @template Found
  * @param {AbortSignal} signal
  * @param {() => Promise<Found | null>} ask
@@ -31,35 +32,44 @@ export async function poll(signal, ask, onOutage) {
   return null;
 }
 
-/** Where a login leads: the view that was asked for. */
+/** The view to show after a login, which is the one that was asked for. */
 const destination = () =>
   /^\/(login|register|reset)/.test(currentPath()) ? '/' : currentPath() + location.search + location.hash;
 
-/** An open room belongs to the previous login. */
+/** Opens a view after a login. It leaves any open room, which belongs to the previous login. */
 export function proceed(path = destination()) {
   if (visit.room) visit.leave();
   go(path, { replace: true });
 }
 
-/** Leaves for the provider's login page. @param {{password?: string}} [link] Links the current account instead of logging in. */
+/**
+ * Navigates to the provider's login page.
+ * @param {{password?: string}} [link] Links the current account instead of logging in.
+ */
 export async function visitProvider(link) {
   const secret = randomHex(32);
   const { url } = await (link
     ? nodes.post('/web/session/methods', { action: 'begin_link', secret, ...link }, HOME)
     : nodes.post('/web/session/oidc', { action: 'begin', secret }, HOME));
+
   const state = new URL(url).searchParams.get('state');
   keep('oidc', JSON.stringify({ secret, state, isLink: !!link, path: destination() }));
   location.assign(url);
 }
 
-/** Finishes what `visitProvider` began. @param {URLSearchParams} query The provider's answer. */
+/**
+ * Finishes what `visitProvider` began.
+ * @param {URLSearchParams} query The provider's answer.
+ */
 export async function returnFromProvider(query) {
   /** @type {{secret: string, state: string, isLink: boolean, path: string}} */
   const { secret, state, isLink, path } = JSON.parse(recall('oidc') || '{}');
   if (state !== query.get('state')) throw new Error('this login has ended, or began in another browser');
   keep('oidc', '');
+
   const code = query.get('code');
   if (!code) throw new Error(`the provider refused: ${query.get('error_description') ?? query.get('error')}`);
+
   if (isLink) {
     await nodes.post('/web/session/methods', { action: 'link', secret, state, code }, HOME);
   } else {
@@ -67,5 +77,6 @@ export async function returnFromProvider(query) {
     const { login } = await nodes.post('/web/session/oidc', { action: 'finish', secret, state, code, attempt }, HOME);
     nodes.adopt(login);
   }
+
   proceed(path);
 }

@@ -1,4 +1,5 @@
-// Reading and editing all that the room will play. The socket carries only the queued entries, so views fetch what they show.
+// Reads and edits the order, which is all that the room will play. The socket carries only the queued entries, so views
+// fetch the rows that they show.
 
 import { counted, duration } from '../ui/format.js';
 import { changed, nodes, rpc, watch } from './app.js';
@@ -10,18 +11,27 @@ import { visit } from './visit.js';
 
 /** @import {Entry, Failure} from '../api.js' */
 /** @import {OrderPage, OrderRow} from '../wire.js' */
-/** @typedef {Omit<OrderRow, 'song'> & {song: import('../types.js').Row, at: number}} Waiting `at` is 0 for the next song. */
-/** @typedef {Omit<OrderPage, 'revision' | 'current' | 'rows' | 'removed' | 'requests_closed'> & {rows: Waiting[], isWhole: boolean}} Order Unless `isWhole`, it has only entries. */
+
+/**
+ * A row of the order. `at` is its position, which is 0 for the next song.
+ * @typedef {Omit<OrderRow, 'song'> & {song: import('../types.js').Row, at: number}} Waiting
+ */
+
+/**
+ * A page of the order. Unless `isWhole` is set, it has only the queued entries.
+ * @typedef {Omit<OrderPage, 'revision' | 'current' | 'rows' | 'removed' | 'requests_closed'>
+ *   & {rows: Waiting[], isWhole: boolean}} Order
+ */
 
 const ROWS = { near: 20, max: 500 };
 /** The pause between fetches grows with the room, since each change reaches everybody at once. */
 const PAUSE_MS = { least: 200, perMember: 40 };
-/** The removed requests that a room remembers. */
+/** How many removed requests a room remembers. */
 const RESTORED_MAX = 200;
 const PAGES_KEPT = 20;
 const RETRY_MS = 3_000;
 
-/** Counts this page's reasons to fetch again without a pause. */
+/** Grows whenever this page has a reason to fetch again without a pause. */
 let generation = 0;
 let retry = 0;
 /** @type {{version: string, pages: Map<string, Promise<Order>>}} */
@@ -40,18 +50,28 @@ function retryLater() {
   retry = setTimeout(invalidate, RETRY_MS);
 }
 
-/** Calls `refresh` after the order may have changed, while the page is visible. @param {AbortSignal} signal @param {() => unknown} refresh */
+/**
+ * Calls `refresh` after the order may have changed, while the page is visible.
+ * @param {AbortSignal} signal
+ * @param {() => unknown} refresh
+ */
 export function watchOrder(signal, refresh) {
   let seen = { version: version(), generation, untilMs: 0 };
   watch(signal, () => {
-    if (seen.version === version() || (seen.generation === generation && performance.now() < seen.untilMs)) return;
+    if (seen.version === version()) return;
+    if (seen.generation === generation && performance.now() < seen.untilMs) return;
+
     const pauseMs = Math.max(PAUSE_MS.least, PAUSE_MS.perMember * (visit.state?.members.length ?? 0));
     seen = { version: version(), generation, untilMs: performance.now() + pauseMs };
     refresh();
   });
 }
 
-/** Never rejects: without an answer it has the entries from the socket. @param {number} offset @param {number} limit */
+/**
+ * Fetches a page of the order. It never rejects: without an answer, it has the entries from the socket.
+ * @param {number} offset
+ * @param {number} limit
+ */
 export function showOrder(offset = 0, limit = ROWS.near) {
   if (cache.version !== version() || cache.pages.size > PAGES_KEPT) cache = { version: version(), pages: new Map() };
   const key = `${offset} ${limit}`;
@@ -60,7 +80,11 @@ export function showOrder(offset = 0, limit = ROWS.near) {
   return page;
 }
 
-/** @param {number} offset @param {number} limit @returns {Promise<Order>} */
+/**
+ * @param {number} offset
+ * @param {number} limit
+ * @returns {Promise<Order>}
+ */
 async function load(offset, limit) {
   try {
     if (!isLost()) return (await loadWhole(offset, limit)) ?? (await loadEntries(offset, limit));
@@ -70,14 +94,23 @@ async function load(offset, limit) {
   return knownEntries(offset, limit);
 }
 
-/** Null below feature level 12. @param {number} offset @param {number} limit @returns {Promise<Order | null>} */
+/**
+ * Resolves with null below feature level 12.
+ * @param {number} offset
+ * @param {number} limit
+ * @returns {Promise<Order | null>}
+ */
 async function loadWhole(offset, limit) {
   const { state, code } = visit;
   // An older node has neither the field nor the route.
   if (state?.list === undefined) return null;
+
   const page = await rpc('Order/Show', { room: code, offset, limit }).catch(nullIfLevelNeeded);
-  if (page && page.revision < state.revision) retryLater();
-  return page && { ...page, rows: page.rows.map((row, index) => ({ ...row, at: offset + index })), isWhole: true };
+  if (!page) return null;
+
+  if (page.revision < state.revision) retryLater();
+  const rows = page.rows.map((row, index) => ({ ...row, at: offset + index }));
+  return { ...page, rows, isWhole: true };
 }
 
 /** @param {Failure} failure */
@@ -86,32 +119,48 @@ export function nullIfLevelNeeded(failure) {
   throw failure;
 }
 
-/** @param {number} offset @param {number} limit */
+/**
+ * @param {number} offset
+ * @param {number} limit
+ */
 async function loadEntries(offset, limit) {
   const { state, code, current } = visit;
   if (!state || state.entries_total === state.entries.length) return knownEntries(offset, limit);
+
+  // The node's queue begins with the current song, which the order leaves out.
   const { entries, total } = await nodes.post('/web/queue', { room: code, offset: offset + 1 });
-  return ofEntries(
-    entries.slice(0, limit),
-    offset,
-    total - 1,
-    (entries[0]?.before_ms ?? 0) - (current?.length_ms ?? 0),
-  );
+  const firstMs = (entries[0]?.before_ms ?? 0) - (current?.length_ms ?? 0);
+  return ofEntries(entries.slice(0, limit), offset, total - 1, firstMs);
 }
 
-/** @param {number} offset @param {number} limit */
+/**
+ * @param {number} offset
+ * @param {number} limit
+ */
 function knownEntries(offset, limit) {
   const order = ofEntries(visit.entries.slice(1), 0, visit.entries.length - 1, 0);
   return { ...order, rows: order.rows.slice(offset, offset + limit) };
 }
 
-/** @param {Entry[]} entries @param {number} offset @param {number} total @param {number} firstMs @returns {Order} */
+/** @param {Entry} entry */
+function sectionOf({ entry, added_by: by }) {
+  if (by.id === null && ['radio', 'autoplay'].includes(by.name)) return 'pick';
+  return visit.state?.list?.entries.includes(entry) ? 'list' : 'request';
+}
+
+/**
+ * Makes an order of queued entries alone.
+ * @param {Entry[]} entries
+ * @param {number} offset
+ * @param {number} total
+ * @param {number} firstMs The time from the end of the current song to the first entry.
+ * @returns {Order}
+ */
 function ofEntries(entries, offset, total, firstMs) {
   let endMs = firstMs;
   const rows = entries.map((entry, index) => {
     const { added_by: by } = entry;
-    const isPick = by.id === null && ['radio', 'autoplay'].includes(by.name);
-    const section = isPick ? 'pick' : visit.state?.list?.entries.includes(entry.entry) ? 'list' : 'request';
+    const section = sectionOf(entry);
     endMs += entry.length_ms;
     return {
       row: `${entry.entry}`,
@@ -133,6 +182,7 @@ function ofEntries(entries, offset, total, firstMs) {
       resumes: false,
     };
   });
+
   const requests = Math.max(0, total);
   return {
     rows,
@@ -152,19 +202,27 @@ function ofEntries(entries, offset, total, firstMs) {
   };
 }
 
-/** @param {(row: Waiting) => boolean} matches @param {number} near The position to look at first. */
+/**
+ * @param {(row: Waiting) => boolean} matches
+ * @param {number} near The position to look at first.
+ */
 export async function findRequest(matches, near = 0) {
   const among = (/** @type {Order} */ { rows }) => rows.find((row) => row.section === 'request' && matches(row));
   const start = near - (near % (ROWS.near / 2));
   const from = Math.max(0, start - ROWS.near / 2);
   const first = await showOrder(from);
   let found = among(first);
-  for (let offset = from === 0 ? ROWS.near : 0; !found && offset < first.requests; offset += ROWS.max)
+
+  for (let offset = from === 0 ? ROWS.near : 0; !found && offset < first.requests; offset += ROWS.max) {
     found = among(await showOrder(offset, Math.min(ROWS.max, first.requests - offset)));
+  }
   return found;
 }
 
-/** Rejects with a failure. @param {string} action As in `EditOrderRequest`. */
+/**
+ * Rejects with a failure.
+ * @param {string} action As in `EditOrderRequest`.
+ */
 export async function editOrder(action, row = '', before = '', undoes = 0) {
   const asked = { room: connectedRoom().code, action, row, before, ...(undoes > 0 && { undoes }) };
   const reply = await rpcWhenPrepared('Order/Edit', asked, action === 'play');
@@ -172,15 +230,25 @@ export async function editOrder(action, row = '', before = '', undoes = 0) {
   return reply;
 }
 
-/** The waiting rows that were requested together with a row. Empty unless the nodes could restore them all. @param {string} id */
+/**
+ * The waiting rows that were requested together with a row. Empty unless the nodes could restore them all.
+ * @param {string} id
+ */
 export async function restorableGroup(id) {
-  const { rows, requests, can_restore_requests: restores } = await showOrder(0, ROWS.max);
-  const group = restores && requests <= rows.length && rows.find(({ row }) => row === id)?.group;
-  const members = rows.filter((row) => !!group && row.group === group).map(({ row }) => row);
+  const { rows, requests, can_restore_requests: canRestore } = await showOrder(0, ROWS.max);
+  if (!canRestore || requests > rows.length) return [];
+
+  const group = rows.find(({ row }) => row === id)?.group;
+  if (!group) return [];
+
+  const members = rows.filter((row) => row.group === group).map(({ row }) => row);
   return members.length <= RESTORED_MAX ? members : [];
 }
 
-/** Such as "in about 12 min". Empty if the song is passed over for now. @param {Waiting} row */
+/**
+ * A row's waiting time, such as "in about 12 min". Empty if the song is passed over for now.
+ * @param {Waiting} row
+ */
 export function waitOf({ at, after_ms: afterMs }) {
   if (afterMs === null) return '';
   if (visit.live) return 'after the live sound';

@@ -1,13 +1,13 @@
-// What a room is playing, read from its `now_playing`. Pure.
+// Derives what a room is playing from its `now_playing`. Pure.
 
 /** @import {Ability, Entry, Live, NowPlaying, RoomState} from '../api.js' */
 
 /**
  * @typedef {object} Playing
- * @property {number} id What commands name. 0 without a sound.
+ * @property {number} id The id by which commands name the sound, or 0 without a sound.
  * @property {Entry | null} entry The current entry, unless it waits for live sound.
- * @property {Live | null} live The live sound that takes the place of the current entry.
- * @property {Live | null} interruptedStation It goes on after the requests.
+ * @property {Live | null} live The live sound that replaces the current entry.
+ * @property {Live | null} interruptedStation The station that resumes after the requests.
  * @property {boolean} isPlaying A command shows at once, though it is heard a moment later.
  * @property {(ability: Ability) => boolean} forbids Without a sound, nothing is forbidden.
  */
@@ -15,7 +15,10 @@
 /** "jam-announcement" in hex, as in proto/src/author.rs. */
 const ANNOUNCER_ID = '6a616d2d616e6e6f756e63656d656e74';
 
-/** For any entry of the queue. @param {Entry} entry */
+/**
+ * For any entry of the queue.
+ * @param {Entry} entry
+ */
 export const isAnnouncement = (entry) => entry.added_by.id === ANNOUNCER_ID;
 
 /**
@@ -24,10 +27,10 @@ export const isAnnouncement = (entry) => entry.added_by.id === ANNOUNCER_ID;
  * @returns {Playing}
  */
 export function playingOf(state, current) {
-  const told = state?.now_playing;
+  const reported = state?.now_playing;
   const stream = state?.live ?? null;
-  const isUpToDate = told && (told.kind === 'live' || told.entry === current?.entry);
-  const sound = isUpToDate ? told : inferred(stream, current);
+  const isUpToDate = reported && (reported.kind === 'live' || reported.entry === current?.entry);
+  const sound = isUpToDate ? reported : inferred(stream, current);
 
   const live = sound?.kind === 'live' ? stream : null;
   return {
@@ -48,10 +51,12 @@ export function playingOf(state, current) {
  * @returns {NowPlaying | null}
  */
 function inferred(live, current) {
-  if (live && live.hold !== 'interrupted')
+  if (live && live.hold !== 'interrupted') {
     return { kind: 'live', entry: live.stream, forbids: ['seek', 'go_back', 'like', 'lyrics', 'scrobble', 'list'] };
+  }
   if (!current) return null;
-  if (isAnnouncement(current))
+  if (isAnnouncement(current)) {
     return { kind: 'announcement', entry: current.entry, forbids: ['guest_control', 'scrobble', 'list'] };
+  }
   return { kind: 'song', entry: current.entry, forbids: [] };
 }

@@ -1,4 +1,4 @@
-// Repeats a request for as long as the node is preparing its song, and shows how far that is.
+// Repeats a request for as long as the node is preparing its song, and shows the progress.
 
 import { randomHex } from '../net/random.js';
 import { toast } from '../ui/overlays.js';
@@ -7,14 +7,14 @@ import { visit } from './visit.js';
 
 /** @import {Reply, Request} from '../calls.js' */
 
-/** Every other answer: a toast lasts 4 s, and a screen reader reads each one aloud. */
+/** This shows every other answer. A toast lasts 4 s, and a screen reader reads each one aloud. */
 const SHOW_EVERY_MS = 1_900;
 
 /** The id of the last request that plays a song at once. */
 let latestChoice = '';
 
 /**
- * As `rpc`. It gives up when the user leaves the room, or chooses another song to play instead of this one.
+ * Works like `rpc`. It gives up when the user leaves the room, or chooses another song to play instead of this one.
  * @template {'Library/Queue' | 'Order/Edit'} Name
  * @param {Name} method
  * @param {Request<Name>} asked
@@ -28,13 +28,16 @@ export async function rpcWhenPrepared(method, asked, playsNow) {
   let shownMs = -Infinity;
   let dismiss = () => {};
   if (playsNow) latestChoice = request;
+
   try {
     for (;;) {
       const reply = await rpc(method, message);
       if (!reply.preparing) return reply;
+
       const title = reply.preparing.title || 'the song';
       if (room !== visit.code) throw new Error(`you have left the room, so ${title} was not queued`);
       if (playsNow && latestChoice !== request) throw new Error(`you chose another song, so ${title} was not queued`);
+
       if (performance.now() - shownMs < SHOW_EVERY_MS) continue;
       shownMs = performance.now();
       dismiss = toast(`Preparing ${title}: ${reply.preparing.percent}%`);

@@ -12,13 +12,21 @@ import { visit } from './visit.js';
 
 /** @import {Waiting} from './order.js' */
 
-/** The library decides who sees the title of a song that is not queued yet. @param {Waiting} row */
+/**
+ * The library decides who sees the title of a song that is not queued yet.
+ * @param {Waiting} row
+ */
 export const titleOf = ({ song }) => song.title || 'Hidden song';
 
-/** Below feature level 12 a row's id is its entry number, and only commands work. @param {'play' | 'remove' | 'move'} action @param {string} row */
+/**
+ * Below feature level 12 a row's id is its entry number, and only commands work.
+ * @param {'play' | 'remove' | 'move'} action
+ * @param {string} row
+ */
 function edit(action, row, before = '') {
   const entry = Number(row);
   if (!entry || Number.isNaN(Number(before))) return editOrder(action, row, before);
+
   if (action === 'move') return connectedRoom().send({ kind: 'move', entry, before: Number(before) });
   return connectedRoom().send({ kind: action === 'play' ? 'jump' : 'remove', entry });
 }
@@ -29,34 +37,49 @@ export async function play(row) {
   await edit('play', row.row).finally(dismiss);
 }
 
-/** @param {Waiting} row @param {Waiting} [follower] The next row of its section. */
+/**
+ * @param {Waiting} row
+ * @param {Waiting} [follower] The next row of its section.
+ */
 export async function remove(row, follower) {
   const song = await resolve(row.song);
-  // Somebody else's upload leaves with its entry.
+  // Somebody else's upload is deleted with its entry.
   const isLost = !song.id || (!!nodes.person && song.id.startsWith('track-') && !row.own);
   const restoresRequests = (await showOrder()).can_restore_requests;
   await edit('remove', row.row);
+
   // Below feature level 14, the song can only be requested again.
-  const undo = async () => {
+  const requestAgain = async () => {
     const { entry } = await enqueue(song);
     if (follower && visit.may('move')) await edit('move', `${entry}`, follower.row);
   };
   // A row that is known only by its entry number cannot be restored.
-  const isRestorable = row.section === 'list' || (row.section === 'request' && restoresRequests);
-  const restore = isRestorable && !Number(row.row) && inThisRoom(() => editOrder('restore', row.row));
-  toast(`Removed ${titleOf(row)}`, restore || (row.section === 'request' && !isLost && inThisRoom(undo)));
+  const isRestorable = !Number(row.row) && (row.section === 'list' || (row.section === 'request' && restoresRequests));
+
+  const text = `Removed ${titleOf(row)}`;
+  if (isRestorable) {
+    toast(
+      text,
+      inThisRoom(() => editOrder('restore', row.row)),
+    );
+  } else {
+    toast(text, row.section === 'request' && !isLost && inThisRoom(requestAgain));
+  }
 }
 
 /**
  * @param {Waiting} row
- * @param {Pick<Waiting, 'row' | 'at' | 'section'>} before With an empty `row`, the end of its section.
+ * @param {Pick<Waiting, 'row' | 'at' | 'section'>} before An empty `row` stands for the end of its section.
  * @param {Waiting} [follower] The next row of its section.
  */
 export async function move(row, before, follower) {
-  const to = before.at - Number(before.at > row.at);
+  // The rows after the moved one shift up by one.
+  const to = before.at > row.at ? before.at - 1 : before.at;
   if (to === row.at) return;
+
   const restoresLists = (await showOrder()).can_restore_lists;
   await edit('move', row.row, before.row);
+
   const moveBack = () =>
     row.sorted ? editOrder('move_back', row.row, follower?.row) : edit('move', row.row, follower?.row);
   const undo =
@@ -66,11 +89,17 @@ export async function move(row, before, follower) {
   toast(`${titleOf(row)} is number ${(to + 1).toLocaleString('en')} now`, undo);
 }
 
-/** A mode of the list. Without a list, the requests are mixed once. */
+/** Toggles the shuffle mode of the list. Without a list, it mixes the requests once. */
 export async function shuffle() {
   const list = visit.state?.list;
-  if (list) await editOrder(list.shuffle ? 'shuffle_off' : 'shuffle_on');
-  else if (await command({ kind: 'shuffle', seed: Math.floor(Math.random() * 2 ** 53) })) toast('Shuffled the queue');
+  if (list) {
+    await editOrder(list.shuffle ? 'shuffle_off' : 'shuffle_on');
+    return;
+  }
+
+  const seed = Math.floor(Math.random() * 2 ** 53);
+  const isApplied = await command({ kind: 'shuffle', seed });
+  if (isApplied) toast('Shuffled the queue');
 }
 
 export const endList = () => editOrder('end_list').then(() => toast('Ended the list'));
@@ -79,7 +108,7 @@ export const withdrawVote = () => editOrder('withdraw_vote');
 
 export const undoClear = () => undoClearAt(0);
 
-/** @param {number} revision Of the reply to the clear; 0 for the last clear. */
+/** @param {number} revision The revision in the reply to the clear, or 0 for the last clear. */
 async function undoClearAt(revision) {
   await editOrder('undo_clear', '', '', revision).catch((failure) => {
     // The usual text for this code is about *Previous*.
@@ -89,12 +118,16 @@ async function undoClearAt(revision) {
 }
 
 export async function clear() {
-  const [room, order] = [connectedRoom(), await showOrder()];
+  const room = connectedRoom();
+  const order = await showOrder();
   const songs = counted(songCount(order), 'song');
   if (!order.isWhole && !(await confirm(`Clear ${songs}?`, 'This cannot be undone.', 'Clear'))) return;
-  const reply = room === visit.room && (await submit({ kind: 'clear' }));
+
+  if (room !== visit.room) return;
+  const reply = await submit({ kind: 'clear' });
   if (!reply) return;
-  // Autoplay's picks alone are not kept.
+
+  // An order that held only autoplay's picks is not kept for an undo.
   const isKept = order.isWhole && !!(order.requests || order.list || order.radio);
   toast(`Cleared ${songs}`, isKept && inThisRoom(() => undoClearAt(reply.revision)));
 }

@@ -1,4 +1,4 @@
-// A recap as files to take home. Pure.
+// Formats a recap as files to download. Pure.
 
 import { counted } from '../ui/format.js';
 
@@ -11,20 +11,34 @@ const oneLine = (text) => text.replace(/\p{Cc}/gu, ' ');
 export const recapDate = (recap) =>
   new Date(recap.called_unix * 1000).toLocaleDateString(undefined, { dateStyle: 'long' });
 
-/** For reading. @param {Recap} recap */
+/**
+ * A recap as plain text.
+ * @param {Recap} recap
+ */
 export function recapText(recap) {
-  /** @param {RecapSong} played @param {number} at */
+  /**
+   * @param {RecapSong} played
+   * @param {number} at
+   */
   const line = ({ song, by, upvotes }, at) => {
     const remarks = [by && `requested by ${by}`, upvotes > 0 && counted(upvotes, 'upvote')].filter(Boolean).join(', ');
     return `${at + 1}. ${[song.artist, song.title].filter(Boolean).join(' - ')}${remarks && ` (${remarks})`}`;
   };
-  /** @param {string} title @param {RecapSong[]} songs */
+
+  /**
+   * @param {string} title
+   * @param {RecapSong[]} songs
+   */
   const part = (title, songs) => (songs.length > 0 ? ['', title, ...songs.map(line)] : []);
+
   const parts = [...part('Most upvoted', recap.most_upvoted), ...part('Set list', recap.songs)];
   return [recap.name, recapDate(recap), ...parts, ''].map(oneLine).join('\n');
 }
 
-/** For importing elsewhere. An apostrophe keeps a spreadsheet from running a cell as a formula. @param {Recap} recap */
+/**
+ * A recap as CSV, for importing elsewhere. An apostrophe keeps a spreadsheet from running a cell as a formula.
+ * @param {Recap} recap
+ */
 export function recapCsv(recap) {
   const cell = (/** @type {string} */ text) =>
     `"${oneLine(text)

@@ -1,4 +1,4 @@
-// What a silent page controls, and how it makes that quiet.
+// A remote is a page that plays no sound itself. This finds the speakers that it controls, and silences them.
 
 import { player, userName } from './app.js';
 import { decks } from './deck.js';
@@ -7,12 +7,18 @@ import { visit } from './visit.js';
 
 /** @typedef {{id: string, name: string, volume: number, muted: boolean}} Controlled */
 
-/** The account's other speakers that play this room, borrowed ones too. @returns {Controlled[]} */
+/**
+ * The account's other speakers that play this room, including borrowed ones.
+ * @returns {Controlled[]}
+ */
 export function controlled() {
   const { id, list = [], house = [] } = sound.speaker ?? {};
-  const sounding = list.filter((it) => it.sounds && it.room === visit.code && it.id !== id && !it.is_bridge);
+  const sounding = list.filter(
+    (speaker) => speaker.sounds && speaker.room === visit.code && speaker.id !== id && !speaker.is_bridge,
+  );
   // A bridge plays its own room without being listed.
-  return [...sounding, ...house.filter((it) => it.is_bridge && it.is_yours && it.room === visit.code)];
+  const bridges = house.filter((speaker) => speaker.is_bridge && speaker.is_yours && speaker.room === visit.code);
+  return [...sounding, ...bridges];
 }
 
 function othersListen() {
@@ -21,8 +27,8 @@ function othersListen() {
 }
 
 /**
- * What the sleep timer and the lock screen do on a remote. It pauses the room, unless other people listen and it can mute its own
- * speakers instead. Null if this page is no remote, or may do neither.
+ * The action of the sleep timer and the lock screen on a remote. It pauses the room, unless other people listen and it
+ * can mute its own speakers instead. Null if this page is not a remote, or may do neither.
  * @returns {'pause' | 'mute' | null}
  */
 export function remoteAction() {
@@ -31,7 +37,7 @@ export function remoteAction() {
   return visit.may('pause') && !othersListen() ? 'pause' : 'mute';
 }
 
-export const areControlledMuted = () => controlled().length > 0 && controlled().every((it) => it.muted);
+export const areControlledMuted = () => controlled().length > 0 && controlled().every((speaker) => speaker.muted);
 
 /** @param {boolean} isMuted */
 export function muteControlled(isMuted) {

@@ -1,4 +1,4 @@
-// Finding a room to play in: the one from last time, the personal one, or a new one.
+// Finds a room to play in: the previous room, the personal room, or a new one.
 
 import { recall, recallInTab } from '../kept.js';
 import { randomHex } from '../net/random.js';
@@ -12,7 +12,7 @@ export const listRooms = async () => (await nodes.post('/web/rooms', {})).rooms;
 /** @type {Promise<void> | null} */
 let resumed = null;
 
-/** Resolves once the page is back in its room, or knows that it has none. Only the first call with a login looks. */
+/** Resolves once the page is back in its room, or knows that it has none. Only the first call with a login searches. */
 export async function resume() {
   if (offline.isOn || !isAdmitted()) return;
   resumed ??= visit.room ? Promise.resolve() : resumeRoom();
@@ -21,34 +21,45 @@ export async function resume() {
 
 /** Opens, without sound, the room that this tab was in. A new tab prefers one that another device is playing. */
 async function resumeRoom() {
-  const [inTab, last] = [recallInTab('room'), recall('room')];
+  const inTab = recallInTab('room');
+  const last = recall('room');
   const open = (/** @type {string | null | undefined} */ code) =>
     code && !visit.room && visit.open(code, { isResumed: true });
   await open(inTab || (hasAccount() ? '' : last));
   if (visit.room || !hasAccount()) return;
+
+  // If a lookup fails, the remaining candidates are still tried.
   const [speakers, rooms] = await Promise.all([rpc('Speakers/List').catch(() => null), listRooms().catch(() => [])]);
   // An empty code means that this tab has left its room.
   const elsewhere = inTab === '' ? '' : speakers?.room;
   const isLive = rooms.some(({ room, playing }) => playing && room === elsewhere);
-  for (const code of new Set([isLive ? elsewhere : last, elsewhere, rooms.find(isOwnPersonal)?.room])) await open(code);
+  const candidates = new Set([isLive ? elsewhere : last, elsewhere, rooms.find(isOwnPersonal)?.room]);
+  for (const code of candidates) await open(code);
 }
 
-/** Before this device turns to something else. If it fails, the cluster pauses a room that nobody hears. */
+/** Call it before this device plays something else. If it fails, the cluster still pauses a room that nobody hears. */
 export async function pauseIfAlone() {
-  if (!visit.isJam && visit.isPlaying && visit.hasSound)
+  if (!visit.isJam && visit.isPlaying && visit.hasSound) {
     await visit.room?.send({ kind: 'pause', entry: visit.current?.entry ?? 0 }).catch(() => {});
+  }
 }
 
 /** @param {import('../types.js').RoomSummary} room */
 export const isOwnPersonal = (room) => room.personal && room.owner?.id === nodes.person?.id;
 
-/** As `openNewRoom`, and fires `created`, on which speakers without a room are offered. @param {string} name */
+/**
+ * Calls `openNewRoom` and fires `created`, which makes the page offer the speakers that have no room.
+ * @param {string} name
+ */
 export async function createRoom(name, session = randomHex(16)) {
   await openNewRoom(name, session);
   events.dispatchEvent(new Event('created'));
 }
 
-/** Creates a room and enters it. It plays as soon as it has a song. @param {string} name */
+/**
+ * Creates a room and enters it. It plays as soon as it has a song.
+ * @param {string} name
+ */
 export async function openNewRoom(name, session = randomHex(16)) {
   const { room } = await nodes.post('/web/create', { name, session, user: userName() });
   await visit.open(room);
@@ -69,7 +80,7 @@ export async function ensureRoom() {
   return connectedRoom();
 }
 
-// The cluster pauses a room that nobody hears, also an empty one. Its owner's page starts it when a song arrives.
+// The cluster pauses a room that nobody hears, even an empty one. The owner's page resumes it when a song arrives.
 let emptyRoom = '';
 events.addEventListener('tick', () => {
   const { current, state, code } = visit;

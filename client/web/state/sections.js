@@ -1,14 +1,21 @@
 // The sections of a room's order, laid out as one list with headings. Pure.
 
 /** @import {Order, Waiting} from './order.js' */
-/** @typedef {{section: string, title: string, count: number, at: number}} Heading `at` is the position of its first song. */
+/**
+ * @typedef {{section: string, title: string, count: number, at: number}} Heading `at` is the position of its first
+ *   song.
+ */
 
 export const HEADINGS_MAX = 3;
 
 /** @param {Order} order */
 export const songCount = (order) => order.requests + order.from_list + order.picks;
 
-/** Of the sections that have songs. @param {Order} order @returns {Heading[]} */
+/**
+ * The headings of the sections that have songs.
+ * @param {Order} order
+ * @returns {Heading[]}
+ */
 export function headings({ isWhole, requests, from_list: listed, picks, list, radio }) {
   const all = [
     { section: 'request', title: 'Requests', count: requests, at: 0 },
@@ -26,7 +33,8 @@ export function headings({ isWhole, requests, from_list: listed, picks, list, ra
  * @returns {import('../types.js').Page<Heading | Waiting>}
  */
 export function withHeadings(order, offset, limit) {
-  const [all, first] = [headings(order), order.rows[0]?.at ?? 0];
+  const all = headings(order);
+  const first = order.rows[0]?.at ?? 0;
   const rows = order.rows.flatMap((row) => [...all.filter(({ at }) => at === row.at), row]);
   const start = offset - first - all.filter(({ at }) => at < first).length;
   return { rows: rows.slice(start, start + limit), total: songCount(order) + all.length };

@@ -1,19 +1,27 @@
-// What the operator's view concludes from the nodes' reports, and the commands that it shows. Pure.
+// Derives the figures and commands of the operator's view from the nodes' reports. Pure.
 
 /** @import {Installation, NodeReport} from '../calls.js' */
 
-/** @param {number} bytes */
+/**
+ * Formats a size. The next unit begins where rounding would give 1000.
+ * @param {number} bytes
+ */
 export function size(bytes) {
   const power = [1e6, 1e9, 1e12].filter((next) => bytes >= 0.999_95 * next).length;
   return `${+(bytes / 1000 ** (power + 1)).toFixed(1)} ${['kB', 'MB', 'GB', 'TB'][power]}`;
 }
 
-/** The last backup of each kind, newest first. @param {NodeReport[]} reports @param {Installation} [installation] */
+/**
+ * The last backup of each kind, newest first.
+ * @param {NodeReport[]} reports
+ * @param {Installation} [installation]
+ */
 export function lastBackups(reports, installation) {
   const newest = (/** @type {'last_backup_unix' | 'last_download_unix'} */ field) =>
     Math.max(0, ...reports.map(({ disk }) => disk?.[field] ?? 0));
   const second = installation?.host?.second_folder;
   const advice = second ? '' : ' It is lost with that disk; “jam host --backup-folder DIR” keeps a copy elsewhere.';
+
   return [
     { unix: newest('last_backup_unix'), title: 'Written to a file or a store', about: 'By a command or a schedule.' },
     {
@@ -36,21 +44,32 @@ export function lastBackups(reports, installation) {
     .sort((a, b) => b.unix - a.unix);
 }
 
-/** Why the second folder may lack the newest backup. @param {Installation} [installation] */
+/**
+ * Why the second folder may lack the newest backup.
+ * @param {Installation} [installation]
+ */
 export function secondFolderProblem(installation) {
   const second = installation?.host?.second_folder;
   if (second?.problem) return `The last copy to the second folder failed: ${second.problem}`;
   return second && !second.copied_unix ? `No backup has been copied to ${second.folder} yet.` : null;
 }
 
-/** One word for a POSIX shell, or for PowerShell on Windows. @param {string} word */
+/**
+ * Quotes one word for a POSIX shell, or for PowerShell on Windows.
+ * @param {string} word
+ */
 export function quote(word, system = '') {
   if (/^[\w/][\w/.:=-]*$/.test(word)) return word;
   // PowerShell also ends a string at a typographic quote.
   return `'${system === 'windows' ? word.replace(/['‘-‛]/g, '$&$&') : word.replaceAll("'", "'\\''")}'`;
 }
 
-/** jamd's settings replace its folders, so they repeat those that it has. @param {Installation} installation @param {string} path */
+/**
+ * The command, setting and flags that add a music folder. jamd's setting and flags replace its folders, so they repeat
+ * the existing ones.
+ * @param {Installation} installation
+ * @param {string} path
+ */
 export function withFolder({ folders, host, system }, path) {
   const all = [...new Set([...folders, path])];
   const words = all.map((folder) => quote(folder, system));

@@ -1,4 +1,5 @@
-// The sleep timer. It does what a headset's pause does. The cluster keeps that of a remote, whose page a locked phone stops.
+// The sleep timer, which acts like a headset's pause button. A remote's timer runs in the cluster, because a locked
+// phone stops the page.
 
 import { local } from '../local/deck.js';
 import { changed, events } from './app.js';
@@ -11,7 +12,10 @@ import { visit } from './visit.js';
 /** A room's pause takes a moment, and has to arrive before the next song. */
 const BEFORE_END_MS = 500;
 
-/** `until` is a time of the wall clock, which also runs while a phone sleeps. @type {{until: number | 'song' | null}} */
+/**
+ * `until` is a time of the wall clock, which also runs while a phone sleeps.
+ * @type {{until: number | 'song' | null}}
+ */
 export const sleep = { until: null };
 let timer = 0;
 
@@ -22,23 +26,25 @@ export async function setSleep(minutes) {
   if (minutes && action && speaker) {
     try {
       await speaker.setSleep(visit.code, minutes === 'song' ? 0 : 60 * minutes, action === 'mute');
-      return setOwn(null);
+      return setPageTimer(null);
     } catch (failure) {
       // Until the cluster's upgrade is complete, the page keeps the timer.
       if (/** @type {import('../api.js').Failure} */ (failure).code !== 'level_needed') throw failure;
     }
   }
-  setOwn(minutes);
+
+  setPageTimer(minutes);
   if (speaker?.sleep) await speaker.setSleep('');
 }
 
 /** @param {number | 'song' | null} minutes */
-function setOwn(minutes) {
+function setPageTimer(minutes) {
   sleep.until = typeof minutes === 'number' ? Date.now() + minutes * 60_000 : minutes;
   schedule();
   changed();
 }
 
+/** The time until the timer fires. Null if it is off, or waits for a song that is not playing in the room. */
 function leftMs() {
   if (typeof sleep.until === 'number') return sleep.until - Date.now();
   const { entry, isPlaying } = visit.playing;
@@ -49,12 +55,18 @@ function leftMs() {
 function schedule() {
   const ms = leftMs();
   clearTimeout(timer);
-  if (ms !== null) timer = setTimeout(() => [setOwn(null), pauseForMe()], ms);
+  if (ms !== null) timer = setTimeout(fire, ms);
 }
+
+function fire() {
+  setPageTimer(null);
+  pauseForMe();
+}
+
 events.addEventListener('tick', schedule);
 
 local.pausesAtEnd = () => {
   const isDue = sleep.until === 'song';
-  if (isDue) setOwn(null);
+  if (isDue) setPageTimer(null);
   return isDue;
 };

@@ -1,4 +1,4 @@
-// This device's own sound: volume, mute, channel, quality, speaker delay, and its part among an account's speakers.
+// This device's own sound: volume, mute, channel, quality, speaker delay, and its role among an account's speakers.
 
 import { keep, recall } from '../kept.js';
 import { isAppleWebKit } from '../sound/output.js';
@@ -6,12 +6,12 @@ import { onInterruption } from '../sound/phone.js';
 import { changed, player } from './app.js';
 import { visit } from './visit.js';
 
-/** No speaker is later, and none is much earlier than its browser says. */
+/** No speaker lags by more than the maximum, and none plays much earlier than its browser reports. */
 const TRIM_MS = { min: -200, max: 1_000 };
 /** Safari reports a latency that is about this much too short (sendspin-js, pull request 171). Not measured here. */
 const WEBKIT_TRIM_MS = 100;
 
-/** Only Chromium has it. */
+/** Only Chromium has the Network Information API. */
 const { connection } = /** @type {{connection?: EventTarget & {saveData?: boolean}}} */ (navigator);
 
 /**
@@ -32,8 +32,11 @@ class Sound {
   speaker = null;
 
   constructor() {
-    // A remote plays its element only for the lock screen.
-    onInterruption((isInterrupted) => player.state !== 'remote' && this.#interrupt(isInterrupted));
+    onInterruption((isInterrupted) => {
+      // A remote plays its element only for the lock screen.
+      if (player.state !== 'remote') this.#interrupt(isInterrupted);
+    });
+
     player.setChannel(this.channel);
     player.setTrim(this.trimMs);
     this.setLevel(this.volume, recall('muted') === 'yes');
@@ -53,7 +56,7 @@ class Sound {
     return speaker.list.find((row) => row.sounds && row.room === visit.code && row.id !== speaker.id) ?? null;
   }
 
-  /** As the player's, but a device that has handed its sound over counts as a remote. */
+  /** The player's state, except that a device that has handed its sound over counts as a remote. */
   get state() {
     return this.speaker && !this.speaker.sounds && player.state === 'playing' ? 'remote' : player.state;
   }
@@ -63,11 +66,13 @@ class Sound {
     keep('listens', 'yes');
     if (this.speaker && !this.speaker.sounds && visit.room) {
       this.speaker.here(this.speaker.needsTap ? {} : { also: visit.isJam });
-    } else player.listen();
+    } else {
+      player.listen();
+    }
     this.#interrupt(false);
   }
 
-  /** Pressing play alone should be audible somewhere. Call it inside a tap. */
+  /** Makes sure that a lone listener who presses play hears the music on some device. Call it inside a tap. */
   listenIfAlone() {
     if (!visit.isJam && !this.elsewhere) this.listen();
   }
@@ -78,19 +83,27 @@ class Sound {
     changed();
   }
 
-  /** @param {boolean} isMuted @param {number} volume In percent. */
+  /**
+   * @param {boolean} isMuted
+   * @param {number} volume In percent.
+   */
   mute(isMuted, volume = this.volume) {
     if (!isMuted && player.state !== 'remote') player.listen();
     if (isMuted !== this.isMuted || volume !== this.volume) this.speaker?.setVolume(this.speaker.id, volume, isMuted);
     this.setLevel(volume, isMuted);
   }
 
-  /** @param {number} volume @param {boolean} isMuted */
+  /**
+   * @param {number} volume
+   * @param {boolean} isMuted
+   */
   setLevel(volume, isMuted) {
-    [this.volume, this.isMuted, this.isInterrupted] = [volume, isMuted, false];
+    this.volume = volume;
+    this.isMuted = isMuted;
+    this.isInterrupted = false;
     keep('volume', volume);
     keep('muted', isMuted ? 'yes' : '');
-    // The ear hears a cube as an even slope.
+    // Loudness sounds linear when the gain is cubic.
     player.setVolume(isMuted ? 0 : (volume / 100) ** 3);
     changed();
   }
@@ -122,7 +135,10 @@ class Sound {
     changed();
   }
 
-  /** A device that was muted before an interruption stays muted after it. @param {boolean} isInterrupted */
+  /**
+   * A device that was muted before an interruption stays muted after it.
+   * @param {boolean} isInterrupted
+   */
   #interrupt(isInterrupted) {
     if (this.isMuted && !this.isInterrupted) return;
     this.mute(isInterrupted);

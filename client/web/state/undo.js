@@ -1,4 +1,5 @@
-// The key for *Undo*. A message's button names the edit that it reverses, but the key must reach only the last one.
+// The keyboard shortcut for *Undo*. A toast's button names the edit that it reverses. The shortcut does not, so it may
+// undo only the last edit.
 
 import { toast } from '../ui/overlays.js';
 

@@ -1,4 +1,4 @@
-// The room that this page is in. It outlives views.
+// The room that this page is in. A visit lasts from entering a room until leaving it, across all views.
 
 import { keep, keepInTab } from '../kept.js';
 import { Probes } from '../net/probes.js';
@@ -11,10 +11,14 @@ import { tellRemovals } from './removals.js';
 
 /** @import {Entry, Failure} from '../api.js' */
 
-/** A failover takes less, and is not worth a message. */
+/** A failover takes less time than this, and is not worth a message. */
 const TROUBLE_AFTER_MS = 1_500;
 
-const remember = (/** @type {string} */ code) => [keep('room', code), keepInTab('room', code)];
+/** @param {string} code */
+function remember(code) {
+  keep('room', code);
+  keepInTab('room', code);
+}
 
 /** Fires `room` on the app's events when the room changes, and `ended` when a node ends the visit. */
 class Visit {
@@ -22,7 +26,7 @@ class Visit {
   room = null;
   isWall = false;
   isResumed = false;
-  /** Whether it was opened without the user asking, or is being closed by them. Its end then needs no explanation. */
+  /** Whether the room was opened without the user asking, or the user is closing it. Its end then needs no message. */
   endsQuietly = false;
   /** @type {{failure: Failure, code: string, wasInside: boolean} | null} */
   ended = null;
@@ -35,15 +39,25 @@ class Visit {
   /** @type {(value: null) => void} */
   #settle = () => {};
 
-  /** @param {string} code @param {{isWall?: boolean, isResumed?: boolean}} options */
+  /**
+   * @param {string} code
+   * @param {{isWall?: boolean, isResumed?: boolean}} options
+   */
   open(code, { isWall = false, isResumed = false } = {}) {
     this.#disconnect();
+
     const hello = { room: code, user: userName() };
     const room = new Room(nodes, hello, (spans, stampNs, live) =>
       player.follow(spans, stampNs, live && { ...live, room: code }),
     );
-    const probes = new Probes(nodes, hello, clock, player, isWall ? null : isPhone ? 'phone' : 'browser');
-    [this.room, this.#probes, this.isWall, this.endsQuietly, this.ended] = [room, probes, isWall, false, null];
+    const device = isPhone ? 'phone' : 'browser';
+    const probes = new Probes(nodes, hello, clock, player, isWall ? null : device);
+    this.room = room;
+    this.#probes = probes;
+    this.isWall = isWall;
+    this.endsQuietly = false;
+    this.ended = null;
+
     this.ready = new Promise((resolve) => {
       this.#settle = resolve;
       room.addEventListener('change', () => {
@@ -55,9 +69,11 @@ class Visit {
         this.#end(room, this.endsQuietly || (isResumed && !room.state));
       });
     });
+
     // A node that is cut off still answers probes, but can't tell the leader that this page is here.
     room.addEventListener('stale', () => probes.redial());
     if (!isWall) room.addEventListener('removed', () => tellRemovals(room));
+
     this.isResumed = isResumed;
     if (!isWall) remember(code);
     events.dispatchEvent(new Event('room'));
@@ -107,17 +123,15 @@ class Visit {
     return this.playing.id !== 0;
   }
 
-  /** The head of the queue, the current song first. While no node says that a song has ended, the spans do. */
+  /** The head of the queue, with the current song first. Without a node, the spans decide which songs have ended. */
   get entries() {
-    const [entries, span] = [this.state?.entries ?? [], this.#span];
-    if (span && !span.song && this.room?.link !== 'live') return [];
+    const entries = this.state?.entries ?? [];
     if (this.room?.link === 'live') return entries;
-    return entries.slice(
-      Math.max(
-        0,
-        entries.findIndex((entry) => entry.entry === span?.song?.entry),
-      ),
-    );
+
+    const span = this.#span;
+    if (span && !span.song) return [];
+    const index = entries.findIndex((entry) => entry.entry === span?.song?.entry);
+    return entries.slice(Math.max(0, index));
   }
 
   /** @returns {Entry | null} */
@@ -130,7 +144,7 @@ class Visit {
     return span?.song && span.song.entry === this.current?.entry ? positionAt(span, player.nowNs() ?? 0) / 1e6 : 0;
   }
 
-  /** What is wrong with the connection, as a key of the `links` texts. */
+  /** The connection's problem, as a key of the `links` texts. It is empty if there is none. */
   get trouble() {
     if (nodes.isExpired) return 'expired';
     return this.room && this.#lostMs !== null && performance.now() - this.#lostMs > TROUBLE_AFTER_MS
@@ -143,7 +157,7 @@ class Visit {
     return !!this.room && !this.isWall && this.room.may(right);
   }
 
-  /** One's own entry needs only `edit_own`. */
+  /** Skipping one's own entry needs only `edit_own`. */
   get maySkip() {
     const { entry, forbids } = this.playing;
     if (forbids('guest_control')) return this.isDj;
@@ -160,7 +174,10 @@ class Visit {
     return nowNs === null || !this.state ? null : spanAt(this.state.spans, nowNs);
   }
 
-  /** @param {Room} room @param {boolean} isQuiet */
+  /**
+   * @param {Room} room
+   * @param {boolean} isQuiet
+   */
   #end({ failure, code, state }, isQuiet) {
     this.leave();
     if (isQuiet || !failure) return;
@@ -173,7 +190,11 @@ class Visit {
     this.room?.close();
     this.#probes?.close();
     if (this.room) player.follow([], null);
-    [this.room, this.#probes, this.#lostMs, this.isWall] = [null, null, null, false];
+
+    this.room = null;
+    this.#probes = null;
+    this.#lostMs = null;
+    this.isWall = false;
     changed();
   }
 }
