@@ -57,7 +57,7 @@ function services() {
     return `  '${route}': { request: Input<${request.name}>; reply: ${reply.name} };`;
   });
   const declarations = [];
-  // The loop also visits what it adds.
+  // The loop also visits the types that it adds.
   for (const { name, fieldsArray } of messages) {
     for (const { resolvedType } of fieldsArray) if (resolvedType instanceof Type) messages.add(resolvedType);
     const fields = fieldsArray.map((field) => ` ${field.name}: ${fieldType(field)};`);
@@ -66,7 +66,11 @@ function services() {
   return ['export type Methods = {', ...methods.sort(), '};', '', ...declarations.sort()].join('\n');
 }
 
-/** @param {Schema} schema @param {Record<string, Schema>} definitions @returns {string} */
+/**
+ * @param {Schema} schema
+ * @param {Record<string, Schema>} definitions
+ * @returns {string}
+ */
 function schemaType(schema, definitions) {
   const { $ref, oneOf, anyOf, properties, required, type } = schema;
   if ($ref) return schemaType(definitions[$ref.replace('#/$defs/', '')], definitions);

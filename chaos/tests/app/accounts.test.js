@@ -8,7 +8,10 @@ import { PASSWORD, Server } from './server.js';
 import { Tab } from './tab.js';
 
 const server = new Server();
-let browser, ann, laptop, phone;
+let browser;
+let ann;
+let laptop;
+let phone;
 
 before(async () => {
   copyCollection(server.dir);
@@ -81,7 +84,7 @@ test('new names of an account and a room, its settings and a mute outlast a relo
   await ann.tap('#mute[aria-pressed=true]');
 });
 
-// A play needs 30 s of listening, some of which have passed during the previous steps.
+// A play needs 30 s of listening, some of which has passed during the previous steps.
 test('a play reaches the history, the statistics and friends', async () => {
   await laptop.waitFor(
     'a play',
@@ -116,7 +119,7 @@ test('the export has devices, likes and plays', async () => {
   assert.deepEqual([devices.length, likes[0].title, plays[0].title], [2, 'Northern Signals', 'Northern Signals']);
 });
 
-test('a device is logged out from afar, and comes back with a changed password', async () => {
+test('a device is logged out remotely, and logs in again with a changed password', async () => {
   await laptop.tap('#devices button');
   await phone.says('h1', 'You are logged out');
   await laptop.tap('#change-password', 'Change: Password');
@@ -162,7 +165,7 @@ test('the link of `jam host` logs one browser in, and leaves the address bar', a
   await phone.says('h1', 'This login link has ended');
 });
 
-test('nothing went wrong meanwhile', () =>
+test('no page had an error', () =>
   assert.deepEqual(
     [ann, laptop, phone].flatMap((tab) => tab.problems),
     [],

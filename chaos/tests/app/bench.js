@@ -26,7 +26,7 @@ async function firstSound() {
   });
 }
 
-/** Runs in the page. From each input to the frame that shows its results. */
+/** Runs in the page. Measures the time from each input to the frame that shows its results. */
 async function typing(text) {
   const [input, found, times] = [document.getElementById('search'), document.getElementById('found'), []];
   for (let length = 1; length <= text.length; length += 1) {
@@ -54,7 +54,7 @@ async function scrolling() {
   return { frames, silences: silences - before.silences, underruns: underruns - before.underruns };
 }
 
-/** Runs in the page. From a change of a list's control until the frame with the new rows is drawn. */
+/** Runs in the page. Measures the time from a change of a list's control until the new rows are drawn. */
 async function arranging(id, type, value) {
   await new Promise((done) => setTimeout(done, 300));
   const [control, startMs] = [document.getElementById(id), performance.now()];

@@ -1,4 +1,4 @@
-// Pages and `jam join` play through a cache that fails, and outlive their signatures, their tokens and their first node.
+// Pages and `jam join` play through a cache that fails, and keep playing after their signatures and tokens have expired and their first node has stopped.
 
 import assert from 'node:assert/strict';
 import { renameSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,10 @@ import { until } from './server.js';
 import { Tab } from './tab.js';
 
 const insecure = (url) => url.replace('127.0.0.1', 'jam.example');
-let browser, song, tab, answers;
+let browser;
+let song;
+let tab;
+let answers;
 
 /** Sets the nodes' wall clocks ahead. */
 function setHours(hours) {
@@ -82,7 +85,7 @@ for (const [name, kind] of Object.entries({
 }
 
 for (const name of ['dead', 'slow', 'refusing']) {
-  test(`nobody runs dry when the cache turns ${name} after the first segment`, async () => {
+  test(`no buffer runs empty when the cache turns ${name} after the first segment`, async () => {
     const { room } = await trio.jam('create', 'Party');
     relay.fault = (response, bytes) =>
       response.req.url.includes('/0/') ? response.end(bytes) : FAULTS[name](response, bytes);

@@ -8,7 +8,7 @@ import { createServer } from 'node:http';
 import { freePort, until } from './server.js';
 import { Trio } from './trio.js';
 
-/** What comes before an Ed25519 seed in PKCS #8. */
+/** The prefix of an Ed25519 seed in PKCS #8. */
 const KEY_PREFIX = '302e020100300506032b657004220420';
 
 export const trio = new Trio();
@@ -96,7 +96,7 @@ export function signedLater({ tokens }, at, secs) {
   return `${signed}.${sign(null, Buffer.from(signed), key).toString('base64url')}`;
 }
 
-/** Segments that the nodes have sent, by their own count. */
+/** Segments that the nodes have sent, according to their own counters. */
 export async function served() {
   const pages = await Promise.all([0, 1, 2].map(async (at) => (await trio.get(at, '/metrics')).text()));
   return [...pages.join('').matchAll(/^jam_segments_served_total\S* (\d+)/gm)].reduce(

@@ -1,4 +1,4 @@
-// nginx as the cache, and `jam join` behind it. cdn-playing.test.js has the page, and what is heard.
+// nginx as the cache, and `jam join` behind it. cdn-playing.test.js tests the page and the sound.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -9,7 +9,8 @@ import { blake3 } from '../../../client/web/sound/blake3.js';
 import { assertAnonymous, FAULTS, newSong, nginx, relay, served, signedLater, start, stop, trio } from './cdn.js';
 import { until } from './server.js';
 
-let song, other;
+let song;
+let other;
 
 before(async () => {
   // Without the flag, loopback would be exempt from the default limit.
@@ -80,7 +81,7 @@ test('the cache may not remember a check beyond the expiry', async () => {
   assert.ok(Number(headers.get('cache-control').split('max-age=')[1]) <= 20);
 });
 
-test('a login passes no check, and a signature earns no new one', async () => {
+test('a login does not replace a signature, and a signature cannot fetch a new one', async () => {
   assert.equal((await trio.get(0, `/audio/${song.track}/check`)).status, 403);
   const answer = await fetch(
     `http://${trio.addresses[0]}/audio/${song.track}/original/manifest.json?token=${song.tokens[0]}`,
@@ -110,7 +111,7 @@ for (const [name, fault] of Object.entries(FAULTS)) {
   });
 }
 
-test('each node accepts the signatures of all, also of a dead one', async () => {
+test('each node accepts the signatures of all nodes, including a dead one', async () => {
   await trio.nodes[0].kill();
   for (const token of other.tokens) {
     for (const address of trio.addresses.slice(1)) {

@@ -41,7 +41,7 @@ const GENRES = ['Indie', 'Soul', 'Electronic', 'Classical', 'Ambient', 'Jazz', '
 
 const EXPLICIT_TAG = Buffer.from('ID3\x04\0\0\0\0\0\x1bTXXX\0\0\0\x11\0\0\0ITUNESADVISORY\x001');
 
-/** From gzip's trailer, since Node.js 18 has no `zlib.crc32`. */
+/** Reads the checksum from gzip's trailer, since Node.js 18 has no `zlib.crc32`. */
 const crc32 = (data) => gzipSync(data, { level: 0 }).subarray(-8).readUInt32LE();
 export const name = (n) => `${FIRST[n % FIRST.length]} ${SECOND[n % SECOND.length]}`;
 const words = (...numbers) => Buffer.from(Uint32Array.from(numbers).buffer);
@@ -75,13 +75,18 @@ export function writeSong(path, { secs = 200, soundSecs = 0.2, explicit = false,
 
 /** Each gives a shade from 0 to 1 for a point of the unit square. */
 const PATTERNS = [
-  (x, y) =>
-    y > 0.64 ? 0.25 - 0.05 * Math.floor((y - 0.64) * 14) : Math.hypot(x - 0.5, y - 0.55) < 0.27 ? 1 : 0.3 + 0.6 * y,
+  (x, y) => {
+    if (y > 0.64) return 0.25 - 0.05 * Math.floor((y - 0.64) * 14);
+    return Math.hypot(x - 0.5, y - 0.55) < 0.27 ? 1 : 0.3 + 0.6 * y;
+  },
   (x, y) => 1 - Math.floor(Math.hypot(x - 0.2, y - 0.85) * 7) / 8,
   (x, y) => 1 - Math.floor(6 * y + 0.5 * Math.sin(7 * x + 5 * y) + 0.5) / 7,
   (x, y) =>
     Math.hypot(((x * 4) % 1) - 0.5, ((y * 4) % 1) - 0.5) < 0.14 + 0.09 * Math.floor(y * 4) ? 0.5 + x / 2 : 0.05,
-  (x, y) => (y > 0.35 + Math.abs(x - 0.35) ? 0.08 : y > 0.45 + Math.abs(x - 0.75) ? 0.3 : 1 - 0.6 * y),
+  (x, y) => {
+    if (y > 0.35 + Math.abs(x - 0.35)) return 0.08;
+    return y > 0.45 + Math.abs(x - 0.75) ? 0.3 : 1 - 0.6 * y;
+  },
   (x, y) => (Math.hypot((x * 2) % 1, (y * 2) % 1) < 1 ? 0.15 + 0.2 * Math.floor(x * 2) + 0.4 * Math.floor(y * 2) : 1),
   (x, y) => Math.exp(-70 * (Math.hypot(x - 0.5, y - 0.5) - 0.28) ** 2) * (1 - 0.7 * y),
 ];

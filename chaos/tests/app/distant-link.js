@@ -1,10 +1,10 @@
-// A TCP relay that is as slow and as far away as a phone's link. It delays WebSockets and handshakes like all else.
+// A TCP relay that is as slow and as far away as a phone's link. It delays WebSockets and handshakes like all other traffic.
 
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 
 const PAYLOAD_BYTES = 1_448;
-/** Of IP and TCP, in each packet. */
+/** The size of the IP and TCP headers in each packet. */
 const HEADER_BYTES = 52;
 
 /** One direction, which all connections share packet by packet. */
@@ -29,7 +29,7 @@ class Direction {
     this.#carry(0, () => socket.end());
   }
 
-  /** Drops what is on its way. */
+  /** Drops the packets in flight. */
   clear() {
     this.#flying = [];
     this.#freeAtMs = 0;
@@ -49,7 +49,7 @@ class Direction {
 }
 
 export class DistantLink {
-  /** Of each direction. */
+  /** The rate of each direction. */
   kbps = Infinity;
   rttMs = 0;
   #up = new Direction(this);

@@ -12,7 +12,9 @@ import { Tab } from './tab.js';
 
 const server = new Server();
 const provider = new Provider();
-let browser, tab, titles;
+let browser;
+let tab;
+let titles;
 
 before(async () => {
   titles = copyCollection(server.dir).albums.find(({ title }) => title === 'Blue Hour').titles;

@@ -21,7 +21,10 @@ const server = new Server();
 const program = `${process.env.JAM_BIN ?? 'target/debug'}/jam`;
 const env = { HOME: server.dir, USER: 'ann' };
 const speakers = [];
-let browser, ann, ben, sam;
+let browser;
+let ann;
+let ben;
+let sam;
 
 function writeTone(title, hz) {
   const tags = [`title=${title}`, `album=${title} album`, 'artist=Tones'].flatMap((tag) => ['-metadata', tag]);
@@ -37,7 +40,7 @@ function startSpeaker(name, ...words) {
 
 const jam = (...words) => execFileSync(program, ['--json', ...words], { env, encoding: 'utf8' });
 
-/** At the end of a speaker's recording, which begins anew in each room. */
+/** The pitch at the end of a speaker's recording, which starts over in each room. */
 function pitchOf(name) {
   const path = `${server.dir}/${name}.wav`;
   const bytes = existsSync(path) ? readFileSync(path) : Buffer.alloc(0);
@@ -137,7 +140,7 @@ test('an invitation brings one speaker, and a guest has none', async () => {
   await ben.says('#speakers', 'In use by ann');
 });
 
-test('Ben takes the host computer over, and Ann is told but sees nothing of his room', async () => {
+test('Ben takes the host computer over, and Ann is notified but sees nothing of his room', async () => {
   await ben.tap(await useButton(ben, 'jam host'), 'Play there');
   await shoot(ben, 'take-over');
   await ben.tap('#confirm', 'Take over');
@@ -168,7 +171,7 @@ test('Ann shares the kitchen by name, and Ben adds it', async () => {
   await plays('kitchen', 'ben');
 });
 
-test('Ann withdraws one speaker and takes the other back, and the party sounds again', async () => {
+test('Ann withdraws one speaker and takes the other back, and the party plays again', async () => {
   await ann.tap('#shared-with button', 'Remove Ben');
   await ben.lists('#speakers', ['This device', HOST]);
   await plays('kitchen', 'silence');
@@ -181,7 +184,7 @@ test('Ann withdraws one speaker and takes the other back, and the party sounds a
   await ann.tap('#close-dialog');
 });
 
-test('the next party starts on both speakers, and is that of jam host', async () => {
+test('the next party starts on both speakers, and becomes the room of jam host', async () => {
   const closed = await roomOf(ann);
   await ann.go(`/j/${closed}/settings`);
   await ann.rpc('Schedule/SaveTime', {

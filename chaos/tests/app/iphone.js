@@ -1,4 +1,4 @@
-// Makes Chromium treat sound as an iPhone does, by WebKit 2.50's PlatformMediaSessionManager.cpp and AudioContext.cpp.
+// Makes Chromium treat sound as an iPhone does, following WebKit 2.50's PlatformMediaSessionManager.cpp and AudioContext.cpp.
 
 /** Runs before the page, and exposes what the user and the system can do as `ios`. */
 export function iphone() {
@@ -71,7 +71,7 @@ export function iphone() {
     },
     /** The system stops only the context. */
     suspendContext: () => Context.prototype.suspend.call(ios.context),
-    /** The element that plays goes on saying so, but stands still until it has been loaded so many times. */
+    /** The playing element still reports that it plays, but stands still until it has been loaded this many times. */
     freezeElement(loads) {
       const element = sessions.find((session) => !(session instanceof Context) && plays(session));
       const { currentTime } = element;

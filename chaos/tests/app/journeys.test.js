@@ -10,7 +10,12 @@ import { Tab } from './tab.js';
 const HOSTILE = '<img src=x onerror=alert(1)>';
 const name = process.env.WEB_BROWSER ?? 'chromium';
 const server = new Server();
-let collection, browser, ann, sam, link, broken;
+let collection;
+let browser;
+let ann;
+let sam;
+let link;
+let broken;
 
 /** Each step builds on the previous one. */
 const step = (title, run) =>
@@ -30,7 +35,7 @@ before(async () => {
 });
 after(() => Promise.all([browser?.close(), server.remove()]));
 
-step('the first account needs the claim, and sees the scan and the nodes', async () => {
+step('the first account needs the setup code, and sees the scan and the nodes', async () => {
   await ann.load(`${server.url}/`);
   await ann.fill('#claim', '0'.repeat(32));
   await ann.fill('#name', 'Ann');
@@ -206,7 +211,7 @@ step('a room is closed, and a new one starts with its first song', async () => {
   await ann.audit('home');
 });
 
-test('nothing went wrong meanwhile', async (context) => {
+test('no page had an error', async (context) => {
   const isExact = await sam.run(
     async (url) => (await import(`${url}/web/app/sound/ogg-decoder.js`)).decodesOggExactly(),
     server.url,

@@ -72,7 +72,7 @@ test('lyrics follow the room in the app and on the wall, and untimed ones scroll
   await sam.lacks('.lyrics');
 });
 
-test('autoplay says why, and a guest’s song goes first', async () => {
+test('autoplay explains its picks, and a guest’s song plays first', async () => {
   const room = await party('Velvet Gardens');
   await ann.tap('#toggle');
   await ann.tap('#autoplay');
@@ -190,7 +190,7 @@ test('an app password works at /rest until it is revoked', async () => {
   assert.equal(await ping(), 'failed');
 });
 
-test('a refused scrobbling token is shown, and its plays go out with the next one', async () => {
+test('a refused scrobbling token is shown, and its plays are sent with the next token', async () => {
   const connection = async () => (await ann.rpc('Scrobbling/List')).scrobblers[0];
   await ann.go('/account');
   await ann.tap('#connect-listenbrainz');
@@ -245,4 +245,4 @@ test('a song that was listed while its folder was offline can be added once that
   assert.doesNotMatch(await row(), /offline/);
 });
 
-test('nothing went wrong meanwhile', () => assert.deepEqual([...ann.problems, ...sam.problems], []));
+test('no page had an error', () => assert.deepEqual([...ann.problems, ...sam.problems], []));

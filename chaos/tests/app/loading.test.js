@@ -8,7 +8,9 @@ import { Server } from './server.js';
 import { Tab } from './tab.js';
 
 const server = new Server();
-let browser, ann, session;
+let browser;
+let ann;
+let session;
 
 before(async () => {
   writeCollection(server.music, 2, 1);
@@ -20,7 +22,7 @@ before(async () => {
 });
 after(() => Promise.all([browser?.close(), server.remove()]));
 
-/** What a page has loaded with this in its URL. */
+/** The resources that a page has loaded whose URL contains this text. */
 const loaded = (tab, part) =>
   tab.run(
     (part) => performance.getEntriesByType('resource').flatMap((it) => (it.name.includes(part) ? it.toJSON() : [])),

@@ -11,7 +11,9 @@ import { shoot } from './shots.js';
 import { Tab } from './tab.js';
 
 const server = new Server();
-let browser, tab, firstBytes;
+let browser;
+let tab;
+let firstBytes;
 
 before(async () => {
   firstBytes = statSync(`${server.music}/${copyCollection(server.dir).songs[0].path}`).size;

@@ -5,10 +5,11 @@ import { Server } from './server.js';
 import { Tab } from './tab.js';
 
 export const server = new Server();
-export let ann, sam;
+export let ann;
+export let sam;
 let browser;
 
-/** `flags` are further ones of the node. */
+/** `flags` are further flags for the node. */
 export async function start(flags = {}) {
   await server.start('', flags);
   server.claimAndScan();

@@ -9,7 +9,10 @@ import { Server } from './server.js';
 import { Tab } from './tab.js';
 
 const server = new Server();
-let browser, ann, sam, room;
+let browser;
+let ann;
+let sam;
+let room;
 
 before(async () => {
   await server.start();
@@ -203,4 +206,4 @@ test('a folder that is dropped on the library stays there', async () => {
   await ann.says('#total', '1 album');
 });
 
-test('nothing went wrong meanwhile', () => assert.deepEqual([...ann.problems, ...sam.problems], []));
+test('no page had an error', () => assert.deepEqual([...ann.problems, ...sam.problems], []));

@@ -69,7 +69,10 @@ try {
   await Promise.all([browser.close(), server.remove()]);
 }
 
-/** @param {{width: number, height: number}} size @returns {Promise<Tab>} */
+/**
+ * @param {{width: number, height: number}} size
+ * @returns {Promise<Tab>}
+ */
 async function openTab(size) {
   const tab = await Tab.open(browser, 'desktop');
   await tab.page.setViewport(size);
@@ -77,7 +80,10 @@ async function openTab(size) {
   return tab;
 }
 
-/** @param {string} link @returns {Promise<Tab>} */
+/**
+ * @param {string} link
+ * @returns {Promise<Tab>}
+ */
 async function openHost(link) {
   const tab = await openTab(SIZES.desktop);
   await tab.logIn(server.url, 'Ann');
@@ -91,21 +97,32 @@ async function openHost(link) {
   return tab;
 }
 
-/** @param {string} link @param {string} name @returns {Promise<Tab>} */
+/**
+ * @param {string} link
+ * @param {string} name
+ * @returns {Promise<Tab>}
+ */
 async function openGuest(link, name) {
   const tab = await openTab(SIZES.phone);
   await tab.enter(link, name, '#come-in');
   return tab;
 }
 
-/** @param {Tab} tab @param {string} title */
+/**
+ * @param {Tab} tab
+ * @param {string} title
+ */
 async function request(tab, title) {
   await tab.go(`/search?q=${encodeURIComponent(title)}`);
   await tab.tap('#view .plus', title);
   await tab.says('.answer', 'plays');
 }
 
-/** A screenshot as a data URL. @param {Tab} tab @returns {Promise<string>} */
+/**
+ * A screenshot as a data URL.
+ * @param {Tab} tab
+ * @returns {Promise<string>}
+ */
 async function capture(tab) {
   await waitForImages(tab);
   return `data:image/png;base64,${await tab.page.screenshot({ encoding: 'base64' })}`;
@@ -118,13 +135,20 @@ function waitForImages(tab) {
   return tab.waitFor('the images', isLoaded);
 }
 
-/** @param {Tab} tab @param {string} name */
+/**
+ * @param {Tab} tab
+ * @param {string} name
+ */
 async function save(tab, name) {
   await waitForImages(tab);
   await tab.page.screenshot({ path: `${folder}/${name}.jpg`, quality: 88 });
 }
 
-/** Puts two screenshots side by side, as a TV and a phone. @param {string} wall @param {string} phone */
+/**
+ * Puts two screenshots side by side, as a TV and a phone.
+ * @param {string} wall
+ * @param {string} phone
+ */
 async function saveParty(wall, phone) {
   const tab = await openTab(PARTY);
   await tab.page.setContent(`

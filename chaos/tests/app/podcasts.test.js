@@ -57,7 +57,7 @@ test('an episode plays from a chapter, and resumes there in a jam', async () => 
   await ann.audit('podcasts');
 });
 
-test('a book goes on with its next part, and a page that closes saves the position', async () => {
+test('a book continues with its next part, and a page that closes saves the position', async () => {
   await alone();
   const part = (number) =>
     writeSong(`${server.dir}/book/${number}.wav`, { title: `Part ${number}`, album: 'Long Walk', number, secs: 120 });
@@ -81,9 +81,9 @@ test('a book goes on with its next part, and a page that closes saves the positi
   await ann.tap('#tab-home');
   await ann.tap('#continue a', 'Part 2');
   await ann.says('h1', 'Part 2');
-  // As the history links it.
+  // The history links to it in this form.
   await ann.go(`/album/${(await ann.rpc('Podcasts/List')).shows.find(({ book }) => book).id}`);
   await ann.lists('#episodes', ['Part 1', 'Part 2']);
 });
 
-test('nothing went wrong meanwhile', () => assert.deepEqual([...ann.problems, ...sam.problems], []));
+test('no page had an error', () => assert.deepEqual([...ann.problems, ...sam.problems], []));

@@ -6,7 +6,10 @@ import { copyCollection } from './collection.js';
 import { ann, newTab, sam, server, start, stop, visited } from './pair.js';
 import { HOSTILE } from './words.js';
 
-let collection, blue, kim, broken;
+let collection;
+let blue;
+let kim;
+let broken;
 
 /** Each step builds on the previous one. */
 const step = (title, run) =>
@@ -58,7 +61,7 @@ step('an album plays from the clicked song, goes back from there, and shuffles a
   await ann.lists('#queue', blue.slice(4));
 });
 
-step('undo returns a removed song to its place in the list', async () => {
+step('undo returns a removed song to its position in the list', async () => {
   const rest = blue.slice(4);
   for (const removed of [rest[0], rest.at(-2)]) {
     const others = rest.filter((title) => title !== removed);
@@ -174,7 +177,7 @@ step('the library plays in its sort order, and its last rows can be removed, mov
   await ann.lists('#queue', [last[2], last[4]]);
 });
 
-step('other views play on in the order that they show', async () => {
+step('other views continue playing in the order that they show', async () => {
   const { artists, genres } = await find('Blue Hour', 'album');
   const views = [
     [`/artist/${artists[0].id}`, artists[0].name],
@@ -221,7 +224,7 @@ step('search results, likes and a playlist play as lists, and their names stay t
   await ann.says('#queue .part', `Next from ${HOSTILE}\n${collection.songs.length - 4} songs`);
 });
 
-step('in a new jam a guest’s “Add all” is capped, and taken back in one step', async () => {
+step('in a new jam a guest’s “Add all” is capped, and undone in one step', async () => {
   await ann.tap('#open-invite', 'Start a jam');
   await ann.tap('#confirm');
   const link = await ann.takeLink();
@@ -348,7 +351,7 @@ step('the played songs name their list or their request', async () => {
   }
 });
 
-test('nothing went wrong meanwhile', () =>
+test('no page had an error', () =>
   assert.deepEqual(
     [ann, sam, kim].flatMap((tab) => tab.problems),
     [],

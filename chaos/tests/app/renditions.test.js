@@ -87,7 +87,7 @@ test("the quality follows the browser's data saver, the link and the device's se
   assert.match(firstStart, /\/24\/0\//);
   await tab.audit('the quality setting');
 
-  // 120 kbit/s, in bytes. The first test has had this song transcoded.
+  // This is 120 kbit/s in bytes. The first test has had this song transcoded.
   await tab.page.emulateNetworkConditions({ download: 15_000, upload: -1, latency: 20 });
   const jumpedTo = server.jam('add', room, '--now', songFile('One')).track;
   await tab.says('#quality-note', 'Now 24 kbit/s');

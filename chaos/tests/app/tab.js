@@ -1,4 +1,4 @@
-// One person's page, used as a person does: only what is visible and uncovered can be tapped.
+// One person's page, used as a person would use it: only what is visible and uncovered can be tapped.
 // biome-ignore-all lint/performance/useDomNodeTextContent: hidden text must not count.
 
 import assert from 'node:assert/strict';
@@ -69,7 +69,7 @@ export class Tab {
     return this.waitFor(`${selector} to say "${text}"`, has, selector, text);
   }
 
-  /** Waits until the room sounds here. Alone, the header does not show that. */
+  /** Waits until the room plays on this page. For a lone listener, the header does not show that. */
   hears() {
     return this.waitFor('the sound', () => document.getElementById('step').textContent.includes(' sync'));
   }

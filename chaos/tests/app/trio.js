@@ -37,7 +37,7 @@ export class Trio {
     await this.jam('register', 'Ann', `--invite-file=${claim}`, `--password-file=${this.dir}/password`);
   }
 
-  /** A process that ends with the nodes. */
+  /** Starts a process that ends with the nodes. */
   spawn(name, program, words, env) {
     const log = `${this.dir}/${name}.log`;
     const file = openSync(log, 'a');

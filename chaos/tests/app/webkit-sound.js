@@ -54,7 +54,11 @@ async function startPulseAudio() {
   await until('PulseAudio', () => existsSync(socket));
 }
 
-/** Waits for a new stream, and sets its channels' volumes. @param {number} count @param {string[]} volumes */
+/**
+ * Waits for a new stream, and sets its channels' volumes.
+ * @param {number} count
+ * @param {string[]} volumes
+ */
 async function panStream(count, volumes) {
   const streams = () => pactl('list', 'short', 'sink-inputs').match(/^\d+/gm) ?? [];
   await until(`stream ${count}`, () => streams().length === count);
@@ -77,11 +81,16 @@ async function record() {
 }
 
 /**
- * By how much a stretch of `reference` comes later in `other`. Null if it is not there.
- * @param {Float32Array} reference @param {Float32Array} other @param {number} from
+ * The delay with which a stretch of `reference` appears in `other`. Null if it is not there.
+ * @param {Float32Array} reference
+ * @param {Float32Array} other
+ * @param {number} from
  */
 function lagMs(reference, other, from) {
-  /** @param {Float32Array} a @param {Float32Array} b */
+  /**
+   * @param {Float32Array} a
+   * @param {Float32Array} b
+   */
   const dot = (a, b) => {
     let sum = 0;
     for (let frame = 0; frame < a.length; frame += 1) sum += a[frame] * b[frame];

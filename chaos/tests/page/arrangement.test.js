@@ -1,4 +1,4 @@
-// The order and the filters of a list, between the address and the node.
+// The order and the filters of a list, as the address holds them and as they are sent to the node.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -18,7 +18,7 @@ test('the address overrides the remembered order, and survives a round trip', ()
     assert.deepEqual(parse(toQuery(parse(query)), 'order=name&reverse'), parse(query));
 });
 
-test('nonsense in the address is ignored', () => {
+test('invalid values in the address are ignored', () => {
   assert.deepEqual(parse('order=constructor&rating=-1&from=x&to=0.5&genre=rock'), parse(''));
   assert.deepEqual(parse('rating=1e99&from=2000&to=1990'), parse('rating=5&from=2000'));
 });

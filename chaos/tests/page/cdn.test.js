@@ -6,7 +6,7 @@ import { blake3 } from '../../../client/web/sound/blake3.js';
 import { Cdn } from '../../../client/web/sound/cdn.js';
 import { Rendition } from '../../../client/web/sound/rendition.js';
 
-/** By length, computed with the reference implementation. */
+/** Hashes by input length, computed with the reference implementation. */
 const HASHES = {
   0: 'af1349b9f5f9a1a6a0404dea36dcc9499bcb25c9adc112b7cc9a93cae41f3262',
   64: '4eed7141ea4a5cd4b788606bd23f46e212af9cacebacdc7d1f4c6dc7f2511b98',
@@ -21,7 +21,7 @@ const pattern = (length) => Uint8Array.from({ length }, (_, at) => at % 251);
 const signed = (token) => new Headers({ 'jam-cdn': `http://cache/jam/audio/ab?token=${token}` });
 const good = () => new Response(pattern(1025));
 
-function stage(answer) {
+function setUp(answer) {
   const world = { answer, nowMs: 1, bufferedMs: 60_000, asked: [], get: async () => ({ headers: signed('new') }) };
   performance.now = () => world.nowMs;
   globalThis.fetch = async (url) => world.asked.push(url) && world.answer(url);
@@ -36,7 +36,7 @@ test('hashes are right around the ends of blocks and chunks', () => {
 });
 
 test('a refused signature is renewed, and a node that fails at that is not held against the cache', async () => {
-  const world = stage((url) => (url.endsWith('old') ? new Response('', { status: 403 }) : good()));
+  const world = setUp((url) => (url.endsWith('old') ? new Response('', { status: 403 }) : good()));
   const { get } = world;
   world.get = () => Promise.reject({ outcome: 'unknown' });
   assert.equal(await world.segment(), null);
@@ -48,7 +48,7 @@ test('a refused signature is renewed, and a node that fails at that is not held 
 test('a cache that failed is retried later, and only with a segment that can wait', async () => {
   const endless = new ReadableStream({ pull: (stream) => stream.enqueue(pattern(9_000)) });
   for (const body of [pattern(1025).reverse(), pattern(1024), endless]) {
-    const world = stage(() => new Response(body));
+    const world = setUp(() => new Response(body));
     for (const change of [{}, { answer: good }, { nowMs: 31_000, bufferedMs: 0 }]) {
       assert.equal(await Object.assign(world, change).segment(), null);
     }
@@ -58,7 +58,7 @@ test('a cache that failed is retried later, and only with a segment that can wai
 });
 
 test('a seek ends the wait for a silent cache', { timeout: 60_000 }, async () => {
-  const world = stage(() => new Promise(() => {}));
+  const world = setUp(() => new Promise(() => {}));
   const waiting = world.segment();
   Object.assign(world, { nowMs: 900, bufferedMs: 0 });
   assert.equal(await waiting, null);
@@ -66,7 +66,7 @@ test('a seek ends the wait for a silent cache', { timeout: 60_000 }, async () =>
 
 test('a download reports its progress, and its abort is not held against the cache', async () => {
   const half = new ReadableStream({ start: (stream) => stream.enqueue(pattern(500)) });
-  const world = stage(() => new Response(half, { headers: { 'content-length': '1025' } }));
+  const world = setUp(() => new Response(half, { headers: { 'content-length': '1025' } }));
   const abort = new AbortController();
   const reports = [];
   const onProgress = (received, total) => {

@@ -48,7 +48,7 @@ test('a page fades in before its hand-off is answered, and out at the logged ins
   assert.deepEqual([ramps.slice(1), volumes, speaker.sounds], [[[0, 2_050]], [30], false]);
 });
 
-test('a page sends what it heard again until a node answers', async (context) => {
+test('a page repeats its report of plays until a node answers', async (context) => {
   const [nodes, player, timers] = [slowNodes(), {}, []];
   context.mock.method(globalThis, 'setTimeout', (run) => timers.push(run));
   const plays = new PlayReporter(nodes, player, () => 'Sam');

@@ -44,7 +44,7 @@ const cases = readFileSync(new URL('../../../proto/files/folder-cases.txt', impo
   .map((line) => line.split(/ (.*)/, 2));
 const paths = cases.map(([, path]) => `Music/${path}`).reverse();
 
-/** What a browser gives for a dropped file or folder. */
+/** The entry that a browser makes for a dropped file or folder. */
 function entry(path) {
   const below = paths.filter((it) => it.startsWith(`${path}/`)).map((it) => it.slice(path.length).split('/')[1]);
   const children = [...new Set(below)].map((name) => entry(`${path}/${name}`));

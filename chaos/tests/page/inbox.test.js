@@ -1,4 +1,4 @@
-// What inbox items say.
+// The texts of inbox items.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -9,7 +9,7 @@ const RATE = 48_000;
 const SEGMENT_SECS = 5;
 /** The page reads this much sound at a time. */
 const READ_MS = 100;
-/** A command takes effect this long after the page hears of it. */
+/** A command takes effect this long after the page receives it. */
 const LEAD_MS = 100;
 
 // Node.js has no Opus decoder. This one gives silence at once.
@@ -66,7 +66,7 @@ export class Stage {
     this.songs = new Songs(nodes, () => {});
   }
 
-  /** A command, after which these songs follow each other. */
+  /** Simulates a command that plays these songs in order. */
   play(queue, fromSecs = 0) {
     let fromNs = (this.nowMs + LEAD_MS) * 1e6;
     const before = spanAt(this.#spans, this.nowMs * 1e6);
@@ -117,7 +117,7 @@ export class Stage {
     return this.requests.reduce((sum, { sentBytes }) => sum + sentBytes, 0);
   }
 
-  /** From 0 to 1, by Park and Miller's generator. */
+  /** A random number from 0 to 1, from Park and Miller's generator. */
   random() {
     this.#seed = (this.#seed * 48_271) % 2_147_483_647;
     return this.#seed / 2_147_483_647;
@@ -197,7 +197,7 @@ export class Stage {
       request.wake();
       sending = sending.filter(isSending);
     }
-    // An idle link saves nothing up.
+    // An idle link accumulates no credit.
     this.#creditBytes = Math.min(this.#creditBytes, PACKET_BYTES);
   }
 }

@@ -70,7 +70,7 @@ globalThis.AudioDecoder = class {
   }
 };
 
-/** What was started on the output. */
+/** The buffers that were started on the output. */
 let sources = [];
 class Gain {
   fadeFrom = Infinity;
@@ -118,7 +118,7 @@ globalThis.AudioContext = class {
   }
 };
 
-/** The largest difference between what sounded and `due`, between two instants in ms. */
+/** The largest difference between the sound that was played and `due`, between two instants in ms. */
 export function worst(fromMs, toMs, due = signal) {
   const first = (fromMs * RATE) / 1e3;
   const sound = new Float32Array(((toMs - fromMs) * RATE) / 1e3);
@@ -143,7 +143,7 @@ export function chunkBytes(number, format, title = `title ${number}`) {
   return Buffer.concat([BigInt64Array.of(BigInt(number)), ...sized].map((part) => Buffer.from(part.buffer)));
 }
 
-/** Replaces the nodes. The sender has a delay of 2.5 s, and starts now. `faults` are by origin. */
+/** Replaces the nodes. The sender has a delay of 2.5 s, and starts now. `faults` is keyed by origin. */
 export function startCluster() {
   timers = [];
   sources = [];

@@ -1,4 +1,4 @@
-// What the page plays of live sound, frame by frame, while nodes, chunks, decoders and timers fail.
+// The page's live sound, frame by frame, while nodes, chunks, decoders and timers fail.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,7 +15,7 @@ const EXACT = 0.01;
 const silence = () => 0;
 const SPANS = [{ from_ns: 0, until_ns: null, playing: false, position_ns: 0, song: null }];
 
-/** A page that has heard live sound for two seconds. It has sounded since `soundsMs`. */
+/** A page that has heard live sound for two seconds. It has been playing since `soundsMs`. */
 async function listening({ isHidden = false } = {}) {
   Object.assign(world, { nowMs: 1e3 * Math.ceil(world.nowMs / 1e3), isLocked: false, decoderFails: false });
   Object.assign(document, { hidden: isHidden, visibilityState: isHidden ? 'hidden' : 'visible' });
@@ -38,7 +38,7 @@ function assertWhole(fromMs, what) {
   assert.ok(error < EXACT, `${what}: off by ${error}`);
 }
 
-test('each frame sounds when it is due, and the delay at the start is no dropout', async () => {
+test('each frame plays when it is due, and the delay at the start is no dropout', async () => {
   const { cluster, player, soundsMs } = await listening();
   player.onHeard = () => assert.fail('live sound is no play');
   await pass(5);
@@ -61,7 +61,7 @@ test('a locked phone plays without gaps or timers, also when its node dies', asy
 });
 
 for (const fault of ['refuses', 'hangs', 'is cut off', 'sends nonsense']) {
-  test(`a node that ${fault} is not heard`, async () => {
+  test(`a node that ${fault} causes no audible gap`, async () => {
     for (const isHidden of [false, true]) {
       const { cluster, player, soundsMs } = await listening({ isHidden });
       cluster.faults[new URL(cluster.asked.at(-1)).origin] = fault;

@@ -63,7 +63,10 @@ control('skip');
 // @ts-expect-error: a command for the current song
 control('skpi');
 
-/** @param {string | null} id @param {string} name */
+/**
+ * @param {string | null} id
+ * @param {string} name
+ */
 export function commandsWithSpreads(id, name) {
   command({ kind: 'member', ...(id ? { id } : { name }), change: 'dj' });
   // @ts-expect-error: a field in one branch of a spread

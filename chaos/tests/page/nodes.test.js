@@ -1,4 +1,4 @@
-// The page's way to the nodes, when its own host is lost or a proxy answers.
+// How the page reaches the nodes when its own host is lost or a proxy answers.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { decodesOggExactly } from '../../../client/web/sound/ogg-decoder.js';
 
-/** What a browser does to the interleaved samples that ffmpeg decodes. */
+/** How a browser changes the interleaved samples that ffmpeg decodes. */
 let flaw;
 /** The last run of ffmpeg. The page takes any error of its decoder for a flaw, so each test checks this. */
 let ffmpeg;

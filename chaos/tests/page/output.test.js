@@ -70,7 +70,7 @@ const WRONG_STAMPS = {
   'jump every other second': (it) => ({ ...it, contextTime: it.contextTime + 5 * (Math.floor(it.contextTime) % 2) }),
 };
 for (const [name, distort] of Object.entries(WRONG_STAMPS)) {
-  test(`stamps that ${name} are not believed`, () => {
+  test(`stamps that ${name} are not trusted`, () => {
     const { stamps, expectLatency } = device({ userAgent: WEBKIT.safari, outputLatency: 0.015, distort });
     for (let secs = 0; secs < 30; secs += 3) expectLatency(3, 15, 1);
     assert.ok(Math.abs(stamps.drift - 80e-6) < 20e-6, `a drift of ${stamps.drift}`);

@@ -1,4 +1,4 @@
-// What the page fetches ahead.
+// Which songs the page prefetches.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-// What the page says that a room is playing, with a node of this release, an older one, and none.
+// How the page determines what a room is playing, with a node of this release, an older one, and none.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,7 +15,7 @@ test('the node says what a sound forbids, even of a kind that the page does not 
   assert.deepEqual([playing.forbids('seek'), playing.forbids('like')], [true, false]);
 });
 
-test('live sound takes the place of the song, whether or not the node says so', () => {
+test('live sound replaces the song, whether or not the node says so', () => {
   for (const told of [{ kind: 'live', entry: 50, forbids: ['seek'] }, undefined]) {
     for (const live of [station(null), station('paused')]) {
       const playing = playingOf(room({ spans: [{ playing: false }], live, now_playing: told }), ANNOUNCEMENT);
@@ -26,7 +26,7 @@ test('live sound takes the place of the song, whether or not the node says so', 
   }
 });
 
-test('an interrupted station is not the sound', () => {
+test('an interrupted station is not the current sound', () => {
   const live = station('interrupted');
   for (const told of [{ kind: 'song', entry: 1, forbids: [] }, undefined]) {
     const playing = playingOf(room({ live, now_playing: told }), SONG);

@@ -27,7 +27,7 @@ test('a position is saved every 15 s, at a pause, and when another episode start
   assert.deepEqual(saved, ['a 59:55', 'a 1:00:10', 'a 1:00:14', 'a 0:14', 'b 0:15']);
 });
 
-test('a moment from the start does not replace the saved position', () => {
+test('playing briefly from the start does not replace the saved position', () => {
   const { saved, hear } = listener();
   hear('a', 0, 1);
   hear(null, 0, 1);
@@ -42,7 +42,7 @@ test('closing a paused page does not overwrite what another device saved', () =>
   assert.deepEqual(saved, ['a 1:05']);
 });
 
-test('lines with one time are current together, and none is before the first', () => {
+test('lines with the same time are current together, and none is current before the first', () => {
   const cues = [100, 200, 200, 300].map((ms) => ({ start_ms: ms }));
   const ranges = [0, 100, 199.9, 200, 9e9].map((ms) => Object.values(cuesAt(cues, ms)).join('..'));
   assert.deepEqual(ranges, ['0..0', '0..1', '0..1', '1..3', '3..4']);

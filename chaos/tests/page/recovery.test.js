@@ -1,4 +1,4 @@
-// What the player does about an audio clock that freezes, runs at a wrong rate or is closed, on simulated time.
+// How the player handles an audio clock that freezes, runs at a wrong rate or is closed, on simulated time.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -11,7 +11,7 @@ const ignore = () => {};
 let nowMs = 1_000;
 performance.now = () => nowMs;
 Date.now = () => nowMs;
-// The tests make the turns.
+// The tests call the player's `turn` themselves.
 globalThis.setTimeout = () => 0;
 const userActivation = { isActive: false };
 Object.defineProperty(globalThis, 'navigator', { value: { userAgent: 'AppleWebKit/605', userActivation } });
@@ -36,9 +36,9 @@ class Context {
   state = 'suspended';
   sampleRate = RATE;
   outputLatency = 0.02;
-  /** Of its clock. */
+  /** The speed of its clock. */
   speed;
-  /** Whether `suspend` puts its speed right. */
+  /** Whether `suspend` corrects its speed. */
   isCurable = false;
   resumes = 0;
   #frames = 0;
@@ -156,7 +156,7 @@ test('a clock that is frozen after a call is restarted, and nothing is resumed d
   }
 });
 
-test('a clock that a restart does not cure is replaced', async () => {
+test('a clock that a restart does not fix is replaced', async () => {
   const { first, pass, expectMusic } = await playing();
   first.speed = 0;
   assert.deepEqual(await pass(5), ['playing', 'blocked']);

@@ -1,4 +1,4 @@
-// What the schedule's form proposes, and what its list warns of.
+// The defaults of the schedule's form, and the warnings of its list.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

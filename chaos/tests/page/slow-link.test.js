@@ -8,8 +8,8 @@ const FAST = 10_000;
 const SLOW = 150;
 const SEEDS = [11, 2_026, 777_777];
 
-/** Runs a story with each seed, on a page that has just got its first sound. */
-function story(name, { kbps = FAST, queue = () => [...'abcd'].map((track) => song(track)), quality }, run) {
+/** Runs a scenario with each seed, on a page that has just got its first sound. */
+function scenario(name, { kbps = FAST, queue = () => [...'abcd'].map((track) => song(track)), quality }, run) {
   test(name, async () => {
     for (const seed of SEEDS) {
       const stage = new Stage(kbps, seed);
@@ -26,7 +26,7 @@ function assertAtMost(value, most) {
   assert.ok(value <= most, `${value} is above ${most}`);
 }
 
-story('a good link fetches the next starts at the lowest rate first, and hears only the best', {}, async (stage) => {
+scenario('a good link fetches the next starts at the lowest rate first, and hears only the best', {}, async (stage) => {
   assert.deepEqual(await stage.pass(3), { silentMs: 0, bitrates: [160] });
   const starts = stage.names('done').filter((name) => /^[bc].*\/0$/.test(name));
   assert.deepEqual(starts, ['b/24/0', 'c/24/0', 'b/160/0', 'c/160/0']);
@@ -42,14 +42,14 @@ story('a good link fetches the next starts at the lowest rate first, and hears o
   assert.deepEqual(bitrates, [160]);
 });
 
-story('a drop at the first sound and a skip after 5 s cause no silence', {}, async (stage) => {
+scenario('a drop at the first sound and a skip after 5 s cause no silence', {}, async (stage) => {
   stage.kbps = SLOW;
   assert.equal((await stage.pass(5)).silentMs, 0);
   stage.skip();
   assert.equal((await stage.pass(60)).silentMs, 0);
 });
 
-story('after a drop that nothing has measured, a late fetch is replaced in time', {}, async (stage, songs) => {
+scenario('after a drop that nothing has measured, a late fetch is replaced in time', {}, async (stage, songs) => {
   await stage.pass(20);
   stage.kbps = SLOW;
   stage.play(songs.slice(2));
@@ -63,7 +63,7 @@ for (const [name, change] of [
   ['a seek', (stage, [first]) => stage.play([first], 3_001)],
 ]) {
   const queue = () => [song('a', [24, 96, 160], 3_600)];
-  story(
+  scenario(
     `${name} on a link that has dropped aborts its fetch, and resumes at the lowest rate`,
     { queue },
     async (stage, songs) => {
@@ -83,21 +83,21 @@ for (const [name, change] of [
   );
 }
 
-story('a jump on a link that is known to be slow waits for one small segment', { kbps: SLOW }, async (stage) => {
+scenario('a jump on a link that is known to be slow waits for one small segment', { kbps: SLOW }, async (stage) => {
   await stage.pass(30);
   stage.play([song('z')]);
   assertAtMost((await stage.pass(30)).silentMs, 1_200);
   assert.ok(!stage.names('aborted').some((name) => /^z\/\d+\/0$/.test(name)));
 });
 
-story('a segment that would end before it arrives is left out', { kbps: 60 }, async (stage, [first]) => {
+scenario('a segment that would end before it arrives is left out', { kbps: 60 }, async (stage, [first]) => {
   await stage.pass(20);
   stage.play([first], 204);
   assertAtMost((await stage.pass(4)).silentMs, 2_500);
   assert.ok(!stage.requests.some(({ name }) => name === 'a/24/40'));
 });
 
-story('a link that barely carries the lowest rate catches up with the room', {}, async (stage) => {
+scenario('a link that barely carries the lowest rate catches up with the room', {}, async (stage) => {
   await stage.pass(5);
   stage.kbps = 34;
   stage.play([song('z')]);
@@ -107,7 +107,7 @@ story('a link that barely carries the lowest rate catches up with the room', {},
 
 const unfinished = () => [song('a', [24]), song('b', [])];
 
-story(
+scenario(
   'a drop ends the PCM of a song without renditions, whose start comes once it has them',
   { queue: unfinished },
   async (stage, [first, next]) => {
@@ -126,7 +126,7 @@ story(
   },
 );
 
-story(
+scenario(
   'the lowest rate stays as a fallback when the node has made a better one',
   { queue: () => [song('a', [24])] },
   async (stage, [first]) => {
@@ -140,14 +140,14 @@ story(
   },
 );
 
-story('a hung node is left, and does not count as a slow link', {}, async (stage) => {
+scenario('a hung node is left, and does not count as a slow link', {}, async (stage) => {
   await stage.pass(0.3);
   stage.hung.add('http://home');
   assert.deepEqual(await stage.pass(60), { silentMs: 0, bitrates: [160] });
   assert.equal(stage.requests.at(-1).origin, 'http://spare');
 });
 
-story('stalls on a good link cost neither sound nor quality', { kbps: 1_000 }, async (stage) => {
+scenario('stalls on a good link cost neither sound nor quality', { kbps: 1_000 }, async (stage) => {
   await stage.pass(5);
   const from = stage.heard.length;
   for (let stall = 0; stall < 12; stall += 1) {
@@ -163,7 +163,7 @@ for (const [name, low, high] of [
   ['around the threshold of a quality', 130, 170],
   ['between slow and fair', 60, 400],
 ]) {
-  story(`a link that swings ${name} stays audible, and does not flap`, { kbps: high }, async (stage) => {
+  scenario(`a link that swings ${name} stays audible, and does not flap`, { kbps: high }, async (stage) => {
     const from = stage.heard.length;
     for (let swing = 0; stage.nowMs < 180_000; swing += 1) {
       stage.kbps = swing % 2 ? low : high;
@@ -185,7 +185,7 @@ for (const [name, low, high] of [
   });
 }
 
-story('a link that has recovered while idle is noticed', { kbps: 100, queue: () => [song('a')] }, async (stage) => {
+scenario('a link that has recovered while idle is noticed', { kbps: 100, queue: () => [song('a')] }, async (stage) => {
   assert.deepEqual(await stage.pass(120), { silentMs: 0, bitrates: [24] });
   stage.kbps = FAST;
   assert.deepEqual(await stage.pass(60), { silentMs: 0, bitrates: [24, 160] });
@@ -193,7 +193,7 @@ story('a link that has recovered while idle is noticed', { kbps: 100, queue: () 
 
 const mix = () => [song('a', [24, 96, 160, 320], 600), song('b', [])];
 
-story(
+scenario(
   'the data saver fetches two minutes at the lowest rate, and no PCM ahead',
   { queue: mix, quality: 'saver' },
   async (stage) => {
@@ -206,7 +206,7 @@ story(
   },
 );
 
-story(
+scenario(
   'the highest quality has no cap, and still gives way to a slow link',
   { queue: mix, quality: 'highest' },
   async (stage) => {

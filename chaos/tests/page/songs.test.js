@@ -1,4 +1,4 @@
-// What the page fetches over a link that is too slow for PCM.
+// The segments that the page fetches over a link that is too slow for PCM.
 
 import assert from 'node:assert/strict';
 import { register } from 'node:module';

@@ -19,8 +19,9 @@ const STOPPED =
   '<Envelope><Body><Response><CurrentTransportState>STOPPED</CurrentTransportState></Response></Body></Envelope>';
 
 const renderer = createServer((request, response) => response.end(request.method === 'GET' ? DESCRIPTION : STOPPED));
-let bridge, room;
-/** What the Snapcast client was last told. */
+let bridge;
+let room;
+/** The last settings that the Snapcast client received. */
 let settings = {};
 
 function connectSnapclient(port) {
@@ -105,7 +106,7 @@ test('the host replaces the stream’s link', async () => {
   await ann.page.keyboard.press('Escape');
 });
 
-test('a speaker is turned off, and the list goes with its bridge', async () => {
+test('a speaker is turned off, and the list disappears with its bridge', async () => {
   await ann.tap('#bridges input', `Play on ${KITCHEN}`);
   await ann.says('#bridged', 'None is playing');
   bridge.child.kill();

@@ -8,7 +8,8 @@ import { until } from '../server.js';
 import { shoot } from '../shots.js';
 import { HOSTILE } from '../words.js';
 
-let collection, blue;
+let collection;
+let blue;
 
 const find = async (words, type) => (await ann.rpc('Catalog/Search', { words, type })).rows[0];
 const open = async (tab, title, type) => {

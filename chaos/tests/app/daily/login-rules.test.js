@@ -1,4 +1,4 @@
-// What approvals and single sign-on refuse, through the web API of three nodes.
+// Requests that approvals and single sign-on must refuse, sent to the web API of three nodes.
 
 import assert from 'node:assert/strict';
 import { createHmac, randomBytes } from 'node:crypto';
@@ -10,7 +10,7 @@ import { Trio } from '../trio.js';
 
 const [trio, provider] = [new Trio(), new Provider()];
 const hex = (bytes) => randomBytes(bytes).toString('hex');
-const stranger = {};
+const anonymous = {};
 let ann;
 
 /** Posts as a page of the first node. A reply with a login also has the `headers` that present it. */
@@ -30,10 +30,10 @@ async function post(at, path, credentials, message) {
 /** The request that finishes a login of this subject. */
 async function authorize(subject) {
   const secret = hex(32);
-  const { url } = await post(0, 'session/oidc', stranger, { action: 'begin', secret });
+  const { url } = await post(0, 'session/oidc', anonymous, { action: 'begin', secret });
   return { ...(await provider.authorize(url, subject)), action: 'finish', secret, attempt: hex(32) };
 }
-const finish = (request) => post(1, 'session/oidc', stranger, request);
+const finish = (request) => post(1, 'session/oidc', anonymous, request);
 const approval = (request, who = ann) => post(0, 'session/approval', who, request);
 const methods = (request, who = ann) => post(0, 'session/methods', who, request);
 
@@ -45,7 +45,7 @@ before(async () => {
     JAM_OIDC_CLIENT_ID: 'jam',
     JAM_OIDC_CLIENT_SECRET_FILE: file,
   });
-  ann = (await post(0, 'session', stranger, { action: 'log_in', name: 'Ann', password: PASSWORD, attempt: hex(32) }))
+  ann = (await post(0, 'session', anonymous, { action: 'log_in', name: 'Ann', password: PASSWORD, attempt: hex(32) }))
     .headers;
 });
 after(() => Promise.all([trio.remove(), provider.stop()]));
@@ -53,7 +53,7 @@ after(() => Promise.all([trio.remove(), provider.stop()]));
 /** A device that waits at the other nodes, and the request that would approve it. */
 async function waiting(more = {}) {
   const request = { attempt: hex(32), ...more };
-  const poll = (at = 1) => post(at, 'session/wait', stranger, request);
+  const poll = (at = 1) => post(at, 'session/wait', anonymous, request);
   const { code } = await poll();
   await approval({ action: 'open', key: code });
   assert.equal((await poll(2)).approver, 'Ann');
@@ -83,7 +83,7 @@ test('a wall gets neither the account nor a higher role', async () => {
   await assert.rejects(approval({ ...approve, wall: { invite: secret, key: hex(32) } }), /role listener/);
   const { login, wall } = await poll();
   assert.deepEqual([login, wall], [null, null]);
-  const guest = await post(0, 'session', stranger, { action: 'enter', name: 'Gus', invite: secret, attempt: hex(32) });
+  const guest = await post(0, 'session', anonymous, { action: 'enter', name: 'Gus', invite: secret, attempt: hex(32) });
   await assert.rejects(approval({ action: 'open', key: hex(16) }, guest.headers), /a guest can't/);
 });
 
@@ -155,10 +155,10 @@ test('a provider without a signing key signs with the secret, as Authentik does'
   /** @param {object} value */
   const send = (value) => (response) =>
     response.setHeader('content-type', 'application/json').end(JSON.stringify(value));
-  /** @param {string} key What the ID token is signed with. */
+  /** @param {string} key The key that signs the ID token. */
   const logIn = async (key) => {
     const secret = hex(32);
-    const { url } = await post(0, 'session/oidc', stranger, { action: 'begin', secret });
+    const { url } = await post(0, 'session/oidc', anonymous, { action: 'begin', secret });
     const { state, nonce } = Object.fromEntries(new URL(url).searchParams);
     const iat = Math.floor(Date.now() / 1000);
     const claims = { iss: provider.issuer, sub: 'ann', aud: 'jam', iat, exp: iat + 300, nonce };

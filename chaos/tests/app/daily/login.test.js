@@ -12,7 +12,10 @@ import { shoot } from '../shots.js';
 import { Tab } from '../tab.js';
 
 const [server, provider] = [new Server(), new Provider()];
-let browser, ann, phone, tv;
+let browser;
+let ann;
+let phone;
+let tv;
 
 before(async () => {
   copyCollection(server.dir);
@@ -114,7 +117,7 @@ test('a TV at the short address becomes a wall, as a listener', async () => {
   await tv.load('about:blank');
 });
 
-test('a namesake at the provider gets another account, and logs a terminal in', async (context) => {
+test('a person with the same name at the provider gets another account, and logs a terminal in', async (context) => {
   provider.names.newcomer = 'Ann';
   const login = server.jamAsync('--json', 'login', '--code', '--device', '<b>attic</b>');
   context.after(() => login.child.kill());
@@ -187,7 +190,7 @@ test('the host of `jam host` chooses a password without knowing the generated on
   await phone.logIn(new URL(link).origin, 'ann');
 });
 
-test('nothing went wrong meanwhile', () =>
+test('no page had an error', () =>
   assert.deepEqual(
     [ann, phone, tv].flatMap((tab) => tab.problems),
     [],

@@ -1,4 +1,4 @@
-// An operator's life in Chromium: `jam host` gets its music, and its backup becomes a cluster of three behind a base path.
+// An operator's tasks in Chromium: `jam host` gets its music, and its backup becomes a cluster of three behind a base path.
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -17,7 +17,14 @@ const { dir } = machines;
 const programs = resolve(process.env.JAM_BIN ?? 'target/debug');
 const env = { HOME: dir, USER: 'ann', PATH: `${programs}:${process.env.PATH}`, JAM_RENDITIONS: 'none' };
 const [BACKUP, JOIN_TOKEN] = ['/web/session/backup', '/web/session/join-token'];
-let ann, browser, host, hostFlags, url, password, reed, backup;
+let ann;
+let browser;
+let host;
+let hostFlags;
+let url;
+let password;
+let reed;
+let backup;
 
 after(() => Promise.all([browser?.close(), host?.kill('SIGTERM')]).finally(() => machines.remove()));
 afterEach(() => assert.deepEqual(ann.problems.splice(0), []));
@@ -36,7 +43,7 @@ async function logIn(request = { action: 'log_in', name: 'ann', password }) {
   return { cookie: cookieOf(answer), authorization: `Bearer ${(await answer.json()).login.access_token}` };
 }
 
-/** Resolves with Chromium's verdict, and the finished files. */
+/** Resolves with the download's final state in Chromium, and the finished files. */
 async function download(folder) {
   mkdirSync(folder);
   const session = await ann.page.browser().target().createCDPSession();

@@ -1,4 +1,4 @@
-// An evening in Chromium, from the entry page to the recap and the wishes of the morning after.
+// A party in Chromium, from the entry page to the recap and the wishes that remain after it.
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -10,7 +10,13 @@ import { Tab } from '../tab.js';
 
 const WISH = 'Zzyzx <b>Qwv</b>';
 const server = new Server();
-let browser, ann, sam, wall, room, link, songs;
+let browser;
+let ann;
+let sam;
+let wall;
+let room;
+let link;
+let songs;
 
 before(async () => {
   copyCollection(server.music);

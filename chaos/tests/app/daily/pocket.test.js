@@ -10,7 +10,9 @@ import { shoot } from '../shots.js';
 import { SIZES, Tab } from '../tab.js';
 
 const server = Object.assign(new Server(), { publicHost: 'jam.example' });
-let browser, tab, jam;
+let browser;
+let tab;
+let jam;
 
 before(async () => {
   copyCollection(server.dir);
@@ -38,7 +40,7 @@ before(async () => {
 });
 after(() => Promise.all([browser?.close(), server.remove()]));
 
-/** Notes what the system sees. As the Media Session standard says, a headset's button goes by the element. */
+/** Records what the system sees. As the Media Session standard says, a headset's button follows the element's state. */
 function android() {
   Object.defineProperty(navigator, 'userAgent', { value: 'Android AppleWebKit/537.36 Chrome/140.0' });
   const [session, system] = [navigator.mediaSession, { actions: {} }];
@@ -206,7 +208,7 @@ test('a book streams at twice the speed and the same pitch, and shares its posit
   await tab.page.reload();
   await tab.says('#title', 'Part 1');
   await tab.says('#speed', '2×');
-  // As another device would.
+  // Another device would save a position in the same way.
   await tab.rpc('Podcasts/SetPosition', { id: (await started()).song.id, position_ms: 3_400_000 });
   await tab.tap('#toggle');
   await passes(3400);

@@ -6,7 +6,8 @@ import { PASSWORD, until } from '../server.js';
 import { Trio } from '../trio.js';
 
 const trio = new Trio();
-let token, room;
+let token;
+let room;
 
 function post(at, path, message) {
   const origin = `http://${trio.addresses[at]}`;
@@ -49,7 +50,7 @@ test('unknown reactions and too many are refused', async () => {
   await until('the rate limit', async () => (await (await react(0, 'heart')).text()).includes('too many reactions'));
 });
 
-test('a wall reads on from its last reaction at the next leader', async () => {
+test('after a change of leader, a wall continues from its last reaction', async () => {
   const { id } = await passes(1, 2, 'dance');
   const { leader } = await trio.jam('cluster', 'status');
   await trio.nodes[leader - 1].kill();

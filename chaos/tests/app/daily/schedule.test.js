@@ -12,7 +12,11 @@ const OFFER = 'Happy <b>hour</b> until 8';
 // Two days ahead, so that a time cannot fire during these tests.
 const LATER_DAY = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'][(new Date().getUTCDay() + 2) % 7];
 const server = new Server();
-let browser, ann, sam, wall, room;
+let browser;
+let ann;
+let sam;
+let wall;
+let room;
 
 before(async () => {
   writeCollection(server.music, 1, 3);

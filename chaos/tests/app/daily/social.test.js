@@ -11,7 +11,13 @@ import { Tab } from '../tab.js';
 
 const NAME = '<b>Sunday</b> & co';
 const server = new Server();
-let browser, ann, bea, phone, playlist, songs, albums;
+let browser;
+let ann;
+let bea;
+let phone;
+let playlist;
+let songs;
+let albums;
 
 const inbox = (tab) => tab.rpc('Social/Inbox');
 const refusal = (tab, ...call) =>

@@ -24,7 +24,10 @@ const STATION = `
   server.listen(0, '127.0.0.1', () => console.log(server.address().port));`;
 
 const server = new Server();
-let browser, ann, station, origin;
+let browser;
+let ann;
+let station;
+let origin;
 
 before(async () => {
   station = spawn(process.execPath, ['-e', STATION, TUNE, NAME], { stdio: ['ignore', 'pipe', 'inherit'] });

@@ -11,7 +11,7 @@ const trio = new Trio();
 let browser;
 after(() => Promise.all([browser?.close(), trio.remove()]));
 
-test('a book goes on at another node when the node of its page is killed', async () => {
+test('a book continues at another node when the node of its page is killed', async () => {
   await trio.start(() => ['--renditions=none']);
   const part = (number) =>
     writeSong(`${trio.dir}/book/${number}.wav`, { title: `Part ${number}`, album: 'Long Walk', number, secs: 120 });
