@@ -1,5 +1,5 @@
 //! The messages as generated from `proto/wire/*.proto`; those files document them.
-#![allow(missing_docs, clippy::all)]
+#![allow(missing_docs, clippy::all, clippy::too_many_lines)]
 
 /// The public API: rooms, songs, time, and the cluster's status.
 pub mod v1 {

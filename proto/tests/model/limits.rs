@@ -370,7 +370,9 @@ mod largest {
             ),
             ("the rest", 1024),
         ];
-        parts.iter().for_each(|(what, bytes)| println!("{what}: {} MB", bytes / 1_000_000));
+        for (what, bytes) in &parts {
+            println!("{what}: {} MB", bytes / 1_000_000);
+        }
         let whole: u64 = parts.iter().map(|(_, bytes)| bytes).sum();
         assert!(whole <= limits::SNAPSHOT_BYTES_MAX, "{whole}");
     }

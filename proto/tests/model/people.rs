@@ -70,7 +70,9 @@ fn only_the_latest_claim_counts_for_a_day_and_once() {
     };
     assert_eq!(cluster.change(Anonymous, invite(1, &Purpose::Claim)), Err(Denial::NeedsNode));
     // The first one comes again, late.
-    [1, 2, 1].into_iter().for_each(|number| cluster.grant(Admin, invite(number, &Purpose::Claim)));
+    for number in [1, 2, 1] {
+        cluster.grant(Admin, invite(number, &Purpose::Claim));
+    }
     assert_eq!(claim(&mut cluster, 1, 1), Err(Denial::InviteVoid));
     cluster.now_secs += DAY + 1;
     assert_eq!(claim(&mut cluster, 1, 2), Err(Denial::InviteVoid));

@@ -119,7 +119,9 @@ impl Run {
         let expected = self.player.after(by, control);
         let answer = self.jam.control(by, control, random.one_in(2));
         assert_eq!(answer.is_ok(), expected.is_some(), "the room answered {answer:?}");
-        expected.into_iter().for_each(|player| self.player = player);
+        for player in expected {
+            self.player = player;
+        }
         if self.jam.order().is_switching() {
             assert_eq!(self.jam.entry(), heard, "a song plays on until the next one is ready");
         }
