@@ -1,4 +1,4 @@
-//! What an earlier `jam` left on a machine (`tests/fixtures`): this one takes it up.
+//! This `jam` resumes from the state that an earlier release left (`tests/fixtures`).
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,10 +9,10 @@ use serde_json::Value;
 use super::fake::FakeNode;
 use super::user::{Ran, User};
 
-/// `jam add` was killed between sending the second song's command and hearing of it. The node had
-/// applied it.
+/// `jam add` was killed after it sent the second song's command and before it got the reply. The
+/// node had applied the command.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_command_line_that_an_earlier_jam_left_is_taken_up() {
+async fn a_command_line_that_an_earlier_jam_left_is_resumed() {
     let node = FakeNode::start().await;
     node.load(&fs::read(fixtures().join("shard")).expect("the state of the node of that time"));
     let user = User::of(&[&node]);
@@ -46,7 +46,7 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// A command line is taken up for a quarter of an hour.
+/// An unfinished command line can be resumed for a quarter of an hour.
 fn begin_now(slot: &Path) {
     let bytes = fs::read(slot).expect("the slot lies where this jam looks for it");
     let mut saved: Value = serde_json::from_slice(&bytes).expect("JSON");

@@ -25,10 +25,10 @@ use wire::cluster_server::ClusterServer;
 use wire::rooms_server::RoomsServer;
 use wire::songs_server::SongsServer;
 
-/// Of all fakes.
+/// The cluster id of every fake node.
 pub const CLUSTER_ID: [u8; 16] = [7; 16];
 
-/// What goes wrong.
+/// The fault that a fake node injects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Fault {
     /// Nothing goes wrong.
@@ -36,15 +36,15 @@ pub enum Fault {
     None,
     /// Commands are refused: no majority.
     NoQuorum,
-    /// So many commands are refused, since the nodes elect a leader.
+    /// This many commands are refused because an election is in progress.
     Elects(u32),
     /// Commands are applied, but the replies get lost.
     LoseReplies,
-    /// As `LoseReplies`, for so many commands.
+    /// Like `LoseReplies`, for this many commands.
     LoseSome(u32),
-    /// Commands are not applied, and their outcome is called unknown.
+    /// Commands are not applied, and their outcome is reported as unknown.
     Unknown,
-    /// One request of this kind is taken, is applied or is not, and gets no answer.
+    /// One request of this kind is accepted and never answered. It may or may not be applied.
     Hold(Held, Applied),
     /// One command is applied, its reply gets lost, and all sessions are closed.
     LoseOneAndClose,
@@ -59,7 +59,7 @@ pub enum Held {
     Command,
 }
 
-/// Whether a request is applied that gets no answer.
+/// Whether an unanswered request is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Applied {
     Yes,
@@ -76,9 +76,9 @@ struct State {
     lead: i64,
     /// Bytes of unfinished uploads.
     parts: std::collections::BTreeMap<Vec<u8>, Vec<u8>>,
-    /// An upload breaks off when so many bytes have come.
+    /// An upload is interrupted after this many bytes.
     break_upload_at: Option<usize>,
-    /// All that has happened in the rooms.
+    /// The events of all rooms.
     events: watch::Sender<Vec<(RoomCode, wire::Event)>>,
 }
 
@@ -86,7 +86,7 @@ struct State {
 #[derive(Clone)]
 pub struct FakeNode {
     state: Arc<Mutex<State>>,
-    /// A request is held.
+    /// Notified when a request is held.
     held: Arc<Notify>,
     address: SocketAddr,
 }
@@ -96,7 +96,7 @@ impl FakeNode {
         Self::serve(Arc::default(), Arc::default()).await
     }
 
-    /// Another node of the same cluster.
+    /// Starts another node of the same cluster.
     pub async fn beside(&self) -> Self {
         Self::serve(self.state.clone(), self.held.clone()).await
     }
@@ -122,7 +122,7 @@ impl FakeNode {
         self.state().fault = fault;
     }
 
-    /// What happens from now on takes effect so much later.
+    /// Delays the effect of later commands by this many seconds.
     pub fn set_lead(&self, secs: i64) {
         self.state().lead = Flicks::from_secs(secs).0;
     }
@@ -167,7 +167,7 @@ impl FakeNode {
         room.queue_at(SharedTime(state.now)).into_iter().map(|entry| entry.title.clone()).collect()
     }
 
-    /// Goes on from an encoded `ShardSnapshot`.
+    /// Loads the state from an encoded `ShardSnapshot`.
     pub fn load(&self, snapshot: &[u8]) {
         let snapshot = log::ShardSnapshot::decode(snapshot).expect("a snapshot");
         self.state().shard = Shard::from_wire(&snapshot).expect("a state");
@@ -206,7 +206,7 @@ impl State {
         self.shard = Shard::from_wire(&snapshot).expect("its own snapshot");
     }
 
-    /// Whether the fault is to hold this request, which is applied or is not.
+    /// If the fault holds this kind of request, returns whether the request is applied.
     fn holds(&mut self, request: Held) -> Option<Applied> {
         match self.fault {
             Fault::Hold(held, applied) if held == request => {
@@ -236,13 +236,13 @@ fn refusal(code: Code, jam: &'static str, message: &str) -> Status {
 }
 
 impl FakeNode {
-    /// An answer that never comes. The connection ends with whoever waits for it.
+    /// Never answers. The connection ends when the caller does.
     async fn hold<T>(&self) -> T {
         self.held.notify_one();
         std::future::pending().await
     }
 
-    /// A question that only a majority can answer.
+    /// Fails if there is no majority to answer a query.
     fn ask_majority(&self) -> Result<(), Status> {
         match self.state().fault {
             Fault::NoQuorum => Err(no_quorum()),
@@ -250,7 +250,7 @@ impl FakeNode {
         }
     }
 
-    /// For how long this node has heard no leader, if it hears none.
+    /// How long this node has been without a leader. `None` if it has one.
     fn stale_ms(&self) -> Option<u64> {
         self.ask_majority().is_err().then_some(19_400)
     }
@@ -261,6 +261,7 @@ impl FakeNode {
     ) -> Result<Response<wire::SubmitReply>, Status> {
         let mut state = self.state();
         state.submits += 1;
+
         match state.fault {
             Fault::NoQuorum => return Err(no_quorum()),
             Fault::Elects(left) => {
@@ -280,11 +281,13 @@ impl FakeNode {
             }
             _ => {}
         }
+
         let command = RoomCommand::from_request(request)
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
         let Outcome::Command(reply) = state.apply(Op::Command(command.to_wire())) else {
             return Err(Status::internal("no reply"));
         };
+
         match state.fault {
             Fault::LoseReplies => Err(Status::unavailable("the connection broke")),
             Fault::LoseSome(left) if left > 0 => {

@@ -1,4 +1,4 @@
-//! What people type before they have read the manual either works, or names the right command.
+//! Commands that people guess without reading the manual either work or name the right command.
 
 use crate::fake::FakeNode;
 use crate::user::{Ran, User};
@@ -13,6 +13,7 @@ async fn a_wrong_guess_names_the_right_command() {
     node.raise();
     let user = User::of(&[&node]);
     user.room().await;
+
     for (line, advice) in [
         ("backup", "`jam cluster backup`?"),
         ("scan", "`jam library scan`?"),
@@ -39,9 +40,11 @@ async fn a_wrong_guess_names_the_right_command() {
         let ran = jam(&user, line).await;
         assert!(ran.code() == 2 && ran.message().contains(advice), "{line}: {}", ran.message());
     }
+
     let number = jam(&user, "play 1989").await;
     assert_eq!(number.error(), "entry_unknown");
     assert!(number.message().contains("--find 1989"), "{}", number.message());
+
     jam(&user, "create clear").await;
     assert_eq!(jam(&user, "queue clear").await.code(), 0, "a room may have that name");
 }

@@ -1,11 +1,11 @@
-//! A command sees its user's earlier commands, also those that are not heard yet. Two people who
+//! A command sees its user's earlier commands, even those that are not audible yet. Two people who
 //! skip at once skip one song.
 
 use crate::fake::FakeNode;
 use crate::user::User;
 
-/// A room that plays the first of three songs of a minute, where far listeners have commands take
-/// effect 3 s later.
+/// A room that plays the first of three one-minute songs. Distant listeners delay the effect of
+/// commands by 3 s.
 async fn far_away() -> (FakeNode, User, String) {
     let node = FakeNode::start().await;
     node.raise();
@@ -21,7 +21,7 @@ async fn far_away() -> (FakeNode, User, String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_who_skip_the_song_that_they_hear_skip_one() {
+async fn two_users_who_skip_the_same_song_skip_only_one() {
     for paused in [false, true] {
         let (node, user, room) = far_away().await;
         let mut bob = User::of(&[&node]);
@@ -35,7 +35,7 @@ async fn two_who_skip_the_song_that_they_hear_skip_one() {
         let second = bob.jam(&["skip", &room]).await;
         assert_eq!(second.error(), "already_skipped", "{paused}");
         assert_eq!(second.message(), "one.mp3 is already skipped; nothing else was skipped");
-        // Once it is in force, the next one can be skipped.
+        // Once the skip has taken effect, the next song can be skipped.
         node.set_lead(0);
         node.pass(3);
         assert_eq!(node.titles(&room), ["two.mp3", "three.mp3"]);
@@ -44,7 +44,7 @@ async fn two_who_skip_the_song_that_they_hear_skip_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_who_skips_twice_skips_two() {
+async fn one_user_who_skips_twice_skips_two_songs() {
     let (node, user, room) = far_away().await;
     assert_eq!(user.jam(&["skip", &room]).await.code(), 0);
     assert_eq!(user.jam(&["skip", &room]).await.code(), 0);
@@ -53,7 +53,7 @@ async fn one_who_skips_twice_skips_two() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_seek_after_a_skip_is_about_the_next_song() {
+async fn a_seek_after_a_skip_applies_to_the_next_song() {
     let (_node, user, room) = far_away().await;
     assert_eq!(user.jam(&["skip", &room]).await.code(), 0);
     assert_eq!(user.jam(&["seek", &room, "0:30"]).await.code(), 0);

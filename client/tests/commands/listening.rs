@@ -8,8 +8,8 @@ use serde_json::Value;
 use crate::fake::FakeNode;
 use crate::user::User;
 
-/// Starts to listen in a new room, by way of a shell that runs `before` first; reads until `event`
-/// is told.
+/// Starts listening in a new room, through a shell that runs `before` first. Reads the output until
+/// `event` is printed.
 async fn listen_until(user: &User, before: &str, event: &'static str) -> (Child, Value) {
     let room = user.room().await;
     let jam = user.command("10", &["join", &room, "--output", "none"]);
@@ -43,7 +43,7 @@ fn ignores_hang_up(pid: u32) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_signal_that_it_was_started_to_ignore_stays_ignored() {
+async fn a_signal_that_was_ignored_at_startup_stays_ignored() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     // The tests themselves may have been started by `nohup`, and a shell can't undo that.
@@ -56,7 +56,7 @@ async fn a_signal_that_it_was_started_to_ignore_stays_ignored() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_is_told_which_address_does_not_answer() {
+async fn the_listener_reports_which_address_does_not_answer() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     let (child, told) = listen_until(&user, "true", "unheard").await;
@@ -66,7 +66,7 @@ async fn it_is_told_which_address_does_not_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn its_log_file_says_how_it_went() {
+async fn the_log_file_records_the_listeners_progress() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     let log = user.path().join("jam.log");

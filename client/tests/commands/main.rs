@@ -1,5 +1,4 @@
-//! The `jam` program against a node whose answers can be made to go wrong: what it sends, prints
-//! and exits with.
+//! Runs `jam` against a node with injected faults, and checks its requests, output and exit codes.
 
 mod earlier;
 mod fake;
@@ -22,7 +21,7 @@ use fake::{FakeNode, Fault};
 use user::User;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_evening() {
+async fn the_basic_commands_work_in_sequence() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     let room = user.room().await;
@@ -58,7 +57,7 @@ async fn an_evening() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lost_reply_is_asked_for_again_and_applied_once() {
+async fn a_command_whose_reply_is_lost_is_retried_and_applied_once() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     node.set_fault(Fault::LoseSome(2));
@@ -74,13 +73,13 @@ async fn an_unknown_outcome_exits_3_and_the_same_command_again_is_applied_once()
     node.set_fault(Fault::LoseReplies);
     let lost = user.jam_within("1", &["create", "Friday"]).await;
     assert_eq!((lost.code(), lost.error().as_str()), (3, "unknown"));
-    // Another command in between neither is held up by it nor makes it forgotten.
+    // Another command in between is not blocked by the unfinished one, and does not discard it.
     node.set_fault(Fault::None);
     assert_eq!(user.jam(&["create", "Saturday"]).await.code(), 0);
     assert_eq!(node.rooms(), 2);
     let again = user.jam(&["create", "Friday"]).await;
     assert_eq!((again.code(), node.rooms()), (0, 2));
-    // Now that it has ended, the same words are a new wish.
+    // The command has finished, so the same arguments now make a new command.
     assert_eq!(user.jam(&["create", "Friday"]).await.code(), 0);
     assert_eq!(node.rooms(), 3);
 }
@@ -92,7 +91,7 @@ async fn without_a_majority_an_edit_is_refused_at_once_and_forgotten() {
     node.set_fault(Fault::NoQuorum);
     let refused = user.jam(&["create", "Friday"]).await;
     assert_eq!((refused.code(), refused.error().as_str(), node.submits()), (1, "no_quorum", 1));
-    // But what may have been applied before stays unknown.
+    // A command that may have been applied earlier keeps its unknown outcome.
     node.set_fault(Fault::Unknown);
     assert_eq!(user.jam_within("0.5", &["create", "Sunday"]).await.code(), 3);
     node.set_fault(Fault::NoQuorum);
@@ -103,7 +102,7 @@ async fn without_a_majority_an_edit_is_refused_at_once_and_forgotten() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_answer_among_dead_servers_is_enough_and_none_is_no_answer() {
+async fn one_live_server_is_enough_and_none_is_an_error() {
     let node = FakeNode::start().await;
     let mut user = User::of(&[&node]);
     user.servers = format!("127.0.0.1:1,{}", user.servers);
@@ -114,7 +113,7 @@ async fn one_answer_among_dead_servers_is_enough_and_none_is_no_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_broken_upload_goes_on_where_it_was() {
+async fn an_interrupted_upload_resumes() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     let room = user.room().await;
@@ -129,7 +128,7 @@ async fn a_broken_upload_goes_on_where_it_was() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_missing_of_a_song_is_said_once() {
+async fn the_missing_part_of_a_song_is_reported_once() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     let room = user.room().await;
@@ -153,7 +152,7 @@ async fn the_queue_shows_the_name_that_was_given_this_time() {
     user.jam(&["add", &room, &first]).await;
     let again = user.jam(&["add", &room, &second]).await.json();
     assert_eq!((again["title"].as_str(), again["bytes_sent"].as_u64()), (Some("second"), Some(0)));
-    // The node of the test calls new songs as their files.
+    // The fake node names new songs after their files.
     assert_eq!(node.titles(&room), ["first.wav", "second"]);
 }
 
@@ -201,7 +200,7 @@ async fn several_songs_put_next_keep_their_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn many_at_once_do_not_get_into_each_others_way() {
+async fn concurrent_commands_do_not_interfere() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     let names: Vec<String> = (0..8).map(|n| format!("room {n}")).collect();

@@ -1,11 +1,10 @@
-//! What `jam` says when something is not as its user expected: each sentence names the matter and
-//! says what to do.
+//! Error messages of `jam`: each one names the problem and says what to do.
 
 use crate::fake::{FakeNode, Fault};
 use crate::user::User;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_question_without_a_majority_is_answered_by_one_node_if_asked_so() {
+async fn a_query_without_a_majority_is_answered_by_one_node_on_request() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     user.room().await;
@@ -24,7 +23,7 @@ async fn a_question_without_a_majority_is_answered_by_one_node_if_asked_so() {
         let said = "this may be out of date: the node has had no contact with a leader for 19 s\n";
         assert_eq!((stale.code(), &*stale.stderr()), (0, said), "{question}");
     }
-    // A name is all that this takes; an edit takes a majority, and is told that nothing was
+    // This only needs to resolve a name. An edit needs a majority, and reports that nothing was
     // changed.
     assert_eq!(user.jam(&["use", "Friday"]).await.code(), 0);
     assert!(user.jam(&["play"]).await.message().contains("nothing was changed"));
@@ -46,14 +45,14 @@ async fn wrong_usage_names_the_word_that_is_wrong() {
     ] {
         let ran = user.jam(line).await;
         assert_eq!((ran.code(), &*ran.message()), (2, said));
-        // People read the same sentence.
+        // The text output has the same message.
         let ran = user.jam_with(&[("JAM_JSON", "")], line).await;
         assert_eq!((ran.code(), ran.stderr()), (2, format!("jam: {said}\n")));
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn words_that_the_shell_left_alone_are_noticed() {
+async fn arguments_that_the_shell_did_not_expand_are_noticed() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     user.room().await;

@@ -1,4 +1,4 @@
-//! Finding nodes: those that are gone, those that drop packets, and those that elect a leader.
+//! Connecting to nodes that are down, drop packets, or are electing a leader.
 
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::Stdio;
@@ -9,15 +9,14 @@ use socket2::{Domain, Socket, Type};
 use crate::fake::{FakeNode, Fault};
 use crate::user::User;
 
-/// An address that drops packets: nobody takes the connections that wait there, and there is place
-/// for no more.
-struct Hole {
+/// An address that drops packets: nothing accepts its connections, and its backlog is full.
+struct BlackHole {
     listener: TcpListener,
     _waiting: Vec<TcpStream>,
 }
 
-impl Hole {
-    fn dig() -> Self {
+impl BlackHole {
+    fn new() -> Self {
         let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
         socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).expect("bound");
         socket.listen(0).expect("listening");
@@ -34,7 +33,7 @@ impl Hole {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn where_nothing_listens_it_fails_at_once_and_names_each_address_once() {
+async fn a_refused_connection_fails_at_once_and_names_each_address_once() {
     let mut user = User::of(&[]);
     user.servers = "127.0.0.1:1,127.0.0.1:2,127.0.0.1:1".into();
     // It would take an hour if it waited for the deadline.
@@ -48,7 +47,7 @@ async fn where_nothing_listens_it_fails_at_once_and_names_each_address_once() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_silent_address_is_named_while_it_is_tried() {
-    let hole = Hole::dig();
+    let hole = BlackHole::new();
     let mut user = User::of(&[]);
     user.servers = hole.address();
     let mut command = user.command("1", &["rooms"]);
@@ -60,8 +59,8 @@ async fn a_silent_address_is_named_while_it_is_tried() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_silent_address_does_not_keep_from_a_good_one() {
-    let (hole, node) = (Hole::dig(), FakeNode::start().await);
+async fn a_silent_address_does_not_block_a_working_one() {
+    let (hole, node) = (BlackHole::new(), FakeNode::start().await);
     let mut user = User::of(&[&node]);
     user.servers = format!("{},{}", hole.address(), user.servers);
     assert_eq!(user.jam(&["create", "Friday"]).await.code(), 0);

@@ -1,4 +1,4 @@
-//! What plays a queue in another order, brings it back, looks back at it, and waits for it.
+//! Commands that reorder, restore and list a queue, and that wait for its events.
 
 use crate::fake::FakeNode;
 use crate::user::User;
@@ -104,11 +104,12 @@ async fn a_dry_run_says_what_would_be_added_and_adds_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_waited_for_is_printed_when_it_happens() {
+async fn an_awaited_event_is_printed_when_it_happens() {
     let (_node, user, _) = playing(2).await;
     let happened = user.jam(&["wait", "player"]);
     let mut happened = std::pin::pin!(happened);
-    // Somebody adds songs, which is not waited for, and presses keys until it was heard.
+    // Another user adds songs, which must not end the wait, and sends commands until the waiter
+    // sees one.
     let told = loop {
         tokio::select! {
             ran = &mut happened => break ran,
@@ -125,7 +126,7 @@ async fn what_is_waited_for_is_printed_when_it_happens() {
     let nothing = user.jam(&["wait", "room", "--for", "0.1"]).await;
     assert_eq!((nothing.code(), nothing.error().as_str()), (1, "timeout"));
     assert_eq!(user.jam(&["wait", "Friday", "rain"]).await.code(), 2);
-    // The first song is over in a moment, and nobody says so.
+    // The first song ends in a moment, without any command.
     user.jam(&["play"]).await;
     user.jam(&["seek", "59.9"]).await;
     let next = user.jam(&["wait", "song"]).await.json();
@@ -133,7 +134,7 @@ async fn what_is_waited_for_is_printed_when_it_happens() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn results_are_printed_as_they_are_wanted() {
+async fn results_are_printed_in_the_requested_format() {
     let (_node, user, _) = playing(2).await;
     user.jam(&["skip"]).await;
     let line = user.jam(&["history", "--format", "{entry}\\t{song} ({length})"]).await;

@@ -1,16 +1,16 @@
-//! A machine without a sound card, made of an ALSA configuration that has none.
+//! A machine without a sound card, simulated by an ALSA configuration.
 
 use crate::fake::FakeNode;
 use crate::user::User;
 
-/// What a machine lists that has ALSA's library and no card: its null device, here under two names,
-/// and a default that leads to it.
+/// A machine with ALSA's library and no card lists its null device, here under two names, and a
+/// default that points to it.
 const NO_CARD: &str = r#"
 pcm.null { type null hint { show on description "Discard all samples" } }
 pcm.quiet { type plug slave.pcm null hint { show on description "The same" } }
 pcm.!default { type plug slave.pcm null }
 "#;
-/// Where the default leads to a card that is not there.
+/// A configuration whose default points to a missing card.
 const LOST_CARD: &str = "pcm.!default { type hw card 9 }";
 
 async fn join(user: &User, config: &str, output: &str) -> (i32, String, String) {
@@ -24,7 +24,7 @@ async fn join(user: &User, config: &str, output: &str) -> (i32, String, String) 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn outputs_that_nobody_can_hear_are_not_listed() {
+async fn inaudible_outputs_are_not_listed() {
     let user = User::of(&[]);
     for config in [NO_CARD, LOST_CARD] {
         let path = user.file("asound.conf", config.as_bytes());
@@ -35,7 +35,7 @@ async fn outputs_that_nobody_can_hear_are_not_listed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_joins_without_a_card_is_told_what_plays_without_one() {
+async fn joining_without_a_sound_card_suggests_outputs_that_need_none() {
     // It waits for a card, and fails if none has come in the time of `--for`.
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
@@ -50,7 +50,7 @@ async fn whoever_joins_without_a_card_is_told_what_plays_without_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_a_card_that_is_there_is_calibrated() {
+async fn only_an_existing_card_is_calibrated() {
     let user = User::of(&[]);
     let path = user.file("asound.conf", NO_CARD.as_bytes());
     let calibrate = async |args: &[&str]| {

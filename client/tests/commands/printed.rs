@@ -1,4 +1,4 @@
-//! What becomes of results that can't be written.
+//! How `jam` behaves when its output can't be written.
 
 use std::fs::OpenOptions;
 use std::io::{PipeReader, PipeWriter, Write};
@@ -9,7 +9,7 @@ use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use crate::fake::FakeNode;
 use crate::user::{Ran, User};
 
-/// A file that takes nothing, as on a disk that is full.
+/// A file on which every write fails, as on a full disk.
 fn full() -> Stdio {
     OpenOptions::new().write(true).open("/dev/full").expect("Linux has it").into()
 }
@@ -48,7 +48,7 @@ async fn errors_that_can_t_be_written_leave_the_exit_code() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reader_that_has_gone_is_no_failure() {
+async fn a_closed_pipe_is_not_a_failure() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     user.room().await;
@@ -60,7 +60,7 @@ async fn a_reader_that_has_gone_is_no_failure() {
     assert_eq!(status.expect("jam runs").code(), Some(0));
 }
 
-/// The end of a pipe for writing, into which nothing more fits, and the other one.
+/// Returns both ends of a full pipe.
 fn full_pipe() -> (PipeReader, PipeWriter) {
     let (reader, mut writer) = std::io::pipe().expect("a pipe");
     let flags = fcntl_getfl(&writer).expect("flags");
@@ -72,7 +72,7 @@ fn full_pipe() -> (PipeReader, PipeWriter) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_listener_ends_when_it_should_though_nobody_reads_what_it_says() {
+async fn a_listener_exits_on_time_although_nobody_reads_its_output() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     let room = user.room().await;
@@ -93,7 +93,7 @@ async fn a_listener_ends_when_it_should_though_nobody_reads_what_it_says() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_log_file_has_what_happens_inside_and_may_be_full() {
+async fn a_log_file_gets_internal_messages_and_may_be_full() {
     let user = User::of(&[]);
     let config =
         br#"pcm.!default { type plug slave.pcm "nowhere" hint { show on description "Lost" } }"#;

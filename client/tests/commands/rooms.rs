@@ -1,4 +1,4 @@
-//! Which room a command is about, and what it says of what it did there.
+//! How a command selects its room, and how it reports its result.
 
 use crate::fake::FakeNode;
 use crate::user::User;
@@ -17,22 +17,22 @@ async fn a_room_is_found_by_its_code_its_name_or_as_the_last_one() {
     assert_eq!(room(&["use", &friday.replace('-', " ")]).await, *friday);
     let by_variable = user.jam_with(&[("JAM_ROOM", "Attic")], &["status"]).await;
     assert_eq!(by_variable.json()["room"], attic);
-    // Programs get no guesses, and a stranger's room has no name here.
+    // Scripts get no guessed match, and another user's room can't be found by name.
     assert_eq!(user.jam(&["status", "Fri"]).await.code(), 2);
     assert_eq!(
         User::of(&[&node]).jam(&["status", "Attic"]).await.json()["room"],
         attic,
         "on her other device"
     );
-    let mut stranger = User::of(&[&node]);
-    stranger.name = "eve";
-    assert_eq!(stranger.jam(&["status", "Attic"]).await.code(), 2);
-    assert!(stranger.jam(&["play"]).await.message().contains("say which room"));
-    assert_eq!(stranger.jam(&["status", &friday]).await.code(), 0);
+    let mut outsider = User::of(&[&node]);
+    outsider.name = "eve";
+    assert_eq!(outsider.jam(&["status", "Attic"]).await.code(), 2);
+    assert!(outsider.jam(&["play"]).await.message().contains("say which room"));
+    assert_eq!(outsider.jam(&["status", &friday]).await.code(), 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_could_be_a_room_or_a_file_is_refused() {
+async fn an_argument_that_could_be_a_room_or_a_file_is_refused() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     let room = user.room().await;
@@ -51,7 +51,7 @@ async fn what_could_be_a_room_or_a_file_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_edit_names_the_song_that_it_was_about() {
+async fn each_edit_names_the_song_that_it_affected() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     user.room().await;

@@ -1,11 +1,11 @@
-//! What becomes of a command when `jam` is killed, or an answer gets lost, and the cluster closes
+//! The outcome of a command when `jam` is killed or a reply is lost, and the cluster closes
 //! sessions.
 
 use super::fake::{Applied, FakeNode, Fault, Held};
 use super::user::{Ran, User};
 
-/// A cluster of two nodes with a room, and somebody who never edited before with a song.
-struct Evening {
+/// A cluster of two nodes with a room, and a user who has a song and has never made an edit.
+struct Scenario {
     node: FakeNode,
     other: FakeNode,
     room: String,
@@ -13,7 +13,7 @@ struct Evening {
     song: String,
 }
 
-impl Evening {
+impl Scenario {
     async fn begin() -> Self {
         let node = FakeNode::start().await;
         let other = node.beside().await;
@@ -45,8 +45,9 @@ impl Evening {
     }
 }
 
-/// Killed where; the sessions closed since; and then what the next run of the same command line
-/// must do: its exit code, and how often the song is queued afterwards.
+/// Each case gives the point of the kill, whether the sessions were closed since, and the expected
+/// result of running the same command line again: its exit code, and how often the song is queued
+/// afterwards.
 #[tokio::test(flavor = "multi_thread")]
 async fn killed_at_any_point_a_command_is_applied_once_at_most() {
     let table = [
@@ -57,7 +58,7 @@ async fn killed_at_any_point_a_command_is_applied_once_at_most() {
         (Held::Open, Applied::Yes, true, 0, 1),
         (Held::Command, Applied::No, false, 0, 1),
         (Held::Command, Applied::Yes, false, 0, 1),
-        // Nobody knows any more whether it was applied, so it is not sent again.
+        // It is no longer known whether the command was applied, so it is not sent again.
         (Held::Command, Applied::Yes, true, 3, 1),
         (Held::Command, Applied::No, true, 3, 0),
     ];
@@ -65,56 +66,56 @@ async fn killed_at_any_point_a_command_is_applied_once_at_most() {
         for elsewhere in [false, true] {
             let what =
                 format!("{held:?}, applied: {applied:?}, closed: {closed}, elsewhere: {elsewhere}");
-            let mut evening = Evening::begin().await;
-            evening.kill_while_held(held, applied).await;
+            let mut scenario = Scenario::begin().await;
+            scenario.kill_while_held(held, applied).await;
             if closed {
-                evening.node.close_sessions();
+                scenario.node.close_sessions();
             }
             if elsewhere {
-                evening.user.servers = evening.other.address();
+                scenario.user.servers = scenario.other.address();
             }
-            let again = evening.add().await;
-            assert_eq!((again.code(), evening.queued()), (code, queued), "{what}");
+            let again = scenario.add().await;
+            assert_eq!((again.code(), scenario.queued()), (code, queued), "{what}");
             if code == 3 {
                 assert_eq!(again.error(), "unknown_session_expired", "{what}");
                 assert!(again.message().contains("jam queue"), "{what}: {}", again.message());
             }
-            // The command line has ended: the same words are a new wish.
-            assert_eq!((evening.add().await.code(), evening.queued()), (0, queued + 1), "{what}");
+            // The command has finished, so the same arguments now make a new command.
+            assert_eq!((scenario.add().await.code(), scenario.queued()), (0, queued + 1), "{what}");
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_retry_whose_session_is_gone_has_an_unknown_outcome() {
-    let evening = Evening::begin().await;
-    evening.node.set_fault(Fault::LoseOneAndClose);
-    let lost = evening.add().await;
-    assert_eq!((lost.code(), evening.queued()), (3, 1));
+    let scenario = Scenario::begin().await;
+    scenario.node.set_fault(Fault::LoseOneAndClose);
+    let lost = scenario.add().await;
+    assert_eq!((lost.code(), scenario.queued()), (3, 1));
     assert_eq!(lost.error(), "unknown_session_expired");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_first_attempt_whose_session_is_gone_is_made_again_in_another_one() {
-    let evening = Evening::begin().await;
+async fn a_first_attempt_whose_session_is_gone_is_retried_in_a_new_one() {
+    let scenario = Scenario::begin().await;
     // In the first command of a session, and in one that was used before.
     for queued in 1..=2 {
-        evening.node.set_fault(Fault::CloseBeforeOne);
-        assert_eq!((evening.add().await.code(), evening.queued()), (0, queued));
+        scenario.node.set_fault(Fault::CloseBeforeOne);
+        assert_eq!((scenario.add().await.code(), scenario.queued()), (0, queued));
     }
 }
 
-/// An older `jam` wrote a command down before its session was open, so its file says nothing of
-/// whether it was sent.
+/// An older `jam` saved a command before its session was open, so its file does not show whether
+/// the command was sent.
 #[tokio::test(flavor = "multi_thread")]
-async fn what_an_older_jam_wrote_down_is_not_sent_into_a_new_session() {
-    let evening = Evening::begin().await;
-    evening.kill_while_held(Held::Command, Applied::Yes).await;
-    let slot = evening.user.slot();
+async fn a_command_saved_by_an_older_jam_is_not_sent_in_a_new_session() {
+    let scenario = Scenario::begin().await;
+    scenario.kill_while_held(Held::Command, Applied::Yes).await;
+    let slot = scenario.user.slot();
     let saved = std::fs::read_to_string(&slot).expect("the session is saved");
     let older = saved.replace("\"opened\":true", "\"opened\":false");
     assert_ne!(older, saved);
     std::fs::write(&slot, older).expect("written");
-    evening.node.close_sessions();
-    assert_eq!((evening.add().await.code(), evening.queued()), (3, 1));
+    scenario.node.close_sessions();
+    assert_eq!((scenario.add().await.code(), scenario.queued()), (3, 1));
 }

@@ -1,10 +1,10 @@
-//! What `jam` takes from the machine that it runs on, and what it gives to the shell there.
+//! The configuration file, shell completion and manual pages of `jam`.
 
 use crate::fake::FakeNode;
 use crate::user::User;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_configuration_file_stands_below_the_environment_and_the_flags() {
+async fn flags_and_the_environment_override_the_configuration_file() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     let folder = user.path().join("jam");

@@ -1,4 +1,4 @@
-//! `jam` at a real terminal, which util-linux's `script` makes.
+//! `jam` in a real terminal, provided by util-linux's `script`.
 
 use std::io::{Read, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -11,7 +11,7 @@ struct Terminal {
     shell: Child,
     keys: ChildStdin,
     shown: ChildStdout,
-    /// What was shown since it was looked at last.
+    /// The output since the last read.
     rest: String,
 }
 
@@ -37,8 +37,8 @@ impl Terminal {
         self.keys.write_all(keys.as_bytes()).and_then(|()| self.keys.flush()).expect("it reads");
     }
 
-    /// Reads on until this is shown, and returns what came before. The commands end by themselves,
-    /// so this does as well.
+    /// Reads until this text is shown, and returns the output before it. The commands exit by
+    /// themselves, so this can't hang.
     fn until(&mut self, wanted: &str) -> String {
         let mut bytes = Vec::new();
         loop {
@@ -77,7 +77,7 @@ fg
 echo \"ended with $?\"";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_evening_at_a_terminal() {
+async fn a_terminal_session_shows_the_room_and_handles_keys() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     user.room().await;
@@ -88,8 +88,8 @@ async fn an_evening_at_a_terminal() {
         let device = format!("/dev/pts/{}", terminal.until("\r\n"));
         terminal.until("Friday · volume 100% · ? for keys\r\n");
         terminal.until("\u{1b}[31m! no node answers");
-        // Keys for everybody are edits, one after the other: nothing was played before the first
-        // song.
+        // Keys that affect all listeners are edits and apply in order. Nothing was played before
+        // the first song.
         terminal.press(" b");
         terminal.until("! nothing was played");
         terminal.press("?");
@@ -112,7 +112,7 @@ async fn an_evening_at_a_terminal() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn colours_are_for_terminals_and_for_who_wants_them() {
+async fn colours_are_used_on_terminals_or_on_request() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     user.room().await;
@@ -123,7 +123,7 @@ async fn colours_are_for_terminals_and_for_who_wants_them() {
         let shown = shown.await.expect("it ends");
         assert!(shown.contains("there is no command 'frobnicate'"), "{shown}");
         assert_eq!(shown.contains('\u{1b}'), has_colours, "{shown:?}");
-        // Here a person sees which room the beginning of a name has found.
+        // A terminal shows which room the prefix of a name has matched.
         let mut terminal = Terminal::open(&user, "$jam use fri\necho done", variables);
         let shown = tokio::task::spawn_blocking(move || terminal.until("done"));
         assert!(shown.await.expect("it ends").contains("Friday"));

@@ -1,4 +1,4 @@
-//! Somebody who types `jam`.
+//! A user who runs `jam`.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
@@ -123,7 +123,7 @@ impl Ran {
             .collect()
     }
 
-    /// The only line.
+    /// Parses the only line of output.
     pub fn json(&self) -> Value {
         let lines = self.lines();
         assert_eq!(lines.len(), 1, "{lines:?} {}", String::from_utf8_lossy(&self.output.stderr));

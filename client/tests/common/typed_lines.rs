@@ -1,4 +1,4 @@
-//! What the tests of the full screen type behind `:`, and what `jam` makes of it.
+//! The lines that tests of the full screen type after `:`, and how `jam` parses them.
 //!
 //! The screen knows no command, so its tests answer from these tables. A test of `jam-client`
 //! checks the tables against the real commands.
@@ -28,7 +28,7 @@ pub const LINES: &[TypedLine] = &[
     TypedLine { line: "unlike", kind: JobKind::MayAdd, changes_something: true },
 ];
 
-/// What the Tab key makes of a line.
+/// How the Tab key completes a line.
 pub struct Completion {
     pub typed: &'static str,
     pub line: &'static str,

@@ -1,5 +1,4 @@
-//! The songs that an earlier `jam` kept on a machine (`tests/fixtures/cache`) are found by this
-//! one.
+//! This `jam` finds the songs that an earlier release cached (`tests/fixtures/cache`).
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -16,7 +15,7 @@ const TRACK: &str = "5ba3b3ba12174692f6a8a10792f07e5658cf7536c33ae1870bdf18a4d6f
 const FRAMES: u64 = 32_000;
 
 #[test]
-fn a_song_that_an_earlier_jam_kept_is_whole() {
+fn a_song_cached_by_an_earlier_jam_is_complete() {
     let folder = tempfile::tempdir().expect("a folder");
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/cache");
     let mut names = BTreeSet::new();

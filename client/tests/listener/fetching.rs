@@ -1,5 +1,5 @@
-//! Songs on their way to a listener: in segments, from nodes that break, fall silent or lie, into a
-//! cache that goes bad.
+//! How a listener fetches songs in segments when nodes disconnect, stall or send wrong bytes, and
+//! when its cache is corrupted.
 
 mod node;
 
@@ -16,10 +16,10 @@ use jam_client::songs::quality::QualityLimit;
 use jam_link::{Address, Bearer};
 use jam_proto::ids::TrackId;
 use jam_world::World;
-use node::{FRAMES, Mood, Node, RECEIPT, Song, read_all};
+use node::{Behavior, FRAMES, Node, RECEIPT, Song, read_all};
 use tokio::sync::{mpsc, watch};
 
-/// A listener's cache in a folder, and what it tells.
+/// A listener's cache in a folder, and the events that it reports.
 struct Listening {
     cache: Arc<SongCache>,
     news: mpsc::Receiver<News>,
@@ -67,7 +67,7 @@ fn sound_of(cache: &SongCache, song: &Song) -> Box<dyn SampleSource> {
 #[tokio::test]
 async fn a_song_is_played_from_its_segments_and_again_without_a_node() {
     let song = Song::new();
-    let (node, address) = Node::start(&song, Mood::Well).await;
+    let (node, address) = Node::start(&song, Behavior::Healthy).await;
     let folder = tempfile::tempdir().expect("a temporary folder");
     let mut listening = Listening::start(folder.path(), vec![address], vec![song.wish(0)]);
     assert_eq!(listening.cache.receipt(), b"", "nothing was fetched yet");
@@ -78,7 +78,7 @@ async fn a_song_is_played_from_its_segments_and_again_without_a_node() {
     let mut sound = sound_of(&listening.cache, &song);
     assert_eq!(read_all(|out| sound.read(out)), song.samples(0));
     assert_eq!(sound.failure(), None);
-    // From a place in a later segment, and back to one before.
+    // Seeks into a later segment, and back into an earlier one.
     for from in [300_001, 7, FRAMES - 1, 220_500, 220_499] {
         sound.seek(from);
         assert!(read_all(|out| sound.read(out)) == song.samples(from), "from {from}");
@@ -86,7 +86,7 @@ async fn a_song_is_played_from_its_segments_and_again_without_a_node() {
     assert_eq!(node.asked(), song.segments.len());
     assert_eq!(listening.cache.receipt(), RECEIPT, "for the reports");
     assert_eq!(listening.cache.here_until(&song.track(), 1000), FRAMES);
-    // Wanted no more: not promised either, since it may be evicted.
+    // A song that is no longer wanted is not reported as available, since it may be evicted.
     listening.wishes.send_replace(Vec::new());
     while listening.cache.has(&song.track(), 0, 1) {
         tokio::task::yield_now().await;
@@ -101,21 +101,21 @@ async fn a_song_is_played_from_its_segments_and_again_without_a_node() {
 }
 
 #[tokio::test]
-async fn what_was_opened_before_the_song_was_left_out_for_a_while_is_played_when_it_is_wanted_again()
- {
+async fn an_open_song_that_was_dropped_plays_when_it_is_wanted_again() {
     let song = Song::new();
-    let (_node, address) = Node::start(&song, Mood::Well).await;
+    let (_node, address) = Node::start(&song, Behavior::Healthy).await;
     let folder = tempfile::tempdir().expect("a temporary folder");
     let from = FRAMES - 1000;
     let listening = Listening::start(folder.path(), vec![address], vec![song.wish(from)]);
     listening.until_here(&song.track(), from, FRAMES).await;
     let mut sound = sound_of(&listening.cache, &song);
-    // Left out, as when another song is skipped to, and wanted again, as when somebody goes back.
+    // The song is dropped from the wishes, as after a skip, and wanted again, as when a user goes
+    // back.
     listening.wishes.send_replace(Vec::new());
     while listening.cache.has(&song.track(), from, FRAMES) {
         tokio::task::yield_now().await;
     }
-    // What was kept is away: all comes anew.
+    // The cached files are deleted, so everything is fetched again.
     for file in std::fs::read_dir(folder.path()).expect("a folder").flatten() {
         std::fs::remove_file(file.path()).expect("removed");
     }
@@ -128,7 +128,7 @@ async fn what_was_opened_before_the_song_was_left_out_for_a_while_is_played_when
 #[tokio::test]
 async fn a_song_that_is_larger_than_the_cache_is_played_within_the_limit() {
     let song = Song::new();
-    let (_node, address) = Node::start(&song, Mood::Well).await;
+    let (_node, address) = Node::start(&song, Behavior::Healthy).await;
     let folder = tempfile::tempdir().expect("a temporary folder");
     let largest = song.segments.iter().map(Vec::len).max().expect("a segment") as u64;
     // Each run finds what the one before has left.
@@ -146,9 +146,9 @@ async fn a_song_that_is_larger_than_the_cache_is_played_within_the_limit() {
 }
 
 #[tokio::test]
-async fn what_sounds_first_comes_first() {
+async fn the_segment_at_the_play_position_is_fetched_first() {
     let song = Song::new();
-    let (_node, address) = Node::start(&song, Mood::Well).await;
+    let (_node, address) = Node::start(&song, Behavior::Healthy).await;
     let folder = tempfile::tempdir().expect("a temporary folder");
     let from = FRAMES - 1000;
     let mut listening = Listening::start(folder.path(), vec![address], vec![song.wish(from)]);
@@ -157,20 +157,20 @@ async fn what_sounds_first_comes_first() {
     let mut sound = sound_of(&listening.cache, &song);
     sound.seek(from);
     assert_eq!(read_all(|out| sound.read(out)), song.samples(from));
-    // What has sounded comes in the end.
+    // The part before the start position is fetched eventually.
     listening.until_here(&song.track(), 0, FRAMES).await;
 }
 
 #[tokio::test]
 async fn songs_that_are_gone_keep_no_other_song_waiting() {
     let song = Song::new();
-    let (_node, address) = Node::start(&song, Mood::Well).await;
+    let (_node, address) = Node::start(&song, Behavior::Healthy).await;
     let folder = tempfile::tempdir().expect("a temporary folder");
     let gone = |number| WantedTrack { track: TrackId([number; 32]), ..song.wish(0) };
     let wishes = (0..12).map(gone).chain([song.wish(0)]).collect();
     let mut listening = Listening::start(folder.path(), vec![address], wishes);
     listening.until_here(&song.track(), 0, FRAMES).await;
-    // Each is told of once.
+    // Each missing song is reported once.
     let mut told = 0;
     while let Ok(news) = listening.news.try_recv() {
         told += usize::from(matches!(news, News::Trouble(_)));
@@ -179,27 +179,27 @@ async fn songs_that_are_gone_keep_no_other_song_waiting() {
 }
 
 #[tokio::test]
-async fn another_node_helps_out_when_one_breaks_stalls_or_lies() {
-    for mood in [Mood::Breaks, Mood::Stalls, Mood::Lies] {
+async fn another_node_is_used_when_one_disconnects_stalls_or_sends_wrong_bytes() {
+    for behavior in [Behavior::Breaks, Behavior::Stalls, Behavior::Corrupts] {
         let song = Song::new();
-        let (bad, first) = Node::start(&song, mood).await;
-        let (good, second) = Node::start(&song, Mood::Well).await;
+        let (bad, first) = Node::start(&song, behavior).await;
+        let (good, second) = Node::start(&song, Behavior::Healthy).await;
         let folder = tempfile::tempdir().expect("a temporary folder");
         let wishes = vec![song.wish(0)];
         let listening = Listening::start(folder.path(), vec![first, second], wishes);
         listening.until_here(&song.track(), 0, FRAMES).await;
         let mut sound = sound_of(&listening.cache, &song);
-        assert!(read_all(|out| sound.read(out)) == song.samples(0), "{mood:?}");
-        // The bad one is asked first by some, and not once for each segment.
-        assert!(good.asked() >= song.segments.len(), "{mood:?}");
-        assert!(bad.asked() <= 3, "{mood:?}: {}", bad.asked());
+        assert!(read_all(|out| sound.read(out)) == song.samples(0), "{behavior:?}");
+        // The faulty node may be asked first, but not once for each segment.
+        assert!(good.asked() >= song.segments.len(), "{behavior:?}");
+        assert!(bad.asked() <= 3, "{behavior:?}: {}", bad.asked());
     }
 }
 
 #[tokio::test]
-async fn what_goes_bad_in_the_cache_is_fetched_again_and_never_heard() {
+async fn a_corrupt_cached_segment_is_fetched_again_and_never_played() {
     let song = Song::new();
-    let (node, address) = Node::start(&song, Mood::Well).await;
+    let (node, address) = Node::start(&song, Behavior::Healthy).await;
     let folder = tempfile::tempdir().expect("a temporary folder");
     let listening = Listening::start(folder.path(), vec![address], vec![song.wish(0)]);
     listening.until_here(&song.track(), 0, FRAMES).await;
@@ -207,7 +207,7 @@ async fn what_goes_bad_in_the_cache_is_fetched_again_and_never_heard() {
     let mut start = vec![0.0; 2 * 1000];
     sound.read(&mut start);
 
-    // The one after the two that it has loaded.
+    // The segment after the two that are loaded.
     let third = blake3::Hash::from(song.manifest.segments()[2].hash).to_string();
     let path = folder.path().join(&third);
     let mut rotten = std::fs::read(&path).expect("readable");
@@ -215,7 +215,7 @@ async fn what_goes_bad_in_the_cache_is_fetched_again_and_never_heard() {
     std::fs::write(&path, rotten).expect("written");
     let asked = node.asked();
     let mut rest = vec![0.0; 2 * 300_000];
-    // Into the second, which looks at the third.
+    // Reading into the second segment loads the third.
     sound.read(&mut rest);
     while node.asked() == asked {
         tokio::task::yield_now().await;
@@ -231,7 +231,7 @@ async fn what_goes_bad_in_the_cache_is_fetched_again_and_never_heard() {
 async fn a_listener_with_a_full_cache_fetches_one_segment_for_its_receipt() {
     let song = Song::new();
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let (node, address) = Node::start(&song, Mood::Well).await;
+    let (node, address) = Node::start(&song, Behavior::Healthy).await;
     let start = || Listening::start(folder.path(), vec![address.clone()], vec![song.wish(0)]);
     start().until_here(&song.track(), 0, FRAMES).await;
     let (asked, again) = (node.asked(), start());
@@ -242,10 +242,10 @@ async fn a_listener_with_a_full_cache_fetches_one_segment_for_its_receipt() {
 }
 
 #[tokio::test]
-async fn a_hole_is_silence_and_said_so() {
+async fn a_missing_segment_plays_as_silence_and_is_reported() {
     let song = Song::new();
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let (_node, address) = Node::start(&song, Mood::Well).await;
+    let (_node, address) = Node::start(&song, Behavior::Healthy).await;
     let listening = Listening::start(folder.path(), vec![address], vec![song.wish(0)]);
     listening.until_here(&song.track(), 0, FRAMES).await;
     drop(listening);
@@ -269,13 +269,13 @@ async fn a_hole_is_silence_and_said_so() {
 }
 
 #[tokio::test]
-async fn a_cache_that_can_t_be_written_is_told_once_and_all_is_played() {
+async fn an_unwritable_cache_is_reported_once_and_playback_continues() {
     let song = Song::new();
-    let (_node, address) = Node::start(&song, Mood::Well).await;
+    let (_node, address) = Node::start(&song, Behavior::Healthy).await;
     let folder = tempfile::tempdir().expect("a temporary folder");
     let cache = folder.path().join("cache");
     let mut listening = Listening::start(&cache, vec![address], vec![song.wish(0)]);
-    // A file where the folder was: nobody can write in there, root neither.
+    // Replaces the folder with a file, so that even root can't write into it.
     std::fs::remove_dir_all(&cache).expect("removed");
     std::fs::write(&cache, "no folder").expect("written");
     listening.until_here(&song.track(), 0, FRAMES).await;

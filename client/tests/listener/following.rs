@@ -1,4 +1,4 @@
-//! The room that a listener follows, over nodes that come and go.
+//! A listener follows a room while nodes come and go.
 
 use std::collections::VecDeque;
 use std::pin::Pin;
@@ -26,12 +26,12 @@ use tonic::{Request, Response, Status};
 use wire::rooms_server::{Rooms, RoomsServer};
 use wire::watch_message::Kind;
 
-/// A node that says what the test has written down for each time it is asked.
+/// A node that answers each watch request with the next scripted response.
 #[derive(Clone, Default)]
 struct Scripted {
-    /// Streams stay open once all is said.
+    /// Whether streams stay open after the last scripted message.
     stays: bool,
-    /// Answers a watch for which nothing is written down.
+    /// The answer to a watch request for which no response is scripted.
     denial: Option<Denial>,
     watches: Arc<Mutex<VecDeque<Vec<Kind>>>>,
     asked_after: Arc<Mutex<Vec<u64>>>,
@@ -149,7 +149,7 @@ fn events(revisions: std::ops::RangeInclusive<u64>) -> Kind {
     Kind::Events(wire::Events { events, index: 0 })
 }
 
-async fn until_told(news: &mut mpsc::Receiver<News>, revision: u64) -> Vec<u64> {
+async fn revisions_until(news: &mut mpsc::Receiver<News>, revision: u64) -> Vec<u64> {
     let mut told = Vec::new();
     while told.last() != Some(&revision) {
         if let News::Happened(event) = news.recv().await.expect("the follower lives") {
@@ -164,12 +164,12 @@ async fn a_room_is_followed_through_lost_connections_without_gap_repeat_or_rewin
     let node = Scripted::default();
     let scripts = [
         vec![hello(1), snapshot(2), events(3..=3)],
-        // It goes on where it was; a repeat is no news.
+        // The follower resumes where it was, and does not report repeated events.
         vec![hello(1), events(2..=4), events(5..=6)],
         // A node that is behind, and one of another cluster, change nothing.
         vec![hello(1), snapshot(4), events(5..=5)],
         vec![hello(2), snapshot(2)],
-        // A gap: what follows is not folded, and a snapshot is asked for.
+        // After a gap, the events are not applied and a snapshot is requested.
         vec![hello(1), events(8..=8)],
         vec![hello(1), snapshot(8), events(9..=9)],
     ];
@@ -190,7 +190,7 @@ async fn a_room_is_followed_through_lost_connections_without_gap_repeat_or_rewin
         reporter,
     });
     let following = tokio::spawn(follower.run());
-    assert_eq!(until_told(&mut news, 9).await, [3, 4, 5, 6, 9]);
+    assert_eq!(revisions_until(&mut news, 9).await, [3, 4, 5, 6, 9]);
     assert_eq!(room.load().as_deref(), Some(&room_at(9)));
     assert_eq!(asked_after.lock().expect("held shortly")[..6], [0, 3, 6, 6, 6, 0]);
     following.abort();
@@ -238,12 +238,12 @@ async fn a_member_that_now_runs_another_cluster_does_not_end_the_room() {
     assert_eq!(revoked.as_deref(), Some("logged_out"));
 }
 
-/// Nobody knows the time here.
+/// Shared time is unknown in these tests.
 fn way() -> Arc<Way> {
     Arc::new(Way::new(World::real().clock, Arc::default()))
 }
 
-/// What a node says that has applied its log up to `applied`.
+/// The greeting of a node that has applied its log up to `applied`.
 fn hello_of(node: u64, stale_ms: Option<u64>, applied: u64) -> Kind {
     Kind::Hello(wire::WatchHello { cluster_id: vec![1], node, stale_ms, applied })
 }
@@ -252,9 +252,9 @@ fn progress(revision: u64, applied: u64, stale_ms: Option<u64>) -> Kind {
     Kind::Progress(wire::Progress { revision, applied, stale_ms, sent: 0 })
 }
 
-/// Follows the node that says `first`, and knows of one that says `other` soon after; the news
-/// until `until`.
-async fn told(
+/// Follows a node that sends `first`, and soon learns of a node that sends `other`. Returns the
+/// events up to the one that matches `until`.
+async fn news_until(
     first: Vec<Kind>,
     other: Vec<Kind>,
     commits: Commits,
@@ -264,6 +264,7 @@ async fn told(
         let watches = Arc::new(Mutex::new(std::iter::repeat_n(script.to_vec(), 9).collect()));
         Scripted { stays: true, watches, ..Scripted::default() }.start()
     };
+
     let dialer = Dialer::new(World::real(), Bearer::default());
     let nodes = NodeDirectory::new(dialer, vec![node(&first).await]);
     let (reporter, mut news) = Reporter::new();
@@ -277,6 +278,7 @@ async fn told(
         way: way(),
         reporter,
     });
+
     let following = tokio::spawn(follower.run());
     let mut told = Vec::new();
     loop {
@@ -297,29 +299,29 @@ async fn a_node_that_is_cut_off_is_left_for_one_that_is_not() {
     let cut_off = vec![hello_of(1, None, 5), snapshot(2), progress(2, 5, Some(1200))];
     let healthy = vec![hello_of(2, None, 6), events(3..=3)];
     let heard = |news: &News| matches!(news, News::Happened(_));
-    let told = told(cut_off, healthy, Commits::default(), heard).await;
+    let told = news_until(cut_off, healthy, Commits::default(), heard).await;
     assert_eq!(told[0], format!("{:?}", News::Following { node: 1, again: false }));
     let changed = News::Changed { from: 1, to: 2, why: Outdated::CutOff };
     assert!(told.contains(&format!("{changed:?}")), "{told:?}");
 }
 
 #[tokio::test]
-async fn a_node_that_is_late_is_left_for_one_that_is_not() {
+async fn a_lagging_node_is_left_for_a_current_one() {
     let commits = Commits::default();
     commits.name(9, Instant::now() - BEHIND_MAX);
     let late = vec![hello_of(1, None, 5), snapshot(2), progress(2, 8, None)];
     let prompt = vec![hello_of(2, None, 9), events(3..=3)];
-    let told = told(late, prompt, commits, |news| matches!(news, News::Happened(_))).await;
+    let told = news_until(late, prompt, commits, |news| matches!(news, News::Happened(_))).await;
     let changed = News::Changed { from: 1, to: 2, why: Outdated::Lags };
     assert!(told.contains(&format!("{changed:?}")), "{told:?}");
 }
 
 #[tokio::test]
-async fn where_no_node_is_better_the_old_one_is_followed_on() {
+async fn the_follower_stays_with_its_node_if_no_other_is_better() {
     let cut_off = vec![hello_of(1, Some(1200), 5), snapshot(2)];
     let as_well = vec![hello_of(2, Some(1300), 6), events(3..=3)];
     let stays = |news: &News| matches!(news, News::Outdated { .. });
-    let told = told(cut_off, as_well, Commits::default(), stays).await;
+    let told = news_until(cut_off, as_well, Commits::default(), stays).await;
     let outdated = News::Outdated { node: 1, why: Outdated::CutOff };
     assert_eq!(told.last(), Some(&format!("{outdated:?}")));
     assert!(!told.iter().any(|news| news.starts_with("Happened")), "{told:?}");

@@ -1,10 +1,10 @@
-//! The library of the tests of Subsonic apps, and what reads their answers.
+//! The library for the tests of Subsonic apps, and helpers that read the responses.
 
 use serde_json::Value;
 
 use crate::music::{Music, PICTURE, song};
 
-/// Path and tags. The titles are single letters, but for one that XML must escape.
+/// Path and tags. The titles are single letters, except for one that XML must escape.
 pub const SONGS: [(&str, &str); 7] = [
     ("Zoë/Côte/1.wav", "TIT2=B|TPE1=Zoë|TALB=Côte|TRCK=2|TDRC=2001|TCON=R&B"),
     ("Zoë/Côte/2.wav", "TIT2=A|TPE1=Zoë|TALB=Côte|TRCK=1|TDRC=2001|TCON=R&B"),

@@ -1,4 +1,4 @@
-//! What a client asks of a cluster, whether its nodes are processes or run inside the test.
+//! Client calls to a cluster, whether its nodes are processes or run inside the test.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ use tonic::{Status, Streaming};
 
 use crate::cluster::Cluster;
 
-/// Far more than anything here takes: it only ends a test that hangs.
+/// Far longer than any call takes. It only ends a test that hangs.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Cluster {
@@ -37,7 +37,7 @@ impl Cluster {
         Ok(client.status(ClusterStatusRequest {}).await?.into_inner())
     }
 
-    /// Waits until a running node leads and its clock epoch is in force; answers which, and the
+    /// Waits until a running node leads and its clock epoch is in force. Returns the node and the
     /// epoch.
     pub async fn leader(&self) -> (usize, u64) {
         wait("a leader", async || {
@@ -53,7 +53,7 @@ impl Cluster {
         .await
     }
 
-    /// A linearizable read passes: the leadership is open.
+    /// Whether a linearizable read succeeds, which shows that the leader is ready.
     async fn ready(&self, node: usize) -> bool {
         self.rooms(node).list_rooms(jam_proto::wire::v1::ListRoomsRequest {}).await.is_ok()
     }
@@ -63,7 +63,7 @@ impl Cluster {
     }
 }
 
-/// Looks until there is something.
+/// Polls until `look` returns a value.
 pub async fn wait<T>(what: &str, look: impl AsyncFn() -> Option<T>) -> T {
     let began = Instant::now();
     loop {
@@ -114,7 +114,7 @@ impl Session {
         self.number += 1;
     }
 
-    /// Sends the last number again.
+    /// Sends a command with the last sequence number again.
     pub async fn again(
         &self,
         cluster: &Cluster,
@@ -125,7 +125,7 @@ impl Session {
         self.within(cluster, node, room, command, 0).await
     }
 
-    /// Sends the last number again, with a deadline; 0: the node's default.
+    /// Like `again`, with a deadline. A deadline of 0 selects the node's default.
     pub async fn within(
         &self,
         cluster: &Cluster,
@@ -141,7 +141,12 @@ impl Session {
     }
 
     /// Sends the next command, to any running node, until its outcome is known.
-    pub async fn surely(&mut self, cluster: &Cluster, room: &RoomCode, command: Edit) -> Reply {
+    pub async fn send_until_known(
+        &mut self,
+        cluster: &Cluster,
+        room: &RoomCode,
+        command: Edit,
+    ) -> Reply {
         self.number += 1;
         wait("an outcome", async || {
             for node in cluster.up() {
@@ -158,12 +163,13 @@ impl Session {
 /// Creates a room.
 pub async fn create(cluster: &Cluster, session: &mut Session, bits: u64) -> RoomCode {
     let room = RoomCode::from_random(bits);
-    let reply = session.surely(cluster, &room, Edit::Create { name: "a room".to_owned() }).await;
+    let reply =
+        session.send_until_known(cluster, &room, Edit::Create { name: "a room".to_owned() }).await;
     assert_eq!(reply.rejection, None);
     room
 }
 
-/// Reads on until `count` events came; every message on the way must fit.
+/// Reads until the revision `until`, and checks that the messages are consistent.
 pub async fn read(stream: &mut Streaming<WatchMessage>, known: &mut u64, until: u64) -> bool {
     let mut snapshot = false;
     while *known < until {
@@ -230,7 +236,7 @@ pub fn upload_chunks(song: Vec<u8>) -> Vec<UploadChunk> {
 }
 
 /// The value of a sample, by its name with its labels.
-pub fn figure(page: &str, sample: &str) -> Option<f64> {
+pub fn metric_value(page: &str, sample: &str) -> Option<f64> {
     page.lines().find_map(|line| line.strip_prefix(sample)?.strip_prefix(' ')?.parse().ok())
 }
 

@@ -27,8 +27,8 @@ pub fn write_library() -> TempDir {
     folder
 }
 
-/// Silent MP3 at 32 kHz with an ID3v2.4 tag. The unused bytes of its frames make each song's sound
-/// its own.
+/// Silent MP3 at 32 kHz with an ID3v2.4 tag. The unused bytes of its frames make each song's audio
+/// data unique.
 pub fn write_song(path: &Path, tags: &[(&str, &str)], secs: usize) {
     let size = |bytes: usize| [0, 0, (bytes >> 7) as u8, (bytes & 127) as u8];
     let field = |(name, text): &(&str, &str)| {

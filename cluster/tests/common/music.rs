@@ -38,7 +38,7 @@ impl Music {
         path
     }
 
-    /// As a copy that keeps an old time, so that no scan waits for more of it.
+    /// Writes a file with an old modification time, so that no scan waits for it to be finished.
     pub fn write(&self, path: impl AsRef<Path>, bytes: &[u8]) {
         let path = self.path(path);
         fs::write(&path, bytes).expect("written");

@@ -1,4 +1,4 @@
-//! Ports for nodes that have to be told each other's addresses before they listen.
+//! Ports for nodes that need each other's addresses before they listen.
 
 pub fn free_ports(count: usize) -> Vec<u16> {
     jam_testkit::free_ports(count).expect("free ports")

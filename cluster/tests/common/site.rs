@@ -22,13 +22,13 @@ pub type Signed = InterceptedService<Channel, Bearer>;
 
 pub struct Site {
     pub cluster: Cluster,
-    /// The access token of Olga, who has claimed it.
+    /// The access token of Olga, who has claimed the cluster.
     pub operator: String,
     pub room: RoomCode,
     _peer_token: NamedTempFile,
 }
 
-/// Repeats a call until it is done or refused for good.
+/// Repeats a call until it succeeds or is refused permanently.
 pub async fn settled<T>(
     call: impl AsyncFn() -> Result<Response<T>, Status>,
 ) -> Result<T, ErrorCode> {
@@ -67,7 +67,7 @@ impl Site {
         site
     }
 
-    /// A file of a node, once it is there.
+    /// Waits for a file of a node, and reads it.
     pub async fn file(&self, node: usize, name: &str) -> String {
         let path = self.cluster.data(node).join(name);
         wait(name, async || Some(std::fs::read_to_string(&path).ok()?.trim().to_owned())).await
@@ -90,7 +90,7 @@ impl Site {
         invite.secret
     }
 
-    /// The access token of somebody whom the operator invites.
+    /// Invites a user as the operator, and returns their access token.
     pub async fn invite(&self, name: &str, purpose: Purpose) -> String {
         let secret = self.new_invite(&purpose, 1).await;
         self.admit(&purpose, credentials(name, secret)).await.expect("a login")
@@ -110,7 +110,7 @@ impl Site {
         assert_eq!(self.send(&self.operator, room, create).await, Ok(()));
     }
 
-    /// In a new session, which claims to be Mallory's.
+    /// Sends a command in a new session, which claims to be Mallory's.
     pub async fn send(
         &self,
         token: &str,

@@ -1,4 +1,4 @@
-//! What strangers and nodes may ask of a node: every call between nodes, made from outside.
+//! Authorization of the calls between nodes, tried by unauthenticated clients and by peers.
 
 use std::path::Path;
 
@@ -21,7 +21,7 @@ use crate::cluster::{Cluster, Session, create, wait};
 
 const TOKEN: &str = "the-token-of-these-test-nodes";
 
-/// What a stranger, or somebody with a peer token, puts into calls.
+/// The credentials that a caller sends, with or without a peer token.
 #[derive(Clone)]
 struct Caller {
     peer_token: Option<&'static str>,
@@ -51,7 +51,7 @@ impl Caller {
         })
     }
 
-    /// Proposes at whichever node leads, and answers with what code it was refused.
+    /// Proposes at the current leader, and returns the refusal.
     async fn refused(&self, cluster: &Cluster, op: &Op) -> (String, String) {
         wait("an answer of a leader", async || {
             let (leader, _) = cluster.leader().await;
@@ -87,6 +87,7 @@ async fn call_everything(
     let mut peers = PeerClient::new(caller.channel(cluster, node));
     let mut forward = ForwardClient::new(caller.channel(cluster, node));
     let mut blobs = BlobsClient::new(caller.channel(cluster, node));
+
     let message = peer::RaftMessage::default;
     let epoch = ClockEpoch { epoch: u64::MAX, ..ClockEpoch::default() };
     let entry = LogEntry { op: Some(Op::ClockEpoch(epoch)), ..LogEntry::default() };
@@ -103,6 +104,7 @@ async fn call_everything(
     let read = FetchRequest { id: vec![1; 32], ..FetchRequest::default() };
     let marked = Caller { forwarded: true, ..caller.clone() };
     let transfer = TransferRequest { to: 0 };
+
     vec![
         ("hello", refusal(peers.hello(peer::HelloRequest::default())).await),
         ("adopt", refusal(peers.adopt(peer::AdoptRequest::default())).await),
@@ -138,7 +140,7 @@ fn token_file(folder: &Path) -> String {
 }
 
 #[tokio::test]
-async fn strangers_make_no_call_between_nodes() {
+async fn unauthenticated_clients_cannot_make_peer_calls() {
     let folder = tempfile::tempdir().expect("a folder");
     let cluster = Cluster::start(3, &["--peer-token-file", &token_file(folder.path())]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
@@ -146,14 +148,14 @@ async fn strangers_make_no_call_between_nodes() {
     let (leader, epoch) = cluster.leader().await;
     let before = cluster.status(leader).await.expect("it answers");
     for peer_token in [None, Some("a-token-of-another-cluster")] {
-        let stranger = Caller { peer_token, forwarded: false };
-        for (call, refused) in call_everything(&stranger, &cluster, leader).await {
+        let anonymous = Caller { peer_token, forwarded: false };
+        for (call, refused) in call_everything(&anonymous, &cluster, leader).await {
             let status = refused.unwrap_or_else(|| panic!("{call} was taken"));
             assert_eq!(status.code(), Code::Unauthenticated, "{call}: {status:?}");
             assert_eq!(status.metadata().get("jam-error").expect("a code"), "peer_token", "{call}");
         }
     }
-    let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    let reply = session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     assert_eq!(reply.rejection, None);
     let after = cluster.status(leader).await.expect("it answers");
     assert_eq!(cluster.leader().await.1, epoch, "no clock epoch was slipped in");
@@ -167,7 +169,7 @@ async fn strangers_make_no_call_between_nodes() {
 }
 
 #[tokio::test]
-async fn nodes_pass_on_only_what_a_follower_may_pass_on() {
+async fn nodes_forward_only_operations_that_a_follower_may_forward() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut cluster = Cluster::start(3, &["--peer-token-file", &token_file(folder.path())]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
@@ -189,12 +191,12 @@ async fn nodes_pass_on_only_what_a_follower_may_pass_on() {
         assert_eq!(code, wanted, "{op:?}: {sentence}");
     }
     assert_eq!(cluster.leader().await.1, epoch, "nothing of it was applied");
-    let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    let reply = session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     assert_eq!(reply.rejection, None);
 
-    // Whichever node is asked: the leader finds out that the third one is gone.
+    // Whichever node is asked, the leader finds out that the third one is gone.
     let gone = other % 3 + 1;
-    // Nor is the id of a replacement a place, or 0.
+    // Neither 0 nor the Raft id of a replacement is a valid node id.
     for no_place in [0, 100, u64::MAX] {
         let mut client = ClusterClient::new(cluster.channel(other));
         let refused =

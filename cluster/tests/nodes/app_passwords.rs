@@ -10,7 +10,7 @@ use jam_proto::people::{Purpose, Role};
 use md5::{Digest, Md5};
 use serde_json::{Value, json};
 
-use crate::calls::figure;
+use crate::calls::metric_value;
 use crate::cluster::{Cluster, wait};
 use crate::jam::{Jam, Ran};
 use crate::machine::{json_of, status};
@@ -63,13 +63,14 @@ fn files_with(folder: &Path, secret: &[u8]) -> String {
 }
 
 #[tokio::test]
-async fn a_password_opens_only_rest_and_nothing_else_opens_rest() {
+async fn an_app_password_works_only_for_rest_which_accepts_no_other_credential() {
     let site = Site::start(1, &[]).await;
     let (cluster, asked) = (&site.cluster, json!({"create": "phone", "request": "1"}));
     let bob = site.invite("Bob", Purpose::Account).await;
     let created = json_of(&manage(&site, &site.operator, asked.clone()));
     assert_eq!(json_of(&manage(&site, &site.operator, asked)), created, "a retry");
     let password = created["password"].as_str().expect("a password");
+
     for (login, expected) in [
         (by_token(password), "ok"),
         (format!("u=OLGA&p={password}"), "ok"),
@@ -83,14 +84,17 @@ async fn a_password_opens_only_rest_and_nothing_else_opens_rest() {
     ] {
         assert_eq!(ping(cluster, 1, &login), expected, "{login}");
     }
+
     assert_eq!(status(&site.get("/web/rooms", password)), "401");
     assert_eq!(status(&cluster.page(1, &format!("/web/sound/song-1?apiKey={password}"))), "401");
+
     let session = |password: &str| {
         let body = json!({"action": "log_in", "name": "Olga", "password": password, "attempt": "ab".repeat(32)});
         let headers = "Host: localhost\r\nOrigin: http://localhost\r\n";
         cluster.http(1, "POST /web/session", headers, body.to_string().as_bytes())
     };
     assert!(session(password).contains("the name or the password is wrong"));
+
     let session = session("correct horse");
     let cookie = session.lines().find_map(|it| it.strip_prefix("set-cookie: ")?.split(';').next());
     let headers = format!(
@@ -116,7 +120,7 @@ async fn a_password_opens_only_rest_and_nothing_else_opens_rest() {
 }
 
 #[tokio::test]
-async fn guessing_is_limited_but_an_app_that_has_logged_in_goes_on() {
+async fn guessing_is_limited_but_an_app_that_has_logged_in_keeps_working() {
     let site = Site::start(1, &[]).await;
     let password = create(&log_in(&site).await, "phone").await;
     assert_eq!(ping(&site.cluster, 1, &by_token(&password)), "ok");
@@ -135,11 +139,11 @@ async fn guessing_is_limited_but_an_app_that_has_logged_in_goes_on() {
     }
     let headers = format!("Host: localhost\r\nAuthorization: Bearer {}\r\n", site.operator);
     let metrics = site.cluster.http(1, "GET /metrics", &headers, b"");
-    assert_eq!(figure(&metrics, "jam_rate_limited_total{what=\"app_logins\"}"), Some(1.0));
+    assert_eq!(metric_value(&metrics, "jam_rate_limited_total{what=\"app_logins\"}"), Some(1.0));
 }
 
 #[tokio::test]
-async fn what_ends_all_logins_revokes_app_passwords() {
+async fn ending_all_logins_revokes_app_passwords() {
     let site = Site::start(1, &[]).await;
     let jam = log_in(&site).await;
     let answer = |password: &str| ping(&site.cluster, 1, &by_token(password));

@@ -1,4 +1,4 @@
-//! Backups, and new clusters that go on from one.
+//! Backups, and new clusters that are restored from one.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -21,7 +21,7 @@ fn field<'a>(json: &'a Value, name: &str) -> &'a str {
     json[name].as_str().unwrap_or_else(|| panic!("{json} has no {name}"))
 }
 
-/// Makes a room that plays a song. Answers its code and the song's id.
+/// Creates a room that plays a song. Returns its code and the song's id.
 pub async fn party(jam: &Jam) -> (String, String) {
     let room = field(&jam.done(&["create", "Friday"]).await, "room").to_owned();
     let track = field(&jam.done(&["add", &room, SONG]).await, "track").to_owned();
@@ -56,10 +56,10 @@ async fn a_backup_founds_a_new_cluster_that_refuses_the_old_nodes() {
     assert_ne!(after["cluster"], before["cluster"]);
     assert!(after["epoch"].as_u64() > before["epoch"].as_u64(), "{before} {after}");
     (1..=3).for_each(|node| expect_song(&new, node, &track));
-    let stale = session.surely(&new, &last_room, Edit::Clear).await;
+    let stale = session.send_until_known(&new, &last_room, Edit::Clear).await;
     assert_eq!(stale.rejection, Some(Rejection::SessionExpired));
 
-    // The others have it all, and an old node in the founder's place gets no say.
+    // The other nodes have all the data, and an old node with the founder's id has no influence.
     new.kill(1);
     fs::rename(new.data(1), new.data(1).with_extension("away")).expect("moved away");
     fs::rename(old.data(1), new.data(1)).expect("moved here");
@@ -74,7 +74,7 @@ async fn a_backup_founds_a_new_cluster_that_refuses_the_old_nodes() {
 #[tokio::test]
 async fn accounts_are_restored_and_logins_invites_and_guests_are_not() {
     let mut cluster = Cluster::start(1, FLAGS).await;
-    let (olga, guest, stranger) =
+    let (olga, guest, outsider) =
         (Jam::at(&cluster, &[1]), Jam::at(&cluster, &[1]), Jam::at(&cluster, &[1]));
     fs::write(olga.path("password"), "correct horse").expect("a file");
     let claim = cluster.data(1).join("claim");
@@ -86,7 +86,7 @@ async fn accounts_are_restored_and_logins_invites_and_guests_are_not() {
         ["join", field(&invite, "link"), "--user", "gus", "--headless", "--output", "none"];
     guest.done(&[&listen[..], &["--for", "0.1"]].concat()).await;
     assert_eq!(olga.lines(&["people"]).len(), 2);
-    for who in [&guest, &stranger] {
+    for who in [&guest, &outsider] {
         assert_eq!(who.refusal(&["cluster", "backup", "stolen.jam"]).0, "forbidden");
     }
     olga.done(&["cluster", "backup", "kept/", "--songs"]).await;
@@ -96,7 +96,7 @@ async fn accounts_are_restored_and_logins_invites_and_guests_are_not() {
     cluster.kill(1);
     fs::remove_dir_all(cluster.data(1)).expect("the disk is lost");
     olga.done(&["cluster", "restore", "kept", "--data", text(&cluster.data(1))]).await;
-    // Twice: the second start goes by the log, and no longer by the backup.
+    // Starts twice, because the second start reads the log instead of the backup.
     for _ in 0..2 {
         cluster.kill(1);
         cluster.run(1);
@@ -107,7 +107,7 @@ async fn accounts_are_restored_and_logins_invites_and_guests_are_not() {
     assert_eq!(olga.done(&["status", &room]).await["track"], track);
     assert_eq!(olga.lines(&["people"]).len(), 1);
     assert_eq!(olga.lines(&["devices"]).len(), 1);
-    assert_eq!(stranger.refusal(&listen).0, "invite_void");
+    assert_eq!(outsider.refusal(&listen).0, "invite_void");
     expect_song(&cluster, 1, &track);
 }
 
@@ -168,12 +168,12 @@ fn stored(folder: &Path) -> BTreeSet<String> {
 #[tokio::test]
 async fn without_an_operator_a_listener_gets_no_password_hashes() {
     let cluster = Cluster::start(1, &["--open-registration"]).await;
-    let (ann, stranger) = (Jam::at(&cluster, &[1]), Jam::at(&cluster, &[1]));
-    stranger.done(&["cluster", "backup", "empty.jam"]).await;
+    let (ann, outsider) = (Jam::at(&cluster, &[1]), Jam::at(&cluster, &[1]));
+    outsider.done(&["cluster", "backup", "empty.jam"]).await;
     wait("accounts", async || (cluster.status(1).await.ok()?.level > 0).then_some(())).await;
     fs::write(ann.path("password"), "correct horse").expect("a file");
     ann.done(&["register", "ann", "--password-file", "password"]).await;
-    assert_eq!(stranger.refusal(&["cluster", "backup", "stolen.jam"]).0, "forbidden");
+    assert_eq!(outsider.refusal(&["cluster", "backup", "stolen.jam"]).0, "forbidden");
 }
 
 #[tokio::test]

@@ -155,14 +155,17 @@ async fn a_kick_a_ban_and_a_logout_each_close_all_streams() {
         let (mut bridge, address) = start_bridge(&sam, text(&invite["link"])).await;
         let stream = Player::stream(&wav_url(&ann).await).await;
         let kitchen = Player::snapcast(&address, "Kitchen").await;
+
         device(&ann, "available").await;
         let state = async || ann.done(&["status"]).await["listeners"][0]["state"].clone();
         wait("the listener", async || (state().await == "paused").then_some(())).await;
+
         who.done(words).await;
         if code == "not_member" {
             let why = ann.refusal(&["bridge", "revoke"]).1;
             assert!(why.contains(&format!("'{}' has no bridge", words[0])), "{why}");
         }
+
         for mut player in [stream, kitchen] {
             player.until(words[0], |it| it.is_closed).await;
         }

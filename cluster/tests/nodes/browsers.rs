@@ -1,4 +1,4 @@
-//! What a web page may have a browser send to a node on loopback.
+//! Requests that a web page can make a browser send to a node on loopback.
 
 use jam_proto::wire::v1::TransferRequest;
 use prost::Message;
@@ -27,11 +27,11 @@ fn ask_to_transfer(cluster: &Cluster, leader: usize) {
 }
 
 #[tokio::test]
-async fn a_web_page_commands_no_node() {
+async fn a_web_page_cannot_send_commands_to_a_node() {
     let cluster =
         Cluster::start(3, &["--public-url", "http://jam.example.net:7701", "--open-access"]).await;
     let mut moved = 0;
-    // A busy machine may make them elect, but not each time.
+    // A busy machine may cause an election, but not on every attempt.
     for _ in 0..3 {
         let (leader, _) = cluster.leader().await;
         ask_to_transfer(&cluster, leader);

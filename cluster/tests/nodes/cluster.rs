@@ -1,4 +1,4 @@
-//! Starts, kills and asks real nodes.
+//! Starts, kills and queries real nodes.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -21,13 +21,13 @@ pub fn channel(address: &str) -> Channel {
     jam_link::channel(&World::real(), &address, Options::default())
 }
 
-/// `jamd` processes, numbered from 1. They are killed with it.
+/// `jamd` processes, numbered from 1. They are killed when this is dropped.
 pub struct Cluster {
     nodes: Nodes,
     flags: Vec<String>,
-    /// Of one node each, besides.
+    /// The additional flags of each node.
     own_flags: Vec<Vec<String>>,
-    /// Of one node each: the words of `env` before `jamd`.
+    /// For each node, the arguments of `env` that precede `jamd`.
     launchers: Vec<Vec<String>>,
     /// Last, so that it outlives the processes.
     _folder: TempDir,
@@ -52,7 +52,7 @@ impl Cluster {
         cluster
     }
 
-    /// Nodes with their ports and folders, none of which runs yet.
+    /// Allocates ports and folders for nodes, without starting any.
     pub fn of_nodes(size: usize, flags: &[&str]) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         Self {
@@ -87,7 +87,7 @@ impl Cluster {
         self.nodes.change_port(node).expect("a free port");
     }
 
-    /// What a node is started with from its next start on, besides the flags of all.
+    /// Sets a node's additional flags, from its next start on.
     pub fn set_flags(&mut self, node: usize, flags: &[&str]) {
         self.own_flags[node - 1] = flags.iter().map(|flag| flag.to_string()).collect();
     }
@@ -98,11 +98,11 @@ impl Cluster {
     }
 
     pub fn run(&mut self, node: usize) {
-        // Nodes that share two cores with other tests must not call each other dead.
+        // Nodes that share two cores with other tests must not time each other out.
         self.run_with(node, "300..600");
     }
 
-    /// With another election timeout.
+    /// Starts a node with the given election timeout.
     pub fn run_with(&mut self, node: usize, election_ms: &str) {
         let names_peers = self.own_flags[node - 1].iter().any(|flag| flag.starts_with("--peers="));
         let mut jamd = program("env");
@@ -115,7 +115,7 @@ impl Cluster {
         self.nodes.start(node, &mut jamd).expect("jamd starts");
     }
 
-    /// SIGKILL, and gone.
+    /// Kills a node with SIGKILL, and waits for it to exit.
     pub fn kill(&mut self, node: usize) {
         self.nodes.kill(node).expect("it exits");
     }
@@ -130,7 +130,7 @@ impl Cluster {
         kill_process(Pid::from_child(child), signal).expect("it runs");
     }
 
-    /// SIGTERM; answers whether it ended well.
+    /// Stops a node with SIGTERM. Returns whether it exited successfully.
     pub fn stop(&mut self, node: usize) -> bool {
         self.signal(node, Signal::TERM);
         self.nodes.wait(node).expect("it exits").expect("it ran").success()
@@ -170,8 +170,8 @@ impl Cluster {
         self.http(node, &format!("GET {path}"), "Host: localhost\r\n", b"")
     }
 
-    /// What comes back for a request of plain HTTP/1: its method and path, more headers, and a
-    /// body.
+    /// Sends a plain HTTP/1 request, given as method and path, additional headers and a body.
+    /// Returns the response.
     pub fn http(&self, node: usize, what: &str, headers: &str, body: &[u8]) -> String {
         let mut page = String::new();
         let Ok(mut stream) = TcpStream::connect(self.address(node)) else { return page };

@@ -1,4 +1,4 @@
-//! Copies of songs from a music folder: made on demand, and enough when the folder is gone.
+//! Songs from a music folder are copied on demand, and the copies play when the folder is gone.
 
 use std::fs;
 
@@ -55,7 +55,7 @@ async fn queued(jam: &Jam, wanted: &[&str]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_shuffle_goes_on_with_copies_while_the_node_of_the_folder_is_dead() {
+async fn a_shuffle_continues_with_copies_while_the_node_of_the_folder_is_dead() {
     let (mut cluster, jam, _music) = start(3).await;
     let ids = column(&jam.lines(&["songs"]), "id");
     jam.done(&["add", "--item", &ids[0]]).await;

@@ -17,7 +17,7 @@ use crate::volume::{Volume, not_run, succeeds};
 pub const SONG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/tunes/slow-tide.opus");
 pub const FLAGS: &[&str] = &["--renditions=none"];
 
-/// Edits one room, and knows its last revision that was acknowledged.
+/// Edits one room, and tracks its last acknowledged revision.
 struct Editor {
     session: Session,
     room: RoomCode,
@@ -37,12 +37,12 @@ impl Editor {
 
     async fn edit(&mut self, cluster: &Cluster) {
         let command = self.next();
-        let reply = self.session.surely(cluster, &self.room, command).await;
+        let reply = self.session.send_until_known(cluster, &self.room, command).await;
         self.revision += 1;
         assert_eq!((reply.revision.0, reply.rejection), (self.revision, None), "applied once");
     }
 
-    /// Edits until the log of a node has stalled. `harm` is done before each edit.
+    /// Edits until the log of a node has stalled. Calls `harm` before each edit.
     async fn until_stalled(&mut self, cluster: &Cluster, node: usize, harm: impl Fn()) {
         for _ in 0..10_000 {
             if is_stalled(cluster, node) {
@@ -72,7 +72,7 @@ fn is_ready(cluster: &Cluster, node: usize) -> bool {
     cluster.page(node, "/readyz").starts_with("HTTP/1.1 200")
 }
 
-/// Adds a song to a room of its own. Answers the path at which nodes serve it.
+/// Adds a song to a new room. Returns the path at which nodes serve it.
 pub async fn add_song(jam: &Jam, song: &str) -> String {
     let room = jam.done(&["create", "Friday"]).await["room"].as_str().expect("a code").to_owned();
     format!("/audio/{}", jam.done(&["add", &room, song]).await["track"].as_str().expect("an id"))
@@ -94,7 +94,7 @@ async fn make_leader(cluster: &Cluster, jam: &Jam, node: usize) {
 }
 
 #[tokio::test]
-async fn a_leader_with_a_full_disk_says_so_hands_over_serves_and_comes_back() {
+async fn a_leader_with_a_full_disk_reports_it_hands_over_keeps_serving_and_recovers() {
     let Some(volume) = Volume::mount("a leader with a full disk") else { return };
     let mut cluster = Cluster::of_nodes(3, FLAGS);
     volume.hold(&cluster.data(3));
@@ -127,7 +127,7 @@ async fn a_leader_with_a_full_disk_says_so_hands_over_serves_and_comes_back() {
 
     volume.free();
     editor.expect_all_at(&cluster, 3).await;
-    // Its disk counts again: without it there is no majority.
+    // The node counts again: without it there would be no majority.
     cluster.kill(1);
     editor.edit(&cluster).await;
     cluster.kill(3);
@@ -136,7 +136,7 @@ async fn a_leader_with_a_full_disk_says_so_hands_over_serves_and_comes_back() {
 }
 
 #[tokio::test]
-async fn a_lone_node_with_a_full_disk_refuses_edits_and_waits_for_room_also_at_its_start() {
+async fn a_lone_node_with_a_full_disk_refuses_edits_and_waits_for_space_also_at_startup() {
     let Some(volume) = Volume::mount("a lone node with a full disk") else { return };
     let mut cluster = Cluster::of_nodes(1, FLAGS);
     volume.hold(&cluster.data(1));
@@ -165,7 +165,7 @@ async fn a_lone_node_with_a_full_disk_refuses_edits_and_waits_for_room_also_at_i
 
     editor.edit(&cluster).await;
     cluster.kill(1);
-    // A node removes these to make room.
+    // A node removes these files to free space.
     std::fs::remove_dir_all(cluster.data(1).join("packs")).expect("it has them");
     volume.fill();
     cluster.run(1);
@@ -215,7 +215,7 @@ impl Drop for Injection {
 }
 
 #[tokio::test]
-async fn errors_of_the_journal_and_of_sled_are_outlasted() {
+async fn a_node_survives_journal_and_sled_errors() {
     if !rustix::process::geteuid().is_root() || !succeeds(Program::new("strace").arg("true")) {
         return not_run("errors of the journal and of sled", "root and strace");
     }

@@ -44,6 +44,7 @@ impl Pebble {
         let (ports, world) = (free_ports(4), certify(machine, "127.0.0.1", World::real()));
         let [acme, management, dns, dns_management] =
             [0, 1, 2, 3].map(|it| format!("127.0.0.1:{}", ports[it]));
+
         let config = json!({"pebble": {
             "listenAddress": acme, "managementListenAddress": management,
             "certificate": "site.pem", "privateKey": "site-key.pem",
@@ -51,6 +52,7 @@ impl Pebble {
             "profiles": {"default": {"description": "", "validityPeriod": lifetime_secs}},
         }});
         fs::write(machine.path("pebble.json"), config.to_string()).expect("a file");
+
         let (mut names, mut pebble) =
             (machine.program("pebble-challtestsrv"), machine.program("pebble"));
         names.args([
@@ -63,9 +65,11 @@ impl Pebble {
         names.args(["-dns01", &dns, "-management", &dns_management]);
         pebble.args(["-config", "pebble.json", "-dnsserver", &dns]);
         pebble.envs([("PEBBLE_VA_NOSLEEP", "1"), ("PEBBLE_WFE_NONCEREJECT", "0")]);
+
         let processes = [machine.background(&mut names), machine.background(&mut pebble)];
         wait("DNS", async || world.net.dial(dns.clone()).await.ok()).await;
         wait("Pebble", async || http(&world, &acme, "GET /dir", "", "").await).await;
+
         let root =
             wait("its root", async || http(&world, &management, "GET /roots/0", "", "").await);
         fs::write(machine.path("root.pem"), root.await).expect("a file");

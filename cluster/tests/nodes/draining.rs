@@ -1,4 +1,4 @@
-//! Nodes that are drained, and nodes that are told to end.
+//! Draining and stopping nodes.
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
@@ -17,8 +17,8 @@ async fn watch(
     Ok(cluster.rooms(node).watch(request).await?.into_inner())
 }
 
-/// What a stream is told at its end.
-async fn farewell(mut stream: Streaming<WatchMessage>) -> String {
+/// The message with which a stream ends.
+async fn closing_message(mut stream: Streaming<WatchMessage>) -> String {
     loop {
         match stream.message().await {
             Ok(message) => assert!(message.is_some(), "it ends with a reason"),
@@ -45,13 +45,13 @@ async fn a_drained_leader_hands_over_and_sends_its_clients_away_until_that_is_un
 
     let drained = Jam::at(&cluster, &[node % 3 + 1]).done(&["cluster", "drain", &name]).await;
     assert_ne!(drained["leader"], node);
-    assert_eq!(farewell(stream).await, "this node is drained; use another node");
+    assert_eq!(closing_message(stream).await, "this node is drained; use another node");
     let refusal = watch(&cluster, node, &room).await.expect_err("it takes no new ones");
     assert_eq!(ErrorCode::of(&refusal), Some(ErrorCode::Unavailable));
     assert!(cluster.page(node, "/readyz?verbose").contains("[-] takes clients"));
     expect_readiness(&cluster, node, 503).await;
     assert!(cluster.page(node, "/web/room").starts_with("HTTP/1.1 503"), "pages stay away");
-    // Who knows only this node finds the others there.
+    // A client that knows only this node learns the other nodes from it.
     jam.done(&["create", "Friday"]).await;
     assert_eq!(jam.refusal(&["cluster", "transfer", &name]).0, "node_not_ready");
     let found = jam.lines(&["cluster", "check"]);
@@ -75,7 +75,7 @@ async fn drained_nodes_lead_only_while_no_other_one_can() {
 
     let stream = watch(&cluster, last, &room).await.expect("it takes clients");
     assert!(cluster.stop(last), "SIGTERM ends it well");
-    assert_eq!(farewell(stream).await, "this node is stopping; use another node");
+    assert_eq!(closing_message(stream).await, "this node is stopping; use another node");
     jam.done(&["create", "Friday"]).await;
     assert_eq!(jam.refusal(&["cluster", "drain", &last.to_string()]).0, "node_silent");
 

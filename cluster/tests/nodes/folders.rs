@@ -1,4 +1,4 @@
-//! Where a data folder and its songs may be.
+//! Supported locations of a data folder and its songs.
 
 use std::fs;
 use std::process::Command;
@@ -53,7 +53,7 @@ async fn songs_move_to_another_disk() {
     let refusal = SongsClient::new(cluster.channel(3)).upload(upload).await.expect_err("no room");
     assert_eq!(refusal.metadata().get("jam-error").expect("a code"), "disk_full");
 
-    // As if the disk were not mounted: the node must not take its songs for lost.
+    // Simulates an unmounted disk. The node must not treat its songs as lost.
     assert!(cluster.stop(3));
     fs::rename(&moved, volume.path("away")).expect("it is gone");
     cluster.run(3);

@@ -1,4 +1,4 @@
-//! Songs that no room needs, on real nodes.
+//! Real nodes garbage-collect songs that no room needs.
 
 use jam_proto::command::Command;
 use jam_proto::ids::TrackId;
@@ -17,7 +17,7 @@ pub fn song(step: u32) -> Vec<u8> {
     wav
 }
 
-/// Whether a node knows the song as one of the cluster's.
+/// Whether a node has the song registered.
 async fn knows(cluster: &Cluster, node: usize, id: TrackId) -> Option<bool> {
     let request = HaveRequest { id: id.to_wire() };
     let reply = SongsClient::new(cluster.channel(node)).have(request).await.ok()?;
@@ -31,7 +31,7 @@ async fn a_song_that_no_room_needs_is_forgotten_by_every_node_and_can_be_added_a
     let room = create(&cluster, &mut session, 1).await;
     let queued = upload(&cluster, 1, song(101)).await;
     let reply = session
-        .surely(
+        .send_until_known(
             &cluster,
             &room,
             Command::Enqueue { track: queued, next: false, title: String::new() },

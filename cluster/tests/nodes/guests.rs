@@ -1,5 +1,5 @@
-//! What guests and joined machines get from a real `jam host`, and what dates do to access, history
-//! and reports.
+//! The access of guests and joined machines to a real `jam host`, and how dates affect access,
+//! history and reports.
 
 use std::fs;
 
@@ -69,7 +69,7 @@ async fn a_late_date_refuses_a_guest_until_it_is_corrected_or_they_follow_a_new_
 }
 
 #[tokio::test]
-async fn a_token_names_the_party_and_a_removal_ends_what_it_gave() {
+async fn a_token_names_the_party_and_a_removal_revokes_its_access() {
     let [ann, bob, sam] = ["ann", "bob", "sam"].map(Home::new);
     let (_host, party) = ann.start(&mut ann.host(&["Music", "--output=none"])).await;
     ann.jam(&["create", "Study"]);
@@ -142,7 +142,7 @@ async fn reports_take_a_time_zone_and_leave_out_private_episodes() {
 }
 
 #[tokio::test]
-async fn old_plays_are_folded_only_after_a_month_of_running() {
+async fn old_plays_are_aggregated_only_after_a_month_of_running() {
     let mut stage = Stage::start(&[]).await;
     let (ann, file) = (stage.person("ann"), stage.cluster.data(1).join("old-plays.json"));
     record_play(&stage, "song-1").await;

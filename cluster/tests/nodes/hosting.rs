@@ -130,7 +130,7 @@ async fn the_login_link_works_once_and_is_in_no_log() {
 }
 
 #[tokio::test]
-async fn it_goes_on_without_a_sound_card_and_keeps_the_machine_awake_while_it_plays() {
+async fn the_host_runs_without_a_sound_card_and_keeps_the_machine_awake_while_it_plays() {
     let ann = Home::new("ann");
     let inhibit = ann.path("bin/systemd-inhibit");
     fs::write(&inhibit, "#!/bin/sh\nexec /usr/bin/flock awake /bin/cat\n").expect("a script");
@@ -205,6 +205,7 @@ async fn folders_get_different_names_and_a_refused_command_line_is_not_saved() {
     let ann = Home::new("ann");
     fs::create_dir_all(ann.path("usb/Music")).expect("a folder");
     fs::rename(ann.path("Music/slow-tide.opus"), ann.path("usb/Music/a.opus")).expect("moved");
+
     let expect_source = async |words: &[&str], name: &str| {
         let _host = ann.silent(words).await;
         wait(name, async || {
@@ -213,17 +214,21 @@ async fn folders_get_different_names_and_a_refused_command_line_is_not_saved() {
         })
         .await;
     };
+
     let saved = || {
         serde_json::from_str::<Value>(&ann.read("data/host.json")).expect("JSON")["music"].clone()
     };
+
     expect_source(&["Music", "usb/Music"], "usb-Music").await;
     let before = saved();
     for refused in [["usb", "usb/Music"], ["a=Music", "a=usb"], ["usb", "--public-url=nonsense"]] {
         assert_eq!(Ran::of(&mut ann.host(&refused)).code, 2, "{refused:?}");
         assert_eq!(saved(), before);
     }
+
     expect_source(&["usb/Music", "Music"], "usb-Music").await;
     assert_eq!(saved(), json!([before[1], before[0]]));
+
     expect_source(&["Music", "stick=usb/Music"], "stick").await;
     let both = saved();
     expect_source(&["--add", "usb/Music"], "stick").await;
@@ -305,7 +310,7 @@ async fn a_former_guest_is_pointed_to_their_own_party() {
 }
 
 #[test]
-fn mistakes_get_a_sentence() {
+fn mistakes_get_an_error_message() {
     let ann = Home::new("ann");
     for (folder, said) in
         [("Musik", "does not exist"), ("bin", "is empty"), ("Music/slow-tide.opus", "is a file")]

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use crate::cluster::{Cluster, wait};
 
-/// Somebody with a home of their own.
+/// A user with their own home folder.
 pub struct Jam {
     home: TempDir,
     servers: String,
@@ -22,7 +22,7 @@ pub struct Ran {
     pub stderr: String,
 }
 
-/// A `jam` that is killed with this.
+/// A `jam` process that is killed when this is dropped.
 pub struct Running(pub Child);
 
 impl Drop for Running {
@@ -34,7 +34,7 @@ impl Drop for Running {
 }
 
 impl Jam {
-    /// Knows the addresses of these nodes.
+    /// A user who knows the addresses of these nodes.
     pub fn at(cluster: &Cluster, nodes: &[usize]) -> Self {
         let servers: Vec<String> = nodes.iter().map(|node| cluster.address(*node)).collect();
         Self { home: tempfile::tempdir().expect("a folder"), servers: servers.join(",") }
@@ -49,7 +49,7 @@ impl Jam {
         Ran::of(&mut self.command(words))
     }
 
-    /// Leaves it running.
+    /// Starts a command in the background.
     pub fn spawn(&self, words: &[&str]) -> Running {
         let mut jam = self.command(words);
         Running(jam.stdin(Stdio::null()).stdout(Stdio::null()).spawn().expect("it runs"))
@@ -88,7 +88,7 @@ impl Jam {
         text("code").zip(text("message")).unwrap_or_else(|| panic!("jam {words:?}: {last}"))
     }
 
-    /// Waits until all nodes are ready and have all songs. Answers the status.
+    /// Waits until all nodes are ready and have all songs. Returns the status.
     pub async fn all_ready(&self) -> Value {
         wait("nodes that are ready", async || {
             let status = self.lines(&["cluster", "status"]).pop()?;

@@ -33,7 +33,7 @@ async fn voters(machine: &Machine) -> usize {
     nodes(machine).await.iter().filter(|node| node["role"] != "learner").count()
 }
 
-/// Repeated while the nodes elect.
+/// Repeats the request while an election is in progress.
 pub async fn post(machine: &Machine, path: &str, headers: &str, body: &Value) -> String {
     wait(path, async || {
         let (request, body) = (format!("POST {path}"), body.to_string());

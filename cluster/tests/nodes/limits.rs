@@ -1,4 +1,4 @@
-//! What a node does no more of, however often it is asked.
+//! Limits that a node enforces, however often it is asked.
 
 use jam_proto::wire::v1::TransferRequest;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
@@ -13,10 +13,10 @@ async fn transfer(cluster: &Cluster) -> Result<u64, Status> {
 }
 
 #[tokio::test]
-async fn the_leader_is_not_moved_again_and_again() {
+async fn repeated_leadership_transfers_are_refused() {
     let cluster = Cluster::start(3, &[]).await;
-    // As often as an operator needs it, and no more: a loop is refused before it has gone round
-    // twice.
+    // The limit allows as many transfers as an operator needs. A loop is refused before it has gone
+    // around the cluster twice.
     let refused = wait("a refusal", async || match transfer(&cluster).await {
         Ok(_) => None,
         Err(status) if status.code() == Code::ResourceExhausted => Some(status),
@@ -26,7 +26,7 @@ async fn the_leader_is_not_moved_again_and_again() {
     assert_eq!(refused.metadata().get("jam-error").expect("a code"), "too_soon");
     let said = refused.message();
     assert!(said.contains("nothing was changed; try again in "), "{said}");
-    // Another node's leadership does not start the count anew.
+    // A new leader does not reset the count.
     let (leader, _) = cluster.leader().await;
     let other = ClusterClient::new(cluster.channel(leader % 3 + 1));
     let again = other.clone().transfer(TransferRequest { to: 0 }).await.expect_err("refused");
@@ -34,7 +34,7 @@ async fn the_leader_is_not_moved_again_and_again() {
 }
 
 #[tokio::test]
-async fn a_stranger_hears_whether_a_node_is_ready_and_nothing_else() {
+async fn an_unauthenticated_client_learns_only_whether_a_node_is_ready() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("token");
     std::fs::write(&file, "what-listeners-show").expect("a file");
@@ -46,6 +46,7 @@ async fn a_stranger_hears_whether_a_node_is_ready_and_nothing_else() {
         "--peer-token-file",
         peers.to_str().expect("text"),
     ];
+
     let mut cluster = Cluster::start_without_waiting(2, &flags);
     let page = |cluster: &Cluster, headers: &str| {
         let page = cluster.http(1, "GET /readyz?verbose", headers, b"");
@@ -53,9 +54,11 @@ async fn a_stranger_hears_whether_a_node_is_ready_and_nothing_else() {
     };
     let known = "Authorization: Bearer what-listeners-show\r\nHost: localhost\r\n";
     let unknown = "Host: localhost\r\n";
+
     wait("a node that is ready", async || (page(&cluster, unknown) == "ready\n").then_some(()))
         .await;
     assert!(page(&cluster, known).contains("node 1 term "));
+
     cluster.kill(2);
     let said = wait("a node that is not", async || {
         Some(page(&cluster, unknown)).filter(|page| page != "ready\n")

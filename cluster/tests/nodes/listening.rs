@@ -84,7 +84,7 @@ async fn listeners_are_seen_and_a_room_that_nobody_hears_is_paused() {
     let (first, second) = (listener.probe().await, listener.probe().await);
     assert!(first.sent <= second.received, "time goes forward");
     assert_eq!((second.leads, second.epoch, second.error_bound_ns), (true, epoch, 0));
-    session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     let seen = status().await.expect("a status");
     assert_eq!(seen.listeners.len(), 1);
     assert_eq!(seen.listeners[0].user, "ann");
@@ -109,7 +109,8 @@ async fn followers_keep_the_leaders_time() {
     let mut reference = Listener::join(&cluster, leader, &nowhere).await;
     for node in cluster.up().into_iter().filter(|node| *node != leader) {
         let mut follower = Listener::join(&cluster, node, &nowhere).await;
-        // Not a clock test: a loaded machine holds a process up for any time. Only order counts.
+        // This is not a test of accuracy, because a loaded machine can delay a process for any
+        // time. Only the order counts.
         let (before, between) = loop {
             let before = reference.probe().await;
             let between = follower.probe().await;
@@ -126,7 +127,7 @@ async fn followers_keep_the_leaders_time() {
 }
 
 #[tokio::test]
-async fn a_token_keeps_strangers_out() {
+async fn a_token_keeps_unauthenticated_clients_out() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("token");
     std::fs::write(&file, "open-sesame\n").expect("written");

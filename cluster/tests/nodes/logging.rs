@@ -1,4 +1,4 @@
-//! What nodes log, and that a log that can't be written takes no node down and holds none up.
+//! What nodes log. A log that can't be written neither stops nor blocks a node.
 
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
@@ -20,7 +20,7 @@ struct Node {
 }
 
 impl Node {
-    /// Its log goes to `stderr`, with all there is to log.
+    /// Starts a node that logs everything to `stderr`.
     fn start(stderr: Stdio) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let address = listener.local_addr().expect("bound").to_string();
@@ -37,7 +37,7 @@ impl Node {
         Self { _folder: folder, address, process }
     }
 
-    /// It answers `rounds` times.
+    /// Checks that the node answers `rounds` requests.
     async fn serves(&mut self, rounds: usize) {
         let mut client = ClusterClient::new(channel(&self.address));
         for _ in 0..rounds {
@@ -54,20 +54,20 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        // It may have ended, which is what a test would find.
+        // The node may have exited already, which the test itself detects.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
 }
 
 #[tokio::test]
-async fn a_full_log_disk_ends_no_node() {
+async fn a_full_log_disk_does_not_stop_a_node() {
     let full = std::fs::OpenOptions::new().write(true).open("/dev/full").expect("a full disk");
     Node::start(full.into()).serves(20).await;
 }
 
 #[tokio::test]
-async fn a_reader_of_the_log_that_goes_ends_no_node() {
+async fn a_closed_log_pipe_does_not_stop_a_node() {
     let mut node = Node::start(Stdio::piped());
     let mut log = BufReader::new(node.process.stderr.take().expect("it is piped"));
     log.read_line(&mut String::new()).expect("a line");
@@ -76,7 +76,7 @@ async fn a_reader_of_the_log_that_goes_ends_no_node() {
 }
 
 #[tokio::test]
-async fn a_log_that_nobody_reads_holds_no_node_up() {
+async fn a_log_that_nobody_reads_does_not_block_a_node() {
     // Each answer logs several hundred bytes at this level, and the pipe holds 64 KiB.
     Node::start(Stdio::piped()).serves(500).await;
 }
@@ -88,7 +88,7 @@ fn lines_of<'a>(log: &'a str, request: &str) -> Vec<&'a str> {
 }
 
 #[tokio::test]
-async fn a_request_is_followed_through_the_nodes_and_names_nobody() {
+async fn a_request_is_traced_through_the_nodes_without_user_names() {
     let cluster = Cluster::start(3, &["--log=jam_cluster=debug"]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
@@ -107,7 +107,7 @@ async fn a_request_is_followed_through_the_nodes_and_names_nobody() {
     assert!(rejected.contains("what=\"skip\"") && rejected.contains("code=\"not_current\""));
     let request = rejected.split("request=").nth(1).and_then(|rest| rest.split(' ').next());
     let request = request.expect("an id");
-    // Where it was asked for, and where it was done.
+    // Both the node that received the request and the node that handled it log it.
     wait("a line about the answer", async || {
         lines_of(&cluster.log(other), request)
             .iter()
@@ -135,7 +135,7 @@ async fn a_request_is_followed_through_the_nodes_and_names_nobody() {
 }
 
 #[tokio::test]
-async fn wrong_peers_and_a_folder_of_another_cluster_leave_a_line() {
+async fn wrong_peers_and_a_folder_of_another_cluster_are_logged() {
     let mut cluster = Cluster::start(3, &[]).await;
     assert!(cluster.stop(3), "it ends well");
     let peers = format!("--peers=1={},2=127.0.0.1:9,3={}", cluster.address(1), cluster.address(3));

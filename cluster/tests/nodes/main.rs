@@ -1,4 +1,4 @@
-//! Whole nodes: `jamd` processes on loopback, spoken to as clients do.
+//! Tests of whole nodes: `jamd` processes on loopback, called as clients call them.
 #![allow(clippy::disallowed_methods)]
 #![allow(missing_docs)]
 
@@ -17,11 +17,9 @@ mod cluster;
 mod copies;
 mod disks;
 mod domain;
-mod doors;
 mod draining;
 mod edges;
 mod exposure;
-mod figures;
 mod folders;
 mod following;
 mod forgetting;
@@ -41,6 +39,7 @@ mod machine;
 mod manual;
 mod media_types;
 mod members;
+mod metrics;
 mod moving;
 #[path = "../common/mp3.rs"]
 mod mp3;
@@ -48,6 +47,7 @@ mod mp3;
 mod music;
 mod operators;
 mod party;
+mod peer_ports;
 mod people;
 mod playlists;
 mod podcasts;

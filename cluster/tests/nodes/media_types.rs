@@ -1,4 +1,4 @@
-//! What a browser, a player or a proxy is told about the bytes of songs.
+//! The media types with which songs and covers are served.
 
 use jam_proto::ids::TrackId;
 
@@ -8,7 +8,7 @@ use crate::forgetting::song;
 
 const COVER: &str = "GIF89a, as far as anybody looks";
 
-/// With a picture in its tag, which stands behind the sound.
+/// A song with a picture in its tag, which follows the audio data.
 fn song_with_cover(step: u32) -> Vec<u8> {
     let frame = [&b"\0image/svg+xml\0\x03\0"[..], COVER.as_bytes()].concat();
     let length = frame.len() as u32;
@@ -29,14 +29,14 @@ fn song_with_cover(step: u32) -> Vec<u8> {
     song
 }
 
-/// The four first bytes of something, with the head of the answer.
+/// Returns the first four bytes of a resource, and the response headers.
 fn begin_of(cluster: &Cluster, id: TrackId, what: &str) -> String {
     let request = format!("GET /audio/{id}{what}");
     cluster.http(1, &request, "Host: localhost\r\nRange: bytes=0-3\r\n", b"").to_lowercase()
 }
 
 #[tokio::test]
-async fn songs_and_covers_are_served_as_what_they_are() {
+async fn songs_and_covers_are_served_with_their_media_types() {
     let cluster = Cluster::start(1, &[]).await;
     let id = upload(&cluster, 1, song_with_cover(109)).await;
     let original = begin_of(&cluster, id, "");

@@ -25,7 +25,7 @@ async fn expect_end(cluster: &Cluster, node: usize) {
     wait(&last_words, async || cluster.log(node).contains(&last_words).then_some(())).await;
 }
 
-/// Starts the first nodes of five, as a cluster of their own that knows how to change.
+/// Starts the first nodes of five, as a cluster that supports membership changes.
 pub async fn first_of_five(count: usize) -> Cluster {
     let mut cluster = Cluster::of_nodes(5, &["--renditions=none"]);
     let peers: Vec<String> =
@@ -39,7 +39,7 @@ pub async fn first_of_five(count: usize) -> Cluster {
 }
 
 #[tokio::test]
-async fn a_removed_node_ends_and_comes_back_only_when_it_is_added() {
+async fn a_removed_node_exits_and_returns_only_when_it_is_added() {
     let mut cluster = first_of_five(3).await;
     let jam = Jam::at(&cluster, &[1, 2]);
     jam.all_ready().await;
@@ -59,7 +59,7 @@ async fn a_removed_node_ends_and_comes_back_only_when_it_is_added() {
     expect_voters(&jam, &[1, 2, 3]).await;
     jam.all_ready().await;
 
-    // While it runs.
+    // Removes the node while it runs.
     jam.done(&["cluster", "remove", "1"]).await;
     expect_end(&cluster, 1).await;
     expect_voters(&jam, &[2, 3]).await;

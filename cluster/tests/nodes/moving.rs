@@ -5,7 +5,7 @@ use crate::jam::Jam;
 use crate::ports::free_ports;
 
 #[tokio::test]
-async fn an_operator_tells_the_leader_where_a_node_is_that_can_not_tell_it() {
+async fn an_operator_sets_the_address_of_a_node_that_cannot_announce_it() {
     let mut cluster = Cluster::start(3, &[]).await;
     let jam = Jam::at(&cluster, &[1, 2]);
     wait("the level", async || (cluster.status(1).await.ok()?.level > 0).then_some(())).await;
@@ -15,7 +15,7 @@ async fn an_operator_tells_the_leader_where_a_node_is_that_can_not_tell_it() {
     assert_eq!(jam.refusal(&["cluster", "move", "3", &new]).0, "node_silent");
     assert_eq!(jam.refusal(&["cluster", "move", "3", &other]).0, "invalid");
 
-    // Its own calls reach nobody.
+    // The moved node's own calls reach no peer.
     let nowhere = format!("127.0.0.1:{}", free_ports(1)[0]);
     let detours = format!("--connect-to={other}={nowhere},{}={nowhere}", cluster.address(2));
     cluster.set_flags(3, &[&detours]);

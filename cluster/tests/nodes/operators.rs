@@ -1,4 +1,4 @@
-//! Metrics and administration: at a port of their own, and with a token of their own.
+//! Metrics and administration, with a separate port and a separate token.
 
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
@@ -9,7 +9,7 @@ use crate::cluster::{Cluster, channel, wait};
 use crate::ports::free_ports;
 
 #[tokio::test]
-async fn operators_are_served_at_their_own_port_and_nowhere_else() {
+async fn operator_calls_are_served_only_on_the_operator_port() {
     let ports = free_ports(3);
     let mut cluster = Cluster::of_nodes(3, &[]);
     for node in 1..=3 {
@@ -26,16 +26,16 @@ async fn operators_are_served_at_their_own_port_and_nowhere_else() {
     assert!(page.starts_with("HTTP/1.1 403") && page.contains("--admin-listen"), "{page}");
     assert!(cluster.page(leader, "/readyz").starts_with("HTTP/1.1 200"));
 
-    // Any node takes it there, and passes it on.
-    let door = channel(&format!("127.0.0.1:{}", ports[leader % 3]));
-    let operator = ClusterClient::new(door.clone());
+    // Any node accepts the call on that port and forwards it.
+    let operator_port = channel(&format!("127.0.0.1:{}", ports[leader % 3]));
+    let operator = ClusterClient::new(operator_port.clone());
     wait("a transfer", async || operator.clone().transfer(transfer).await.ok()).await;
-    let refused = RoomsClient::new(door).list_rooms(ListRoomsRequest {}).await;
+    let refused = RoomsClient::new(operator_port).list_rooms(ListRoomsRequest {}).await;
     assert_eq!(refused.expect_err("not there").code(), Code::PermissionDenied);
 }
 
 #[tokio::test]
-async fn a_token_for_the_metrics_opens_nothing_else() {
+async fn the_metrics_token_grants_no_other_access() {
     let folder = tempfile::tempdir().expect("a folder");
     let flags = [("token", "what-listeners-show"), ("metrics-token", "what-prometheus-shows")].map(
         |(name, token)| {

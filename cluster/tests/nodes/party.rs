@@ -1,4 +1,4 @@
-//! What hosts and guests are told during a party.
+//! The messages that hosts and guests get during a party.
 
 use std::fs::{self, File};
 

@@ -1,4 +1,5 @@
-//! What strangers, guests, accounts and operators can do to nodes that require logins.
+//! The rights of unauthenticated clients, guests, accounts and operators on nodes that require
+//! logins.
 
 mod rules;
 #[path = "../common/site.rs"]
@@ -23,7 +24,7 @@ use site::{Site, credentials, settled};
 use crate::cluster::wait;
 
 impl Site {
-    /// The head of the answer at node 1.
+    /// The response headers from node 1.
     pub fn get(&self, path: &str, token: &str) -> String {
         let headers = format!("Host: localhost\r\nAuthorization: Bearer {token}\r\n");
         self.cluster.http(1, &format!("HEAD {path}"), &headers, b"")
@@ -70,15 +71,17 @@ fn methods() -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_stranger_can_only_ask_to_come_in() {
+async fn an_unauthenticated_client_can_only_request_admission() {
     let site = Site::start(1, &[]).await;
     for method in methods().iter().filter(|method| !method.starts_with("Auth/")) {
         let refusal = if method == "DeviceLogin/Poll" { "invalid" } else { "unauthenticated" };
         assert_eq!(call(&site, "a guess", method).await, refusal, "{method}");
     }
+
     for path in ["/metrics", "/audio/00"] {
         assert!(site.get(path, "a guess").starts_with("HTTP/1.1 401"), "{path}");
     }
+
     let applied = async || {
         let mut node = ClusterClient::new(site.at(1, &site.operator));
         node.status(wire::ClusterStatusRequest {}).await.expect("a status").into_inner().nodes[0]
@@ -89,6 +92,7 @@ async fn a_stranger_can_only_ask_to_come_in() {
     {
         assert_eq!(site.admit(&Purpose::Account, credentials("Olga", invite)).await, Err(refusal));
     }
+
     for name in ["Olga", "Nobody"] {
         let guess =
             wire::Credentials { password: "wrong horse".into(), ..credentials(name, vec![]) };
@@ -97,10 +101,12 @@ async fn a_stranger_can_only_ask_to_come_in() {
         assert_eq!(tries().await, "wrong_password");
         wait("a wait", async || (tries().await == "too_fast").then_some(())).await;
     }
+
     let waiting = wire::DeviceLoginRequest { refresh_token: vec![7; 48], device: "tv".into() };
     let mut node = wire::device_login_client::DeviceLoginClient::new(site.cluster.channel(1));
     assert!(!node.poll(waiting).await.expect("a code").into_inner().is_approved);
     assert_eq!(applied().await, before, "a stranger writes nothing");
+
     let headers = format!("Host: localhost\r\nAuthorization: Bearer {}\r\n", site.operator);
     let page = site.cluster.http(1, "GET /metrics", &headers, b"");
     assert!(page.contains("jam_rate_limited_total{what=\"wrong_password\"} 2"), "{page}");
@@ -174,7 +180,7 @@ async fn upload(
     code(SongsClient::new(site.at(1, token)).upload(chunks).await)
 }
 
-/// Whether somebody gets the song. All ways to it must say the same.
+/// Whether a user may fetch the song. All endpoints that serve it must agree.
 async fn hears(site: &Site, token: &str, track: TrackId) -> bool {
     let (mut songs, mut segments) =
         (SongsClient::new(site.at(1, token)), SegmentsClient::new(site.at(1, token)));
@@ -184,6 +190,7 @@ async fn hears(site: &Site, token: &str, track: TrackId) -> bool {
         .expect("an answer")
         .into_inner();
     let hears = have.track.is_some();
+
     for answer in [
         code(songs.fetch(wire::FetchRequest { id: track.to_wire(), ..Default::default() }).await),
         code(
@@ -199,6 +206,7 @@ async fn hears(site: &Site, token: &str, track: TrackId) -> bool {
     ] {
         assert_eq!(answer != "track_gone", hears, "{answer}");
     }
+
     for below in ["", "/waveform", "/original/manifest"] {
         let head = site.get(&format!("/audio/{track}{below}"), token);
         assert!(
@@ -206,6 +214,7 @@ async fn hears(site: &Site, token: &str, track: TrackId) -> bool {
             "{head}"
         );
     }
+
     let name = track.to_string();
     let spelled = format!("/audio/%{:x}{}", name.as_bytes()[0], &name[1..]);
     assert!(site.get(&spelled, token).starts_with("HTTP/1.1 404"));
@@ -213,7 +222,7 @@ async fn hears(site: &Site, token: &str, track: TrackId) -> bool {
 }
 
 #[tokio::test]
-async fn sound_is_for_those_who_may_hear() {
+async fn audio_is_served_only_to_authorized_users() {
     let site = Site::start(1, &["--cdn-url=https://cdn.example.net"]).await;
     let (track, size) = (TrackId(blake3::hash(&song()).into()), song().len());
     let enqueue = || Command::Enqueue { track, next: false, title: String::new() };
@@ -230,7 +239,7 @@ async fn sound_is_for_those_who_may_hear() {
     assert_eq!(site.send(&site.operator, &site.room, open).await, Ok(()));
     assert!(hears(&site, &account, track).await && hears(&site, &guest, track).await);
 
-    // Eve knows the hash, and has no bytes.
+    // Eve knows the hash, but does not have the file.
     assert_eq!(upload(&site, &eve, (size, size), vec![]).await, "wrong_offset");
     assert_eq!(upload(&site, &eve, (0, 0), vec![]).await, "hash_mismatch");
     assert_eq!(upload(&site, &eve, (size, 0), vec![0; size]).await, "hash_mismatch");
@@ -293,7 +302,7 @@ async fn a_guest_sees_one_room_until_the_login_ends() {
         code(tokio::time::timeout(crate::cluster::TIMEOUT, ended).await.expect("it ends")),
         "logged_out"
     );
-    // The guest is forgotten, and the log that had the name goes.
+    // The guest is deleted, and the log entries with the name are purged.
     let headers = format!("Host: localhost\r\nAuthorization: Bearer {}\r\n", site.operator);
     for node in 1..=3 {
         wait("a purge", async || {

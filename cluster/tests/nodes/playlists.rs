@@ -111,7 +111,7 @@ async fn a_playlist_plays_without_its_missing_song_and_a_room_is_saved() {
 }
 
 #[tokio::test]
-async fn a_shared_playlist_tells_nothing_of_a_restricted_source() {
+async fn a_shared_playlist_reveals_nothing_of_a_restricted_source() {
     let stage = Stage::start(&["--open-registration"]).await;
     let [ann, bob] = ["ann", "bob"].map(|name| stage.account(name));
     stage.person("operator").all("library source Music --restrict ann");

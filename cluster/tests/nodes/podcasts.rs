@@ -65,7 +65,7 @@ async fn a_subscription_keeps_the_latest_episodes_and_its_urls_stay_on_the_machi
 }
 
 #[tokio::test]
-async fn an_import_goes_on_after_malformed_feeds_and_episodes() {
+async fn an_import_continues_after_malformed_feeds_and_episodes() {
     let (stage, site) = (Stage::start(&[]).await, Publisher::start());
     let ann = stage.person("ann");
     site.publish(&["Moons", "Comets"]);

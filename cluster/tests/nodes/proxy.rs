@@ -35,17 +35,17 @@ use crate::tls::{DAY, Files};
 const OPERATING: &str = include_str!("../../../docs/run/internet.md");
 const TOKEN: &str = "what-listeners-show";
 
-/// nginx, in a folder and at ports of its own.
+/// An nginx process with its own folder and ports.
 struct Nginx {
     process: Child,
-    /// With TLS.
+    /// The port with TLS.
     port: u16,
-    /// Without.
+    /// The port without TLS.
     plain: u16,
 }
 
 impl Nginx {
-    /// In front of what listens at `node`. `None`: there is none on this machine.
+    /// Starts nginx as a proxy for the address `node`. Returns `None` if nginx is not installed.
     fn start(files: &Files, node: &str) -> Option<Self> {
         let program = ["nginx", "/usr/sbin/nginx"]
             .into_iter()
@@ -54,9 +54,11 @@ impl Nginx {
             jam_testkit::not_run("a node behind a proxy", "nginx, which scripts/test unpacks");
             return None;
         };
+
         files.issue(1, DAY);
         let ports = free_ports(2);
         let (port, plain) = (ports[0], ports[1]);
+
         let documented =
             OPERATING.split("```nginx\n").nth(1).and_then(|rest| rest.split("```").next());
         let mut server = documented.expect("a configuration").to_owned();
@@ -73,6 +75,7 @@ impl Nginx {
             assert!(server.contains(example), "{example}");
             server = server.replace(example, &here);
         }
+
         let kept = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
             .map(|kind| format!("{kind}_temp_path {kind};"))
             .concat();
@@ -81,6 +84,7 @@ impl Nginx {
              http {{ access_log off; {kept}\n{server} }}"
         );
         std::fs::write(files.path("nginx.conf"), all).expect("a file");
+
         let folder = files.path("");
         let started = Process::new(program)
             .args([Path::new("-p"), &folder, Path::new("-c"), &folder.join("nginx.conf")])
@@ -142,7 +146,8 @@ async fn a_stream_through_nginx_outlives_its_reload() {
     .await;
     assert_eq!(page(channel.clone(), "/metrics").await.0, 200);
 
-    // On a connection of its own: whatever else is sent there has nginx send what it has kept back.
+    // This uses its own connection, because any other traffic on it would make nginx flush its
+    // buffer.
     let quiet = dial(&world, nginx.port).await.expect("a connection");
     let mut time = TimeClient::with_interceptor(quiet, bearer());
     let sync = |probes| async move { time.sync(probes).await };
@@ -176,7 +181,7 @@ async fn a_stream_through_nginx_outlives_its_reload() {
     read(&mut stream, &mut known, 2).await;
 }
 
-/// Says where a request comes from, and sends back what comes after it.
+/// Reports the client's address, and then echoes the upgraded connection.
 async fn echo(mut request: Request, caller: Caller) -> Response {
     let upgrading = upgrade::on(&mut request);
     tokio::spawn(caller.tasks.task(async move {
@@ -184,7 +189,7 @@ async fn echo(mut request: Request, caller: Caller) -> Response {
         let (mut read, mut write) = split(stream);
         let from = format!("{}\n", caller.from.ip());
         write.write_all(from.as_bytes()).await.expect("taken");
-        // An error is an end, too.
+        // An error also ends the echo.
         let _ = copy(&mut read, &mut write).await;
     }));
     let response = Response::builder().status(101);
@@ -193,7 +198,7 @@ async fn echo(mut request: Request, caller: Caller) -> Response {
 }
 
 #[tokio::test]
-async fn an_upgrade_passes_nginx_which_says_whose_it_is() {
+async fn nginx_forwards_an_upgrade_with_the_client_address() {
     let (files, world) = (Files::new(), World::real());
     let at = SocketAddr::from(([127, 0, 0, 1], free_ports(1)[0]));
     let Some(nginx) = Nginx::start(&files, &at.to_string()) else { return };

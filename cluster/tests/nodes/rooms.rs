@@ -13,14 +13,16 @@ pub use crate::calls::{read, watch};
 use crate::cluster::{Cluster, Session, create, wait};
 
 #[tokio::test]
-async fn any_node_takes_any_request() {
+async fn any_node_accepts_any_request() {
     let cluster = Cluster::start(3, &[]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
+
     let mut watchers = Vec::new();
     for node in cluster.up() {
         watchers.push((watch(&cluster, node, &room, 0).await, 0));
     }
+
     for (node, revision) in [(1, 2), (2, 3), (3, 4)] {
         let command =
             if node == 2 { Command::Pause { entry: None } } else { Command::Play { entry: None } };
@@ -33,9 +35,11 @@ async fn any_node_takes_any_request() {
         assert_eq!(status.room.expect("the room").revision, revision, "what was acknowledged");
         assert!(status.epoch > 0);
     }
+
     for (stream, known) in &mut watchers {
         read(stream, known, 4).await;
     }
+
     for node in cluster.up() {
         let mut known = 2;
         let resumed = read(&mut watch(&cluster, node, &room, 2).await, &mut known, 4).await;
@@ -43,6 +47,7 @@ async fn any_node_takes_any_request() {
         let list = cluster.rooms(node).list_rooms(ListRoomsRequest {}).await.expect("a list");
         assert_eq!(list.into_inner().rooms.len(), 1);
     }
+
     let skip = Command::Skip { entry: jam_proto::ids::EntryId(7) };
     let reply = session.once(&cluster, 2, &room, skip).await.expect("judged");
     assert_eq!(reply.rejection, Some(Rejection::NotCurrent { current: None }));
@@ -78,7 +83,7 @@ async fn a_key_names_a_session_as_well_as_an_id_does() {
 }
 
 #[tokio::test]
-async fn refusals_say_which_and_why() {
+async fn refusals_have_a_code_and_a_reason() {
     let cluster = Cluster::start(3, &[]).await;
     let mut session = Session::open(&cluster, 2, 1).await;
     let nowhere = RoomCode::from_random(99);

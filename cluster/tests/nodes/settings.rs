@@ -33,7 +33,7 @@ fn jamd(file: &str, flags: &[&str], variables: &[(&str, &str)]) -> Ran {
 }
 
 #[test]
-fn the_command_line_goes_before_the_environment_and_that_before_the_file() {
+fn flags_override_the_environment_which_overrides_the_file() {
     let variables = [("JAM_HOT_MB", "2"), ("JAM_PACKS_MB", "2"), ("JAM_OPEN_REGISTRATION", "no")];
     let printed = jamd(FILE, &["--print-config", "--hot-mb", "3"], &variables).stdout;
     let lines: Vec<String> =
@@ -56,7 +56,7 @@ fn the_command_line_goes_before_the_environment_and_that_before_the_file() {
 }
 
 #[test]
-fn what_is_wrong_is_named() {
+fn errors_name_the_invalid_setting() {
     // This flag needs another one, which the file has.
     let good = jamd(FILE, &["--check-config", "--peer-advertise", "a:1"], &[]);
     assert_eq!(good.code, 0, "{good:?}");
@@ -80,7 +80,7 @@ fn what_is_wrong_is_named() {
 }
 
 #[tokio::test]
-async fn a_node_runs_by_its_file() {
+async fn a_node_starts_from_its_settings_file() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("jamd.toml");
     std::fs::write(&file, "log-format = 'json'").expect("a file");

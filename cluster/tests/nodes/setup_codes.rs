@@ -1,4 +1,4 @@
-//! `jamd claim`. The test takes the part of the node, so that it decides the order of events.
+//! `jamd claim`. The test acts as the node, so that it controls the order of events.
 
 use std::fs;
 use std::process::Stdio;

@@ -20,7 +20,7 @@ async fn expect_errors(jam: &Jam, expected: &[(&str, Option<u64>)]) {
 }
 
 #[tokio::test]
-async fn status_and_check_tell_the_truth_while_nodes_go() {
+async fn status_and_check_stay_accurate_while_nodes_fail() {
     let mut cluster = Cluster::start(3, &[]).await;
     let jam = Jam::at(&cluster, &[1]);
     jam.done(&["cluster", "snapshot"]).await;

@@ -7,7 +7,7 @@ mod site;
 use std::fs;
 use std::process::Command;
 
-use crate::calls::figure;
+use crate::calls::metric_value;
 use crate::cluster::{Cluster, wait};
 use crate::jam::{Jam, Ran};
 use crate::stored_songs::wav;
@@ -30,7 +30,7 @@ async fn mirror_back_up_and_restore(url: &str, variables: &[&str], song: &[u8]) 
         assert_eq!(ran.code, 0, "{ran:?}");
     };
     let reached = |cluster: &Cluster, name, least: usize| {
-        (figure(&cluster.page(1, "/metrics"), name) >= Some(least as f64)).then_some(())
+        (metric_value(&cluster.page(1, "/metrics"), name) >= Some(least as f64)).then_some(())
     };
     fs::write(jam.path("song.wav"), song).expect("a file");
     jam.done(&["create", "Friday"]).await;

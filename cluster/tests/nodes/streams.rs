@@ -29,7 +29,7 @@ async fn send(cluster: &Cluster, node: usize, all: Vec<SubmitRequest>) -> Stream
     called.expect("a stream").into_inner()
 }
 
-/// The room's revision after the next command, or the code of why there is none.
+/// The room's revision after the next command, or the error code.
 async fn next(answers: &mut Streaming<SubmitAnswer>) -> Result<u64, String> {
     let answer = answers.message().await.expect("it goes on").expect("an answer");
     match answer.kind.expect("a kind") {
@@ -58,7 +58,7 @@ async fn each_command_has_its_own_answer_and_is_applied_once() {
 }
 
 #[tokio::test]
-async fn a_request_that_is_too_large_ends_the_stream_behind_the_earlier_answers() {
+async fn an_oversized_request_ends_the_stream_after_the_earlier_answers() {
     let cluster = Cluster::start(1, &[]).await;
     let room = create(&cluster, &mut Session::open(&cluster, 1, 1).await, 1).await;
     Session::open(&cluster, 1, 2).await;

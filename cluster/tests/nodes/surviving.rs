@@ -19,11 +19,11 @@ async fn a_killed_leader_loses_nothing() {
     let other = leader % 3 + 1;
     let mut known = 0;
     let mut stream = watch(&cluster, other, &room, 0).await;
-    let before = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    let before = session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     cluster.wait_until_all_ready().await;
 
     cluster.kill(leader);
-    let after = session.surely(&cluster, &room, Command::Pause { entry: None }).await;
+    let after = session.send_until_known(&cluster, &room, Command::Pause { entry: None }).await;
     assert_eq!(after.revision.0, before.revision.0 + 1, "applied once");
     assert_ne!(cluster.leader().await.0, leader);
     read(&mut stream, &mut known, after.revision.0).await;
@@ -31,12 +31,12 @@ async fn a_killed_leader_loses_nothing() {
     cluster.run(leader);
     cluster.wait_until_ready(leader).await;
     let mut resumed = watch(&cluster, leader, &room, known).await;
-    let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    let reply = session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     read(&mut resumed, &mut known, reply.revision.0).await;
 }
 
 #[tokio::test]
-async fn a_frozen_leader_is_passed_by_and_does_not_lie_when_it_thaws() {
+async fn a_frozen_leader_is_replaced_and_gives_no_stale_answer_when_it_resumes() {
     let cluster = Cluster::start(3, &[]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
@@ -44,7 +44,8 @@ async fn a_frozen_leader_is_passed_by_and_does_not_lie_when_it_thaws() {
     let (leader, _) = cluster.leader().await;
     let other = leader % 3 + 1;
     cluster.signal(leader, Signal::STOP);
-    // Passed on to the frozen one, lost there, and done by the next leader: all in one call.
+    // Within one call, the command is forwarded to the frozen leader, lost there, and applied by
+    // the next leader.
     let reply = session.once(&cluster, other, &room, Command::Play { entry: None }).await;
     let reply = match reply {
         Ok(reply) => reply,
@@ -74,7 +75,8 @@ async fn without_a_majority_edits_are_refused_and_status_answers() {
     for gone in cluster.up().into_iter().filter(|node| *node != left) {
         cluster.kill(gone);
     }
-    // What was on its way when the leader died is unknown; soon after, everything is refused.
+    // A command that was in flight when the leader died has an unknown outcome. Soon afterwards,
+    // every command is refused.
     wait("a refusal", async || {
         let play = Command::Play { entry: None };
         let status = session.again(&cluster, left, &room, play).await.err()?;
@@ -92,12 +94,12 @@ async fn without_a_majority_edits_are_refused_and_status_answers() {
 
     let gone = leader;
     cluster.run(gone);
-    let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    let reply = session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     assert_eq!((reply.revision.0, reply.rejection), (2, None), "what was refused was not applied");
 }
 
 #[tokio::test]
-async fn an_edit_during_an_election_is_done_by_the_next_leader() {
+async fn an_edit_during_an_election_is_applied_by_the_next_leader() {
     let mut cluster = Cluster::of_nodes(3, &[]);
     // Long enough for an edit to come in the middle of it.
     (1..=3).for_each(|node| cluster.run_with(node, "1500..2000"));
@@ -113,7 +115,7 @@ async fn an_edit_during_an_election_is_done_by_the_next_leader() {
         (refused.metadata().get("jam-error")? == "no_leader").then_some(())
     };
     wait("a refusal since nobody leads yet", hurried).await;
-    // On a busy machine an election may take longer than a node waits unasked.
+    // On a busy machine an election may take longer than a node's default deadline.
     let reply = session.within(&cluster, left, &room, play(), 30_000).await;
     let reply = reply.expect("a leader takes it");
     assert_eq!((reply.revision.0, reply.rejection), (2, None));
@@ -124,12 +126,12 @@ async fn a_whole_cluster_comes_back_with_its_rooms() {
     let mut cluster = Cluster::start(3, &[]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
-    let before = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    let before = session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     cluster.wait_until_all_ready().await;
     for node in cluster.up() {
         assert!(cluster.stop(node), "SIGTERM ends node {node} well");
     }
     (1..=3).for_each(|node| cluster.run(node));
-    let after = session.surely(&cluster, &room, Command::Pause { entry: None }).await;
+    let after = session.send_until_known(&cluster, &room, Command::Pause { entry: None }).await;
     assert_eq!(after.revision.0, before.revision.0 + 1);
 }

@@ -1,4 +1,4 @@
-//! What a node tells systemd, and the settings that its package comes with.
+//! A node's notifications to systemd, and the settings in its package.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
@@ -12,7 +12,7 @@ use crate::ports::free_ports;
 const SETTINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/package.d/jamd.toml");
 
 #[test]
-fn the_settings_of_the_package_are_in_order() {
+fn the_settings_of_the_package_are_valid() {
     let mut jamd = Command::new(env!("CARGO_BIN_EXE_jamd"));
     let ran = Ran::of(jamd.env_clear().args(["--config", SETTINGS, "--check-config"]));
     assert_eq!(ran.code, 0, "{ran:?}");
@@ -34,7 +34,7 @@ fn a_node_that_may_not_list_interfaces_names_what_the_unit_allows() {
 }
 
 #[test]
-fn a_node_says_that_it_is_ready_and_then_that_it_lives() {
+fn a_node_notifies_readiness_and_then_pings_the_watchdog() {
     let folder = tempfile::tempdir().expect("a folder");
     let systemd = UnixDatagram::bind(folder.path().join("notify")).expect("a socket");
     systemd.set_read_timeout(Some(TIMEOUT)).expect("a timeout");

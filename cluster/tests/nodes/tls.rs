@@ -1,4 +1,4 @@
-//! Nodes that know each other by certificates, and clients that are served by TLS.
+//! Nodes that authenticate each other by certificates, and clients that connect over TLS.
 
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
@@ -14,8 +14,8 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::cluster::{Cluster, Session, create, wait};
-use crate::doors;
 use crate::jam::Jam;
+use crate::peer_ports;
 use crate::ports::free_ports;
 
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
@@ -41,7 +41,7 @@ impl Files {
         self.folder.path().join(name)
     }
 
-    /// Gives a node a certificate, in place of the one that it has.
+    /// Issues a certificate for a node, replacing its current one.
     pub fn issue(&self, node: usize, lifetime: Duration) {
         let hosts = ["127.0.0.1".to_owned()];
         let issued = self.authority.issue(node as u64, &hosts, lifetime, SystemTime::now());
@@ -50,7 +50,7 @@ impl Files {
         std::fs::write(self.path(&format!("{node}.cert")), pair.certificate).expect("a file");
     }
 
-    /// This machine, whose connections are encrypted, and which trusts the CA.
+    /// A world for this machine that uses TLS and trusts the CA.
     pub fn world(&self) -> World {
         let authority = std::fs::read(self.path("ca")).expect("a file");
         let trust = Trust::Authorities(certificates(&authority).expect("a CA"));
@@ -78,7 +78,7 @@ fn set(cluster: &mut Cluster, node: usize, flags: &[Vec<String>]) {
     cluster.set_flags(node, &flags.iter().map(String::as_str).collect::<Vec<_>>());
 }
 
-/// Seconds that a node's own certificate still holds, as its metrics say.
+/// The seconds until a node's certificate expires, according to its metrics.
 fn left_secs(cluster: &Cluster, node: usize) -> Option<f64> {
     let page = cluster.page(node, "/metrics");
     let line = page
@@ -93,7 +93,7 @@ async fn a_cluster_changes_from_a_token_to_certificates_and_renews_one() {
     let mut cluster = Cluster::of_nodes(3, &[]);
     for node in 1..=3 {
         files.issue(node, 5 * DAY);
-        set(&mut cluster, node, &[doors::flags(node, &ports), vec![files.token_flag()]]);
+        set(&mut cluster, node, &[peer_ports::flags(node, &ports), vec![files.token_flag()]]);
         cluster.run(node);
     }
     let mut session = Session::open(&cluster, cluster.leader().await.0, 1).await;
@@ -104,16 +104,22 @@ async fn a_cluster_changes_from_a_token_to_certificates_and_renews_one() {
             cluster.wait_until_all_ready().await;
             assert!(cluster.stop(node), "node {node} ends well");
             let certificates = files.peer_flags(node);
-            set(&mut cluster, node, &[doors::flags(node, &ports), certificates, flags.clone()]);
+            set(
+                &mut cluster,
+                node,
+                &[peer_ports::flags(node, &ports), certificates, flags.clone()],
+            );
             cluster.run(node);
             cluster.wait_until_ready(node).await;
-            let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+            let reply =
+                session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
             assert_eq!(reply.rejection, None);
         }
     }
     cluster.wait_until_all_ready().await;
 
-    // One that is no pair changes nothing, and a good one counts without a restart.
+    // A certificate that does not match its key is ignored, and a valid one takes effect without a
+    // restart.
     let before = left_secs(&cluster, 1).expect("a figure");
     assert!((1.0..=5.0 * 86_400.0).contains(&before), "{before}");
     let whole = std::fs::read(files.path("1.cert")).expect("a file");
@@ -127,7 +133,7 @@ async fn a_cluster_changes_from_a_token_to_certificates_and_renews_one() {
         left_secs(&cluster, 1).filter(|left| *left > 40.0 * 86_400.0)
     })
     .await;
-    let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    let reply = session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     assert_eq!(reply.rejection, None);
 }
 
@@ -137,7 +143,7 @@ async fn a_node_with_a_certificate_of_another_ca_stays_out() {
     let mut cluster = Cluster::of_nodes(2, &[]);
     for (node, files) in [(1, &files), (2, &others)] {
         files.issue(node, DAY);
-        set(&mut cluster, node, &[doors::flags(node, &ports), files.peer_flags(node)]);
+        set(&mut cluster, node, &[peer_ports::flags(node, &ports), files.peer_flags(node)]);
         cluster.run(node);
     }
     wait("a sentence in the log", async || {
@@ -149,7 +155,7 @@ async fn a_node_with_a_certificate_of_another_ca_stays_out() {
 }
 
 #[tokio::test]
-async fn clients_are_served_by_tls_and_by_nothing_else() {
+async fn clients_are_served_only_over_tls() {
     let (files, ports) = (Files::new(), free_ports(1));
     files.issue(1, DAY);
     let mut cluster = Cluster::of_nodes(1, &[]);
@@ -157,8 +163,9 @@ async fn clients_are_served_by_tls_and_by_nothing_else() {
         format!("--cert={}", files.path("1.cert").display()),
         format!("--key={}", files.path("1.key").display()),
     ];
-    set(&mut cluster, 1, &[doors::flags(1, &ports), pair]);
+    set(&mut cluster, 1, &[peer_ports::flags(1, &ports), pair]);
     cluster.run(1);
+
     let world = files.world();
     let address = Address::parse(&cluster.address(1)).expect("an address");
     wait("a leader", async || {
@@ -167,9 +174,11 @@ async fn clients_are_served_by_tls_and_by_nothing_else() {
         (status.get_ref().leader == 1).then_some(())
     })
     .await;
+
     assert!(cluster.status(1).await.is_err(), "without TLS nothing is answered");
     let page = cluster.page(1, "/");
     assert!(page.starts_with("HTTP/1.1 400") && page.contains("use https://"), "{page}");
+
     let jam = Jam::at(&cluster, &[1]);
     std::fs::write(jam.path("password"), "correct horse").expect("a file");
     for words in [&["rooms"][..], &["login", "ann", "--password-file", "password"]] {
@@ -186,7 +195,7 @@ async fn sighup_reloads_certificates_and_never_stops_a_node() {
     let mut cluster = Cluster::of_nodes(2, &[]);
     for node in 1..=2 {
         files.issue(node, DAY);
-        set(&mut cluster, node, &[doors::flags(node, &ports), files.peer_flags(node)]);
+        set(&mut cluster, node, &[peer_ports::flags(node, &ports), files.peer_flags(node)]);
     }
     let hang_up = async |cluster: &Cluster, count| {
         cluster.signal(1, Signal::HUP);

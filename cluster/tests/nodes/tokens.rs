@@ -13,7 +13,7 @@ fn file(folder: &Path, name: &str, tokens: &[&str]) -> String {
 }
 
 #[tokio::test]
-async fn a_node_without_the_token_says_so() {
+async fn a_node_without_the_peer_token_reports_it() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut cluster = Cluster::start(3, &[]).await;
     let file = file(folder.path(), "token", &[OLD]);

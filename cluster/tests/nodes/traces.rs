@@ -12,14 +12,14 @@ use prost::Message;
 use tokio::net::TcpListener;
 
 use crate::backups::party;
-use crate::calls::figure;
+use crate::calls::metric_value;
 use crate::cluster::{Cluster, wait};
 use crate::jam::Jam;
 use crate::ports::free_ports;
 
 type Bodies = Arc<Mutex<Vec<Bytes>>>;
 
-/// Takes OTLP over HTTP. Answers the flag that leads there.
+/// Starts a collector for OTLP over HTTP. Returns the flag that points to it.
 async fn collect(bodies: Bodies) -> String {
     let take = async |State(bodies): State<Bodies>, body: Bytes| {
         bodies.lock().expect("no panic").push(body);
@@ -38,7 +38,7 @@ fn spans(bodies: &Bodies) -> Vec<Span> {
     resources.flat_map(|resource| resource.scope_spans).flat_map(|scope| scope.spans).collect()
 }
 
-/// The ways from a span to the leaves below it, sorted.
+/// The paths from a span to the leaves below it, sorted.
 fn paths(spans: &[Span], from: &Span) -> Vec<String> {
     let is_child = |it: &&Span| it.trace_id == from.trace_id && it.parent_span_id == from.span_id;
     let below = spans.iter().filter(is_child).flat_map(|child| paths(spans, child));
@@ -61,7 +61,8 @@ async fn a_skip_is_one_tree_down_to_the_last_listener() {
     let _listeners = people.each_ref().map(|person| person.spawn(&listen));
     wait("two listeners", async || {
         let listeners = jam.done(&["status", &room]).await["listeners"].as_array()?.len();
-        let watchers = (1..=3).filter_map(|n| figure(&cluster.page(n, "/metrics"), "jam_watchers"));
+        let watchers =
+            (1..=3).filter_map(|n| metric_value(&cluster.page(n, "/metrics"), "jam_watchers"));
         (listeners == 2 && watchers.sum::<f64>() == 2.0).then_some(())
     })
     .await;

@@ -47,7 +47,7 @@ async fn watch(site: &Site, token: &str) -> Result<Streaming<WatchMessage>, Stat
     Ok(RoomsClient::new(upgraded(site, token)).watch(request).await?.into_inner())
 }
 
-/// The next message that is no sign of life, or the code of the stream's end.
+/// The next message that is not a keepalive, or the code with which the stream ends.
 async fn next(stream: &mut Streaming<WatchMessage>) -> Result<Kind, Option<ErrorCode>> {
     loop {
         let message = timeout(TIMEOUT, stream.message()).await.expect("a message");
@@ -62,8 +62,8 @@ async fn next(stream: &mut Streaming<WatchMessage>) -> Result<Kind, Option<Error
 async fn only_a_member_gets_the_events_and_a_kick_ends_them() {
     let site = Site::start(1, &[]).await;
     let bob = site.invite("Bob", Purpose::Account).await;
-    let stranger = watch(&site, "no token").await.expect_err("no upgrade");
-    assert_eq!(stranger.code(), tonic::Code::Aborted);
+    let anonymous = watch(&site, "no token").await.expect_err("no upgrade");
+    assert_eq!(anonymous.code(), tonic::Code::Aborted);
     let mut outside = watch(&site, &bob).await.expect("an upgrade");
     assert_eq!(next(&mut outside).await, Err(Some(ErrorCode::NotMember)));
 
@@ -83,8 +83,8 @@ async fn only_a_member_gets_the_events_and_a_kick_ends_them() {
 async fn probes_are_answered_in_order_and_proxies_and_other_methods_get_no_upgrade() {
     let site = Site::start(1, &[]).await;
     let probes = || stream::iter([1, 2, 3].map(|seq| TimeProbe { seq, ..Default::default() }));
-    let stranger = TimeClient::new(upgraded(&site, "no token")).sync(probes()).await;
-    assert_eq!(stranger.expect_err("no upgrade").code(), tonic::Code::Aborted);
+    let anonymous = TimeClient::new(upgraded(&site, "no token")).sync(probes()).await;
+    assert_eq!(anonymous.expect_err("no upgrade").code(), tonic::Code::Aborted);
     let synced = TimeClient::new(upgraded(&site, &site.operator)).sync(probes()).await;
     let mut replies = synced.expect("an upgrade").into_inner();
     for seq in [Some(1), Some(2), Some(3), None] {

@@ -1,5 +1,5 @@
-//! A data folder of an earlier build opens, says the same of its rooms and songs, and rises to this
-//! build's feature level.
+//! A data folder of an earlier build opens with the same rooms and songs, and rises to this build's
+//! feature level.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use crate::cluster::{Cluster, Session, create, wait};
 use crate::jam::Jam;
 
-/// Of release 0.1, and of the build before its code got other names.
+/// The folders of release 0.1, and of the build before the code was renamed.
 const FIXTURES: [&str; 2] = ["data-of-0.1.tar.gz", "data-of-level-3.tar.gz"];
 
 #[tokio::test]
@@ -46,7 +46,7 @@ async fn opens(fixture: &str) {
         (level == FeatureLevel::CURRENT.0).then_some(())
     })
     .await;
-    // And from a snapshot and a log that hold both levels.
+    // The same holds for a snapshot and a log that contain both levels.
     cluster.kill(1);
     cluster.run(1);
     cluster.leader().await;

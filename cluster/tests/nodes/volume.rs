@@ -1,4 +1,4 @@
-//! A small disk of a test's own: ext4 on a loop device.
+//! A small private disk for a test: ext4 on a loop device.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -9,7 +9,7 @@ pub use jam_testkit::not_run;
 use rustix::fs::{FallocateFlags, fallocate};
 use tempfile::TempDir;
 
-/// Songs leave 128 MiB.
+/// Songs must leave 128 MiB free.
 const BYTES: u64 = 200 << 20;
 
 /// It is unmounted when this is dropped.
@@ -18,7 +18,7 @@ pub struct Volume {
 }
 
 impl Volume {
-    /// `None`, and a line that says so, where none can be mounted.
+    /// Returns `None` and prints a notice if no volume can be mounted.
     pub fn mount(test: &str) -> Option<Self> {
         let volume = Self { folder: tempfile::tempdir().expect("a folder") };
         let (image, mount) = (volume.folder.path().join("image"), volume.path(""));
@@ -32,18 +32,18 @@ impl Volume {
         is_mounted.then_some(volume)
     }
 
-    /// A name on it.
+    /// A path on the volume.
     pub fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join("mount").join(name)
     }
 
-    /// Makes `link` lead to a new folder on it.
+    /// Makes `link` point to a new folder on the volume.
     pub fn hold(&self, link: &Path) {
         fs::create_dir(self.path("data")).expect("a folder");
         std::os::unix::fs::symlink(self.path("data"), link).expect("a link");
     }
 
-    /// Takes all room that there is now.
+    /// Uses up all free space.
     pub fn fill(&self) {
         let file = File::options().create(true).append(true).open(self.path("filler"));
         let mut file = file.expect("a file");

@@ -1,7 +1,7 @@
 //! Three nodes in one process, over real loopback sockets and real stores: forming, leader change,
 //! restarts, snapshots to a node that lags, and the replacement of a node.
 //!
-//! Each node has a runtime of its own, and is killed by dropping it: nothing is said or flushed.
+//! Each node has its own runtime, and is killed by dropping it, so nothing is sent or flushed.
 #![allow(clippy::disallowed_methods)]
 
 mod changing;
@@ -27,7 +27,7 @@ use jam_proto::wire::log::v1::{RegisterTrack, ReplaceNode};
 use jam_world::World;
 
 #[test]
-fn three_nodes_survive_their_leader_and_themselves() {
+fn three_nodes_survive_leader_loss_and_a_full_restart() {
     let mut cluster = Cluster::new(3);
     cluster.start(1..=3).expect("they form");
     cluster.register(0..20);
@@ -35,7 +35,7 @@ fn three_nodes_survive_their_leader_and_themselves() {
     let ids: Vec<_> = cluster.nodes.values().map(|node| node.group.cluster_id()).collect();
     assert!(ids.iter().all(|id| id == &ids[0]));
 
-    // What is too large for one operation does not get into the log.
+    // An operation that is too large does not get into the log.
     let leader = &cluster.nodes[&cluster.leader()];
     let mut large = register(1000);
     let Op::RegisterTrack(RegisterTrack { track: Some(track), .. }) = &mut large else {
@@ -62,7 +62,7 @@ fn three_nodes_survive_their_leader_and_themselves() {
     next.block_on(next.group.read_barrier(CALL_TIMEOUT)).expect("a leader with a majority");
     cluster.all_have(40);
 
-    // Without a majority every proposal is refused, and none of them ever shows up.
+    // Without a majority every proposal is refused, and none of them is ever applied.
     let left = cluster.leader();
     let other = *cluster.nodes.keys().find(|&&place| place != left).expect("two run");
     cluster.kill(other);
@@ -72,8 +72,8 @@ fn three_nodes_survive_their_leader_and_themselves() {
     wait("refusals", || {
         match alone.block_on(alone.group.propose(alone.register(1000), CALL_TIMEOUT)) {
             Err(ProposeError::NoQuorum | ProposeError::NotLeader { .. }) => refused += 1,
-            // Taken just before the refusals began, and never committed: the next leader drops it,
-            // or keeps it.
+            // This one was accepted just before the refusals began, and was not committed. The next
+            // leader may drop it or keep it.
             Err(ProposeError::Unknown) => {}
             other => panic!("{other:?}"),
         }
@@ -81,7 +81,7 @@ fn three_nodes_survive_their_leader_and_themselves() {
     });
     assert!(alone.block_on(alone.group.read_barrier(CALL_TIMEOUT)).is_err());
 
-    // All are killed, all come back.
+    // All nodes are killed and restarted.
     cluster.kill(left);
     cluster.start(1..=3).expect("they resume");
     cluster.register(40..50);
@@ -89,7 +89,7 @@ fn three_nodes_survive_their_leader_and_themselves() {
     assert!((50..=51).contains(&tracks), "{tracks}");
     cluster.all_have(tracks);
 
-    // One that shuts down says so first; the others go on.
+    // A leader that shuts down announces it first, and the others continue.
     let leader = cluster.leader();
     let node = cluster.nodes.remove(&leader).expect("it runs");
     node.block_on(node.group.shutdown());
@@ -112,7 +112,7 @@ fn a_node_that_lags_gets_a_snapshot_and_a_lost_one_is_replaced() {
     cluster.all_have(250);
     assert!(cluster.nodes[&3].sink.replaced.load(Ordering::Relaxed) > 0, "no snapshot came");
 
-    // Its disk is lost.
+    // The node loses its disk.
     cluster.kill(3);
     wait("the folder", || {
         std::fs::remove_dir_all(cluster.data(3)).is_ok() || !cluster.data(3).exists()
@@ -138,7 +138,7 @@ fn a_node_that_lags_gets_a_snapshot_and_a_lost_one_is_replaced() {
     });
     cluster.all_have(250);
 
-    // Its vote counts, and it is still itself after a restart.
+    // Its vote counts, and it keeps its identity after a restart.
     cluster.kill(1);
     cluster.register(250..255);
     cluster.kill(3);
@@ -149,7 +149,7 @@ fn a_node_that_lags_gets_a_snapshot_and_a_lost_one_is_replaced() {
 }
 
 #[test]
-fn a_cluster_forms_only_when_all_are_there() {
+fn a_cluster_forms_only_when_all_nodes_are_up() {
     let mut cluster = Cluster::new(3);
     let waiting = [1, 2].map(|place| {
         let (peers, data) = (cluster.peers.clone(), cluster.data(place));
@@ -168,7 +168,7 @@ fn a_cluster_forms_only_when_all_are_there() {
 }
 
 #[test]
-fn a_founder_that_crashed_goes_on_forming() {
+fn a_founder_that_crashed_resumes_forming_the_cluster() {
     let mut cluster = Cluster::new(3);
     let id = Id::random();
     // What a crash leaves after one of the two peers was adopted.
@@ -184,7 +184,7 @@ fn a_founder_that_crashed_goes_on_forming() {
         cluster.nodes.values().all(|node| node.group.stage() == Stage::Member)
     });
 
-    // Another folder's node is not taken for the one that was lost: it is told what to do.
+    // A node with another folder is not mistaken for the lost one, and its error says what to do.
     cluster.kill(2);
     let lost = cluster.folder.path().join("elsewhere");
     wait("the folder", || std::fs::rename(cluster.data(2), &lost).is_ok());
@@ -193,15 +193,15 @@ fn a_founder_that_crashed_goes_on_forming() {
 }
 
 #[test]
-fn one_node_is_a_cluster_too() {
+fn a_single_node_forms_a_cluster() {
     let mut cluster = Cluster::new(1);
     cluster.start([1]).expect("it forms");
     cluster.register(0..150);
     let node = &cluster.nodes[&1];
     let snapshot = node.block_on(node.group.snapshot()).expect("a snapshot");
     assert!(snapshot >= 150);
-    // The second one is asked for while the first one is built, and the first one lacks what came
-    // in between.
+    // The second snapshot is requested while the first is being built, and the first lacks the
+    // entries in between.
     cluster.register(150..151);
     let (first, second) = node.block_on(async {
         tokio::join!(node.group.snapshot(), async {
@@ -216,8 +216,8 @@ fn one_node_is_a_cluster_too() {
     cluster.all_have(153);
 }
 
-/// It can't tell the end of its journal from a write that was torn, and lacks entries that it had
-/// acknowledged.
+/// The follower can't distinguish the lost end of its journal from a torn write, and lacks entries
+/// that it had acknowledged.
 #[test]
 fn a_follower_whose_journal_lost_its_end_is_sent_it_again() {
     let mut cluster = Cluster::new(3);
@@ -227,7 +227,7 @@ fn a_follower_whose_journal_lost_its_end_is_sent_it_again() {
     let leader = cluster.leader();
     let follower = leader % 3 + 1;
     cluster.kill(follower);
-    forget_the_end(&newest_journal(&cluster.data(follower)));
+    erase_journal_tail(&newest_journal(&cluster.data(follower)));
     cluster.start([follower]).expect("it resumes");
     cluster.register(30..40);
     cluster.all_have(40);
@@ -241,8 +241,8 @@ fn newest_journal(data: &Path) -> PathBuf {
     journals.max_by_key(changed).expect("a journal").path()
 }
 
-/// The last thousand bytes of what it holds; a journal is longer than that.
-fn forget_the_end(path: &Path) {
+/// Erases the last thousand bytes of a journal's contents. The file is longer than its contents.
+fn erase_journal_tail(path: &Path) {
     let mut bytes = std::fs::read(path).expect("a file");
     let last = bytes.iter().rposition(|byte| *byte != 0).expect("something");
     bytes[last - 1000..=last].fill(0);

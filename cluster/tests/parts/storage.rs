@@ -93,7 +93,7 @@ async fn entries(log: &mut Log) -> io::Result<Vec<Entry>> {
     log.try_get_log_entries(..).await
 }
 
-/// Blobs are what sled never syncs.
+/// Counts sled's blob files, which sled never syncs.
 fn blobs(folder: &Path) -> io::Result<usize> {
     match std::fs::read_dir(folder.join("sled/blobs")) {
         Ok(files) => Ok(files.count()),
@@ -124,7 +124,7 @@ async fn a_restart_keeps_vote_log_and_snapshot() -> TestResult {
     let mut log = store.log();
     let vote = Vote::new_committed(3, 2);
     log.save_vote(&vote).await?;
-    // Large ones are cut into parts, and come back whole.
+    // Large entries are split into parts, and are read back whole.
     let written: Vec<_> =
         (0..200).map(|index| entry(3, index, if index % 10 == 0 { 60_000 } else { 100 })).collect();
     append(&mut log, written.clone()).await?;
@@ -157,8 +157,8 @@ async fn a_restart_keeps_vote_log_and_snapshot() -> TestResult {
     Ok(())
 }
 
-/// Applying waits for a load, so a load does not wait for a save: it may lose the chunks that it
-/// reads, and then reads the newer ones.
+/// Applying waits for a load, so a load must not wait for a save. A save may remove the chunks that
+/// a load reads, and the load then reads the newer ones.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_snapshot_is_loaded_whole_while_others_are_saved() -> TestResult {
     const SAVES: u64 = 20;
@@ -173,7 +173,7 @@ async fn a_snapshot_is_loaded_whole_while_others_are_saved() -> TestResult {
         for index in 2..=SAVES {
             saver.save(meta(index), body(index)).await?;
         }
-        // Built before, done after: the newer one stays.
+        // This snapshot was built earlier and is saved later. The newer one must stay.
         saver.save(meta(5), body(5)).await
     });
     let mut last = 1;
@@ -190,10 +190,10 @@ async fn a_snapshot_is_loaded_whole_while_others_are_saved() -> TestResult {
     Ok(())
 }
 
-/// After a restart the older entries are on disk only, and new ones in memory only until the writer
-/// has had its turn: whoever reads across the seam must see both, or a committed entry is skipped.
+/// After a restart the older entries are only on disk, and new ones are only in memory until the
+/// writer has run. A read across that boundary must see both, or a committed entry is skipped.
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_read_has_no_hole_where_the_disk_ends() -> TestResult {
+async fn a_read_has_no_gap_between_disk_and_memory() -> TestResult {
     let folder = tempfile::tempdir()?;
     let mut written = Vec::new();
     for round in 0..40 {
@@ -213,7 +213,7 @@ async fn what_is_read_has_no_hole_where_the_disk_ends() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_cut_log_goes_on_from_the_cut() -> TestResult {
+async fn a_truncated_log_continues_from_the_truncation() -> TestResult {
     let folder = tempfile::tempdir()?;
     let store = open(folder.path(), 1).await?;
     let mut log = store.log();
@@ -233,10 +233,10 @@ async fn a_cut_log_goes_on_from_the_cut() -> TestResult {
     Ok(())
 }
 
-/// More than memory keeps, so that what took the place of cut entries is read from sled: it must
-/// not be asked before it has heard of the cut.
+/// The test writes more than memory keeps, so that the entries that replace the truncated ones are
+/// read from sled. Sled must not be read before it has applied the truncation.
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_cut_is_never_read_again() -> TestResult {
+async fn truncated_entries_are_never_read_again() -> TestResult {
     let folder = tempfile::tempdir()?;
     let store = open(folder.path(), 1).await?;
     let mut log = store.log();
@@ -258,7 +258,7 @@ async fn what_was_cut_is_never_read_again() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_store_that_forgot_is_refused_and_the_command_is_named() -> TestResult {
+async fn a_store_that_lost_data_is_refused_and_the_command_is_named() -> TestResult {
     let folder = tempfile::tempdir()?;
     let kept = tempfile::tempdir()?;
     let store = open(folder.path(), 3).await?;
@@ -267,7 +267,7 @@ async fn a_store_that_forgot_is_refused_and_the_command_is_named() -> TestResult
     store.close().await?;
     copy(&folder.path().join("sled"), &kept.path().join("sled"))?;
 
-    // An entry more; then sled comes back as it was before.
+    // Appends one more entry, and then rolls sled back to its earlier state.
     let store = open(folder.path(), 3).await?;
     append(&mut store.log(), vec![entry(1, 10, 10)]).await?;
     store.close().await?;
@@ -279,7 +279,7 @@ async fn a_store_that_forgot_is_refused_and_the_command_is_named() -> TestResult
         refusal.map(|error| error.to_string()).unwrap_or_default().contains("cluster replace 3")
     );
 
-    // The same for sled gone altogether, and for the vote file.
+    // The same holds if sled is missing altogether, and for the vote file.
     std::fs::remove_dir_all(folder.path().join("sled"))?;
     assert!(matches!(open(folder.path(), 3).await, Err(StoreError::Behind { .. })));
     std::fs::remove_dir_all(folder.path().join("sled"))?;
@@ -289,10 +289,10 @@ async fn a_store_that_forgot_is_refused_and_the_command_is_named() -> TestResult
     Ok(())
 }
 
-/// Bits that flip in sled can take the snapshot away, whole or its newest, and leave the log behind
-/// it.
+/// Bit flips in sled can remove the snapshot, or only the newest one, and leave the log that
+/// follows it.
 #[tokio::test]
-async fn a_log_without_the_snapshot_that_it_goes_on_from_is_refused() -> TestResult {
+async fn a_log_without_its_preceding_snapshot_is_refused() -> TestResult {
     for snapshot in [None, Some(3)] {
         let folder = tempfile::tempdir()?;
         let store = open(folder.path(), 2).await?;
@@ -332,10 +332,10 @@ async fn a_damaged_slot_of_the_vote_file_is_survived_and_two_are_not() -> TestRe
     Ok(())
 }
 
-/// A forged message brought it here under an older build. Counting on from it would end the node in
-/// the first election.
+/// Under an older build, a forged message could store such a term. Incrementing it would stop the
+/// node in the first election.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_vote_of_a_term_at_the_end_is_refused_by_name() -> TestResult {
+async fn a_vote_with_an_exhausted_term_is_refused_with_a_named_error() -> TestResult {
     let folder = tempfile::tempdir()?;
     let store = open(folder.path(), 3).await?;
     store.log().save_vote(&Vote::new_committed(u64::MAX - 1, 7)).await?;

@@ -93,7 +93,7 @@ async fn a_recovery_from_the_last_node_of_three_keeps_all_that_it_has() {
     let recover = format!("{without_token} --token-file '{}'", token.display());
     assert!(jam.refusal(&recover).await.1.contains("reaches a majority"));
 
-    // An entry that this node has, and does not know as committed.
+    // This node has the entry, but does not know that it is committed.
     let mut session = Session::open(&old, last, 1).await;
     let room = create(&old, &mut session, 7).await;
     old.isolate(last);

@@ -52,7 +52,7 @@ async fn a_leader_without_a_saved_clock_continues_that_of_another_node() {
     let mut cluster = Cluster::start(3, &[]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
-    session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     cluster.wait_for_clocks().await;
     let before = status(&cluster, &room).await;
     for node in 1..=3 {
@@ -113,9 +113,13 @@ async fn a_node_whose_saved_clock_is_a_day_ahead_shows_the_queue_without_a_leade
 
     let enqueue = Command::Enqueue { track, next: false, title: String::new() };
     for _ in 0..10 {
-        assert_eq!(session.surely(&cluster, &room, enqueue.clone()).await.rejection, None);
+        assert_eq!(
+            session.send_until_known(&cluster, &room, enqueue.clone()).await.rejection,
+            None
+        );
     }
-    let played = session.surely(&cluster, &room, Command::Play { entry: Some(EntryId(1)) }).await;
+    let played =
+        session.send_until_known(&cluster, &room, Command::Play { entry: Some(EntryId(1)) }).await;
     assert_eq!(played.rejection, None);
     cluster.wait_for_clocks().await;
     assert!(cluster.stop(1).await);

@@ -14,7 +14,7 @@ use jam_proto::wire::v1::{AddRequest, InspectRequest, StatusRequest};
 use jam_world::{Clock, Listener, Net, Stream};
 use tonic::transport::Channel;
 
-use crate::calls::figure;
+use crate::calls::metric_value;
 pub use crate::calls::wait;
 use crate::disk_calls::DiskCall;
 use crate::jamd::Jamd;
@@ -36,7 +36,7 @@ pub struct Cluster {
     pub testbed: Rc<Testbed>,
 }
 
-/// What a node keeps from one run to the next.
+/// The state that a node keeps from one run to the next.
 struct NodeMachine {
     host: Host,
     own_flags: Vec<String>,
@@ -64,7 +64,7 @@ impl Cluster {
         cluster
     }
 
-    /// Nodes of which none runs yet.
+    /// Creates nodes without starting any.
     pub fn of_nodes(size: usize, flags: &[&str]) -> Self {
         let mut cluster = Self {
             running: BTreeMap::new(),
@@ -128,7 +128,7 @@ impl Cluster {
         }
     }
 
-    /// What a node is started with from its next start on, besides the flags of all.
+    /// Sets a node's additional flags, from its next start on.
     pub fn set_flags(&mut self, node: usize, flags: &[&str]) {
         self.machines[node - 1].own_flags = flags.iter().map(|flag| flag.to_string()).collect();
     }
@@ -186,7 +186,7 @@ impl Cluster {
         self.up().into_iter().for_each(|node| self.kill(node));
     }
 
-    /// Ends a node as SIGTERM does. Returns whether it ended well.
+    /// Stops a node as SIGTERM does. Returns whether it exited successfully.
     pub async fn stop(&mut self, node: usize) -> bool {
         self.running.remove(&node).expect("it runs").stop().await.is_ok()
     }
@@ -279,7 +279,7 @@ impl Cluster {
 
     /// A sample of a node's metrics, by its name with its labels.
     pub async fn metric(&self, node: usize, sample: &str) -> Option<f64> {
-        figure(&self.page(node, "/metrics").await, sample)
+        metric_value(&self.page(node, "/metrics").await, sample)
     }
 
     /// As [`Self::page`], for any method and path, more headers, and a body.

@@ -1,4 +1,4 @@
-//! A node that hears no leader says so, wherever it is asked.
+//! A node without a leader reports that in every API.
 
 use jam_proto::command::Command;
 use jam_proto::ids::RoomCode;
@@ -10,7 +10,7 @@ use tonic::Streaming;
 use crate::calls::{Session, create, read, wait, watch};
 use crate::cluster::Cluster;
 
-/// The first message of a stream: what it says of the leader, and the last log index applied.
+/// Reads the first message of a stream. Returns its leader status and the last applied log index.
 async fn hello(stream: &mut Streaming<WatchMessage>) -> (Option<u64>, u64) {
     match stream.message().await.expect("a stream").expect("a message").kind {
         Some(Kind::Hello(hello)) => (hello.stale_ms, hello.applied),
@@ -30,7 +30,7 @@ async fn until_marked(stream: &mut Streaming<WatchMessage>, stale: bool) {
     }
 }
 
-/// What a node has of a room and of all rooms, and for how long it has heard no leader.
+/// A node's stale view of a room and of all rooms, and how long it has been without a leader.
 async fn stale(cluster: &Cluster, node: usize, room: &RoomCode) -> Option<u64> {
     let request = StatusRequest { room: room.as_str().to_owned() };
     let status = cluster.rooms(node).stale_status(request).await.expect("it asks nobody");
@@ -72,7 +72,7 @@ async fn is_cut_off(cluster: &Cluster, node: usize, session: &mut Session, bits:
     peers.iter().for_each(|peer| cluster.reconnect(*peer));
     ready("[+] quorum").await;
     until_marked(&mut stream, false).await;
-    let reply = session.surely(cluster, &room, Command::Play { entry: None }).await;
+    let reply = session.send_until_known(cluster, &room, Command::Play { entry: None }).await;
     let mut known = 1;
     read(&mut stream, &mut known, reply.revision.0).await;
 }

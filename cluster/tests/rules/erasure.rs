@@ -11,7 +11,7 @@ use jam_proto::wire::v1::forget_request::Who;
 use jam_proto::wire::v1::{ClusterSettingsRequest, ForgetRequest, LogOutRequest, SnapshotRequest};
 use tokio::time::sleep;
 
-use crate::calls::figure;
+use crate::calls::metric_value;
 use crate::cluster::{Cluster, wait};
 use crate::site::{Site, settled};
 
@@ -87,7 +87,7 @@ async fn a_crash_between_the_snapshot_and_the_purge_only_purges() {
 
 async fn snapshots_of(site: &Site) -> Option<f64> {
     let bearer = format!("Authorization: Bearer {}\r\n", site.operator);
-    figure(&site.cluster.http(1, "GET /metrics", &bearer, "").await, SNAPSHOTS)
+    metric_value(&site.cluster.http(1, "GET /metrics", &bearer, "").await, SNAPSHOTS)
 }
 
 #[tokio::test(start_paused = true)]

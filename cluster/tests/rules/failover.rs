@@ -16,7 +16,7 @@ async fn the_successor_of_a_killed_leader_continues_shared_time() {
     let room = create(&cluster, &mut session, 1).await;
     let (leader, epoch) = cluster.leader().await;
     let mut stream = watch(&cluster, leader % 3 + 1, &room, 0).await;
-    let before = session.surely(&cluster, &room, PLAY).await;
+    let before = session.send_until_known(&cluster, &room, PLAY).await;
     for node in cluster.up() {
         let status = cluster.rooms(node).status(StatusRequest { room: room.to_string() }).await;
         assert_eq!(status.expect("a status").into_inner().epoch, 1, "a new cluster's");
@@ -24,7 +24,7 @@ async fn the_successor_of_a_killed_leader_continues_shared_time() {
     cluster.wait_for_clocks().await;
 
     cluster.kill(leader);
-    let after = session.surely(&cluster, &room, PAUSE).await;
+    let after = session.send_until_known(&cluster, &room, PAUSE).await;
     assert_eq!(after.revision.0, before.revision.0 + 1, "applied once");
     assert!(after.effective_at >= before.effective_at);
 
@@ -63,7 +63,7 @@ async fn shared_time_continues_through_a_restart_of_all_nodes() {
     let mut cluster = Cluster::start(3, &[]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
-    let before = session.surely(&cluster, &room, PLAY).await;
+    let before = session.send_until_known(&cluster, &room, PLAY).await;
     cluster.wait_for_clocks().await;
     let (_, epoch) = cluster.leader().await;
 
@@ -72,7 +72,7 @@ async fn shared_time_continues_through_a_restart_of_all_nodes() {
     }
     cluster.run_all();
 
-    let after = session.surely(&cluster, &room, PAUSE).await;
+    let after = session.send_until_known(&cluster, &room, PAUSE).await;
     assert_eq!(after.revision.0, before.revision.0 + 1);
     assert_eq!(cluster.leader().await.1, epoch, "in one boot, time runs on");
 }

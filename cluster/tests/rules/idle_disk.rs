@@ -59,7 +59,7 @@ async fn paused_room(cluster: &Cluster, session: &mut Session) -> RoomCode {
     let track = upload(cluster, 1, sawtooth(["Long", "Ann", "Folk"], 150, 40)).await;
     let enqueue = Command::Enqueue { track, next: false, title: String::new() };
     for command in [enqueue, PLAY, Command::Pause { entry: None }] {
-        assert_eq!(session.surely(cluster, &room, command).await.rejection, None);
+        assert_eq!(session.send_until_known(cluster, &room, command).await.rejection, None);
         sleep(Duration::from_secs(2)).await;
     }
     assert!(!cluster.is_playing(&room).await);

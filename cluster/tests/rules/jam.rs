@@ -28,7 +28,7 @@ pub const PASSWORD: &str = "correct horse";
 /// The errors of a command that may succeed when it is repeated.
 const TEMPORARY: [&str; 4] = ["no_quorum", "no_leader", "unknown", "unreachable"];
 
-/// Somebody with a home folder of their own.
+/// A user with their own home folder.
 pub struct Jam {
     home: TempDir,
     servers: String,
@@ -52,7 +52,7 @@ pub struct Running {
 }
 
 impl Jam {
-    /// Knows the addresses of these nodes.
+    /// A user who knows the addresses of these nodes.
     pub fn at(cluster: &Cluster, nodes: &[usize]) -> Self {
         let servers = Vec::from_iter(nodes.iter().map(|node| cluster.address(*node)));
         Self::new(&cluster.testbed, &servers.join(","))
@@ -100,7 +100,7 @@ impl Jam {
         self.spawn(&format!("--json join --headless --output virtual {words}"))
     }
 
-    /// Leaves it running. The test needs `flavor = "local"`.
+    /// Starts a command in the background. The test needs `flavor = "local"`.
     pub fn spawn(&self, command: &str) -> Running {
         let (invocation, sockets) = self.invocation(Invocation::on);
         let arguments = self.arguments(command);
@@ -264,7 +264,7 @@ pub fn text<'a>(object: &'a Value, field: &str) -> &'a str {
 async fn finish(invocation: &Invocation, sockets: &Interface, arguments: &[String]) -> Ran {
     let code = Box::pin(invocation.run(arguments)).await;
 
-    // What it has sent last still arrives.
+    // The data that it sent last still arrives.
     sleep(DELAY * 3).await;
     sockets.close();
     Ran { code, stdout: invocation.stdout(), stderr: invocation.stderr() }

@@ -21,7 +21,7 @@ use crate::testbed::{Host, Testbed};
 /// Heartbeats are most of the work of a simulated minute, so they are rare.
 const TIMERS: [(&str, &str); 2] = [("--heartbeat-ms=", "200"), ("--election-ms=", "600..1200")];
 
-/// An error is the sentence that `jamd` prints last.
+/// An error is the message that `jamd` prints last.
 pub type Exit = Result<(), String>;
 
 /// Dropping it is a SIGKILL.

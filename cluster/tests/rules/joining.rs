@@ -109,7 +109,7 @@ async fn a_closing_lid_hands_back_the_vote_although_the_link_is_cut_after_50_ms(
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_machine_whose_link_is_cut_at_once_keeps_its_vote_and_says_so() {
+async fn a_machine_whose_link_is_cut_at_once_keeps_its_vote_and_reports_it() {
     let [ann, _bob, cat] = party_led_by(1).await;
     let reply = close_lid(&cat, 0).await;
     assert!(!reply.is_done && reply.summary.contains("may still have its vote"), "{reply:?}");

@@ -104,7 +104,7 @@ async fn snapshot(node: &Signed, room: &RoomCode) -> RoomSnapshot {
 async fn playing_room(cluster: &Cluster) -> RoomCode {
     let mut session = Session::open(cluster, 1, 1).await;
     let room = create(cluster, &mut session, 1).await;
-    session.surely(cluster, &room, Command::Play { entry: None }).await;
+    session.send_until_known(cluster, &room, Command::Play { entry: None }).await;
     room
 }
 
@@ -149,7 +149,7 @@ async fn every_chunk_reaches_a_voter_and_an_edge_through_the_death_of_the_leader
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_queue_goes_on_after_15_s_without_the_sender_and_an_older_player_follows() {
+async fn the_queue_continues_after_15_s_without_the_sender_and_an_older_player_follows() {
     let cluster = Cluster::start(1, &[]).await;
     let room = playing_room(&cluster).await;
     let node = at(&cluster, 1);

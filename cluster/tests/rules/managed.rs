@@ -13,7 +13,7 @@ use crate::jamd::Jamd;
 use crate::network::Fault;
 use crate::testbed::{Host, Testbed};
 
-/// From a machine's port for clients to that for nodes.
+/// The offset from a machine's client port to its peer port.
 const PEER_PORT_OFFSET: u16 = 100;
 
 pub struct Machine {

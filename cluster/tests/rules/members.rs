@@ -77,7 +77,7 @@ async fn one_node_becomes_five_and_another_one_is_left_with_everything() {
     }
     assert_eq!(jam.done("cluster transfer 4").await["place"], leader(&jam).await);
 
-    // The founder goes first, and then each time the leader.
+    // The founder is removed first, and after that always the current leader.
     let mut left = vec![1, 2, 3, 4, 5];
     while left.len() > 1 {
         let node = if left.len() == 5 { 1 } else { leader(&jam).await };
@@ -124,7 +124,7 @@ async fn a_later_leader_finishes_a_removal_that_the_log_has() {
     let first = leader(&jam).await;
     let leaving = first % 5 + 1;
 
-    // No message travels faster than this loop looks, so the leader gets no step further.
+    // No message travels faster than this loop polls, so the leader can't take another step.
     let kill_after_entry = async {
         while !cluster.log().contains("a node is removed") {
             sleep(Duration::from_millis(1)).await;

@@ -1,4 +1,4 @@
-//! Who is credited with a play, and what reports and exports make of plays.
+//! How plays are credited to users, and how they appear in reports and exports.
 
 use std::fs;
 use std::time::Duration;
@@ -61,7 +61,7 @@ async fn plays_count_once_for_each_person_who_heard_them() {
     assert_eq!(desk.row("report plays Party").await["listeners"], 2);
 }
 
-/// Of one play with two listeners.
+/// Checks the reports of one play with two listeners.
 async fn expect_reports(owner: &Jam) {
     assert_eq!(owner.rows("stats --from 1h").await[2]["title"], "Noise");
     assert_eq!(owner.rows("stats --to 2020").await, Vec::<Value>::new());

@@ -75,7 +75,7 @@ async fn summaries_reach_a_new_leader_and_expire_with_their_edge() {
     let edge = cluster.add_edge(&[]).await;
     let _listeners = listen(&at(&cluster, edge), &room, 3);
     listed(&cluster, edge, &room, 3).await;
-    session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     let (leader, _) = cluster.leader().await;
     let voter = leader % 3 + 1;
     cluster.kill(leader);
@@ -124,6 +124,7 @@ async fn reports_of_edges_apply_once_in_order_and_set_the_lead() {
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
     let cluster_id = cluster.status(1).await.expect("a status").cluster_id;
+
     let send = async |[node, session, sequence]: [u64; 3], people: Vec<u64>| {
         let summary = PresenceSummary {
             room: room.to_string(),
@@ -145,6 +146,7 @@ async fn reports_of_edges_apply_once_in_order_and_set_the_lead() {
         let reply = reply.expect("a reply").into_inner();
         (reply.start_over, reply.rooms[0].total, reply.rooms[0].people)
     };
+
     assert_eq!(send([8, 1, 4], vec![1]).await, (true, 0, 0), "meant for an earlier leader");
     assert_eq!(send([8, 2, 0], vec![1, 2]).await, (false, 2, 2));
     assert_eq!(send([9, 1, 0], vec![2, 3]).await, (false, 4, 3), "one person at both edges");
@@ -155,7 +157,7 @@ async fn reports_of_edges_apply_once_in_order_and_set_the_lead() {
 
     let before = listed(&cluster, 1, &room, 0).await;
     assert_eq!(before.unlisted, 1, "the edge cannot be asked for the name");
-    let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    let reply = session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     let lead = jam_proto::time::Flicks(reply.effective_at.0 - before.shared_time);
     assert!(lead.as_nanos() >= 1_750_000_000, "{lead:?}");
 }

@@ -176,7 +176,7 @@ async fn autoplay_takes_turns_among_the_people_who_are_present() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_songs_of_people_go_before_autoplay_also_with_fair_turns() {
+async fn requested_songs_play_before_autoplay_also_with_fair_turns() {
     let party = Party::start(1, LONG_SECS).await;
     let host = &party.host;
     let add = format!("add --item {}", party.id("Jazz0-0").await);

@@ -1,4 +1,5 @@
-//! Albums are compared once for each change, and all again only when a node can't know better.
+//! Albums are compared once for each change. All are compared again only if a node can't tell what
+//! has changed.
 
 use std::fs;
 use std::time::Duration;

@@ -29,7 +29,11 @@ async fn roll(cluster: &mut Cluster, flags: &[&str], session: &mut Session, room
         if flags.contains(&OPTIONAL) {
             cluster.wait_for_log("--peer-token-optional: any client can impersonate").await;
         }
-        assert_eq!(session.surely(cluster, room, PLAY).await.rejection, None, "{flags:?}");
+        assert_eq!(
+            session.send_until_known(cluster, room, PLAY).await.rejection,
+            None,
+            "{flags:?}"
+        );
     }
 }
 
@@ -67,9 +71,9 @@ async fn nodes_that_have_all_moved_find_each_other_by_their_flags() {
     cluster.run(1);
     cluster.wait_for_log("no leader is known").await;
     (2..=3).for_each(|node| cluster.run(node));
-    assert_eq!(session.surely(&cluster, &room, PLAY).await.rejection, None);
+    assert_eq!(session.send_until_known(&cluster, &room, PLAY).await.rejection, None);
 
-    // The log has the new addresses then, for clients and for whoever starts with old flags.
+    // The log then has the new addresses, for clients and for nodes that start with old flags.
     let addresses = Vec::from_iter((1..=3).map(|node| cluster.address(node)));
     wait("the new addresses", async || {
         let nodes = cluster.status(2).await.ok()?.nodes;

@@ -15,7 +15,7 @@ use crate::music::{Music, PICTURE};
 
 /// Longer than a node takes to notice a change and to scan it.
 const SETTLE: Duration = Duration::from_secs(5);
-/// Of [`Library::start`], with its root.
+/// The number of folders that [`Library::start`] creates, including the root.
 const FOLDERS: u32 = 11;
 const SHEET: &str = "FILE \"2.wav\" WAVE\nTRACK 01 AUDIO\nINDEX 01 00:00:00\n\
                      TRACK 02 AUDIO\nINDEX 01 00:00:40\n";

@@ -34,7 +34,7 @@ const AFTER_GAP: u64 = 1_806_197_400;
 /// 2027-10-31 02:30 in Berlin, the first of two.
 const BEFORE_FOLD: u64 = 1_824_942_600;
 const NO_IDLE_PAUSE: &[&str] = &["--pause-idle-ms=3600000"];
-/// Who has created the room in a cluster without logins.
+/// The creator of the room in a cluster without logins.
 const OWNER: &str = "user 1";
 const PLAY: Command = Command::Play { entry: None };
 
@@ -68,7 +68,7 @@ async fn order(node: &Signed, room: &RoomCode) -> wire::OrderPage {
 async fn closing_soon(cluster: &Cluster, due: u64) -> (Session, RoomCode) {
     let mut session = Session::open(cluster, 1, 1).await;
     let room = create(cluster, &mut session, 1).await;
-    session.surely(cluster, &room, PLAY).await;
+    session.send_until_known(cluster, &room, PLAY).await;
     cluster.set_date(due - 30);
     let mut time = wire::WeeklyTime {
         days: vec![7],
@@ -148,7 +148,7 @@ async fn a_time_that_the_clocks_skip_fires_once_through_failovers() {
     sleep(secs(10)).await;
     assert!(!cluster.is_playing(&room).await);
 
-    session.surely(&cluster, &room, PLAY).await;
+    session.send_until_known(&cluster, &room, PLAY).await;
     let (leader, _) = cluster.leader().await;
     cluster.kill(leader);
     sleep(secs(10)).await;
@@ -165,7 +165,7 @@ async fn a_time_that_comes_twice_fires_the_first_time() {
     sleep(secs(35)).await;
     assert!(!cluster.is_playing(&room).await);
 
-    session.surely(&cluster, &room, PLAY).await;
+    session.send_until_known(&cluster, &room, PLAY).await;
     for due in [BEFORE_FOLD + 3600, BEFORE_FOLD] {
         cluster.set_date(due - 5);
         sleep(secs(10)).await;
@@ -181,7 +181,7 @@ async fn a_pause_fires_however_late_and_a_start_is_reported_after_eleven_minutes
     sleep(secs(5)).await;
     assert!(!cluster.is_playing(&room).await);
 
-    session.surely(&cluster, &room, PLAY).await;
+    session.send_until_known(&cluster, &room, PLAY).await;
     let next_week = BEFORE_FOLD + 7 * 86_400 + 3600;
     cluster.set_date(next_week + 11 * 60);
     sleep(secs(5)).await;
@@ -347,6 +347,7 @@ async fn the_leader_queues_a_repeating_announcement() {
     let room = &site.room;
     let owner = site.at(1, &site.operator);
     let guest = site.at(1, &site.invite("Sam", Purpose::Room(room.clone(), Role::Guest)).await);
+
     let open = wire::ChangeRoomRequest {
         room: room.to_string(),
         guests_search: Some(true),
@@ -355,11 +356,13 @@ async fn the_leader_queues_a_repeating_announcement() {
     let opening =
         settled(async || LibraryClient::new(owner.clone()).change_room(open.clone()).await);
     opening.await.expect("a search for guests");
+
     let track = upload(&owner, "Song", 20).await;
     let enqueue = Command::Enqueue { track, next: false, title: String::new() };
     for command in [PLAY, Command::Repeat { repeat: Repeat::All }, enqueue] {
         assert_eq!(site.send(&site.operator, room, command).await, Ok(()));
     }
+
     let asked = wire::AnnounceRequest {
         room: room.to_string(),
         track: upload(&owner, "Happy hour", 30).await.to_string(),
@@ -368,6 +371,7 @@ async fn the_leader_queues_a_repeating_announcement() {
     };
     let saving = settled(async || ScheduleClient::new(owner.clone()).announce(asked.clone()).await);
     saving.await.expect("an announcement");
+
     let is_announcing =
         async || order(&owner, room).await.current.is_some_and(|it| it.announcement);
 

@@ -134,7 +134,7 @@ async fn a_collection_ten_times_the_cache_moves_to_the_store_and_back() {
     site.unmount_store();
     expect_outage(&site).await;
 
-    // Going back during the outage gives up nothing either.
+    // Switching back during the outage loses nothing either.
     site.set_home("nodes").await;
     fetch(&site.cluster, 1, 1).await.expect_err("it is not cached");
     assert_eq!(site.metric(1, "jam_songs_lost").await, 0.0);

@@ -19,7 +19,7 @@ struct App<'a> {
 }
 
 impl<'a> App<'a> {
-    /// The operator's, once the library is indexed.
+    /// The operator's app, once the library is indexed.
     async fn of_operator(site: &'a Site) -> Self {
         let app = Self::new(site, site.operator.clone()).await;
         let done = json!({"scanning": false, "count": SONGS.len()});

@@ -41,7 +41,7 @@ pub struct Testbed {
 
 /// A machine for a node.
 pub struct Host {
-    /// From 1.
+    /// Machines are numbered from 1.
     pub number: usize,
     /// For clients.
     pub port: u16,

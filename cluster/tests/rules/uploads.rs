@@ -1,4 +1,4 @@
-//! What becomes of files that are added: refusals, measurements and renditions.
+//! How added files are refused, measured and transcoded.
 
 use std::fs;
 

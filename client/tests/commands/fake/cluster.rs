@@ -1,4 +1,4 @@
-//! What operators ask of it.
+//! The operator API of a fake node.
 
 use jam_proto::wire::v1 as wire;
 use tonic::{Request, Response, Status};
@@ -8,7 +8,7 @@ use super::{CLUSTER_ID, FakeNode, Fault};
 
 type NoPieces = tokio_stream::Empty<Result<wire::BackupPiece, Status>>;
 
-/// What a node of an older build answers.
+/// The answer of a node that runs an older build.
 fn older() -> Status {
     Status::unimplemented("")
 }
@@ -39,7 +39,7 @@ impl Cluster for FakeNode {
             role: "voter".into(),
             ..wire::NodeStatus::default()
         };
-        // A majority is gone, or it is there and elects.
+        // Either the majority is gone, or an election is in progress.
         let nodes = match fault {
             Fault::NoQuorum => vec![node, other(2), other(3)],
             _ => vec![node],

@@ -103,14 +103,17 @@ impl Rooms for FakeNode {
     }
 
     type WatchStream = Pin<Box<dyn Stream<Item = Result<wire::WatchMessage, Status>> + Send>>;
+
     async fn watch(
         &self,
         request: Request<wire::WatchRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
         use wire::watch_message::Kind;
+
         let state = self.state();
         let wire::WatchRequest { room: code, after_revision, .. } = request.into_inner();
         let room = room(&state.shard, &code)?;
+
         let hello =
             wire::WatchHello { cluster_id: CLUSTER_ID.to_vec(), node: 1, ..Default::default() };
         let (snapshot, known) = match after_revision {
@@ -119,6 +122,7 @@ impl Rooms for FakeNode {
         };
         let message = |kind| Ok(wire::WatchMessage { kind: Some(kind) });
         let first = [Some(Kind::Hello(hello)), snapshot].into_iter().flatten().map(message);
+
         let following = (state.events.subscribe(), room.code().clone(), known);
         let events = stream::unfold(following, move |(mut events, room, known)| async move {
             let is_new =

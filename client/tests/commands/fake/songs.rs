@@ -33,6 +33,7 @@ impl Songs for FakeNode {
         let mut chunks = request.into_inner();
         let first = chunks.next().await.ok_or_else(|| Status::invalid_argument("empty"))??;
         let start = first.start.ok_or_else(|| Status::invalid_argument("no start"))?;
+
         while let Some(chunk) = chunks.next().await {
             let chunk = chunk?;
             let mut state = self.state();
@@ -44,6 +45,7 @@ impl Songs for FakeNode {
                 return Err(Status::unavailable("the connection broke"));
             }
         }
+
         let mut state = self.state();
         let bytes = state.parts.remove(&start.id).unwrap_or_default();
         if bytes.len() as u64 != start.bytes
@@ -62,6 +64,7 @@ impl Songs for FakeNode {
                 "this is not a song in a format that Jam knows",
             ));
         }
+
         let track = wire::Track {
             id: start.id,
             title: start.file_name,

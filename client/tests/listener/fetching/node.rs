@@ -1,4 +1,4 @@
-//! A song, and a node that gives it away in segments: well or badly.
+//! A song, and a node that serves its segments, with optional faults.
 
 use std::pin::Pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -20,7 +20,7 @@ use wire::segments_server::{Segments, SegmentsServer};
 const RATE: u32 = 44_100;
 pub const FRAMES: u64 = 12 * RATE as u64 + 345;
 
-/// What a node gives with the last bytes of a segment.
+/// The receipt that a node sends with the last bytes of a segment.
 pub const RECEIPT: &[u8] = b"sound was fetched";
 
 /// A song, whole and in segments.
@@ -102,29 +102,32 @@ pub fn read_all(mut read: impl FnMut(&mut [f32]) -> usize) -> Vec<f32> {
     }
 }
 
-/// What a node does when it is asked for a segment.
+/// How a node responds to a request for a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mood {
-    Well,
+pub enum Behavior {
+    Healthy,
     /// The connection breaks in the middle.
     Breaks,
-    /// Some bytes come, and no more.
+    /// The node sends some bytes and then stalls.
     Stalls,
-    /// Other bytes come.
-    Lies,
+    /// The node sends corrupt bytes.
+    Corrupts,
 }
 
 #[derive(Clone)]
 pub struct Node {
     song: Arc<Song>,
-    mood: Arc<Mutex<Mood>>,
+    behavior: Arc<Mutex<Behavior>>,
     asked: Arc<AtomicUsize>,
 }
 
 impl Node {
-    pub async fn start(song: &Arc<Song>, mood: Mood) -> (Self, Address) {
-        let node =
-            Self { song: song.clone(), mood: Arc::new(Mutex::new(mood)), asked: Arc::default() };
+    pub async fn start(song: &Arc<Song>, behavior: Behavior) -> (Self, Address) {
+        let node = Self {
+            song: song.clone(),
+            behavior: Arc::new(Mutex::new(behavior)),
+            asked: Arc::default(),
+        };
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("bound").to_string();
         let server = tonic::transport::Server::builder()
@@ -170,12 +173,18 @@ impl Segments for Node {
     ) -> Result<Response<Chunks>, Status> {
         let request = request.get_ref();
         self.asked.fetch_add(1, Ordering::SeqCst);
+
         let mut bytes = self.song.segments[request.index as usize].clone();
-        let mood = *self.mood.lock().expect("held shortly");
-        if mood == Mood::Lies {
+        let behavior = *self.behavior.lock().expect("held shortly");
+        if behavior == Behavior::Corrupts {
             bytes[1000] ^= 1;
         }
-        let half = if matches!(mood, Mood::Breaks | Mood::Stalls) { 20_000 } else { bytes.len() };
+
+        let half = if matches!(behavior, Behavior::Breaks | Behavior::Stalls) {
+            20_000
+        } else {
+            bytes.len()
+        };
         let chunks: Vec<_> = bytes[..half]
             .chunks(10_000)
             .map(|data| {
@@ -187,13 +196,14 @@ impl Segments for Node {
                 })
             })
             .collect();
+
         let chunks = stream::iter(chunks);
-        Ok(Response::new(match mood {
-            Mood::Well | Mood::Lies => Box::pin(chunks),
-            Mood::Breaks => {
+        Ok(Response::new(match behavior {
+            Behavior::Healthy | Behavior::Corrupts => Box::pin(chunks),
+            Behavior::Breaks => {
                 Box::pin(chunks.chain(stream::iter([Err(Status::unavailable("it broke"))])))
             }
-            Mood::Stalls => Box::pin(chunks.chain(stream::pending())),
+            Behavior::Stalls => Box::pin(chunks.chain(stream::pending())),
         }))
     }
 }

@@ -1,4 +1,4 @@
-//! The least that a bridge takes for a device. The stage `speakers` uses real players.
+//! Minimal clients that a bridge accepts as devices. The stage `speakers` uses real players.
 
 use std::time::Duration;
 
@@ -32,16 +32,19 @@ impl Player {
     pub async fn snapcast(address: &str, name: &str) -> Self {
         let stream = TcpStream::connect(address).await.expect("a bridge");
         let (mut reader, mut writer) = stream.into_split();
+
         let hello =
             json!({"ID": name, "HostName": name, "SnapStreamProtocolVersion": 2}).to_string();
         let hello = [&(hello.len() as u32).to_le_bytes()[..], hello.as_bytes()].concat();
         writer.write_all(&message(HELLO, &hello)).await.expect("it is sent");
+
         let (seen, received) = watch::channel(Received::default());
         tokio::spawn(async move {
             while writer.write_all(&message(TIME, &[0; 8])).await.is_ok() {
                 sleep(Duration::from_secs(1)).await;
             }
         });
+
         tokio::spawn(async move {
             let mut head = [0; 22];
             while reader.read_exact(&mut head).await.is_ok() {
@@ -58,6 +61,7 @@ impl Player {
             }
             seen.send_modify(|seen| seen.is_closed = true);
         });
+
         Self(received)
     }
 

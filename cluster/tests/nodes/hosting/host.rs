@@ -107,7 +107,7 @@ impl Home {
         ran.stderr
     }
 
-    /// Also returns the line with the link.
+    /// Starts `jam host`. Also returns the line with the link.
     pub async fn start(&self, host: &mut Command) -> (Host, Value) {
         (self.spawn(host), self.line(|line| line["link"].is_string()).await)
     }

@@ -1,4 +1,4 @@
-//! Friends' machines that quit, crash, or are put out of the room.
+//! Friends' machines that quit, crash, or are removed from the room.
 
 use std::fs::File;
 use std::io::Write;
@@ -148,7 +148,7 @@ async fn a_host_keeps_the_account_in_a_party_that_a_friend_recovered() {
 }
 
 #[tokio::test]
-async fn a_visit_brings_no_unnamed_music_and_leaves_a_recovered_party_in_place() {
+async fn joining_shares_no_unnamed_music_and_leaves_a_recovered_party_in_place() {
     let [ann, bob, cat, dan] = ["ann", "bob", "cat", "dan"].map(Home::new);
     let start = async |words: &[&str]| {
         let mut command = bob.host(words);

@@ -122,7 +122,7 @@ async fn encrypted_backups_open_with_age_and_only_with_their_key() {
     assert!(fs::read(new.path(&format!("data/node/{stored}"))).expect("the song") == song);
     assert!(new.read(&subscription).contains(FEED));
 
-    // The new machine goes on encrypting to the same key.
+    // The new machine keeps encrypting to the same key.
     let copied = new.line(|line| line["kind"] == "backup_copied").await;
     let copy = format!("{}/shared.uploads/{stored}.age", text(&copied["folder"]));
     assert!(age(&new, "age", &["-d", "-i", "right.key", &copy]) == song);

@@ -1,4 +1,4 @@
-//! People find things as they left them, and each command sees the one before.
+//! State is restored as users left it, and each command sees the effect of the previous one.
 
 use serde_json::Value;
 

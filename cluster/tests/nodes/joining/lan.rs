@@ -8,15 +8,19 @@ async fn voters_on_a_lan_find_each_other_after_all_addresses_change() {
     if !jam_testkit::has_user_namespaces() {
         return;
     }
+
     let lan = Lan::new();
+
     let start = |machine: usize, flag: &str| {
         lan.spawn(machine, &format!("jamd --data=data{machine} --insecure-listen {flag}"))
     };
+
     let ask = |verb: &str| {
         let flags = "--json --servers=127.0.0.1:7701 --token-file=data1/admin-token";
         let ran = lan.run(1, &format!("jam cluster {verb} {flags}"));
         serde_json::from_str::<serde_json::Value>(&ran.stdout).ok().filter(|_| ran.code == 0)
     };
+
     let meet_in = async |subnet: &str| {
         wait(subnet, async || {
             let status = ask("status")?;
@@ -27,6 +31,7 @@ async fn voters_on_a_lan_find_each_other_after_all_addresses_change() {
         })
         .await;
     };
+
     let move_to = |subnet: &str| {
         for n in 1..=3 {
             lan.done(
@@ -35,11 +40,13 @@ async fn voters_on_a_lan_find_each_other_after_all_addresses_change() {
             );
         }
     };
+
     let mut running = vec![start(1, "--found")];
     for machine in [2, 3] {
         let invite = wait("a token", async || ask("invite")).await;
         running.push(start(machine, &format!("--join={}", invite["token"])));
     }
+
     meet_in("192.0.2").await;
     move_to("198.51.100");
     meet_in("198.51.100").await;

@@ -1,4 +1,4 @@
-//! Private rooms at the doors of a node.
+//! A node enforces access to private rooms.
 
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::error_code::ErrorCode;
@@ -25,7 +25,7 @@ impl Site {
         settled(async || RoomsClient::new(self.at(1, token)).watch(request.clone()).await).await
     }
 
-    /// Whether somebody may look at the room in all ways, and whether it is in their list.
+    /// Whether a user may read the room through every call, and whether it is in their list.
     async fn sees(&self, token: &str) -> (bool, bool) {
         let node = || RoomsClient::new(self.at(1, token));
         let request = || wire::StatusRequest { room: self.room.to_string() };
@@ -99,7 +99,7 @@ async fn a_kick_ends_the_stream_and_a_close_is_its_last_event() {
 }
 
 #[tokio::test]
-async fn the_level_before_refuses_by_name() {
+async fn the_previous_feature_level_refuses_with_a_named_error() {
     let site = Site::start(1, &["--level-max=6"]).await;
     let close = RoomCommand {
         session: SessionId([7; 16]),

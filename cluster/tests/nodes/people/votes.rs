@@ -1,4 +1,4 @@
-//! Votes to skip at a party, and what watchers of different ages are told of them.
+//! Votes to skip at a party, and how watchers of different releases receive them.
 
 use jam_proto::event::Event;
 use jam_proto::ids::EntryId;

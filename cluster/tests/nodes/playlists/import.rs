@@ -70,6 +70,7 @@ async fn paths_from_other_machines_are_matched_unless_they_are_ambiguous() {
         ("/old/Zoe Ann - Harbour.ogg", HARBOUR),
         ("#EXTINF:200,The Owls - Moth & Flame\n/phone/4711.m4a", LONG_MOTH),
     ];
+
     let ann = stage.person("ann");
     for file in from_windows(&lines.map(|line| line.0).join("\n")) {
         assert_eq!(import(&ann, "list.m3u", file), lines.map(|line| line.1));
@@ -78,6 +79,7 @@ async fn paths_from_other_machines_are_matched_unless_they_are_ambiguous() {
         import(&ann, "list.pls", format!("[playlist]\nFile2={MOTH}\nFile1={INTRO}\n")),
         [INTRO, MOTH]
     );
+
     let tracks = "<track><location>file:///m/Co%CC%82te/03%20Harbour.mp3</location></track>\
         <track><creator>The Owls</creator><title>Intro</title></track>";
     assert_eq!(
@@ -128,6 +130,7 @@ async fn an_export_names_real_files_and_is_imported_as_it_was() {
 async fn other_spellings_are_matched_and_other_artists_are_not() {
     let stage = Stage::start(&[]).await;
     let ann = stage.person("ann");
+
     for (path, title, artist) in [
         ("1.mp3", "Rowing, Part II (Original)", "Elm vs. Oak"),
         ("2.mp3", "Elm - Low Sun", "Elm"),
@@ -138,7 +141,9 @@ async fn other_spellings_are_matched_and_other_artists_are_not() {
     ] {
         write_song(&stage.file(path), &[("TIT2", title), ("TPE1", artist)], 60);
     }
+
     ann.all("library scan --wait");
+
     let rows = [
         ("Rowin' (Pt. 2)|Oak", "1.mp3"),
         ("Home?|Elm", "4.mp3"),
@@ -156,6 +161,7 @@ async fn other_spellings_are_matched_and_other_artists_are_not() {
         let table = format!("Title|{heading}\n{}", rows.map(|row| row.0).join("\n"));
         assert_eq!(import(&ann, "list.csv", table), rows.map(|row| row.1), "{heading}");
     }
+
     let lines = [
         ("/home/ann/Music/Best Of/01 Rain.mp3", "Elm/Best Of/01 Rain.mp3"),
         ("/old/Ash/Best Of/01 Rain.mp3", "?"),
@@ -169,12 +175,14 @@ async fn other_spellings_are_matched_and_other_artists_are_not() {
 async fn an_itunes_library_gives_playlists_likes_ratings_and_plays() {
     let stage = Stage::start(&[]).await;
     let ann = stage.person("ann");
+
     let track = |id: u32, [title, artist, album]: [&str; 3], more: &str| {
         format!(
             "<key>{id}</key><dict><key>Name</key><string>{title}</string><key>Artist</key><string>{artist}</string>\
              <key>Album</key><string>{album}</string>{more}</dict>"
         )
     };
+
     let (loved, played) = ("<key>Loved</key><true/>", "<key>Play Count</key><integer>7</integer>");
     let tracks = [
         track(
@@ -185,6 +193,7 @@ async fn an_itunes_library_gives_playlists_likes_ratings_and_plays() {
         track(2, ["Intro", "The Owls", "Night"], &format!("{played}<key>Album Loved</key><true/>")),
         track(3, ["Zebra", "Somebody Else", ""], loved),
     ];
+
     let items =
         [2, 3, 1].map(|id| format!("<dict><key>Track ID</key><integer>{id}</integer></dict>"));
     let xml = format!(
@@ -193,6 +202,7 @@ async fn an_itunes_library_gives_playlists_likes_ratings_and_plays() {
         tracks.concat(),
         items.concat()
     );
+
     for _ in 0..2 {
         assert_eq!(import(&ann, "all.xml", &xml), [INTRO, "?", HARBOUR]);
     }

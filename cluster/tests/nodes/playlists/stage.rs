@@ -16,7 +16,7 @@ pub struct Stage {
     folder: TempDir,
 }
 
-/// Somebody with a home and a name.
+/// A user with a home folder and a name.
 pub struct Person {
     pub jam: Jam,
     name: &'static str,

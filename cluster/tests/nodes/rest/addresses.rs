@@ -8,7 +8,7 @@ use tower::ServiceExt;
 use super::app::Home;
 
 #[tokio::test]
-async fn apps_use_any_name_and_the_page_only_the_machines_own() {
+async fn apps_may_use_any_host_name_and_the_page_only_the_machines_own() {
     let home = Home::start(1).await;
     let (app, cluster) = (home.olga().await, &home.site.cluster);
     let get = |path: &str, host: &str| {

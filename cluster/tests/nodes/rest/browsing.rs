@@ -32,9 +32,11 @@ fn speaks_every_form(app: &App) {
         get("getGenres?f=xml").1.contains(r#"<genre songCount="2" albumCount="1">R&amp;B</genre>"#)
     );
     assert!(get("ping.view?f=json").1.contains(r#""status":"ok""#));
+
     let anonymous = |path: &str| app.http(&format!("GET /rest/{path}"), "", "").1;
     assert!(anonymous("getOpenSubsonicExtensions").contains(r#"name="formPost"><versions>1<"#));
     assert!(anonymous("ping").contains(r#"<error code="10""#));
+
     for (request, code) in [
         ("getVideos", 70),
         ("no/such.view", 70),
@@ -87,6 +89,7 @@ fn lists_and_searches(app: &App) {
     let album = text(&app.ok("getSong?id={A}")["albumId"]);
     assert_eq!(names(&app.ok(&format!("getAlbum?id={album}"))["song"]), "A B");
     assert_eq!(names(&app.ok(&format!("getMusicDirectory?id={album}"))["child"]), "A B");
+
     for (request, field, expected) in [
         ("getMusicFolders", "musicFolder", "Music"),
         ("getInternetRadioStations", "internetRadioStation", ""),
@@ -108,6 +111,7 @@ fn lists_and_searches(app: &App) {
     ] {
         assert_eq!(names(&app.ok(request)[field]), expected, "{request}");
     }
+
     assert_eq!(list(&app.ok("getRandomSongs?fromYear=1990")["song"]).len(), 4);
     assert_eq!(names(&app.ok("getSimilarSongs2?id={C}&count=1")["song"]), "D");
 }
@@ -134,6 +138,7 @@ fn loses_a_restricted_source(olga: &App, bob: &App) {
     let song = bob.ok("getSong?id={A}");
     bob.ok("savePlayQueue?id={A}");
     assert_eq!(bob.error("startScan"), 50);
+
     olga.native("Library/Configure", json!({"source": "Music", "restricted": true}));
     for (field, methods) in [
         (
@@ -148,6 +153,7 @@ fn loses_a_restricted_source(olga: &App, bob: &App) {
             assert_eq!(bob.error(&format!("{method}?id={}", text(&song[field]))), 70, "{method}");
         }
     }
+
     for request in [
         "search3",
         "search3?query=zoe",
@@ -158,6 +164,7 @@ fn loses_a_restricted_source(olga: &App, bob: &App) {
     ] {
         assert!(!bob.ok(request).to_string().contains("Zoë"), "{request}");
     }
+
     assert_eq!(olga.ok("getSong?id={A}"), song);
 }
 

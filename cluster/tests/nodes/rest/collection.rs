@@ -30,13 +30,16 @@ async fn apps_get_smart_playlists_and_artists_as_far_as_they_may_see_them() {
 fn describes_an_artist(home: &Home, olga: &App, bob: &App) -> String {
     let owls = text(&olga.ok("getSong?id={C}")["artistId"]);
     let zoe = text(&olga.ok("getSong?id={A}")["artistId"]);
+
     let has_picture = |id: &str| {
         let cover = text(&bob.ok(&format!("getArtist?id={id}"))["coverArt"]);
         let request = format!("HEAD /rest/getCoverArt?id={cover}&size=64&apiKey={}", bob.key);
         bob.http(&request, "", "").0.contains("content-type: image/")
     };
+
     assert!(!has_picture(&owls));
     assert!(has_picture(&zoe), "the cover of an album stands in");
+
     home.music.write("Owls/Artist.GIF", PICTURE);
     home.music
         .write("Owls/artist.nfo", b"<artist><biography>Up all night &lt;3</biography></artist>");
@@ -44,6 +47,7 @@ fn describes_an_artist(home: &Home, olga: &App, bob: &App) -> String {
     assert!(has_picture(&owls));
     assert_eq!(bob.ok(&format!("getArtistInfo2?id={owls}"))["biography"], "Up all night &lt;3");
     assert_eq!(bob.ok(&format!("getArtistInfo?id={zoe}"))["biography"], Value::Null);
+
     olga.ok(&format!("star?artistId={owls}"));
     let profile = bob.native("Sources/Artist", json!({"id": owls}));
     assert_eq!(
@@ -66,9 +70,11 @@ fn shares_a_smart_playlist(olga: &App, bob: &App) -> String {
         json!({"name": "Best", "visibility": "public", "rules": rules}),
     );
     let id = text(&made["playlist"]["row"]["id"]);
+
     olga.ok("setRating?id={A}&rating=4");
     olga.ok("setRating?id={C}&rating=5");
     bob.ok("setRating?id={D}&rating=5");
+
     for app in [olga, bob] {
         let all = list(&app.ok("getPlaylists")["playlist"]);
         let best = all.iter().find(|it| it["name"] == "Best").expect("it is listed");
@@ -80,14 +86,17 @@ fn shares_a_smart_playlist(olga: &App, bob: &App) -> String {
         let download = app.native("Offline/List", json!({"id": id}));
         assert_eq!(download["total"], 2);
     }
+
     assert_eq!(olga.error(&format!("updatePlaylist?playlistId={id}&songIdToAdd={{D}}")), 50);
     let has_rules = |app: &App| {
         app.native("Playlists/Show", json!({"playlist": id}))["playlist"]["rules"].is_object()
     };
     assert_eq!([olga, bob].map(has_rules), [true, false]);
+
     let by_name = json!({"type": "song", "within": id, "arrangement": {"order": "name"}});
     let page = list(&bob.native("Browse/Page", by_name)["entries"]);
     assert_eq!(json!([page.len(), page[0]["row"]["title"]]), json!([2, "A"]));
+
     let similar = bob.native("Radio/Similar", json!({"id": id}));
     assert!(!list(&similar["songs"]).is_empty(), "{similar}");
     id

@@ -1,5 +1,5 @@
-//! `jam import`, with one cluster as the Subsonic server of another; and whose plays order a
-//! search.
+//! `jam import`, with one cluster as the Subsonic server of another, and how plays rank search
+//! results.
 
 use std::fs;
 

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::app::{App, Home, list, names, text};
 
 #[tokio::test]
-async fn what_an_app_stores_belongs_to_the_account() {
+async fn data_that_an_app_stores_belongs_to_the_account() {
     let home = Home::start(1).await;
     let (olga, bob) = (home.olga().await, home.bob().await);
     edits_playlists(&olga, &bob);
@@ -115,18 +115,21 @@ fn rates_and_imports(olga: &App, bob: &App) {
             assert_eq!(olga.native("Ratings/Import", import), json!({"unknown": 0}));
         }
     }
+
     let starred = olga.ok("getStarred2")["song"].take();
     assert_eq!(
         json!([names(&starred), starred[2]["playCount"], starred[2]["starred"]]),
         json!(["E D C", 41, "1970-01-01T00:01:00.000Z"])
     );
     assert_eq!(olga.native("Plays/Stats", json!({}))["plays"], 1);
+
     let (mut export, mut cursor) = (String::new(), String::new());
     while export.is_empty() || !cursor.is_empty() {
         let part = olga.native("DataExport/Read", json!({"cursor": cursor}));
         export += &text(&part["text"]);
         cursor = text(&part["next"]);
     }
+
     let export: serde_json::Value = serde_json::from_str(&export).expect("JSON");
     let mut rows = list(&export["ratings"]);
     rows.sort_by_key(|row| text(&row["title"]));

@@ -75,13 +75,16 @@ async fn the_jukebox_drives_the_current_room_under_its_rules() {
     let home = Home::start(1).await;
     let (olga, bob) = (home.olga().await, home.bob().await);
     home.admit_guests().await;
+
     assert_eq!(bob.error("jukeboxControl?action=status"), 70);
     assert_eq!(jukebox(&olga, "status")["currentIndex"], -1);
+
     jukebox(&olga, &format!("set&{}", songs("id", "ABC")));
     bob.ok(&home.edit("update", "songIdToAdd={G}"));
     for action in ["start", "clear", "skip&index=1", "remove&index=1", "shuffle"] {
         assert_eq!(bob.error(&format!("jukeboxControl?action={action}")), 50, "{action}");
     }
+
     let set = format!("set&{}", songs("id", "ADC"));
     for (action, queue, index, is_playing) in [
         ("start", "A B C G", 0, true),
@@ -99,6 +102,7 @@ async fn the_jukebox_drives_the_current_room_under_its_rules() {
         let seen = json!([home.queue(&olga), status["currentIndex"], status["playing"]]);
         assert_eq!(seen, json!([queue, index, is_playing]), "{action}");
     }
+
     assert!(jukebox(&olga, "skip&index=0&offset=30")["position"].as_u64() >= Some(30));
     assert_eq!(names(&jukebox(&olga, "get")["entry"]), "E");
     assert_eq!(olga.error("jukeboxControl?action=skip&index=1"), 0);

@@ -1,4 +1,4 @@
-//! Who gets counts, file names, covers and scans.
+//! Access to counts, file names, covers and scans.
 
 use jam_proto::people::{Purpose, Role};
 use jam_proto::wire::v1::library_client::LibraryClient;

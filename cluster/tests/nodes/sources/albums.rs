@@ -1,4 +1,4 @@
-//! Which songs make an album, and who is an artist.
+//! How songs are grouped into albums and credited to artists.
 
 use std::collections::BTreeSet;
 
@@ -31,11 +31,13 @@ async fn albums_are_neither_split_nor_mixed() {
             "TALB=Live|TXXX=MusicBrainz Album Id\x002b6f1c1e-52d7-4c1a-9a55-3f2b7f0c9d11",
         )],
     ];
+
     let music = Music::new();
     for (sound, (path, tags)) in (0..).zip(albums.concat()) {
         music.put(format!("{path}.wav"), sound, tags);
     }
     music.write("Wall/cover.gif", PICTURE);
+
     let items = Node::start(&[&music.flag()]).await.items();
     let song = |path: &str| items[&format!("{path}.wav")].details();
     let mut keys = BTreeSet::from([0]);
@@ -44,6 +46,7 @@ async fn albums_are_neither_split_nor_mixed() {
         assert!(keys.insert(key), "{album:?} is part of another album");
         assert!(album.iter().all(|(path, _)| song(path).album_key == key), "{album:?} is split");
     }
+
     assert_eq!((song("Wall/CD2/1").disc, song("Wall/CD2/1").has_cover), (2, true));
     assert_eq!(song("Box (Disc 2)/1").disc, 2);
     let artists = |path| Vec::from_iter(song(path).artists.into_iter().map(|artist| artist.name));
@@ -167,6 +170,7 @@ async fn lists_of_names_are_split() {
         ("Big Feat & Friends", "Big Feat & Friends"),
         ("Salt, Sand & Sea", "Salt, Sand & Sea"),
     ];
+
     let music = Music::new();
     for (sound, (credit, _)) in (0..).zip(cases) {
         music.put(
@@ -175,6 +179,7 @@ async fn lists_of_names_are_split() {
             &format!("TPE1={credit}|TCON=Dub; R&B/Soul|TCOM=Di\0Ed|TBPM=127,96"),
         );
     }
+
     let names = |all: Vec<Credit>| Vec::from_iter(all.into_iter().map(|it| it.name)).join("|");
     let items = Node::start(&[&music.flag()]).await.items();
     for (index, (_, artists)) in cases.into_iter().enumerate() {

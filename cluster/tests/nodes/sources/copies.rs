@@ -1,4 +1,4 @@
-//! Songs and covers on their way from a folder into the cluster.
+//! Copying songs and covers from a folder into the cluster.
 
 use std::os::unix::fs::symlink;
 
@@ -22,7 +22,7 @@ pub async fn start(size: usize, music: &Music) -> (Cluster, RoomCode) {
     (cluster, room)
 }
 
-/// Through the last node, until the outcome is final.
+/// Queues a song through the last node, and retries until the outcome is final.
 pub async fn queue(cluster: &Cluster, room: &RoomCode, item: u32) -> Result<QueueReply, Status> {
     let client = LibraryClient::new(cluster.channel(cluster.up().pop().expect("a node")));
     let (id, user) = (format!("song-{item}"), "user 1".to_owned());

@@ -131,7 +131,7 @@ async fn a_mount_deep_in_the_folder_is_noticed_and_so_is_its_end() {
 }
 
 #[tokio::test]
-async fn a_file_is_no_song_until_its_writer_has_closed_it() {
+async fn a_file_is_not_indexed_until_its_writer_has_closed_it() {
     let music = Music::new();
     let bytes = song(1, 20, "");
     let (first, rest) = bytes.split_at(bytes.len() / 4);

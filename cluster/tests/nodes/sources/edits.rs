@@ -1,4 +1,4 @@
-//! What plays is what is in the file.
+//! Playback follows edits to a song's file.
 
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::offline_client::OfflineClient;

@@ -19,14 +19,17 @@ async fn an_id_and_its_date_survive_retags_moves_swaps_and_new_encodings() {
         (("a/hit.wav", 12, "TALB=Debut"), ("d/hit.wav", 12, "TALB=Debut")),
         (("b/hit.wav", 12, "TALB=Best Of"), ("c/hit.wav", 12, "TALB=Best Of")),
     ];
+
     let music = Music::new();
     music.put("0 stays.wav", 0, "");
     changes.iter().for_each(|((path, sound, tags), _)| music.put(path, *sound, tags));
     let node = Node::start(&[&music.flag()]).await;
     let before = node.items();
+
     changes.iter().for_each(|((path, ..), _)| music.remove(path));
     changes.iter().for_each(|(_, (path, sound, tags))| music.put(path, *sound, tags));
     let (status, after) = (node.scan().await, node.items());
+
     for ((old, ..), (new, ..)) in changes {
         assert_eq!(
             (after[new].id, after[new].added_unix),

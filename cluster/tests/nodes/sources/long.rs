@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 
 use super::disk::Fault;
 use super::node::Node;
-use crate::calls::figure;
+use crate::calls::metric_value;
 use crate::cluster::{channel, wait};
 use crate::music::Music;
 
@@ -63,7 +63,7 @@ async fn a_slow_copy_is_answered_with_progress_until_its_song_is_queued() {
 
     // Each answer with progress has taken a second.
     let page = metrics(&node).await;
-    let sounded = |name: &str| figure(&page, &format!("jam_choice_to_sound_seconds_{name}"));
+    let sounded = |name: &str| metric_value(&page, &format!("jam_choice_to_sound_seconds_{name}"));
     assert_eq!(sounded("count{outcome=\"sounded\"}"), Some(1.0), "{page}");
     assert_eq!(sounded("bucket{outcome=\"sounded\",le=\"1\"}"), Some(0.0), "{page}");
 }

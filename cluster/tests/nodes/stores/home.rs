@@ -69,7 +69,7 @@ async fn a_collection_ten_times_the_cache_moves_to_minio_and_back() {
     jam.done(&["toggle"]).await;
     Listener::expect_playing(&jam).await;
 
-    // Going back during the outage gives up nothing either.
+    // Switching back during the outage loses nothing either.
     set_home(&jam, "nodes").await;
     fetch(&cluster, 1, 1).await.expect_err("it is not cached");
     assert_eq!(metric(&cluster, 1, "jam_songs_lost"), 0.0);
@@ -84,16 +84,19 @@ async fn a_collection_ten_times_the_cache_moves_to_minio_and_back() {
 async fn a_voter_with_another_store_or_none_is_noticed_and_acknowledges_nothing() {
     let (store, other) = (Store::folder(), Store::folder());
     let (mut cluster, jam) = store.cluster(2, &[ORIGINALS]).await;
+
     cluster.kill(2);
     other.run(&mut cluster, 2);
     jam.all_ready().await;
     let refusal = || jam.refusal(&["cluster", "settings", "songs-home", "store"]).1;
     until("a refusal", &|| refusal().contains("the same --songs-store")).await;
     assert_eq!(jam.refusal(&["cluster", "settings", "songs-home", "store:1"]).0, "invalid");
+
     cluster.kill(2);
     store.run(&mut cluster, 2);
     set_home(&jam, "store").await;
     upload(&cluster, 1, song(0)).await;
+
     for flags in [&[other.flag.as_str()][..], &[]] {
         cluster.kill(2);
         for node in [1, 2] {
@@ -101,6 +104,7 @@ async fn a_voter_with_another_store_or_none_is_noticed_and_acknowledges_nothing(
         }
         cluster.set_flags(2, flags);
         cluster.run(2);
+
         expect_problems(&jam, 1).await;
         let refusal = refused_upload(&cluster, 2).await;
         assert!(refusal.contains("--songs-store"), "{refusal}");

@@ -60,9 +60,11 @@ impl Bucket {
         let pairs = head.uri.query().unwrap_or_default().split('&');
         let query: BTreeMap<_, _> =
             pairs.map(|it| it.split_once('=').unwrap_or((it, ""))).collect();
+
         let key = key_of(head.uri.path());
         let mut objects = self.objects.lock().expect("no panic");
         let mut parts = self.parts.lock().expect("no panic");
+
         let xml = match head.method.as_str() {
             _ if head.headers.contains_key("if-none-match") => {
                 return Err(StatusCode::NOT_IMPLEMENTED);

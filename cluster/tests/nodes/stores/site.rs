@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use crate::calls::figure;
+use crate::calls::metric_value;
 use crate::cluster::{Cluster, wait};
 use crate::jam::{Jam, Ran, Running};
 use crate::stored_songs::{CACHE_BYTES, song, song_file};
@@ -99,7 +99,7 @@ pub async fn set_home(jam: &Jam, home: &str) {
 }
 
 pub fn metric(cluster: &Cluster, node: usize, name: &str) -> f64 {
-    figure(&cluster.page(node, "/metrics"), name).expect("the metric")
+    metric_value(&cluster.page(node, "/metrics"), name).expect("the metric")
 }
 
 pub async fn until(what: &str, holds: &dyn Fn() -> bool) {

@@ -1,7 +1,7 @@
-//! One node becomes five and one again, and each change loses its leader on the way.
+//! A cluster grows from one node to five and shrinks back, and loses its leader during each change.
 //!
-//! Adding takes four log entries: the place, the learner, the joint membership and the new one.
-//! Removing takes three: the place, and the two memberships. There is a test for each step. The
+//! Adding takes four log entries: the node id, the learner, the joint membership and the new one.
+//! Removing takes three: the node id and the two memberships. There is a test for each step. The
 //! leader halts while it applies that entry, so it can't propose the next one, and is killed.
 
 use std::collections::BTreeMap;
@@ -68,7 +68,7 @@ impl Cluster {
         self.finish_change(leader, 0);
     }
 
-    /// The node that is removed runs on, and may be elected meanwhile.
+    /// The removed node keeps running, and may be elected meanwhile.
     fn remove_one(&mut self, step: u64) {
         let leader = self.leader();
         let (&place, node) = self.nodes.iter().find(|(it, _)| **it != leader).expect("a follower");
@@ -83,7 +83,7 @@ impl Cluster {
         self.kill(place);
     }
 
-    /// Answers the place of the leader, which will halt so many entries on.
+    /// Returns the node id of the leader, which will halt `step` entries later.
     fn propose_and_halt(&self, op: Op, step: u64) -> u64 {
         let place = self.leader();
         let Node { group, sink, runtime } = &self.nodes[&place];
@@ -96,7 +96,7 @@ impl Cluster {
         place
     }
 
-    /// It is started again at once only where the others are no majority without it.
+    /// The leader is restarted at once only if the others have no majority without it.
     fn kill_halted(&mut self, leader: u64, stays_down: bool) {
         let sink = self.nodes[&leader].sink.clone();
         wait("the step", || sink.is_halted.load(Ordering::SeqCst));

@@ -23,7 +23,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use crate::group::ports::free_ports;
 
-/// Enough for a machine that does ten other things.
+/// Long enough for a heavily loaded machine.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -45,7 +45,7 @@ impl Stamper for Clock {
 pub struct Sink {
     pub replaced: AtomicU64,
     pub applied: AtomicU64,
-    /// The node stands still in the entry of this index, until that is 0 again.
+    /// The node halts while it applies the entry with this index, until this is reset to 0.
     pub halt_at: AtomicU64,
     pub is_halted: AtomicBool,
 }
@@ -67,7 +67,7 @@ impl ApplyObserver for Sink {
     }
 }
 
-/// A node that runs.
+/// A running node.
 pub struct Node {
     pub group: Group,
     pub sink: Arc<Sink>,
@@ -111,12 +111,12 @@ impl Drop for Node {
     }
 }
 
-/// Places with their ports and folders, and the nodes that run.
+/// The ports and folders of all nodes, and the nodes that are running.
 pub struct Cluster {
     pub folder: tempfile::TempDir,
     pub peers: BTreeMap<u64, String>,
     pub nodes: BTreeMap<u64, Node>,
-    /// Of the nodes that are started from here on.
+    /// Applies to the nodes that are started from now on.
     pub timing: Timing,
 }
 
@@ -166,7 +166,7 @@ impl Cluster {
         self.nodes.remove(&place).expect("it runs");
     }
 
-    /// The place of the node that leads and takes proposals.
+    /// The node id of the leader, once it accepts proposals.
     pub fn leader(&self) -> u64 {
         let mut found = None;
         wait("a leader", || {
@@ -176,8 +176,8 @@ impl Cluster {
         found.expect("waited for")
     }
 
-    /// Registers tracks, each acknowledged, whoever leads. Refusals are tried again, as is what is
-    /// unknown.
+    /// Registers tracks at the current leader. Retries refusals and unknown outcomes until each
+    /// track is acknowledged.
     pub fn register(&self, numbers: std::ops::Range<u32>) {
         for number in numbers {
             let began = Instant::now();
@@ -194,7 +194,7 @@ impl Cluster {
         }
     }
 
-    /// Waits until all that run have this many tracks.
+    /// Waits until all running nodes have this many tracks.
     pub fn all_have(&self, tracks: usize) {
         wait(&format!("{tracks} tracks on all nodes"), || {
             self.nodes.values().all(|node| node.tracks() == tracks)
@@ -237,14 +237,14 @@ fn timing() -> Timing {
     }
 }
 
-/// What may differ from node to node.
+/// Options that may differ between nodes.
 #[derive(Clone)]
 pub struct Options {
-    /// Where it listens; `None`: where its peers look for it.
+    /// The listening address. `None` means the address that its peers dial.
     pub listen: Option<String>,
     pub levels: Levels,
     pub timing: Timing,
-    /// What it says of its songs when it joins.
+    /// Reports whether the node holds all songs when it joins.
     pub holds_songs: HoldsSongs,
 }
 
@@ -286,7 +286,7 @@ pub fn start_with(
         let clock = Arc::new(Clock(AtomicU64::new(1)));
         let group = loop {
             match local.start(clock.clone(), sink.clone(), holds_songs.clone()).await {
-                // Of the predecessor again, as above.
+                // The previous process may still be releasing the store, as above.
                 Err(StartError::Store(StoreError::Io { .. })) if began.elapsed() < TIMEOUT => {}
                 started => break started?,
             }
@@ -304,8 +304,8 @@ pub fn start_with(
     }
 }
 
-/// Opens a node's folder and port, and serves its peers. Its predecessor, killed a moment ago, may
-/// still be letting go of both.
+/// Opens a node's folder and port, and serves its peers. The previous process, killed a moment ago,
+/// may still be releasing both.
 async fn serve(config: &GroupConfig, listen: &str, began: Instant) -> Local {
     let local = loop {
         match Local::open(&World::real(), config.clone()) {
@@ -330,7 +330,7 @@ async fn serve(config: &GroupConfig, listen: &str, began: Instant) -> Local {
     local
 }
 
-/// As a node does: each leadership begins with an epoch.
+/// Begins each leadership with a clock epoch, as a real node does.
 pub async fn open_leaderships(group: Group) {
     let mut statuses = group.status_changes();
     loop {

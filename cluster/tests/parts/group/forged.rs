@@ -1,5 +1,5 @@
-//! Messages that no node of the cluster sent, or none that may still send them. Whoever sends them
-//! knows the cluster's id, its members, and their data folders.
+//! Forged peer messages, and messages from nodes that may no longer send them. The sender knows the
+//! cluster's id, its members, and their data folders.
 
 use bytes::Bytes;
 use jam_cluster::disk::identity::{Id, Identity};
@@ -28,7 +28,7 @@ use tonic::{Code, Request, Status};
 
 use super::cluster::{CALL_TIMEOUT, Cluster, TIMEOUT, wait};
 
-/// Somebody who says to be the node `own`, and calls the node `to`.
+/// A caller that claims to be the node `own`, and calls the node `to`.
 struct Forger {
     own: Identity,
     to: u64,
@@ -89,7 +89,7 @@ fn chunk(body: &'static [u8]) -> SnapshotChunk {
 }
 
 impl Cluster {
-    /// The incarnation of the folder at `place`.
+    /// The incarnation of the data folder of the node `place`.
     fn incarnation(&self, place: u64) -> Id {
         let text = std::fs::read_to_string(self.data(place).join("identity.json"));
         let identity: Identity =
@@ -97,8 +97,7 @@ impl Cluster {
         identity.incarnation
     }
 
-    /// Somebody who says to be the node `from` with that folder, and calls the node at the place
-    /// `to`.
+    /// A caller that claims to be the node `from` with that incarnation, and calls the node `to`.
     fn forger(&self, from: u64, incarnation: Id, to: u64) -> Forger {
         let callee = &self.nodes[&to];
         let cluster = Some(callee.group.cluster_id());
@@ -130,7 +129,7 @@ fn code<T>(answer: Result<T, Status>) -> Option<Code> {
 }
 
 #[test]
-fn no_message_brings_a_term_that_no_election_reaches() {
+fn a_message_with_an_unreachable_term_is_refused() {
     let mut cluster = Cluster::new(3);
     cluster.start(1..=3).expect("they form");
     cluster.register(0..3);
@@ -156,7 +155,7 @@ fn no_message_brings_a_term_that_no_election_reaches() {
             });
         }
     }
-    // The nodes live, also once they are started again, and elect as ever.
+    // The nodes survive, also after a restart, and still elect a leader.
     cluster.kill(leader);
     cluster.register(3..6);
     cluster.start([leader]).expect("it resumes");
@@ -166,7 +165,7 @@ fn no_message_brings_a_term_that_no_election_reaches() {
 }
 
 #[test]
-fn nobody_speaks_for_another_node_and_none_that_was_replaced_speaks() {
+fn messages_from_impostors_and_replaced_nodes_are_refused() {
     let mut cluster = Cluster::new(3);
     cluster.start(1..=3).expect("they form");
     cluster.register(0..3);
@@ -176,7 +175,7 @@ fn nobody_speaks_for_another_node_and_none_that_was_replaced_speaks() {
     let term = cluster.nodes[&to].group.status().term;
     let leads = |node| heartbeat(Vote::new_committed(term + 5, node));
 
-    // Of a member, of this node itself, of nobody, and by a member's name with another folder.
+    // Tries a member, the callee itself, an unknown node, and a member's id with another folder.
     let folder = cluster.incarnation(lost);
     let speaks = |from, incarnation, of| {
         let forger = cluster.forger(from, incarnation, to);
@@ -188,7 +187,7 @@ fn nobody_speaks_for_another_node_and_none_that_was_replaced_speaks() {
     assert_eq!(speaks(0, Id::random(), 0), Some(Code::FailedPrecondition));
     assert_eq!(speaks(lost, Id::random(), lost), Some(Code::FailedPrecondition));
 
-    // One whose place has another node in it.
+    // Tries a node that has been replaced.
     cluster.kill(lost);
     wait("the folder", || {
         std::fs::remove_dir_all(cluster.data(lost)).is_ok() || !cluster.data(lost).exists()
@@ -212,7 +211,8 @@ fn nobody_speaks_for_another_node_and_none_that_was_replaced_speaks() {
     cluster.register(3..6);
 }
 
-/// The flag goes around the lease in openraft: it counts only for whom the leader named.
+/// The transfer flag bypasses the lease in openraft, so it counts only for the node that the leader
+/// named.
 #[test]
 fn a_transfer_that_the_leader_did_not_ask_for_gets_no_vote() {
     let mut cluster = Cluster::new(3);
@@ -238,7 +238,7 @@ fn a_transfer_that_the_leader_did_not_ask_for_gets_no_vote() {
 }
 
 #[test]
-fn snapshots_that_are_garbage_or_never_end_cost_no_node_anything() {
+fn invalid_or_endless_snapshots_do_not_harm_a_node() {
     let mut cluster = Cluster::new(3);
     cluster.start(1..=3).expect("they form");
     cluster.register(0..3);
@@ -254,7 +254,7 @@ fn snapshots_that_are_garbage_or_never_end_cost_no_node_anything() {
     assert_eq!(refused(head(20), b"too short"), Some(Code::InvalidArgument));
     assert_eq!(refused(head(u64::MAX), b""), Some(Code::ResourceExhausted));
 
-    // Those that never end take all the places there are, and give them back.
+    // Snapshots that never end occupy all slots, and later release them.
     let open: Vec<_> = (0..2)
         .map(|_| {
             let (sender, queue) = tokio::sync::mpsc::channel(1);
@@ -306,7 +306,7 @@ fn leadership_is_handed_only_to_a_node_that_answers() {
 
 /// An entry of a later term than its leader's, or out of order, would fail assertions in Raft.
 #[test]
-fn log_entries_that_can_not_be_end_no_node() {
+fn invalid_log_entries_do_not_stop_a_node() {
     let mut cluster = Cluster::new(3);
     cluster.start(1..=3).expect("they form");
     cluster.register(0..3);

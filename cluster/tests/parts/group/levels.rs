@@ -1,5 +1,5 @@
-//! Nodes of two builds in one cluster: the feature level waits for the older one, which then stops
-//! at what it does not know, and one log gives the same state to all who replay it.
+//! Nodes of two builds in one cluster. The feature level waits for the older build, which stops at
+//! entries that it does not know. All nodes that replay the log reach the same state.
 
 use jam_cluster::group::formation::StartError;
 use jam_cluster::group::shard::RaiseError;
@@ -12,7 +12,7 @@ use jam_proto::wire::log::v1::{AddNode, Machine, ShardSnapshot};
 
 use crate::group::cluster::{CALL_TIMEOUT, Cluster, Options, start, start_with, wait};
 
-/// Of the release before.
+/// The levels of the previous release.
 const OLD: Levels = Levels { known: FeatureLevel::FIRST, allowed: FeatureLevel::FIRST };
 
 impl Cluster {
@@ -53,7 +53,7 @@ fn one_log_of_two_levels_gives_one_state_to_a_mixed_trio() {
     let mut cluster = Cluster::new(3);
     cluster.start_mixed(OLD);
     cluster.register(0..10);
-    // The old build holds the others back, and so does silence.
+    // The old build holds the level back, and so does a node that does not answer.
     let held = cluster.raise(false).expect_err("an old build is there");
     let below = Held::Below { place: 3, allowed: FeatureLevel::FIRST };
     assert!(matches!(&held, RaiseError::Held(why) if *why == below), "{held}");
@@ -63,7 +63,7 @@ fn one_log_of_two_levels_gives_one_state_to_a_mixed_trio() {
     let held = cluster.raise(false).expect_err("nobody knows what runs there");
     assert!(matches!(&held, RaiseError::Held(Held::Silent(places)) if places == &[3]), "{held}");
 
-    // Upgraded, it comes back, and the level rises by itself. Half of the log is old by now.
+    // The node returns upgraded, and the level rises by itself. Half of the log has the old level.
     cluster.start([3]).expect("it resumes");
     wait("the new level on all nodes", || {
         (1..=3).all(|place| cluster.level(place) == FeatureLevel::CURRENT)
@@ -81,8 +81,8 @@ fn one_log_of_two_levels_gives_one_state_to_a_mixed_trio() {
     cluster.all_have(230);
     cluster.all_equal();
 
-    // The old build meets what it does not know, on its disk: it stops with a sentence, and its
-    // folder is no loss.
+    // The old build finds unknown entries on its disk. It stops with an error message, and leaves
+    // its folder intact.
     cluster.kill(3);
     let refusal = cluster.start_with(OLD, [3]).expect_err("it is too old");
     let StartError::Raft(sentence) = &refusal else { panic!("{refusal:?}") };
@@ -122,7 +122,8 @@ fn a_hold_outlasts_an_upgrade_and_its_leader_until_an_operator_raises_the_level(
         cluster.start_with(newer, [place]).expect("it resumes");
         cluster.register(place as u32..place as u32 + 1);
     }
-    // One goes back, which it could not after a raise. Then it holds the level itself.
+    // One node is downgraded, which a raise would have prevented. That node then holds the level
+    // back.
     cluster.kill(3);
     cluster.start([3]).expect("the older build reads all");
     cluster.register(0..1);

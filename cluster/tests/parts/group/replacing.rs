@@ -1,5 +1,5 @@
-//! Nodes that take the place of others: what they must hold before they vote, and what becomes of
-//! those that are lost before that.
+//! Replacement nodes: what they must hold before they vote, and what happens if they are lost
+//! before that.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -22,7 +22,7 @@ use tonic::{Code, Status};
 use super::cluster::{Cluster, Options, TIMEOUT, register, start_with, wait};
 
 impl Cluster {
-    /// The disk of a node is lost.
+    /// Simulates the loss of a node's disk.
     fn wipe(&mut self, place: u64) {
         self.kill(place);
         wait("the folder", || {
@@ -30,7 +30,7 @@ impl Cluster {
         });
     }
 
-    /// The leader has the log give a holder's place to a new id.
+    /// Has the leader commit a replacement, which assigns a new Raft id to the node id of `holder`.
     fn replace(&self, node: u64, holder: u64) -> u64 {
         let leader = &self.nodes[&self.leader()];
         let op = Op::ReplaceNode(ReplaceNode { node, holder });
@@ -40,7 +40,7 @@ impl Cluster {
         }
     }
 
-    /// What the leader says to one that wants to join.
+    /// The leader's reply to a join request.
     fn join(&self, request: JoinRequest) -> Result<JoinReply, Status> {
         let place = self.leader();
         let (leader, address) = (&self.nodes[&place], &self.peers[&place]);
@@ -90,7 +90,7 @@ fn a_replacement_that_is_lost_before_it_votes_is_replaced_in_turn() {
     cluster.register(0..5);
     cluster.wipe(3);
     let first = cluster.replace(3, 3);
-    // It is let in with a folder, and lost.
+    // The replacement is admitted with a folder, and then lost.
     let reply = cluster.join(joiner(first, &[7; 16])).expect("it is let in");
     assert!(!reply.voter && !reply.waiting_for.is_empty(), "{reply:?}");
 
@@ -103,7 +103,7 @@ fn a_replacement_that_is_lost_before_it_votes_is_replaced_in_turn() {
     cluster.start([3]).expect("it is waited for");
     cluster.until_voting(&[1, 2, second]);
 
-    // The folder that was lost turns up.
+    // The lost folder reappears.
     let refused = cluster.join(joiner(first, &[7; 16])).expect_err("too late");
     assert_eq!(refused.code(), Code::FailedPrecondition);
     assert!(refused.message().contains("node 3 was replaced once more"), "{refused}");
@@ -112,13 +112,13 @@ fn a_replacement_that_is_lost_before_it_votes_is_replaced_in_turn() {
 }
 
 #[test]
-fn a_replacement_that_was_replaced_while_it_was_down_ends_and_says_so() {
+fn a_replacement_that_was_replaced_while_it_was_down_exits_with_an_error() {
     let mut cluster = Cluster::new(3);
     cluster.start(1..=3).expect("they form");
     cluster.register(0..5);
     cluster.wipe(3);
     let first = cluster.replace(3, 3);
-    // It is let in, and gets no vote.
+    // The replacement is admitted, but gets no vote.
     let holds_songs =
         || Options { holds_songs: Arc::new(|| Box::pin(async { None })), ..Options::default() };
     let start = |cluster: &mut Cluster| {
@@ -144,7 +144,7 @@ fn a_replacement_that_was_replaced_while_it_was_down_ends_and_says_so() {
     cluster.start([3]).expect("it is waited for");
     cluster.until_voting(&[1, 2, second]);
 
-    // Once it votes its vote is needed until a later node has it.
+    // Once it votes, its vote is needed until a later replacement takes it over.
     cluster.replace(3, second);
     let own = joiner(second, &cluster.incarnation_bytes(3));
     assert!(cluster.join(own).expect("it is a voter").voter);
@@ -190,7 +190,7 @@ fn a_new_node_that_held_all_songs_of_an_older_state_does_not_vote() {
 }
 
 #[test]
-fn the_leader_counts_who_holds_a_song() {
+fn the_leader_counts_the_holders_of_a_song() {
     let mut cluster = Cluster::new(3);
     let held_back = Levels { allowed: FeatureLevel::FIRST, ..Levels::default() };
     cluster.start_with(held_back, 1..=3).expect("they form");
@@ -202,7 +202,7 @@ fn the_leader_counts_who_holds_a_song() {
         let leader = &cluster.nodes[&cluster.leader()];
         leader.block_on(leader.group.propose(op, TIMEOUT))
     };
-    // Nodes of the release before say nothing of it.
+    // Nodes of the previous release do not list the holders.
     assert!(matches!(propose(register(0)), Ok(Outcome::Track(_))));
     let raise = RaiseLevel { level: FeatureLevel::GUARDED.0 };
     assert!(matches!(propose(Op::RaiseLevel(raise)), Ok(Outcome::Level(FeatureLevel::GUARDED))));
@@ -212,7 +212,7 @@ fn the_leader_counts_who_holds_a_song() {
     }
     assert!(matches!(propose(held_by(1, &[1, 3])), Ok(Outcome::Track(_))));
     cluster.all_have(2);
-    // The third one's place is given to another node, which does not vote yet.
+    // The third node is replaced by one that does not vote yet.
     cluster.replace(3, 3);
     let refused = propose(held_by(2, &[1, 3])).expect_err("the third one's copy goes with it");
     assert!(matches!(refused, ProposeError::TooFewCopies(_)), "{refused}");

@@ -10,13 +10,13 @@ use jam_proto::wire::log::v1::log_entry::Op;
 
 use crate::group::cluster::{Cluster, Node, Options, TIMEOUT, start, start_with, wait};
 
-/// A node that listens elsewhere than its peers think.
+/// Options for a node that listens at another address than its peers dial.
 fn elsewhere() -> Options {
     Options { listen: Some("127.0.0.1:0".to_owned()), ..Options::default() }
 }
 
 #[test]
-fn a_replaced_node_that_returns_with_its_old_disk_ends() {
+fn a_replaced_node_that_returns_with_its_old_disk_exits() {
     let mut cluster = Cluster::new(3);
     cluster.start(1..=3).expect("they form");
     cluster.register(0..5);
@@ -46,7 +46,7 @@ fn a_replaced_node_that_returns_with_its_old_disk_ends() {
     let replaced = Unfit::Replaced { node: 3, place: 3, by }.to_string();
     assert_eq!(end_of(&cluster, &old), replaced);
 
-    // Where nobody answers it starts, and ends once somebody does.
+    // If no peer answers, the node starts, and it exits once a peer does.
     for place in 1..=3 {
         cluster.kill(place);
     }
@@ -60,7 +60,7 @@ fn a_replaced_node_that_returns_with_its_old_disk_ends() {
 }
 
 #[test]
-fn of_a_data_folder_and_its_copy_the_one_that_runs_stays() {
+fn a_copied_data_folder_does_not_displace_the_running_node() {
     let mut cluster = Cluster::new(3);
     cluster.start(1..=3).expect("they form");
     cluster.register(0..5);
@@ -73,7 +73,8 @@ fn of_a_data_folder_and_its_copy_the_one_that_runs_stays() {
     cluster.start([3]).expect("it resumes");
     assert_is_copy(&end_of(&cluster, &copy));
 
-    // The copy began first, where nobody looks for it: peers tell the original.
+    // The copy starts first, at an address that no peer dials. The peers then report it to the
+    // original.
     cluster.kill(3);
     let runs = start_with(elsewhere(), 3, cluster.peers.clone(), &copy).expect("it is alone");
     cluster.start([3]).expect("nothing is known of the copy's process yet but that it was there");
@@ -83,7 +84,7 @@ fn of_a_data_folder_and_its_copy_the_one_that_runs_stays() {
     cluster.register(5..8);
     drop(runs);
 
-    // The copy takes the original's address while that is stopped: it is the node from then on.
+    // The copy takes the address of the stopped original, and is the node from then on.
     let moved = start(3, cluster.peers.clone(), &copy).expect("it is alone");
     cluster.kill(1);
     cluster.nodes.insert(3, moved);
@@ -103,8 +104,8 @@ fn assert_is_copy(said: &str) {
     assert!(said.contains("runs as node 3") && said.contains("Remove the copy"), "{said}");
 }
 
-/// What a node of place 3 says when it ends, which listens elsewhere: at its start, or soon after
-/// if its peers had no time for it.
+/// The exit message of a node 3 that listens at another address. It exits at startup, or soon
+/// afterwards if its peers were slow to answer.
 fn end_of(cluster: &Cluster, data: &Path) -> String {
     match start_with(elsewhere(), 3, cluster.peers.clone(), data) {
         Err(StartError::Unfit(unfit)) => unfit.to_string(),

@@ -1,4 +1,4 @@
-//! Songs that are judged while they come.
+//! Songs are validated while they are uploaded.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use super::trio::{Nodes, id_of, song};
 
-/// Says how often heavy work was begun.
+/// Counts how often heavy work was started.
 #[derive(Debug)]
 struct Watched {
     work: Arc<dyn Work>,
@@ -38,7 +38,7 @@ impl Work for Watched {
 }
 
 #[tokio::test]
-async fn a_song_is_judged_before_all_of_it_is_here() {
+async fn validation_starts_before_the_upload_is_complete() {
     let mut nodes = Nodes::three().await;
     let (begun, mut seen) = watch::channel(0);
     let work = Arc::new(Watched { work: World::real().work, begun });

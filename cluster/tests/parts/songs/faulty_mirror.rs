@@ -1,4 +1,4 @@
-//! A mirror that can be told to misbehave.
+//! A mirror with injected faults.
 
 use std::future::pending;
 use std::sync::{Arc, Mutex};
@@ -10,42 +10,42 @@ use object_store::memory::InMemory;
 use object_store::path::Path;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub enum Mood {
+pub enum Behavior {
     #[default]
     Good,
-    /// Nobody answers.
+    /// Every request fails.
     Down,
-    /// Nothing ever comes.
+    /// Every request hangs.
     Stalled,
-    /// What comes is not what was put.
+    /// Reads return other bytes than were stored.
     Lying,
 }
 
 #[derive(Debug)]
 pub struct FaultyMirror {
     mirror: ObjectMirror,
-    mood: Mutex<Mood>,
+    behavior: Mutex<Behavior>,
 }
 
 impl FaultyMirror {
     pub fn new() -> Arc<Self> {
         let mirror = ObjectMirror::new(Arc::new(InMemory::new()), Path::default());
-        Arc::new(Self { mirror, mood: Mutex::default() })
+        Arc::new(Self { mirror, behavior: Mutex::default() })
     }
 
-    pub fn feel(&self, mood: Mood) {
-        *self.mood.lock().expect("no panic") = mood;
+    pub fn set_behavior(&self, behavior: Behavior) {
+        *self.behavior.lock().expect("no panic") = behavior;
     }
 
-    fn mood(&self) -> Mood {
-        *self.mood.lock().expect("no panic")
+    fn behavior(&self) -> Behavior {
+        *self.behavior.lock().expect("no panic")
     }
 
     async fn answer(&self) -> Result<&ObjectMirror, MirrorError> {
-        match self.mood() {
-            Mood::Good | Mood::Lying => Ok(&self.mirror),
-            Mood::Stalled => pending().await,
-            Mood::Down => Err(MirrorError::Failed(object_store::Error::Generic {
+        match self.behavior() {
+            Behavior::Good | Behavior::Lying => Ok(&self.mirror),
+            Behavior::Stalled => pending().await,
+            Behavior::Down => Err(MirrorError::Failed(object_store::Error::Generic {
                 store: "moody",
                 source: "nobody answers".into(),
             })),
@@ -63,7 +63,7 @@ impl MirrorStore for FaultyMirror {
     }
     async fn read(&self, id: &ContentHash, offset: u64) -> Result<Data, MirrorError> {
         let data = self.answer().await?.read(id, offset).await?;
-        if self.mood() == Mood::Good {
+        if self.behavior() == Behavior::Good {
             return Ok(data);
         }
         let bend = |chunk: bytes::Bytes| chunk.iter().map(|byte| byte ^ 1).collect();

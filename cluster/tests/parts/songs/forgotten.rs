@@ -1,4 +1,4 @@
-//! Songs that the log forgets.
+//! Garbage collection of songs that the log forgets.
 
 use std::fs::File;
 use std::time::{Duration, SystemTime};
@@ -10,7 +10,7 @@ use jam_proto::wire::v1::HaveReply;
 use super::trio::{Node, Nodes, error_of, id_of, song};
 
 impl Nodes {
-    /// All of them apply the entry: the song and what was made of it. Returns all of that.
+    /// Applies the entry on all nodes. Returns the hashes of the song and its derived files.
     pub fn forget(&self, id: TrackId) -> Vec<ContentHash> {
         let track = self.registry.tracks.lock().expect("no panic").remove(&id).expect("committed");
         let made = track.derived.iter().map(|one| ContentHash::from_wire(&one.id).expect("a hash"));
@@ -23,7 +23,7 @@ impl Nodes {
 }
 
 impl Node {
-    /// A node that was started again knows of a song's age what its file says.
+    /// Makes the song's file old. A restarted node takes a song's age from its file.
     fn age(&self, id: TrackId) {
         let long_ago = SystemTime::now() - UNFINISHED_KEPT - Duration::from_secs(60);
         if let Ok(file) = File::options().append(true).open(self.file(id)) {
@@ -31,8 +31,8 @@ impl Node {
         }
     }
 
-    /// Returns once it has removed the forgotten song. A copy that a peer asked for may have been
-    /// counted on a moment ago, so its age is set again until then.
+    /// Waits until the node has removed the forgotten song. A peer's request may have just renewed
+    /// the copy's retention, so the file is aged repeatedly until then.
     async fn until_collected(&self, id: TrackId) {
         while self.file(id).exists() || self.has(id) {
             self.age(id);
@@ -43,7 +43,7 @@ impl Node {
 }
 
 #[tokio::test]
-async fn a_forgotten_song_goes_everywhere_and_may_come_again() {
+async fn a_forgotten_song_is_removed_everywhere_and_can_be_added_again() {
     let mut nodes = Nodes::three().await;
     let song = song(30);
     let id = id_of(&song);
@@ -51,7 +51,7 @@ async fn a_forgotten_song_goes_everywhere_and_may_come_again() {
     let track = three[0].send(&song, 0, usize::MAX).await.expect("taken");
     for node in &mut three {
         node.until_complete(id).await;
-        // What was made of the song, too: what comes later is counted on for a day.
+        // Waits for the derived files too, because a file that arrives later is retained for a day.
         node.until("jam_songs_missing", 0).await;
     }
     for place in 1..=3 {
@@ -63,7 +63,7 @@ async fn a_forgotten_song_goes_everywhere_and_may_come_again() {
         for id in &gone {
             node.until_collected(id.track()).await;
         }
-        assert_eq!(node.figure("jam_songs"), 0);
+        assert_eq!(node.metric("jam_songs"), 0);
         assert_eq!(node.have(id).await, HaveReply { track: None, offset: 0, checked_percent: 0 });
     }
     let gone = three[1].fetch(id, 0, 0).await.expect_err("forgotten");
@@ -77,7 +77,7 @@ async fn a_forgotten_song_goes_everywhere_and_may_come_again() {
 }
 
 #[tokio::test]
-async fn what_somebody_counts_on_stays() {
+async fn a_song_that_a_client_still_relies_on_is_kept() {
     let mut nodes = Nodes::three().await;
     let mut one = nodes.start(1).await;
     nodes.close(2);
@@ -88,7 +88,7 @@ async fn what_somebody_counts_on_stays() {
         assert_eq!(error_of(&refused), Some("no_quorum"));
     }
     nodes.restart(1, &mut one).await;
-    // The client of one of them comes back, and then the time of day jumps.
+    // The client of one upload returns, and then the wall clock jumps.
     one.send(&new, new.len(), 0).await.expect_err("still alone");
     one.age(id_of(&new));
     one.blobs.forget(&id_of(&new).into());
@@ -111,7 +111,7 @@ async fn a_song_that_the_log_has_stays_however_old_it_is() {
     }
     three[2].until("jam_songs_missing", 0).await;
     nodes.restart(3, &mut three[2]).await;
-    // It came again before its node got to removing it.
+    // The song was added again before the node removed it.
     three[2].age(id_of(&kept));
     three[2].blobs.forget(&id_of(&kept).into());
     nodes.forget(id_of(&gone));

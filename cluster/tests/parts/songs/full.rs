@@ -1,4 +1,4 @@
-//! Disks without room for a song, before it comes and while it comes.
+//! Disks that have no space for a song, before or during its upload.
 
 use std::fs;
 use std::path::PathBuf;
@@ -12,10 +12,10 @@ use tokio::task::JoinHandle;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status};
 
-use super::cramped::Cramped;
+use super::limited_disk::LimitedDisk;
 use super::trio::{Node, Nodes, error_of, id_of, song};
 
-/// Nobody sees anything of the song, but for `held` bytes that wait to be gone on with.
+/// Checks that the song is not visible, and that only `held` bytes of a partial upload remain.
 async fn has_nothing_but(node: &Node, id: TrackId, held: u64) {
     assert_eq!(node.have(id).await, HaveReply { track: None, offset: held, checked_percent: 0 });
     assert!(!node.has(id) && !node.file(id).exists());
@@ -23,7 +23,8 @@ async fn has_nothing_but(node: &Node, id: TrackId, held: u64) {
     assert_eq!(error_of(&gone), Some("track_gone"));
 }
 
-/// Begins to send a song: its first byte has come. What more is sent goes into the channel.
+/// Starts an upload and waits for its first byte to arrive. Further chunks are sent through the
+/// channel.
 async fn begin(
     node: &Node,
     song: &[u8],
@@ -47,9 +48,9 @@ fn pulled(node: &Node, id: TrackId) -> PathBuf {
 }
 
 #[tokio::test]
-async fn a_full_node_refuses_an_upload_until_there_is_room() {
+async fn a_full_node_refuses_an_upload_until_there_is_space() {
     let mut nodes = Nodes::three().await;
-    let (disk, world) = Cramped::new();
+    let (disk, world) = LimitedDisk::new();
     let (one, two) = (nodes.start_in(1, world).await, nodes.start(2).await);
     nodes.close(3);
     let song = song(41);
@@ -67,21 +68,21 @@ async fn a_full_node_refuses_an_upload_until_there_is_room() {
 }
 
 #[tokio::test]
-async fn a_disk_that_gets_full_in_the_middle_keeps_what_came_whole() {
+async fn a_disk_that_fills_up_during_an_upload_keeps_the_received_bytes() {
     let mut nodes = Nodes::three().await;
-    let (disk, world) = Cramped::new();
+    let (disk, world) = LimitedDisk::new();
     let (one, two) = (nodes.start_in(1, world).await, nodes.start(2).await);
     nodes.close(3);
     let song = song(42);
     let id = id_of(&song);
 
-    // Within a chunk: half of it is written.
+    // The disk fills up in the middle of a chunk, so half of it is written.
     disk.leave(300_001);
     let full = one.send(&song, 0, usize::MAX).await.expect_err("full");
     assert_eq!((full.code(), error_of(&full)), (Code::ResourceExhausted, Some("disk_full")));
     has_nothing_but(&one, id, 300_001).await;
 
-    // It goes on where the disk was full, and the bytes fit together.
+    // The upload resumes where the disk was full, and the bytes fit together.
     disk.fill(false);
     one.send(&song, 300_001, usize::MAX).await.expect("there is room");
     for node in [&one, &two] {
@@ -90,15 +91,15 @@ async fn a_disk_that_gets_full_in_the_middle_keeps_what_came_whole() {
 }
 
 #[tokio::test]
-async fn uploads_that_are_under_way_count_together() {
+async fn concurrent_uploads_share_the_free_space() {
     let mut nodes = Nodes::three().await;
-    let (disk, world) = Cramped::new();
+    let (disk, world) = LimitedDisk::new();
     let one = nodes.start_in(1, world).await;
     (2..=3).for_each(|id| nodes.close(id));
     let (first, second) = (song(46), song(47));
     disk.claim(FLOOR_BYTES + first.len() as u64 + second.len() as u64 / 2);
 
-    // The first has begun, and sends nothing for the time being.
+    // The first upload has started, and sends nothing for now.
     let (chunks, under_way) = begin(&one, &first).await;
     let full = one.send(&second, 0, usize::MAX).await.expect_err("the room is promised");
     assert_eq!(error_of(&full), Some("disk_full"));
@@ -109,9 +110,9 @@ async fn uploads_that_are_under_way_count_together() {
 }
 
 #[tokio::test]
-async fn songs_leave_the_log_its_room_while_they_are_written() {
+async fn uploads_leave_space_for_the_log() {
     let mut nodes = Nodes::three().await;
-    let (disk, world) = Cramped::new();
+    let (disk, world) = LimitedDisk::new();
     let one = nodes.start_in(1, world).await;
     let song = song(48);
     let (chunks, under_way) = begin(&one, &song).await;
@@ -126,9 +127,9 @@ async fn songs_leave_the_log_its_room_while_they_are_written() {
 }
 
 #[tokio::test]
-async fn what_nobody_goes_on_with_goes_when_there_is_no_room() {
+async fn abandoned_uploads_are_removed_when_space_runs_out() {
     let mut nodes = Nodes::three().await;
-    let (disk, world) = Cramped::new();
+    let (disk, world) = LimitedDisk::new();
     let one = nodes.start_in(1, world).await;
     let (left, fresh) = (song(49), song(50));
     one.send(&left, 0, 200_000).await.expect_err("incomplete");
@@ -140,8 +141,8 @@ async fn what_nobody_goes_on_with_goes_when_there_is_no_room() {
 }
 
 #[test]
-fn a_node_with_a_full_disk_makes_room_before_its_log_is_opened() {
-    let (disk, world) = Cramped::new();
+fn a_node_with_a_full_disk_frees_space_before_its_log_is_opened() {
+    let (disk, world) = LimitedDisk::new();
     let data = tempfile::tempdir().expect("a folder");
     let files = ["uploads/a.part", "uploads/b.pull", "uploads/c.aside", "packs/d", "songs/ab/e"];
     for file in files.map(|file| data.path().join(file)) {
@@ -161,13 +162,14 @@ fn a_node_with_a_full_disk_makes_room_before_its_log_is_opened() {
 }
 
 #[tokio::test]
-async fn a_full_follower_fetches_by_itself_when_there_is_room() {
+async fn a_full_follower_fetches_by_itself_when_there_is_space() {
     let mut nodes = Nodes::three().await;
-    let (disk, world) = Cramped::new();
+    let (disk, world) = LimitedDisk::new();
     let three = [nodes.start(1).await, nodes.start_in(2, world).await, nodes.start(3).await];
     let (before, within) = (song(43), song(44));
 
-    // Full from the start, and full while the song comes: both are committed by the other two.
+    // The disk is full before one upload and fills up during another. The other two nodes commit
+    // both songs.
     disk.fill(true);
     three[0].send(&before, 0, usize::MAX).await.expect("a majority has room");
     disk.leave(200_001);
@@ -189,9 +191,9 @@ async fn a_full_follower_fetches_by_itself_when_there_is_room() {
 }
 
 #[tokio::test]
-async fn without_room_at_a_majority_nothing_is_visible_and_no_byte_is_sent_twice() {
+async fn without_space_on_a_majority_nothing_is_visible_and_no_byte_is_sent_twice() {
     let mut nodes = Nodes::three().await;
-    let (disk, world) = Cramped::new();
+    let (disk, world) = LimitedDisk::new();
     let (one, two) = (nodes.start(1).await, nodes.start_in(2, world).await);
     nodes.close(3);
     let song = song(45);

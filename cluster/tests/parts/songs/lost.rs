@@ -6,18 +6,18 @@ use std::sync::atomic::Ordering;
 use jam_proto::ids::TrackId;
 use jam_proto::wire::v1::HaveReply;
 
-use super::faulty_mirror::{FaultyMirror, Mood};
+use super::faulty_mirror::{Behavior, FaultyMirror};
 use super::trio::{Node, Nodes, error_of, id_of, song};
 
 impl Node {
-    /// Returns after it has asked the others in vain once more.
+    /// Waits until the node has asked its peers for the song once more without success.
     async fn asks_again(&self, id: TrackId) {
         let refused = self.fetch(id, 0, 0).await.err();
         assert_eq!(refused.as_ref().and_then(error_of), Some("unavailable"));
     }
 }
 
-/// All their copies are gone, before one could be mended from another, and they notice.
+/// Removes all copies before any can be repaired from another, and lets the nodes notice.
 async fn lose(nodes: &[Node], id: TrackId) {
     for node in nodes {
         fs::remove_file(node.file(id)).expect("removes");
@@ -33,21 +33,21 @@ async fn lose(nodes: &[Node], id: TrackId) {
 }
 
 #[tokio::test]
-async fn a_song_is_lost_once_every_node_says_so() {
+async fn a_song_is_lost_once_every_node_reports_it_missing() {
     let mut nodes = Nodes::three().await;
     nodes.registry.is_bare.store(true, Ordering::Relaxed);
     let song = song(50);
     let id = id_of(&song);
-    // The third one is away: nobody can say that it has none.
+    // The third node is down, so it is unknown whether it has a copy.
     let mut two = [nodes.start(1).await, nodes.start(2).await];
     nodes.close(3);
     two[0].send(&song, 0, usize::MAX).await.expect("taken");
     two[1].until_complete(id).await;
     lose(&two, id).await;
     two[0].asks_again(id).await;
-    assert_eq!(two[0].figure("jam_songs_lost"), 0);
+    assert_eq!(two[0].metric("jam_songs_lost"), 0);
 
-    // Its place is given to another node: nobody waits for it.
+    // The third node is replaced, so the others no longer wait for it.
     nodes.replace(3);
     for place in [1, 2] {
         nodes.restart(place, &mut two[place - 1]).await;
@@ -55,9 +55,9 @@ async fn a_song_is_lost_once_every_node_says_so() {
     let track = nodes.registry.tracks.lock().expect("no panic")[&id].clone();
     two[0].blobs.want_all(&track);
     two[0].until("jam_songs_lost", 1).await;
-    // Somebody adds it again, and then it is not.
+    // Once the song is added again, it is no longer lost.
     two[0].blobs.want_all(&track);
-    assert_eq!(two[0].figure("jam_songs_lost"), 0);
+    assert_eq!(two[0].metric("jam_songs_lost"), 0);
 }
 
 #[tokio::test]
@@ -74,21 +74,21 @@ async fn a_song_is_not_lost_while_the_songs_store_may_have_it() {
         node.until_complete(id).await;
         node.until("jam_songs_store_up", 1).await;
     }
-    mirror.feel(Mood::Down);
+    mirror.set_behavior(Behavior::Down);
     lose(&three, id).await;
     for node in &three {
         node.asks_again(id).await;
-        assert_eq!(node.figure("jam_songs_lost"), 0, "the store does not answer");
+        assert_eq!(node.metric("jam_songs_lost"), 0, "the store does not answer");
     }
-    // It answers, and nobody ever led to put the song there.
-    mirror.feel(Mood::Good);
+    // The store answers now. It lacks the song, because there was never a leader to upload it.
+    mirror.set_behavior(Behavior::Good);
     for node in &three {
         node.until("jam_songs_lost", 1).await;
     }
 }
 
 #[tokio::test]
-async fn a_lost_song_is_taken_again() {
+async fn a_lost_song_can_be_uploaded_again() {
     let mut nodes = Nodes::three().await;
     let song = song(52);
     let id = id_of(&song);
@@ -111,7 +111,7 @@ async fn a_lost_song_is_taken_again() {
 }
 
 #[tokio::test]
-async fn the_bytes_of_a_song_that_no_node_has_are_taken_before_it_is_marked_as_lost() {
+async fn an_upload_of_a_song_that_no_node_has_is_accepted_before_it_is_marked_as_lost() {
     let mut nodes = Nodes::three().await;
     nodes.registry.is_bare.store(true, Ordering::Relaxed);
     let song = song(54);
@@ -134,7 +134,7 @@ async fn a_song_that_too_few_voters_hold_is_copied_further_and_then_refused() {
     let song = song(53);
     let id = id_of(&song);
     let three = nodes.start_all().await;
-    // The voters that the leader knows are others, and this node does not hear of it.
+    // The leader knows other voters, and this node has not learned of them.
     nodes.registry.voters.lock().expect("no panic").extend([3, 100, 101]);
     let refused = three[0].send(&song, 0, usize::MAX).await.expect_err("one of three at most");
     assert_eq!(error_of(&refused), Some("too_few_copies"));

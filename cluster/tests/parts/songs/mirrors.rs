@@ -1,4 +1,4 @@
-//! What every mirror must do, whatever is behind it.
+//! The contract of every mirror backend.
 
 use std::io;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use object_store::{ObjectStore, ObjectStoreExt, PutPayload};
 
 use super::trio::id_of;
 
-/// Of two parts and a bit, in no even chunks.
+/// Slightly more than two parts, and not a multiple of the chunk size.
 const LONG: usize = (16 << 20) + 5;
 
 fn data(bytes: &[u8]) -> Data {
@@ -73,13 +73,13 @@ async fn check_claims(store: Arc<dyn ObjectStore>) {
 }
 
 #[tokio::test]
-async fn in_memory() {
+async fn a_mirror_in_memory_meets_the_contract() {
     check(Arc::new(InMemory::new())).await;
     check_claims(Arc::new(InMemory::new())).await;
 }
 
 #[tokio::test]
-async fn in_a_folder() {
+async fn a_mirror_in_a_folder_meets_the_contract() {
     let folder = tempfile::tempdir().expect("a folder");
     let store = LocalFileSystem::new_with_prefix(folder.path()).expect("a store");
     let store = Arc::new(store.with_fsync(true));

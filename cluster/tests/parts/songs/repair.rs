@@ -1,4 +1,4 @@
-//! Songs that go bad on a node's disk.
+//! Repair of songs that are corrupted on a node's disk.
 
 use std::fs;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jam_cluster::songs::blobs::Pace;
 
-use super::cramped::Cramped;
+use super::limited_disk::LimitedDisk;
 use super::trio::{Node, Nodes, error_of, id_of, song};
 
 pub fn flip(file: &Path) {
@@ -21,14 +21,14 @@ fn cut(file: &Path) {
     fs::write(file, &bytes[..bytes.len() / 3]).expect("writes");
 }
 
-/// What is kept besides a song of four seconds: a byte for each 256 frames.
+/// The size of the waveform of a four-second song: one byte for each 256 frames.
 const WAVEFORM_BYTES: u64 = (4 * 44_100u64).div_ceil(256);
 
 fn delete(file: &Path) {
     fs::remove_file(file).expect("removes");
 }
 
-fn restless() -> Pace {
+fn fast_scrub() -> Pace {
     Pace { bytes_per_s: 1 << 30, pause: Duration::from_millis(5) }
 }
 
@@ -41,35 +41,35 @@ async fn three_with(nodes: &mut Nodes, song: &[u8]) -> [Node; 3] {
     three
 }
 
-async fn is_mended(node: &Node, song: &[u8], times: u64) {
+async fn expect_repaired(node: &Node, song: &[u8], times: u64) {
     node.until("jam_songs_repaired_total", times).await;
     assert_eq!(fs::read(node.file(id_of(song))).expect("a file"), song);
     assert_eq!(node.fetch(id_of(song), 0, 0).await.expect("bytes"), song);
     node.until("jam_songs_missing", 0).await;
-    assert_eq!(node.figure("jam_songs_bytes"), song.len() as u64 + WAVEFORM_BYTES);
+    assert_eq!(node.metric("jam_songs_bytes"), song.len() as u64 + WAVEFORM_BYTES);
     let left = fs::read_dir(node.data.path().join("uploads")).expect("a folder").count();
     assert_eq!(left, 0, "nothing is left of the damaged copy");
 }
 
 #[tokio::test]
-async fn a_running_node_finds_damage_and_mends_it() {
+async fn a_running_node_finds_damage_and_repairs_it() {
     let mut nodes = Nodes::three().await;
-    nodes.pace = restless();
+    nodes.pace = fast_scrub();
     let song = song(20);
     let three = three_with(&mut nodes, &song).await;
     for (times, harm) in [flip, cut, delete].into_iter().enumerate() {
         harm(&three[1].file(id_of(&song)));
-        is_mended(&three[1], &song, times as u64 + 1).await;
+        expect_repaired(&three[1], &song, times as u64 + 1).await;
     }
-    assert_eq!(three[1].figure("jam_songs_damaged_total"), 3);
-    while three[1].figure("jam_songs_scrubbed_bytes_total") <= 3 * song.len() as u64 {
+    assert_eq!(three[1].metric("jam_songs_damaged_total"), 3);
+    while three[1].metric("jam_songs_scrubbed_bytes_total") <= 3 * song.len() as u64 {
         tokio::task::yield_now().await;
     }
-    assert_eq!(three[0].figure("jam_songs_damaged_total"), 0);
+    assert_eq!(three[0].metric("jam_songs_damaged_total"), 0);
 }
 
 #[tokio::test]
-async fn a_file_that_is_gone_or_cut_off_is_noticed_without_a_pass() {
+async fn a_missing_or_truncated_file_is_noticed_without_a_scrub() {
     let mut nodes = Nodes::three().await;
     let (cut_off, gone) = (song(21), song(22));
     let three = nodes.start_all().await;
@@ -79,7 +79,7 @@ async fn a_file_that_is_gone_or_cut_off_is_noticed_without_a_pass() {
     }
     cut(&three[2].file(id_of(&cut_off)));
     delete(&three[2].file(id_of(&gone)));
-    // Whoever asks for it gets the right bytes, from a peer.
+    // A client gets the right bytes, which the node fetches from a peer.
     assert_eq!(three[2].fetch(id_of(&gone), 0, 0).await.expect("bytes"), gone);
     three[2].until("jam_songs_repaired_total", 2).await;
     assert_eq!(fs::read(three[2].file(id_of(&cut_off))).expect("a file"), cut_off);
@@ -87,33 +87,33 @@ async fn a_file_that_is_gone_or_cut_off_is_noticed_without_a_pass() {
 }
 
 #[tokio::test]
-async fn one_good_copy_mends_all_the_others() {
+async fn one_good_copy_repairs_all_the_others() {
     let mut nodes = Nodes::three().await;
-    nodes.pace = restless();
+    nodes.pace = fast_scrub();
     let song = song(23);
     let three = three_with(&mut nodes, &song).await;
     flip(&three[0].file(id_of(&song)));
     cut(&three[1].file(id_of(&song)));
-    is_mended(&three[0], &song, 1).await;
-    is_mended(&three[1], &song, 1).await;
+    expect_repaired(&three[0], &song, 1).await;
+    expect_repaired(&three[1], &song, 1).await;
 }
 
 #[tokio::test]
-async fn without_a_good_copy_nothing_is_given_and_it_tries_on() {
+async fn without_a_good_copy_nothing_is_served_and_repair_keeps_trying() {
     let mut nodes = Nodes::three().await;
-    nodes.pace = restless();
+    nodes.pace = fast_scrub();
     let song = song(24);
     let three = three_with(&mut nodes, &song).await;
     let id = id_of(&song);
     let good = fs::read(three[1].file(id)).expect("reads");
-    // The second one goes last: until then it would mend the others.
+    // The second node is damaged last, because until then it would repair the others.
     for node in [&three[1], &three[0], &three[2]] {
         flip(&node.file(id));
     }
     for node in &three {
-        while node.has(id) || node.figure("jam_songs_waiting_for_repair") == 0 {
+        while node.has(id) || node.metric("jam_songs_waiting_for_repair") == 0 {
             if fs::read(node.file(id)).is_ok_and(|bytes| bytes == song) {
-                // It was mended by one that was not harmed yet.
+                // The copy was repaired from one that was not damaged yet.
                 flip(&node.file(id));
             }
             tokio::task::yield_now().await;
@@ -123,7 +123,7 @@ async fn without_a_good_copy_nothing_is_given_and_it_tries_on() {
         let refused = node.fetch(id, 0, 0).await.expect_err("no good copy");
         assert_eq!(error_of(&refused), Some("unavailable"));
     }
-    // One comes back: what was set aside is read once more.
+    // One copy becomes valid again, and the node rereads the file that it had set aside.
     let aside = three[1].data.path().join("uploads").join(format!("{id}.aside"));
     assert!(aside.exists());
     fs::write(aside, good).expect("writes");
@@ -135,18 +135,18 @@ async fn without_a_good_copy_nothing_is_given_and_it_tries_on() {
 }
 
 #[tokio::test]
-async fn who_gets_wrong_bytes_says_so_and_they_are_read_again() {
+async fn a_corruption_report_makes_the_node_verify_its_copy() {
     let mut nodes = Nodes::three().await;
     let song = song(25);
     let three = three_with(&mut nodes, &song).await;
     flip(&three[0].file(id_of(&song)));
     assert_ne!(three[0].fetch(id_of(&song), 0, 0).await.expect("bytes"), song, "nobody knows yet");
     three[0].doubt(id_of(&song)).await;
-    is_mended(&three[0], &song, 1).await;
+    expect_repaired(&three[0], &song, 1).await;
 }
 
 #[tokio::test]
-async fn a_peer_that_gets_wrong_bytes_asks_another_and_tells() {
+async fn a_peer_that_gets_wrong_bytes_asks_another_and_reports_the_corruption() {
     let mut nodes = Nodes::three().await;
     let (one, two) = (nodes.start(1).await, nodes.start(2).await);
     nodes.close(3);
@@ -159,13 +159,13 @@ async fn a_peer_that_gets_wrong_bytes_asks_another_and_tells() {
     three.blobs.want_all(&track);
     three.until_complete(id_of(&song)).await;
     assert_eq!(fs::read(three.file(id_of(&song))).expect("a file"), song);
-    is_mended(&one, &song, 1).await;
+    expect_repaired(&one, &song, 1).await;
 }
 
 #[tokio::test]
-async fn doubting_costs_no_more_than_reading_at_the_same_pace() {
+async fn corruption_reports_cannot_exceed_the_scrub_rate() {
     let mut nodes = Nodes::three().await;
-    // After its first chunk a reader waits for days.
+    // At this pace the scrub waits for days after its first chunk.
     nodes.pace = Pace { bytes_per_s: 1, pause: Duration::from_secs(3600) };
     let song = song(27);
     let three = three_with(&mut nodes, &song).await;
@@ -177,14 +177,14 @@ async fn doubting_costs_no_more_than_reading_at_the_same_pace() {
     for _ in 0..200 {
         three[0].doubt(id_of(&song)).await;
     }
-    assert_eq!(three[0].figure("jam_songs_scrubbed_bytes_total"), 256 << 10);
+    assert_eq!(three[0].metric("jam_songs_scrubbed_bytes_total"), 256 << 10);
 }
 
 #[tokio::test]
-async fn a_full_disk_puts_a_repair_off() {
+async fn a_full_disk_postpones_a_repair() {
     let mut nodes = Nodes::three().await;
-    nodes.pace = restless();
-    let (disk, world) = Cramped::new();
+    nodes.pace = fast_scrub();
+    let (disk, world) = LimitedDisk::new();
     let three = [nodes.start(1).await, nodes.start_in(2, world).await, nodes.start(3).await];
     let song = song(28);
     let id = id_of(&song);
@@ -200,16 +200,16 @@ async fn a_full_disk_puts_a_repair_off() {
     }
     assert!(!three[1].has(id), "it does not count");
     assert_eq!(three[1].fetch(id, 0, 0).await.expect("from a peer"), song);
-    assert_eq!(three[1].figure("jam_songs_repaired_total"), 0);
+    assert_eq!(three[1].metric("jam_songs_repaired_total"), 0);
 
     disk.fill(false);
-    is_mended(&three[1], &song, 1).await;
+    expect_repaired(&three[1], &song, 1).await;
 }
 
 #[tokio::test]
 async fn a_full_disk_keeps_a_damaged_copy_that_may_be_the_only_one() {
     let mut nodes = Nodes::three().await;
-    let (disk, world) = Cramped::new();
+    let (disk, world) = LimitedDisk::new();
     let (one, two) = (nodes.start(1).await, nodes.start_in(2, world).await);
     nodes.close(3);
     let song = song(29);
@@ -226,10 +226,10 @@ async fn a_full_disk_keeps_a_damaged_copy_that_may_be_the_only_one() {
     one.until("jam_songs_damaged_total", 1).await;
     let aside = two.data.path().join("uploads").join(format!("{id}.aside"));
     assert!(aside.exists(), "nobody has given the right bytes");
-    // It was read wrong: read once more, it is right.
+    // Simulates a read error: the file is correct when it is read again.
     fs::write(aside, &song).expect("writes");
     two.until_complete(id).await;
-    is_mended(&one, &song, 1).await;
+    expect_repaired(&one, &song, 1).await;
 }
 
 #[tokio::test]
@@ -249,7 +249,7 @@ async fn the_scrub_continues_after_a_restart_where_it_was() {
     }
     nodes.stop(&mut node).await;
 
-    // At this pace the scrub reads one chunk, and its size tells of which file.
+    // At this pace the scrub reads one chunk, whose size identifies the file.
     nodes.pace.bytes_per_s = 1;
     let tracks = nodes.registry.tracks.lock().expect("no panic").clone();
     let waveform = tracks[&id_of(&songs[0])].derived[0].id.clone();
@@ -258,9 +258,9 @@ async fn the_scrub_continues_after_a_restart_where_it_was() {
         before[16..].fill(0);
         fs::write(&position, before).expect("writes");
         nodes.restart(1, &mut node).await;
-        while node.figure("jam_songs_scrubbed_bytes_total") == 0 {
+        while node.metric("jam_songs_scrubbed_bytes_total") == 0 {
             tokio::task::yield_now().await;
         }
-        assert_eq!(node.figure("jam_songs_scrubbed_bytes_total"), bytes);
+        assert_eq!(node.metric("jam_songs_scrubbed_bytes_total"), bytes);
     }
 }

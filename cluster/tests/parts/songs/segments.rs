@@ -1,4 +1,5 @@
-//! Songs in segments: cut by each node for itself, kept in packs that may go bad, and given by any.
+//! Each node cuts songs into segments itself, stores them in packs that may be corrupted, and
+//! serves them.
 
 use std::fs;
 
@@ -6,10 +7,10 @@ use jam_media::Decoder;
 use jam_world::World;
 use tonic::Code;
 
-use crate::songs::cramped::Cramped;
+use crate::songs::limited_disk::LimitedDisk;
 use crate::songs::trio::{Nodes, id_of, song};
 
-/// What the song sounds like in one piece.
+/// The samples of the song, decoded in one piece.
 fn samples(song: &[u8]) -> Vec<f32> {
     let source = jam_media::source(std::io::Cursor::new(song.to_vec()), song.len() as u64);
     let frames = 4 * 44_100;
@@ -28,7 +29,7 @@ async fn every_node_cuts_the_same_segments() {
     let track = three[0].send(&song, 0, usize::MAX).await.expect("taken");
     let names: Vec<&str> = track.derived.iter().map(|one| one.name.as_str()).collect();
     assert_eq!(names, ["waveform"]);
-    // It was cut while it was taken, and nowhere else.
+    // Only the node that accepted the upload has cut the song so far.
     assert!(three[0].data.path().join("packs").join(id.to_string()).exists());
     let first = three[0].manifest(id).await.expect("a manifest");
     for node in &three {
@@ -43,7 +44,7 @@ async fn every_node_cuts_the_same_segments() {
 }
 
 #[tokio::test]
-async fn what_is_not_there_is_refused_by_name() {
+async fn a_request_for_missing_data_is_refused_with_a_named_error() {
     let mut nodes = Nodes::three().await;
     let three = nodes.start_all().await;
     let song = song(52);
@@ -65,7 +66,7 @@ async fn what_is_not_there_is_refused_by_name() {
 }
 
 #[tokio::test]
-async fn a_pack_that_goes_bad_is_made_again() {
+async fn a_corrupt_pack_is_rebuilt() {
     let mut nodes = Nodes::three().await;
     let mut three = nodes.start_all().await;
     let song = song(53);
@@ -73,6 +74,7 @@ async fn a_pack_that_goes_bad_is_made_again() {
     three[0].send(&song, 0, usize::MAX).await.expect("taken");
     let pack = three[0].data.path().join("packs").join(id.to_string());
     let good = fs::read(&pack).expect("a pack");
+
     type Spoil = fn(Vec<u8>) -> Vec<u8>;
     let flip: Spoil = |mut bytes| {
         bytes[5000] ^= 4;
@@ -85,19 +87,21 @@ async fn a_pack_that_goes_bad_is_made_again() {
     };
     let cut: Spoil = |bytes| bytes[..bytes.len() / 2].to_vec();
     let empty: Spoil = |_| Vec::new();
+
     for spoil in [flip, flip_list, cut, empty] {
         fs::write(&pack, spoil(good.clone())).expect("written");
         nodes.restart(1, &mut three[0]).await;
         assert!(three[0].play(id).await.expect("whole") == samples(&song));
         assert!(fs::read(&pack).expect("a pack") == good);
     }
+
     fs::remove_file(&pack).expect("removed");
     nodes.restart(1, &mut three[0]).await;
     assert!(three[0].play(id).await.expect("whole") == samples(&song));
 }
 
 #[tokio::test]
-async fn nothing_is_cut_from_a_rotten_original() {
+async fn no_segment_is_cut_from_a_corrupt_original() {
     let mut nodes = Nodes::three().await;
     let mut three = nodes.start_all().await;
     let song = song(54);
@@ -109,7 +113,7 @@ async fn nothing_is_cut_from_a_rotten_original() {
     fs::write(three[0].file(id), rotten).expect("written");
     fs::remove_file(three[0].data.path().join("packs").join(id.to_string())).expect("removed");
     nodes.restart(1, &mut three[0]).await;
-    // It either says that it can't, or the song was repaired by then.
+    // The node either returns an error, or has repaired the song by then.
     loop {
         match three[0].play(id).await {
             Ok(heard) => break assert!(heard == samples(&song)),
@@ -120,9 +124,9 @@ async fn nothing_is_cut_from_a_rotten_original() {
 }
 
 #[tokio::test]
-async fn a_full_disk_has_songs_cut_when_they_are_asked_for() {
+async fn with_a_full_disk_segments_are_cut_on_demand() {
     let mut nodes = Nodes::three().await;
-    let (disk, world) = Cramped::new();
+    let (disk, world) = LimitedDisk::new();
     let first = nodes.start_in(1, world).await;
     let _second = nodes.start_in(2, World::real()).await;
     let song = song(55);

@@ -1,4 +1,4 @@
-//! Three nodes: real services on loopback, around a registry that stands for the log.
+//! Three nodes with real services on loopback, and a registry that stands in for the log.
 
 mod registry;
 
@@ -42,7 +42,7 @@ use tonic::transport::{Channel, Server};
 
 /// The id of their cluster.
 pub const CLUSTER: &str = "three of a kind";
-/// What goes with the last bytes of a segment.
+/// The receipt that is sent with the last bytes of a segment.
 const RECEIPT: &[u8] = b"sound was fetched";
 
 pub struct Node {
@@ -53,14 +53,14 @@ pub struct Node {
     pub data: TempDir,
 }
 
-/// Their places.
+/// The addresses and settings of the three nodes.
 pub struct Nodes {
     pub registry: Arc<Registry>,
-    /// How they look after their songs.
+    /// The pace of their scrubs.
     pub pace: Pace,
-    /// Where they keep songs besides, if anywhere.
+    /// The external song store, if any.
     pub mirror: Option<Arc<dyn MirrorStore>>,
-    /// How they use that.
+    /// The timing of their use of that store.
     pub rhythm: MirrorTiming,
     /// Whether songs of ordinary size start without a pack, as in jamd.
     pub packs_only_large_songs: bool,
@@ -69,7 +69,7 @@ pub struct Nodes {
 }
 
 impl Nodes {
-    /// Three places. Nobody answers at one before its node is started.
+    /// Reserves three addresses. None answers before its node is started.
     pub async fn three() -> Self {
         let mut listeners = Vec::new();
         let mut members = Vec::new();
@@ -84,7 +84,7 @@ impl Nodes {
             });
             listeners.push(Some(listener));
         }
-        // As good as never again: most tests are about the first pass, or none.
+        // The pause is effectively endless, because most tests need at most the first scrub.
         let pace = Pace { bytes_per_s: 1 << 30, pause: Duration::from_secs(3600) };
         let rhythm = MirrorTiming {
             look_every: Duration::from_millis(5),
@@ -104,8 +104,7 @@ impl Nodes {
         }
     }
 
-    /// The log gives a node's place to another one, as far as those know that are started from here
-    /// on.
+    /// Replaces a node in the membership that nodes get when they are started from now on.
     pub fn replace(&mut self, id: usize) {
         self.members[id - 1].is_replaced = true;
     }
@@ -118,12 +117,12 @@ impl Nodes {
         self.start_in(id, World::real()).await
     }
 
-    /// All three, at once.
+    /// Starts all three nodes.
     pub async fn start_all(&mut self) -> [Node; 3] {
         [self.start(1).await, self.start(2).await, self.start(3).await]
     }
 
-    /// Its process ends.
+    /// Stops a node's process.
     pub async fn stop(&mut self, node: &mut Node) {
         for task in node.tasks.drain(..) {
             task.abort();
@@ -133,7 +132,7 @@ impl Nodes {
         self.registry.nodes.lock().expect("no panic").retain(|blobs| !Arc::ptr_eq(blobs, &gone));
     }
 
-    /// Another process goes on with a node's folder.
+    /// Starts a new process on a node's folder.
     pub async fn restart(&mut self, id: usize, node: &mut Node) {
         self.stop(node).await;
         let empty = tempfile::tempdir().expect("a folder");
@@ -141,7 +140,7 @@ impl Nodes {
         *node = self.start_with(id, World::real(), data).await;
     }
 
-    /// On a machine of its own.
+    /// Starts a node in its own world.
     pub async fn start_in(&mut self, id: usize, world: World) -> Node {
         self.start_with(id, world, tempfile::tempdir().expect("a folder")).await
     }
@@ -151,6 +150,7 @@ impl Nodes {
             Some(listener) => listener,
             None => TcpListener::bind(&self.members[id - 1].address).await.expect("the port again"),
         };
+
         let cluster =
             Fake { id: id as u64, members: self.members.clone(), registry: self.registry.clone() };
         let room = DiskRoom::new(&world, data.path());
@@ -159,12 +159,14 @@ impl Nodes {
             false => PackStore::open(&world, data.path(), 1 << 30, room),
         };
         let packs = packs.expect("opens");
+
         let mirror = self.mirror.clone().map(|mirror| Mirror::new(mirror, CLUSTER, self.rhythm));
         let cluster = Arc::new(cluster);
         let blobs = Blobs::open(&world, data.path(), cluster, packs.clone(), self.pace, mirror);
         let blobs = blobs.expect("opens");
         let segments = Segments::new(&world, blobs.clone(), packs, 1 << 20);
         self.registry.nodes.lock().expect("no panic").push(blobs.clone());
+
         let (lines, receipt) = (Arc::<Lines>::default(), Arc::new(|| RECEIPT.to_vec()));
         let routes = Routes::new(songs::service(blobs.clone(), lines.clone()))
             .add_service(peer_service(blobs.clone()))
@@ -174,10 +176,12 @@ impl Nodes {
         let server = Server::builder()
             .add_routes(Routes::from(routes))
             .serve_with_incoming(TcpListenerStream::new(listener));
+
         let tasks = vec![
             tokio::spawn(async move { server.await.expect("serves") }),
             tokio::spawn(blobs.clone().run()),
         ];
+
         let address = Address::parse(&self.members[id - 1].address).expect("an address");
         let channel = jam_link::channel(&World::real(), &address, Options::default());
         let segments_client = SegmentsClient::new(channel.clone());
@@ -235,7 +239,7 @@ impl Node {
         Ok(bytes)
     }
 
-    /// What a song is cut into.
+    /// The manifest of a song's segments.
     pub async fn manifest(&self, id: TrackId) -> Result<Manifest, Status> {
         let request = ManifestsRequest { track: id.to_wire(), kbps: vec![0] };
         let reply = self.segments_client.clone().manifests(request).await?.into_inner();
@@ -289,14 +293,14 @@ impl Node {
         self.blobs.holds_every([&id.into()])
     }
 
-    /// Where its copy of a song is.
+    /// The path of the node's copy of a song.
     pub fn file(&self, id: TrackId) -> PathBuf {
         let name = id.to_string();
         self.data.path().join("songs").join(&name[..2]).join(name)
     }
 
-    /// A figure of its metrics.
-    pub fn figure(&self, name: &str) -> u64 {
+    /// The value of one of the node's metrics.
+    pub fn metric(&self, name: &str) -> u64 {
         let mut page = Page::default();
         self.blobs.tell(&mut page);
         let text = page.text();
@@ -304,9 +308,9 @@ impl Node {
         found.expect("there is such a figure").parse().expect("a number")
     }
 
-    /// Returns once a figure is what it should be.
+    /// Waits until a metric has this value.
     pub async fn until(&self, name: &str, value: u64) {
-        while self.figure(name) != value {
+        while self.metric(name) != value {
             tokio::task::yield_now().await;
         }
     }

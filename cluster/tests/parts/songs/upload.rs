@@ -1,4 +1,4 @@
-//! A song's way in, and to the nodes that lack it.
+//! Uploading a song, and replicating it to the nodes that lack it.
 
 use std::time::Duration;
 
@@ -31,14 +31,14 @@ async fn a_song_reaches_every_node() {
         node.until_complete(id).await;
         assert!(node.has(id));
     }
-    // Sent once more, it is there without a byte.
+    // A second upload succeeds without sending a byte.
     assert_eq!(two.send(&song, 0, 0).await.expect("known"), track);
     let past_end = one.fetch(id, song.len() as u64 + 1, 0).await.expect_err("past the end");
     assert_eq!(error_of(&past_end), Some("invalid"));
 }
 
 #[tokio::test]
-async fn an_upload_goes_on_where_it_stopped() {
+async fn an_upload_resumes_where_it_stopped() {
     let mut nodes = Nodes::three().await;
     let (one, two) = (nodes.start(1).await, nodes.start(2).await);
     nodes.close(3);
@@ -55,7 +55,7 @@ async fn an_upload_goes_on_where_it_stopped() {
 
     let wrong = one.send(&song, 300_000, usize::MAX).await.expect_err("a hole");
     assert_eq!(error_of(&wrong), Some("wrong_offset"));
-    // Overlaps with what is there.
+    // This overlaps the bytes that the node already has.
     one.send(&song, 150_000, usize::MAX).await.expect("whole");
     assert_eq!(two.fetch(id, 0, 0).await.expect("bytes"), song);
 }
@@ -86,7 +86,7 @@ async fn without_a_majority_nothing_is_visible_and_the_bytes_stay() {
 }
 
 #[tokio::test]
-async fn many_at_once_send_the_same_song() {
+async fn concurrent_uploads_of_the_same_song_succeed() {
     let mut nodes = Nodes::three().await;
     let (one, two, three) = (nodes.start(1).await, nodes.start(2).await, nodes.start(3).await);
     let song = song(4);
@@ -105,7 +105,7 @@ async fn many_at_once_send_the_same_song() {
 }
 
 #[tokio::test]
-async fn what_is_wrong_is_named() {
+async fn invalid_uploads_are_refused_with_a_named_error() {
     let mut nodes = Nodes::three().await;
     let (one, _two) = (nodes.start(1).await, nodes.start(2).await);
     let song = song(5);
@@ -159,7 +159,7 @@ async fn a_node_that_comes_late_serves_from_its_peers_and_catches_up() {
 }
 
 #[tokio::test]
-async fn who_takes_nothing_of_a_song_keeps_no_file_open() {
+async fn a_client_that_reads_nothing_keeps_no_file_open() {
     let mut nodes = Nodes::three().await;
     let (one, two) = (nodes.start(1).await, nodes.start(2).await);
     nodes.close(3);

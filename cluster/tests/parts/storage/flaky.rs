@@ -1,5 +1,5 @@
-//! This machine's disk, on which chosen operations fail. As in Linux, a sync that fails forgets
-//! what it was to write.
+//! The real disk, on which chosen operations fail. As in Linux, a failed sync drops the data that
+//! it should have written.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,9 +15,9 @@ use rustix::io::Errno;
 pub struct State {
     /// Reads, writes and syncs so far.
     pub count: u64,
-    /// Those that fail.
+    /// The numbers of the operations that fail.
     pub failing: Range<u64>,
-    /// What they were.
+    /// The names of the operations that have failed.
     pub failed: Vec<&'static str>,
     unsynced: BTreeMap<PathBuf, Vec<Range<u64>>>,
     /// Bytes that can be read, and that no sync will write.
@@ -31,7 +31,7 @@ pub struct Flaky {
 }
 
 impl Flaky {
-    /// One that works so far, and the machine that has it.
+    /// Returns a disk that works for now, and a world that uses it.
     pub fn new() -> (Self, World) {
         let real = World::real();
         let flaky = Self { disk: real.disk.clone(), state: Arc::default() };
@@ -42,7 +42,7 @@ impl Flaky {
         self.state.lock().expect("nobody panics with it")
     }
 
-    /// Whether a power cut could take bytes that a later sync seemed to cover.
+    /// Whether a power cut could lose bytes that a later sync seemed to cover.
     pub fn has_forgotten(&self) -> bool {
         self.state().forgotten.values().any(|ranges| !ranges.is_empty())
     }
@@ -63,47 +63,59 @@ impl Disk for Flaky {
         let inner = self.disk.open(path, how)?;
         Ok(Arc::new(Watched { inner, path: path.to_owned(), flaky: self.clone() }))
     }
+
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         self.begin("file read")?;
         self.disk.read(path)
     }
+
     fn look(&self, path: &Path) -> io::Result<Meta> {
         self.disk.look(path)
     }
+
     fn list(&self, folder: &Path) -> io::Result<Vec<(String, Meta)>> {
         self.disk.list(folder)
     }
+
     fn make_folder(&self, folder: &Path) -> io::Result<()> {
         self.disk.make_folder(folder)
     }
+
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         self.disk.rename(from, to)
     }
+
     fn remove(&self, path: &Path) -> io::Result<()> {
         self.disk.remove(path)
     }
+
     fn touch(&self, path: &Path, now: SystemTime) -> io::Result<()> {
         self.disk.touch(path, now)
     }
+
     fn sync_folder(&self, folder: &Path) -> io::Result<()> {
         self.disk.sync_folder(folder)
     }
+
     fn lock(&self, path: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
         self.disk.lock(path)
     }
+
     fn free_bytes(&self, folder: &Path) -> io::Result<u64> {
         self.disk.free_bytes(folder)
     }
+
     fn database(&self, folder: &Path, cache_bytes: u64) -> io::Result<Arc<dyn Database>> {
         let inner = self.disk.database(folder, cache_bytes)?;
         Ok(Arc::new(Watched { inner, path: folder.to_owned(), flaky: self.clone() }))
     }
+
     fn rewrite_database(&self, folder: &Path) -> io::Result<()> {
         self.disk.rewrite_database(folder)
     }
 }
 
-/// A file or a database on it.
+/// A file or a database on the flaky disk.
 #[derive(Debug)]
 struct Watched<T> {
     inner: T,
@@ -116,6 +128,7 @@ impl File for Watched<Arc<dyn File>> {
         self.flaky.begin("file read")?;
         self.inner.read_at(buffer, offset)
     }
+
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         let begun = self.flaky.begin("file write");
         let bytes = if begun.is_ok() { bytes } else { &bytes[..bytes.len() / 2] };
@@ -123,15 +136,19 @@ impl File for Watched<Arc<dyn File>> {
         self.flaky.state().unsynced.entry(self.path.clone()).or_default().push(written);
         self.inner.write_at(bytes, offset).and(begun)
     }
+
     fn len(&self) -> io::Result<u64> {
         self.inner.len()
     }
+
     fn sync_data(&self) -> io::Result<()> {
         let vote = self.path.ends_with("vote");
         let begun = self.flaky.begin(if vote { "vote file sync" } else { "journal sync" });
+
         let mut state = self.flaky.state();
         let written = state.unsynced.remove(&self.path).unwrap_or_default();
         let forgotten = state.forgotten.entry(self.path.clone()).or_default();
+
         let covers =
             |new: &Range<u64>, old: &Range<u64>| new.start <= old.start && old.end <= new.end;
         match begun {
@@ -140,6 +157,7 @@ impl File for Watched<Arc<dyn File>> {
         }
         begun
     }
+
     fn sync_all(&self) -> io::Result<()> {
         self.sync_data()
     }

@@ -33,7 +33,7 @@ fn recorded(name: &str, written: &[u8]) -> Vec<u8> {
     hex::decode(line.unwrap_or_default()).expect("hex")
 }
 
-/// In the middle of a change, with a learner that has two doors.
+/// A joint membership, with a learner that has separate client and peer addresses.
 fn membership() -> Membership<u64, PeerNode> {
     let node = |place, addresses| PeerNode { addresses, place, incarnation: [place as u8; 16] };
     let nodes = BTreeMap::from([

@@ -25,7 +25,7 @@ fn kept_entries() -> Vec<Entry> {
     vec![entry(1, 2, 3000), entry(1, 3, 3000), entry(2, 4, 10)]
 }
 
-/// All that Raft asks of a store. None of it may fail.
+/// Runs every operation that Raft needs from a store. None may fail.
 async fn work(store: &Store, flaky: &Flaky) -> io::Result<()> {
     let mut log = store.log();
     // The checkpointer may be failing just now, in a file that nothing acknowledged depends on yet.
@@ -47,8 +47,8 @@ async fn work(store: &Store, flaky: &Flaky) -> io::Result<()> {
     Ok(())
 }
 
-/// Works while `count` operations fail, from the `first` one on. Answers how many there were in
-/// all, and which failed.
+/// Runs the workload while `count` operations fail, starting at `first`. Returns the total number
+/// of operations, and those that failed.
 async fn work_through(first: u64, count: u64) -> io::Result<(u64, Vec<&'static str>)> {
     let ((flaky, world), folder) = (Flaky::new(), tempfile::tempdir()?);
     let store = Store::open(&world, folder.path(), 1, JOURNAL_BYTES).await;
@@ -57,7 +57,7 @@ async fn work_through(first: u64, count: u64) -> io::Result<(u64, Vec<&'static s
     flaky.state().failing = began + first..began + first + count;
     work(&store, &flaky).await?;
     let operations = flaky.state().count - began;
-    // It may fail: what follows shows that nothing is lost by that.
+    // Closing may fail. The checks below show that this loses nothing.
     drop(store.close().await);
 
     let store = open(folder.path(), 1).await.map_err(io::Error::other)?;
@@ -72,7 +72,7 @@ async fn work_through(first: u64, count: u64) -> io::Result<(u64, Vec<&'static s
 #[tokio::test(flavor = "multi_thread")]
 async fn an_error_at_any_operation_only_delays_the_work() -> TestResult {
     let (operations, _) = work_through(0, 0).await?;
-    // The second error meets the store while it is opened again.
+    // The second error hits the store while it is reopened.
     let runs = (0..operations).flat_map(|first| [work_through(first, 1), work_through(first, 2)]);
     let runs: Vec<_> = stream::iter(runs).buffer_unordered(16).try_collect().await?;
     let failed: BTreeSet<_> = runs.iter().flat_map(|(_, failed)| failed.iter().copied()).collect();
@@ -114,10 +114,10 @@ async fn a_store_that_is_closed_while_it_waits_acknowledges_nothing() -> TestRes
 }
 
 #[tokio::test]
-async fn a_disk_that_comes_back_without_what_was_acknowledged_ends_the_store() -> TestResult {
+async fn a_disk_that_returns_without_acknowledged_data_stops_the_store() -> TestResult {
     let folder = tempfile::tempdir()?;
     let (store, flaky, voting) = stalled(folder.path()).await?;
-    // All files as they are in a new store: nothing on the disk contradicts anything else there.
+    // Replaces all files with those of a new store, so that the disk is consistent in itself.
     let new = tempfile::tempdir()?;
     open(new.path(), 1).await?.close().await?;
     std::fs::rename(folder.path().join("sled"), new.path().join("sled.old"))?;

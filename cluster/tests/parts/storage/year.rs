@@ -10,7 +10,7 @@ use openraft::storage::RaftLogStorage;
 
 use crate::storage::{TestResult, append, entry, log_id, open};
 
-/// Two hours of music a day are 263,000 marks of the time. The rest are commands.
+/// Two hours of music a day make 263,000 time marks. The other entries are commands.
 const ENTRIES: u64 = 360_000;
 const ENTRIES_AT_ONCE: u64 = 500;
 /// About that of the busy cluster in `proto/tests/model/year.rs`.

@@ -1,4 +1,4 @@
-//! Draws from a seed: the same ones every time.
+//! Deterministic random numbers from a seed.
 
 /// SplitMix64's increment (Steele, Lea, Flood: "Fast splittable pseudorandom number generators",
 /// 2014).
@@ -20,17 +20,17 @@ impl Draws {
         mix(self.0)
     }
 
-    /// Above 0 and at most 1.
+    /// A number above 0 and at most 1.
     pub fn unit(&mut self) -> f64 {
         ((self.draw() >> 11) as f64 + 1.0) / (1_u64 << 53) as f64
     }
 
-    /// Uniform.
+    /// A uniformly distributed number.
     pub fn within(&mut self, from: f64, to: f64) -> f64 {
         from + (to - from) * self.unit()
     }
 
-    /// Each order of magnitude as likely as any other.
+    /// A log-uniform number: each order of magnitude is equally likely.
     pub fn magnitude(&mut self, from: f64, to: f64) -> f64 {
         from * (to / from).powf(self.unit())
     }
@@ -50,18 +50,18 @@ impl Draws {
         self.below(n) == 0
     }
 
-    /// With this mean.
+    /// An exponentially distributed number with this mean.
     pub fn exponential(&mut self, mean: f64) -> f64 {
         -self.unit().ln() * mean
     }
 
-    /// With median 1.
+    /// A log-normal number with median 1.
     pub fn lognormal(&mut self, sigma: f64) -> f64 {
         let (radius, turn) = ((-2.0 * self.unit().ln()).sqrt(), self.unit());
         (sigma * radius * (turn * std::f64::consts::TAU).cos()).exp()
     }
 
-    /// Above 0: Pareto's second kind, of scale 1.
+    /// A positive number from a Pareto distribution of the second kind, with scale 1.
     pub fn pareto(&mut self, alpha: f64) -> f64 {
         self.unit().powf(-1.0 / alpha) - 1.0
     }

@@ -1,6 +1,6 @@
-//! Bursts of probes, one event for each probe: what `cluster/engine/src/time/follow.rs` and
-//! `client/listener/src/listener/clock/link.rs` do in tasks.
-//! Whom to ask when, and what counts, `proto/src/sync/clock_follower` says here as there.
+//! Bursts of probes, with one event for each probe. This models the tasks in
+//! `cluster/engine/src/time/follow.rs` and `client/listener/src/listener/clock/link.rs`. As there,
+//! `proto/src/sync/clock_follower` decides which node to probe, when, and which replies count.
 
 use std::time::Duration;
 
@@ -13,27 +13,27 @@ use jam_proto::wire::v1::TimeReply;
 
 use crate::time::site::{Event, MILLI, NODES, Site};
 
-/// One that asks one node at a time.
+/// Sends probes to one node at a time.
 pub struct Asker {
-    /// The node, or the listener behind the nodes.
+    /// The index of the probing host. Listeners are numbered after the nodes.
     pub host: usize,
     pub target: usize,
-    /// Counts what it began: events of an earlier turn are void.
+    /// Counts the bursts that were scheduled. Events of an earlier turn are ignored.
     pub turn: u64,
-    /// Waits for its next turn: new policy don't let it wait.
+    /// Whether it is waiting for its next turn. A change of policy ends the wait.
     pub rests: bool,
     sent_ns: i64,
-    /// When the last reply came: none overtakes another.
+    /// When the last reply arrived. Replies are never reordered.
     back_ns: i64,
-    target_life: u32,
+    target_incarnation: u32,
     asks: Asks,
 }
 
-/// What a burst is made by.
+/// The state of the current burst.
 enum Asks {
-    /// A node's, to whoever leads.
+    /// A node's burst to the current leader.
     Leader(LeaderBurst),
-    /// A listener's, to one node. `next_ns`: when its next turn is due.
+    /// A listener's burst to one node. `next_ns` is when its next turn is due.
     Node { prober: Box<Prober>, next_ns: i64, burst: Burst },
 }
 
@@ -46,7 +46,16 @@ impl Asker {
             let prober = Box::new(Prober::new(LinkId(target)));
             Asks::Node { prober, next_ns: 0, burst: Burst::default() }
         };
-        Self { host, target, turn: 0, rests: false, sent_ns: 0, back_ns: 0, target_life: 0, asks }
+        Self {
+            host,
+            target,
+            turn: 0,
+            rests: false,
+            sent_ns: 0,
+            back_ns: 0,
+            target_incarnation: 0,
+            asks,
+        }
     }
 
     fn reply_ns_max(&self) -> i64 {
@@ -63,7 +72,7 @@ impl Asker {
         }
     }
 
-    /// Takes a probe; true: the burst is complete.
+    /// Records a probe. Returns whether the burst is complete.
     fn takes(&mut self, probe: Probe, reply: TimeReply) -> bool {
         match &mut self.asks {
             Asks::Leader(burst) => !burst.take(probe, reply),
@@ -79,8 +88,8 @@ impl Asker {
 }
 
 impl Site {
-    /// An asker's next turn comes after so long.
-    pub fn turns_in(&mut self, asker: usize, after_ns: i64) {
+    /// Schedules an asker's next turn after this delay.
+    pub fn schedule_turn(&mut self, asker: usize, after_ns: i64) {
         let this = &mut self.askers[asker];
         this.turn += 1;
         this.rests = true;
@@ -106,7 +115,7 @@ impl Site {
                 *next_ns = now_ns + nanos(prober.begin(listener.follower.policy(), raw_ns));
             }
         }
-        (this.target_life, this.rests) = (self.hosts[this.target].life, false);
+        (this.target_incarnation, this.rests) = (self.hosts[this.target].incarnation, false);
         this.back_ns = now_ns;
         self.sends(asker, now_ns);
     }
@@ -116,18 +125,20 @@ impl Site {
         this.sent_ns = sent_ns;
         let (turn, host, target) = (this.turn, this.host, this.target);
         let delay_ns = self.paths[host][target].there.delay_ns(sent_ns);
-        // One of a train left before the one ahead of it arrived, and does not overtake that.
+        // A probe of a train may be sent before the previous one has arrived, but never overtakes
+        // it.
         self.at(self.now_ns.max(sent_ns + delay_ns), Event::Arrives { asker, turn });
     }
 
-    /// A probe is at its node, if that is there.
+    /// Handles the arrival of a probe at its node, which may be down.
     pub fn arrives(&mut self, asker: usize) {
-        let Asker { host, target, turn, sent_ns, target_life, .. } = self.askers[asker];
+        let Asker { host, target, turn, sent_ns, target_incarnation, .. } = self.askers[asker];
         let late_ns = sent_ns + self.askers[asker].reply_ns_max();
         let (server, now_ns) = (&self.hosts[target], self.now_ns);
-        if server.life != target_life || server.down {
+        if server.incarnation != target_incarnation || server.down {
             return self.after(MILLI / 5, Event::Fails { asker, turn });
         }
+
         let cut_until_ns = server.cut_until_ns.max(self.hosts[host].cut_until_ns);
         let held_until_ns = server.paused_until_ns.max(cut_until_ns);
         if now_ns.max(held_until_ns) > late_ns {
@@ -136,14 +147,16 @@ impl Site {
         if held_until_ns > now_ns {
             return self.at(held_until_ns + MILLI / 2, Event::Arrives { asker, turn });
         }
+
         let received_ns = self.nodes[target].machine.raw_at(now_ns);
         let left_ns = now_ns + self.draws.exponential(15e3) as i64;
         self.set_now(left_ns);
         let reply = self.nodes[target].replies(received_ns);
         if reply.leads {
             let said = SharedTime(reply.received);
-            self.judge.told((reply.epoch, reply.term), said, now_ns);
+            self.checker.told((reply.epoch, reply.term), said, now_ns);
         }
+
         let back_ns = left_ns + self.paths[host][target].back.delay_ns(left_ns);
         let back_ns = back_ns.max(self.hosts[host].paused_until_ns);
         self.comes_back(asker, reply, back_ns.min(late_ns), back_ns > late_ns);
@@ -170,7 +183,7 @@ impl Site {
         }
     }
 
-    /// A burst is complete.
+    /// Handles a complete burst.
     pub fn back(&mut self, asker: usize) {
         let this = &mut self.askers[asker];
         let (host, link) = (this.host, LinkId(this.target));
@@ -181,13 +194,13 @@ impl Site {
             }
             Asks::Node { next_ns, burst, .. } => {
                 let (next_ns, burst) = (*next_ns, std::mem::take(burst));
-                self.looks_at_listener(host);
+                self.check_listener(host);
                 let listener = &mut self.listeners[host - NODES];
                 let policy = listener.follower.policy();
                 listener.follower.observe(link, &burst, listener.machine.raw_at(self.now_ns));
                 self.publishes(host);
-                self.turns_in(asker, next_ns - self.now_ns);
-                self.obeys(host, policy);
+                self.schedule_turn(asker, next_ns - self.now_ns);
+                self.wake_on_policy_change(host, policy);
             }
         }
     }
@@ -195,22 +208,22 @@ impl Site {
     fn node_learns(&mut self, asker: usize, measured: Option<Burst>) {
         let host = self.askers[asker].host;
         let Some(burst) = measured else {
-            return self.turns_in(asker, nanos(LeaderClock::OPENING_PAUSE));
+            return self.schedule_turn(asker, nanos(LeaderClock::OPENING_PAUSE));
         };
-        // Just before it learns, what it knows is oldest.
-        self.looks_at_node(host);
+        // The node's estimate is oldest just before it is updated.
+        self.check_node(host);
         let contradicted = self.nodes[host].learns(&burst);
-        self.judge.figures.contradicted += u64::from(contradicted);
-        self.looks_at_node(host);
-        self.turns_in(asker, nanos(self.nodes[host].known.pause()));
+        self.checker.statistics.contradicted += u64::from(contradicted);
+        self.check_node(host);
+        self.schedule_turn(asker, nanos(self.nodes[host].known.pause()));
     }
 
-    /// A reply doesn't come, or the connection is gone.
+    /// Handles a timeout or a lost connection.
     pub fn fails(&mut self, asker: usize) {
         let this = &mut self.askers[asker];
         let (host, link) = (this.host, LinkId(this.target));
         let Asks::Node { prober, .. } = &mut this.asks else {
-            return self.turns_in(asker, nanos(LeaderClock::RETRY_PAUSE));
+            return self.schedule_turn(asker, nanos(LeaderClock::RETRY_PAUSE));
         };
         **prober = Prober::new(link);
         let follower = &mut self.listeners[host - NODES].follower;
@@ -218,19 +231,19 @@ impl Site {
         follower.miss(link);
         let pause_ns = nanos(Prober::retry_pause(follower.policy())) as f64;
         let pause_ns = (pause_ns * self.draws.within(0.7, 1.0)) as i64;
-        self.turns_in(asker, pause_ns);
-        self.obeys(host, policy);
+        self.schedule_turn(asker, pause_ns);
+        self.wake_on_policy_change(host, policy);
     }
 
-    /// Orders that have changed wake all links that rest.
-    fn obeys(&mut self, host: usize, before: ProbePolicy) {
+    /// Wakes all waiting links if the probe policy has changed.
+    fn wake_on_policy_change(&mut self, host: usize, before: ProbePolicy) {
         if self.listeners[host - NODES].follower.policy() == before {
             return;
         }
         let links = self.links_of(host);
         for asker in links {
             if self.askers[asker].rests {
-                self.turns_in(asker, MILLI);
+                self.schedule_turn(asker, MILLI);
             }
         }
     }

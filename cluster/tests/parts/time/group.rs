@@ -1,5 +1,5 @@
-//! Who leads, and what is in the log: Raft's outcomes without Raft, and what
-//! `cluster/engine/src/time/leadership.rs` does at each.
+//! Models the outcomes of Raft, which are the leader and the log, and how
+//! `cluster/engine/src/time/leadership.rs` reacts to each.
 
 use jam_proto::shard::Shard;
 use jam_proto::sync::readings::Reading;
@@ -8,24 +8,24 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{ClockEpoch, LogEntry};
 
-use crate::time::judge::Tenure;
+use crate::time::checker::Tenure;
 use crate::time::node::File;
 use crate::time::site::{Event, MILLI, NODES, Site};
 
-/// The group.
+/// The state of the Raft group.
 #[derive(Default)]
 pub struct Group {
-    /// All that is committed.
+    /// The committed state.
     pub shard: Shard,
-    /// After each `ClockEpoch` in the log.
+    /// The succession after each `ClockEpoch` in the log.
     pub leaders: Vec<Succession>,
     pub term: u64,
     pub leader: Option<usize>,
-    /// Counts elections: one that was overtaken is void.
+    /// Counts elections, so that a superseded one is ignored.
     election: u64,
-    /// Proposed and not committed yet: by whom, what, and the map that it is about.
+    /// The `ClockEpoch` that is proposed and not yet committed, with its node and its map.
     opening: Option<Opening>,
-    /// What the voters say of time, to the last one that asked them.
+    /// The clock readings that the voters gave to the last leader that asked.
     readings: Vec<Reading>,
 }
 
@@ -46,19 +46,19 @@ impl Site {
         let well = |node: &usize| {
             let host = &self.hosts[*node];
             let runs = host.paused_until_ns <= now_ns && host.cut_until_ns <= now_ns;
-            !host.down && runs && !self.is_off_unseen(*node)
+            !host.down && runs && !self.has_undetected_freeze(*node)
         };
         (0..NODES).filter(well).collect()
     }
 
-    /// Its clocks stood still, and no stamp shows it: it would go on with a time that is behind,
-    /// and nobody could know.
-    fn is_off_unseen(&self, node: usize) -> bool {
+    /// Whether the node's clocks were frozen and no stamp reveals it. As leader it would continue
+    /// with a time that is behind, and no node could detect that.
+    fn has_undetected_freeze(&self, node: usize) -> bool {
         let (this, shard) = (&self.nodes[node], &self.group.shard);
         this.stood_still && this.clock.continues(shard.succession(), shard.last_stamp())
     }
 
-    pub fn elects_in(&mut self, after_ns: i64, preferred: Option<usize>) {
+    pub fn schedule_election(&mut self, after_ns: i64, preferred: Option<usize>) {
         self.group.election += 1;
         let election = self.group.election;
         self.after(after_ns, Event::Elects { election, preferred });
@@ -77,32 +77,32 @@ impl Site {
         self.group.term += 1 + self.draws.below(2) as u64;
         self.group.leader = Some(node);
         let term = self.group.term;
-        self.tells_standing(node, 0);
+        self.schedule_status(node, 0);
         for other in (0..NODES).filter(|other| *other != node) {
             let beat_ns = self.draws.millis(1, 40);
-            self.tells_standing(other, beat_ns);
+            self.schedule_status(other, beat_ns);
         }
         let barrier_ns = self.trip_ns(node);
         self.after(barrier_ns, Event::Opens { node, term });
     }
 
-    /// To one of the others and back.
+    /// The round-trip time to one of the other nodes.
     fn trip_ns(&mut self, node: usize) -> i64 {
         let path = &mut self.paths[node][(node + 1) % NODES];
         path.there.delay_ns(self.now_ns) + path.back.delay_ns(self.now_ns)
     }
 
-    /// A node hears who leads, and then what is in the log.
-    pub fn tells_standing(&mut self, node: usize, after_ns: i64) {
-        let life = self.hosts[node].life;
+    /// Schedules when a node learns the leader, and when it then applies the log.
+    pub fn schedule_status(&mut self, node: usize, after_ns: i64) {
+        let incarnation = self.hosts[node].incarnation;
         let (term, leader, leaders) =
             (self.group.term, self.group.leader, self.group.leaders.len());
-        // It knows by itself that nobody leads.
+        // A node needs no message to notice that there is no leader.
         let cut_ns = (self.hosts[node].cut_until_ns - self.now_ns).max(0);
         let stands_ns = if leader.is_some() { after_ns + cut_ns } else { after_ns };
-        self.after(stands_ns, Event::Stands { node, life, term, leader });
+        self.after(stands_ns, Event::Stands { node, incarnation, term, leader });
         let applied_ns = cut_ns + after_ns + self.draws.millis(1, 100);
-        self.after(applied_ns, Event::Hears { node, life, leaders });
+        self.after(applied_ns, Event::Hears { node, incarnation, leaders });
     }
 
     pub fn stands(&mut self, node: usize, term: u64, leader: Option<usize>) {
@@ -116,7 +116,7 @@ impl Site {
             this.leased = false;
             this.clock.step_down();
         }
-        self.turns_in(node, 0);
+        self.schedule_turn(node, 0);
     }
 
     pub fn hears(&mut self, node: usize, leaders: usize) {
@@ -145,7 +145,8 @@ impl Site {
         self.after(waits_ns, Event::Answered { node, term });
     }
 
-    /// `voters::read_one`: what one node says, if it does in time, and how long that took.
+    /// Models `voters::read_one`. Returns one node's reading, if it arrives in time, and how long
+    /// that took.
     fn asks(&mut self, node: usize, other: usize) -> (Option<Reading>, i64) {
         let now_ns = self.now_ns;
         if !self.electable().contains(&other) {
@@ -182,20 +183,20 @@ impl Site {
         let this = &mut self.nodes[node];
         if std::mem::take(&mut this.stood_still) {
             this.known.forget();
-            self.judge.figures.caught += 1;
+            self.checker.statistics.caught += 1;
         }
         let this = &self.nodes[node];
         let stamp = this.clock.now();
         let map = SharedMap { raw_ns, shared: stamp, drift: this.clock.drift() };
-        self.judge.opens(&opened, &map, &this.machine, asked, self.now_ns);
+        self.checker.opens(&opened, &map, &this.machine, asked, self.now_ns);
         self.group.opening = Some(Opening { node, opened, stamp, map });
         match self.draws.below(16) {
-            // Nobody took it, or it is not known that they did: once more.
+            // The proposal was lost, or its outcome is unknown, so the leader tries again.
             fate @ ..2 => {
                 if fate == 0 {
                     self.group.opening = None;
                 }
-                self.enters_log();
+                self.commit_opening();
                 self.nodes[node].clock.step_down();
                 let after_ns = self.draws.millis(5, 300);
                 self.after(after_ns, Event::Opens { node, term });
@@ -204,7 +205,7 @@ impl Site {
             2 => {
                 self.deposes();
                 let after_ns = self.draws.millis(60, 200);
-                self.elects_in(after_ns, None);
+                self.schedule_election(after_ns, None);
             }
             _ => {
                 let commit_ns = self.trip_ns(node);
@@ -217,8 +218,8 @@ impl Site {
         !self.hosts[node].down && self.group.leader == Some(node) && self.group.term == term
     }
 
-    /// The opening that is on its way is committed, whether its node will know or not.
-    fn enters_log(&mut self) {
+    /// Commits the pending `ClockEpoch`, whether or not its node learns of it.
+    fn commit_opening(&mut self) {
         let Some(Opening { node, opened, stamp, map }) = self.group.opening.take() else { return };
         self.applies(Some(Op::ClockEpoch(opened)), stamp);
         let succession = *self.group.shard.succession();
@@ -226,12 +227,12 @@ impl Site {
         let machine = self.nodes[node].machine.clone();
         let stood_ns = machine.stood_ns(self.now_ns);
         let tenure = Tenure { machine, map, succession, stood_ns };
-        self.judge.committed(tenure, self.now_ns);
+        self.checker.committed(tenure, self.now_ns);
         let leaders = self.group.leaders.len();
         for other in (0..NODES).filter(|other| *other != node) {
-            let (life, after_ns) = (self.hosts[other].life, self.draws.millis(1, 60));
+            let (incarnation, after_ns) = (self.hosts[other].incarnation, self.draws.millis(1, 60));
             let cut_ns = (self.hosts[other].cut_until_ns - self.now_ns).max(0);
-            self.after(cut_ns + after_ns, Event::Hears { node: other, life, leaders });
+            self.after(cut_ns + after_ns, Event::Hears { node: other, incarnation, leaders });
         }
     }
 
@@ -243,7 +244,7 @@ impl Site {
             ..LogEntry::default()
         };
         self.group.shard.apply(self.group.term, &entry);
-        self.judge.stamped(self.group.shard.last_stamp(), self.now_ns);
+        self.checker.stamped(self.group.shard.last_stamp(), self.now_ns);
     }
 
     /// `leadership::open` from the proposal on.
@@ -252,22 +253,23 @@ impl Site {
         if !is_its || !self.leads(node, term) {
             return;
         }
-        self.enters_log();
+        self.commit_opening();
         let this = &mut self.nodes[node];
         this.clock.lead(self.group.shard.succession());
         this.leased = true;
         this.heard = self.group.leaders.len();
     }
 
-    /// The leader leads no more, and knows it if it runs. What it has proposed may have been taken.
+    /// Deposes the leader, which notices if it is running. Its pending proposal may have been
+    /// committed.
     pub fn deposes(&mut self) {
         if self.draws.one_in(2) {
-            self.enters_log();
+            self.commit_opening();
         }
         self.group.opening = None;
         if let Some(node) = self.group.leader.take() {
             self.nodes[node].leased = false;
-            self.tells_standing(node, 0);
+            self.schedule_status(node, 0);
         }
     }
 
@@ -281,16 +283,16 @@ impl Site {
         let this = &self.nodes[node];
         if this.leased && this.clock.leads_in() == Some(self.group.term) {
             let (epoch, now) = (this.clock.epoch(), this.clock.now());
-            self.judge.told((epoch, self.group.term), now, self.now_ns);
+            self.checker.told((epoch, self.group.term), now, self.now_ns);
             self.applies(None, now);
         }
     }
 
-    /// A node's process starts, and reads its disk: its map, and the log as far as it had it.
+    /// Starts a node's process, which reads its saved map and its part of the log.
     pub fn starts(&mut self, node: usize) {
         let rebooted = self.draws.one_in(8);
         self.hosts[node].down = false;
-        let (life, leaders) = (self.hosts[node].life, self.nodes[node].heard);
+        let (incarnation, leaders) = (self.hosts[node].incarnation, self.nodes[node].heard);
         self.nodes[node].heard = 0;
         let fate = match self.file_draws.below(12) {
             0 => File::Lost,
@@ -300,12 +302,12 @@ impl Site {
         };
         self.nodes[node].starts(rebooted, fate);
         let replayed_ns = self.draws.millis(5, 100);
-        self.after(replayed_ns, Event::Hears { node, life, leaders });
+        self.after(replayed_ns, Event::Hears { node, incarnation, leaders });
         let saves_ns = self.draws.millis(0, 100);
-        self.after(saves_ns, Event::Saves { node, life });
+        self.after(saves_ns, Event::Saves { node, incarnation });
         if self.group.leader.is_some() {
             let joins_ns = self.draws.millis(30, 300);
-            self.tells_standing(node, joins_ns);
+            self.schedule_status(node, joins_ns);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A listener: the clock follower that the client runs, and what it plays by.
+//! A listener: the client's clock follower, and the published time that it plays by.
 
 use std::sync::Arc;
 
@@ -6,23 +6,24 @@ use jam_proto::sync::SharedMap;
 use jam_proto::sync::clock_follower::ClockFollower;
 use jam_world::Clock;
 
-use crate::time::judge::Reign;
+use crate::time::checker::Reign;
 use crate::time::machine::Machine;
 
-/// A player is ready so long after the time is known.
+/// A player is ready this long after the time is known.
 const SOUNDS_AFTER_NS: i64 = 1_000_000_000;
-/// For so long after an epoch's time is known a coarse estimate may still be put right at once.
+/// For this long after an epoch's time is known, a coarse estimate may still be corrected by a
+/// step.
 const SETTLING_NS: i64 = 5_000_000_000;
 
-/// What is published.
+/// The time that a listener has published.
 #[derive(Clone, Copy, Debug)]
 pub struct View {
     pub map: SharedMap,
     pub bound_ns: i64,
     pub reign: Reign,
-    /// Not published, but known to whoever publishes.
+    /// Whether audio is playing. The publisher knows this, but does not publish it.
     pub sounding: bool,
-    /// This epoch's time is so new to it that a coarse estimate may still be put right at once.
+    /// Whether the epoch is so new that a coarse estimate may still be corrected by a step.
     pub settling: bool,
 }
 
@@ -31,7 +32,7 @@ pub struct Listener {
     pub machine: Arc<Machine>,
     pub follower: ClockFollower,
     pub view: Option<View>,
-    /// When anything was published first, and when the epoch of the view was.
+    /// When a time was first published. `epoch_since_ns` is the same for the current epoch.
     first_ns: Option<i64>,
     epoch_since_ns: i64,
 }
@@ -42,7 +43,7 @@ impl Listener {
         Self { machine, follower, view: None, first_ns: None, epoch_since_ns: 0 }
     }
 
-    /// Moves on what is published.
+    /// Updates the published time.
     pub fn publishes(&mut self) {
         let raw_ns = self.machine.raw_ns();
         let sounding = self.first_ns.is_some_and(|first_ns| raw_ns - first_ns > SOUNDS_AFTER_NS);

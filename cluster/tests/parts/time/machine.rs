@@ -9,7 +9,7 @@ use jam_world::Clock;
 
 use crate::time::draws::Draws;
 
-/// True time, ns; all machines of a site look at one.
+/// True time in ns, shared by all machines of a site.
 pub type TrueTime = Arc<AtomicI64>;
 
 /// One machine.
@@ -18,16 +18,15 @@ pub struct Machine {
     now: TrueTime,
     /// The raw clock at true time 0.
     offset_ns: i64,
-    /// How much too fast its crystal is.
+    /// The frequency error of its crystal.
     drift: f64,
-    /// What the temperature adds to that, and takes, once in a period.
+    /// The amplitude of the periodic frequency change that temperature causes.
     wander: f64,
     period_ns: f64,
     phase: f64,
     /// CLOCK_BOOTTIME at true time 0. NTP keeps it at the rate of true time.
     booted_ns: i64,
-    /// From when to when all of its clocks stood still, as those of a virtual machine that was
-    /// paused.
+    /// The intervals in which all of its clocks were frozen, as in a paused virtual machine.
     stood: Mutex<Vec<(i64, i64)>>,
 }
 
@@ -53,13 +52,13 @@ impl Machine {
         }
     }
 
-    /// All of its clocks stand still, and nothing on it can tell.
+    /// Freezes all of its clocks, in a way that the machine can't detect.
     pub fn stands_still(&self, from_ns: i64, until_ns: i64) {
         let mut stood = self.stood.lock().unwrap_or_else(PoisonError::into_inner);
         stood.push((from_ns, until_ns));
     }
 
-    /// For how long they had stood still by a true instant.
+    /// How long the clocks had been frozen in total at a true instant.
     pub fn stood_ns(&self, true_ns: i64) -> i64 {
         let stood = self.stood.lock().unwrap_or_else(PoisonError::into_inner);
         stood.iter().map(|(from_ns, until_ns)| (true_ns.min(*until_ns) - from_ns).max(0)).sum()
@@ -70,7 +69,7 @@ impl Machine {
         self.raw_without(true_ns, self.stood_ns(true_ns))
     }
 
-    /// What it would show if it had stood still for so long by then.
+    /// The raw clock at a true instant, had it been frozen for `stood_ns` by then.
     pub fn raw_without(&self, true_ns: i64, stood_ns: i64) -> i64 {
         let true_ns = true_ns - stood_ns;
         let t = true_ns as f64;

@@ -12,7 +12,7 @@ use jam_proto::wire::v1::TimeReply;
 
 use crate::time::machine::Machine;
 
-/// What Raft tells a node.
+/// A node's view of the Raft term and leader.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Standing {
     pub term: u64,
@@ -24,13 +24,13 @@ pub struct Standing {
 pub enum File {
     Kept,
     Lost,
-    /// An earlier copy is in its place.
+    /// The file was replaced by an earlier copy.
     Old,
-    /// This bit of it flipped, counted around.
+    /// This bit is flipped, modulo the length of the file.
     Rotten(u64),
 }
 
-/// Saves between two copies that are kept.
+/// The number of saves between two kept copies.
 const COPY_EVERY: u32 = 10;
 
 /// A node.
@@ -38,23 +38,23 @@ pub struct Node {
     pub id: u64,
     pub machine: Arc<Machine>,
     pub clock: NodeClock,
-    /// Of the leader's clock.
+    /// The estimate of the leader's clock.
     pub known: LeaderClock,
     pub status: Standing,
-    /// Of the leader's lease.
+    /// Whether it holds the leader's lease.
     pub leased: bool,
-    /// Leaders in the log that it has applied.
+    /// How many leaders' entries it has applied.
     pub heard: usize,
-    /// Names the boot: a machine that was started anew has another one.
+    /// Identifies the boot. It changes when the machine reboots.
     boot: u32,
-    /// What is on its disk.
+    /// The contents of its clock file.
     saved: Vec<u8>,
-    /// An earlier one, and saves since then.
+    /// An earlier copy of that file, and the number of saves since.
     copy: (Vec<u8>, u32),
-    /// Its machine's clocks stood still, and it has not measured anything since: what it says of
-    /// its bound is not true.
+    /// Whether its clocks were frozen and it has measured nothing since. Its stated bound is then
+    /// wrong.
     pub stood_still: bool,
-    /// Read last, and in which epoch.
+    /// The epoch and the value of the last clock reading.
     read: Option<(u64, SharedTime)>,
 }
 
@@ -87,7 +87,7 @@ impl Node {
         self.saved = self.clock.to_save(&boot_id(self.boot), now).to_text().expect("it is text");
     }
 
-    /// A new process. After a reboot its file is of another boot.
+    /// Starts a new process. After a reboot, the saved file belongs to another boot.
     pub fn starts(&mut self, rebooted: bool, fate: File) {
         self.boot += u32::from(rebooted);
         match fate {
@@ -107,7 +107,7 @@ impl Node {
         (self.leased, self.read) = (false, None);
     }
 
-    /// As `api/time.rs` answers a probe.
+    /// Answers a probe as `api/time.rs` does.
     pub fn replies(&self, received_ns: i64) -> TimeReply {
         let (term, clock) = (self.status.term, &self.clock);
         let mut reply = TimeReply {
@@ -123,7 +123,8 @@ impl Node {
         reply
     }
 
-    /// Takes a burst to a leader. Answers whether it shows that clocks stood still.
+    /// Applies a burst of probes to the leader. Returns whether it reveals that the clocks were
+    /// frozen.
     pub fn learns(&mut self, burst: &Burst) -> bool {
         let follows = self.clock.epoch() == burst.source().epoch;
         let contradicted = self.clock.learn(burst, &mut self.known) == Learned::StoodStill;
@@ -131,7 +132,8 @@ impl Node {
         contradicted
     }
 
-    /// Reads its clock; in the same epoch: after what was read before.
+    /// Returns the previous reading of the clock, if it is from the same epoch, and the current
+    /// one.
     pub fn reads(&mut self) -> (Option<SharedTime>, SharedTime) {
         let (epoch, now) = (self.clock.epoch(), self.clock.now());
         let before = self.read.replace((epoch, now));

@@ -1,8 +1,8 @@
-//! Networks: how long a message takes.
+//! Models of network delay.
 
 use crate::time::draws::Draws;
 
-/// No message takes longer, ns.
+/// The longest delay of a message, in ns.
 const DELAY_NS_MAX: f64 = 3e9;
 
 /// What kind of network a site has.
@@ -12,11 +12,11 @@ pub enum Network {
     Near,
     /// One country.
     Far,
-    /// Where queues are often longer than the way.
+    /// A network whose queueing delay often exceeds the propagation delay.
     Wild,
 }
 
-/// Ranges, ns: the way without a queue, and a usual queue.
+/// The ranges of the propagation delay and of the typical queueing delay, in ns.
 struct Ranges {
     least: (f64, f64),
     queue: (f64, f64),
@@ -40,14 +40,14 @@ impl Network {
     }
 }
 
-/// Both ways between an asker and a node.
+/// Both directions between an asker and a node.
 pub struct Path {
     pub there: Way,
     pub back: Way,
 }
 
 impl Path {
-    /// From a node (or a listener) to a node. One in three is longer one way than the other.
+    /// A path from a node or a listener to a node. One in three is asymmetric.
     pub fn new(network: Network, from_node: bool, draws: &mut Draws) -> Self {
         let Ranges { least, queue } =
             if from_node { network.between_nodes() } else { network.to_listeners() };
@@ -60,21 +60,21 @@ impl Path {
         }
     }
 
-    /// By how much a clock at the other end seems to be ahead though it is not, ns: nobody who only
-    /// exchanges probes can know it.
+    /// The apparent offset of the remote clock that asymmetry causes, in ns. Probes alone can't
+    /// detect it.
     pub fn unseen_ns(&self) -> i64 {
         ((self.there.least_ns - self.back.least_ns) / 2.0).round() as i64
     }
 }
 
-/// One way.
+/// One direction of a path.
 pub struct Way {
     least_ns: f64,
     queue_ns: f64,
     /// How heavy the tail is: smaller is heavier.
     alpha: f64,
-    /// For some seconds a queue is this many times as long as usual: each way has its own hard
-    /// times.
+    /// For some seconds the queue is this many times longer than usual. Each direction has its own
+    /// periods of congestion.
     load: f64,
     load_until_ns: i64,
     draws: Draws,
@@ -87,7 +87,7 @@ impl Way {
         Self { least_ns, queue_ns, alpha, load: 1.0, load_until_ns: 0, draws }
     }
 
-    /// How long a message that sets out now is on its way, ns.
+    /// The delay of a message that is sent now, in ns.
     pub fn delay_ns(&mut self, now_ns: i64) -> i64 {
         let draws = &mut self.draws;
         if now_ns >= self.load_until_ns {

@@ -1,4 +1,4 @@
-//! A site: five machines, three nodes, two listeners, and what happens when.
+//! The simulated site: three nodes and two listeners on five machines, and the event queue.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -6,10 +6,10 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 
+use crate::time::checker::Checker;
 use crate::time::draws::Draws;
 use crate::time::exchange::Asker;
 use crate::time::group::Group;
-use crate::time::judge::Judge;
 use crate::time::listener::Listener;
 use crate::time::machine::{Machine, TrueTime};
 use crate::time::node::Node;
@@ -20,7 +20,7 @@ pub const SECOND: i64 = 1_000_000_000;
 pub const NODES: usize = 3;
 pub const HOSTS: usize = 5;
 
-/// What happens. Those with a turn or a life are void if that is over.
+/// A simulation event. An event of an earlier turn or incarnation is ignored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Event {
     /// An asker begins a burst.
@@ -32,28 +32,28 @@ pub enum Event {
     /// A reply doesn't come.
     Fails { asker: usize, turn: u64 },
     /// A node saves its map.
-    Saves { node: usize, life: u32 },
-    /// A listener moves on what it publishes.
-    Publishes { host: usize, life: u32 },
-    /// A node applies the log up to its so manieth leader.
-    Hears { node: usize, life: u32, leaders: usize },
+    Saves { node: usize, incarnation: u32 },
+    /// A listener updates its published time.
+    Publishes { host: usize, incarnation: u32 },
+    /// A node applies the log up to the entry of leader number `leaders`.
+    Hears { node: usize, incarnation: u32, leaders: usize },
     /// Raft tells a node who leads.
-    Stands { node: usize, life: u32, term: u64, leader: Option<usize> },
+    Stands { node: usize, incarnation: u32, term: u64, leader: Option<usize> },
     /// A node's process starts.
     Starts { node: usize },
-    /// An election is won, by the preferred one if it can.
+    /// An election ends. The preferred node wins if it is electable.
     Elects { election: u64, preferred: Option<usize> },
     /// A new leader opens its leadership, or asks the voters what time it is.
     Opens { node: usize, term: u64 },
-    /// They have answered, or the leader waits no longer.
+    /// The voters have answered, or the leader has timed out.
     Answered { node: usize, term: u64 },
     /// A majority has its `ClockEpoch`.
     Commits { node: usize, term: u64 },
     /// Something is stamped.
     Stamps,
-    /// All clocks are looked at.
+    /// All clocks are checked.
     Looks,
-    /// Something breaks.
+    /// A fault is injected.
     Breaks,
     /// A follower that was away for long is back.
     Returns { node: usize },
@@ -65,8 +65,8 @@ pub struct Host {
     pub paused_until_ns: i64,
     pub cut_until_ns: i64,
     pub down: bool,
-    /// Processes so far.
-    pub life: u32,
+    /// Counts the processes that have run on this host.
+    pub incarnation: u32,
 }
 
 /// The site.
@@ -74,8 +74,8 @@ pub struct Site {
     pub now_ns: i64,
     now: TrueTime,
     pub draws: Draws,
-    /// What becomes of saved maps while their node is down. Of its own, so that a seed means what
-    /// it meant before.
+    /// Decides what happens to saved maps while their node is down. It is a separate stream, so
+    /// that it does not shift the other draws of a seed.
     pub file_draws: Draws,
     queue: BinaryHeap<Reverse<(i64, u64, Event)>>,
     order: u64,
@@ -88,22 +88,25 @@ pub struct Site {
     /// From each host to each node.
     pub paths: Vec<Vec<Path>>,
     pub group: Group,
-    pub judge: Judge,
+    pub checker: Checker,
 }
 
 impl Site {
-    /// The site of a seed, with everybody started.
+    /// Builds the site for a seed, with all processes started.
     pub fn new(seed: u64, network: Network) -> Self {
         let mut draws = Draws::new(seed, network as u64);
         let now: TrueTime = Arc::new(AtomicI64::new(0));
         let machines: Vec<_> =
             (0..HOSTS).map(|_| Arc::new(Machine::new(now.clone(), &mut draws))).collect();
+
         let nodes = machines[..NODES].iter().zip(0..);
         let paths = (0..HOSTS)
             .map(|host| (0..NODES).map(|_| Path::new(network, host < NODES, &mut draws)).collect());
+
         let askers = (0..NODES).map(|node| (node, node));
         let links = (NODES..HOSTS).flat_map(|host| (0..NODES).map(move |node| (host, node)));
         let askers = askers.chain(links);
+
         let mut site = Self {
             paths: paths.collect(),
             nodes: nodes.map(|(machine, id)| Node::new(id, machine.clone())).collect(),
@@ -118,8 +121,9 @@ impl Site {
             hosts: [Host::default(); HOSTS],
             machines,
             group: Group::default(),
-            judge: Judge::default(),
+            checker: Checker::default(),
         };
+
         site.begins();
         site
     }
@@ -127,27 +131,27 @@ impl Site {
     fn begins(&mut self) {
         for node in 0..NODES {
             let first_ns = self.draws.millis(0, 1000);
-            self.after(first_ns, Event::Saves { node, life: 0 });
+            self.after(first_ns, Event::Saves { node, incarnation: 0 });
         }
         for host in NODES..HOSTS {
             let joins_ns = self.draws.millis(0, 8000);
-            self.joins_in(host, joins_ns);
+            self.restart_listener(host, joins_ns);
         }
-        self.elects_in(100 * MILLI, None);
+        self.schedule_election(100 * MILLI, None);
         self.after(200 * MILLI, Event::Stamps);
         self.after(300 * MILLI, Event::Looks);
         let calm_ns = self.draws.millis(2000, 30_000);
         self.after(calm_ns, Event::Breaks);
     }
 
-    /// A listener begins to listen, as if it never had.
-    pub fn joins_in(&mut self, host: usize, after_ns: i64) {
-        self.hosts[host].life += 1;
+    /// Restarts a listener without any state.
+    pub fn restart_listener(&mut self, host: usize, after_ns: i64) {
+        self.hosts[host].incarnation += 1;
         self.listeners[host - NODES] = Listener::new(self.machines[host].clone());
-        let life = self.hosts[host].life;
-        self.after(after_ns, Event::Publishes { host, life });
+        let incarnation = self.hosts[host].incarnation;
+        self.after(after_ns, Event::Publishes { host, incarnation });
         let links = self.links_of(host);
-        links.for_each(|asker| self.turns_in(asker, after_ns));
+        links.for_each(|asker| self.schedule_turn(asker, after_ns));
     }
 
     /// A listener's askers.
@@ -156,7 +160,7 @@ impl Site {
         first..first + NODES
     }
 
-    /// Something will happen.
+    /// Schedules an event at a true instant.
     pub fn at(&mut self, true_ns: i64, event: Event) {
         self.order += 1;
         self.queue.push(Reverse((true_ns.max(self.now_ns), self.order, event)));
@@ -171,45 +175,46 @@ impl Site {
         self.now.store(true_ns, Relaxed);
     }
 
-    /// Lets it all happen, until so late.
-    pub fn runs_until(&mut self, until_ns: i64) {
+    /// Runs all events up to `until_ns`.
+    pub fn run_until(&mut self, until_ns: i64) {
         while let Some(Reverse((at_ns, _, event))) = self.queue.pop() {
             if at_ns > until_ns {
                 break;
             }
             self.set_now(at_ns);
-            if self.is_void(&event) {
+            if self.is_obsolete(&event) {
                 continue;
             }
             let paused_until_ns =
                 self.host_of(&event).map_or(0, |host| self.hosts[host].paused_until_ns);
             if paused_until_ns > at_ns {
-                // In the order in which they came.
+                // Deferred events keep their order.
                 self.at(paused_until_ns, event);
             } else {
-                self.happens(event);
+                self.handle(event);
             }
         }
-        self.judge.figures.simulated_ns = until_ns;
+        self.checker.statistics.simulated_ns = until_ns;
     }
 
-    fn is_void(&self, event: &Event) -> bool {
+    fn is_obsolete(&self, event: &Event) -> bool {
         match *event {
             Event::Turn { asker, turn }
             | Event::Arrives { asker, turn }
             | Event::Back { asker, turn }
             | Event::Fails { asker, turn } => self.askers[asker].turn != turn,
-            Event::Saves { node: host, life }
-            | Event::Publishes { host, life }
-            | Event::Hears { node: host, life, .. }
-            | Event::Stands { node: host, life, .. } => {
-                self.hosts[host].life != life || self.hosts[host].down
+            Event::Saves { node: host, incarnation }
+            | Event::Publishes { host, incarnation }
+            | Event::Hears { node: host, incarnation, .. }
+            | Event::Stands { node: host, incarnation, .. } => {
+                self.hosts[host].incarnation != incarnation || self.hosts[host].down
             }
             _ => false,
         }
     }
 
-    /// Whose process has to run for it. A probe arrives anyhow, and waits.
+    /// The host whose process must be running to handle the event. A probe arrives regardless, and
+    /// waits.
     fn host_of(&self, event: &Event) -> Option<usize> {
         match *event {
             Event::Turn { asker, .. } | Event::Back { asker, .. } | Event::Fails { asker, .. } => {
@@ -226,12 +231,13 @@ impl Site {
         }
     }
 
-    fn happens(&mut self, event: Event) {
+    fn handle(&mut self, event: Event) {
         match event {
             Event::Turn { asker, .. } => self.turn(asker),
             Event::Arrives { asker, .. } => self.arrives(asker),
             Event::Back { asker, .. } => self.back(asker),
             Event::Fails { asker, .. } => self.fails(asker),
+
             Event::Saves { node, .. } => {
                 self.nodes[node].clock.notices_sleep();
                 self.nodes[node].saves();
@@ -241,6 +247,7 @@ impl Site {
                 self.publishes(host);
                 self.after(200 * MILLI, event);
             }
+
             Event::Hears { node, leaders, .. } => self.hears(node, leaders),
             Event::Stands { node, term, leader, .. } => self.stands(node, term, leader),
             Event::Starts { node } => self.starts(node),
@@ -248,73 +255,74 @@ impl Site {
             Event::Opens { node, term } => self.opens(node, term),
             Event::Answered { node, term } => self.answered(node, term),
             Event::Commits { node, term } => self.commits(node, term),
+
             Event::Stamps => self.stamps(),
-            Event::Looks => self.looks(),
-            Event::Breaks => self.breaks(),
+            Event::Looks => self.check_clocks(),
+            Event::Breaks => self.inject_fault(),
             Event::Returns { node } => self.returns(node),
         }
     }
 
-    /// A listener moves on what it plays by.
+    /// Updates and checks a listener's published time.
     pub fn publishes(&mut self, host: usize) {
         let listener = &mut self.listeners[host - NODES];
         let old = listener.view;
         listener.publishes();
         let Some(new) = listener.view else { return };
         if let Some(old) = old {
-            self.judge.republished(&old, &new, self.now_ns);
+            self.checker.republished(&old, &new, self.now_ns);
         }
-        self.judge.view(&new, listener.machine.raw_at(self.now_ns), self.now_ns);
+        self.checker.view(&new, listener.machine.raw_at(self.now_ns), self.now_ns);
     }
 
-    fn looks(&mut self) {
+    fn check_clocks(&mut self) {
         for host in 0..HOSTS {
             if self.hosts[host].down {
                 continue;
             }
             match host {
-                ..NODES => self.looks_at_node(host),
-                _ => self.looks_at_listener(host),
+                ..NODES => self.check_node(host),
+                _ => self.check_listener(host),
             }
         }
         let next_ns = self.draws.millis(100, 600);
         self.after(next_ns, Event::Looks);
     }
 
-    /// Judges what a node knows now.
-    pub fn looks_at_node(&mut self, host: usize) {
-        let (node, judge, now_ns) = (&mut self.nodes[host], &mut self.judge, self.now_ns);
+    /// Checks a node's current clock and estimate.
+    pub fn check_node(&mut self, host: usize) {
+        let (node, checker, now_ns) = (&mut self.nodes[host], &mut self.checker, self.now_ns);
         let (before, now) = node.reads();
         if let Some(before) = before {
-            judge.runs_on("a node's clock", before, now, now_ns);
+            checker.check_monotonic("a node's clock", before, now, now_ns);
         }
         let reign = (node.clock.epoch(), node.clock.bound_term());
         if node.stood_still {
             return;
         }
-        judge.node(reign, now, node.clock.error_bound_ns(), now_ns);
+        checker.node(reign, now, node.clock.error_bound_ns(), now_ns);
         if let Some(estimate) = node.known.estimate(node.clock.raw_ns()) {
             let source = node.known.source();
             let unseen_ns = self.paths[host][source.node as usize].unseen_ns();
-            judge.filter(true, (source.epoch, source.term), &estimate, unseen_ns, now_ns);
+            checker.filter(true, (source.epoch, source.term), &estimate, unseen_ns, now_ns);
         }
     }
 
-    /// Judges what a listener knows now.
-    pub fn looks_at_listener(&mut self, host: usize) {
+    /// Checks a listener's current estimate and published time.
+    pub fn check_listener(&mut self, host: usize) {
         let listener = &self.listeners[host - NODES];
         if let Some((source, estimate)) =
             listener.follower.estimate(listener.machine.raw_at(self.now_ns))
         {
             let unseen_ns = self.paths[host][source.node as usize].unseen_ns();
             let reign = (source.epoch, source.term);
-            self.judge.filter(false, reign, &estimate, unseen_ns, self.now_ns);
+            self.checker.filter(false, reign, &estimate, unseen_ns, self.now_ns);
         }
-        // One that stands still plays nothing.
+        // A paused listener plays nothing.
         if let Some(view) =
             listener.view.filter(|_| self.hosts[host].paused_until_ns <= self.now_ns)
         {
-            self.judge.view(&view, listener.machine.raw_at(self.now_ns), self.now_ns);
+            self.checker.view(&view, listener.machine.raw_at(self.now_ns), self.now_ns);
         }
     }
 }

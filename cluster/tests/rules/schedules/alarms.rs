@@ -1,4 +1,5 @@
-//! Alarms with real players: who is woken, what is reported, and what outlasts a room.
+//! Alarms with real players: which devices play, which failures are reported, and which alarms
+//! outlast a room.
 
 use std::time::Duration;
 

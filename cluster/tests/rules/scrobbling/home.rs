@@ -141,7 +141,7 @@ impl Home {
     }
 }
 
-/// At the service.
+/// A URL of the scrobbling service.
 pub fn url(path: &str) -> String {
     format!("http://{}{path}", address(MACHINE))
 }

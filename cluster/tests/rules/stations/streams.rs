@@ -32,7 +32,7 @@ use crate::listeners::{at, listen};
 use crate::network::{CLIENT, address};
 use crate::site::settled;
 
-/// What the test's station has done, and shall do.
+/// The counters and settings of the test's station.
 #[derive(Clone, Copy, Default)]
 struct Served {
     requests: usize,
@@ -80,8 +80,10 @@ async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> i
     while !request.ends_with(b"\r\n\r\n") {
         request.push(connection.read_u8().await?);
     }
+
     served.send_modify(|served| served.requests += 1);
     let request = String::from_utf8_lossy(&request).to_lowercase();
+
     let body = match request.split(' ').nth(1).unwrap_or_default() {
         "/stream" if request.contains("icy-metadata: 1") => {
             served.send_modify(|served| {
@@ -182,9 +184,9 @@ async fn a_station_outlasts_its_connection_and_its_node_and_is_left_while_nobody
     // The dead node has sent nothing that is more than 8 s ahead.
     assert_eq!(title(&cluster, follower, &room, stream, 17).await, "Ann - Blue");
 
-    session.surely(&cluster, &room, Command::Pause { entry: None }).await;
+    session.send_until_known(&cluster, &room, Command::Pause { entry: None }).await;
     station.wait_for("the pause", |served| served.open == 0).await;
-    session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     station.wait_for("the return", |served| served.open == 1).await;
 
     drop(listener);
@@ -207,7 +209,7 @@ async fn an_address_without_a_stream_is_refused_and_leaves_the_room_alone() {
     let live = status.expect("a status").room.expect("the room").live.expect("live sound");
     assert_eq!(live.name, "Mirror FM");
     // A paused station makes no requests of its own.
-    session.surely(&cluster, &room, Command::Pause { entry: None }).await;
+    session.send_until_known(&cluster, &room, Command::Pause { entry: None }).await;
     sleep(Duration::from_secs(2)).await;
     let mut node = LiveClient::new(cluster.channel(1));
     for (path, why, requests) in [
@@ -234,9 +236,11 @@ async fn an_alarm_starts_a_station_and_is_reported_if_that_stays_down() {
     let station = Station::start(&cluster).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
+
     let user = "user 1".to_owned();
     let schedule = ScheduleClient::new(cluster.channel(1));
     let due = (cluster.date() / 60 + 2) * 60;
+
     for (path, due) in [("/gone", due), ("/stream", due + 5 * 60)] {
         let asked = SaveStationRequest { url: url(path), user: user.clone(), ..Default::default() };
         let stations = StationsClient::new(cluster.channel(1));
@@ -253,6 +257,7 @@ async fn an_alarm_starts_a_station_and_is_reported_if_that_stays_down() {
         let asked = SaveTimeRequest { room: room.to_string(), time, request, user: user.clone() };
         settled(async || schedule.clone().save_time(asked.clone()).await).await.expect("a time");
     }
+
     let asked = ShowScheduleRequest { room: room.to_string(), user };
     let show = async || settled(async || schedule.clone().show(asked.clone()).await).await;
 

@@ -1,4 +1,4 @@
-//! Nodes that have a door of their own.
+//! Nodes with a separate port for peer traffic.
 
 use jam_proto::command::Command;
 use jam_proto::wire::peer::v1::HelloRequest;
@@ -11,7 +11,7 @@ use tonic::{Code, Request};
 use crate::cluster::{Cluster, Session, channel, create, wait};
 use crate::ports::free_ports;
 
-/// The flags of a node whose other nodes dial these ports.
+/// The flags of a node in a cluster with these peer ports.
 pub fn flags(node: usize, ports: &[u16]) -> Vec<String> {
     let peers: Vec<String> =
         (1..).zip(ports).map(|(n, port)| format!("{n}=127.0.0.1:{port}")).collect();
@@ -27,7 +27,7 @@ async fn addresses(cluster: &Cluster) -> Vec<(u64, String)> {
 }
 
 #[tokio::test]
-async fn nodes_meet_at_their_own_door_and_nowhere_else() {
+async fn peer_calls_are_served_only_on_the_peer_port() {
     let ports = free_ports(3);
     let mut cluster = Cluster::of_nodes(3, &[]);
     for node in 1..=3 {
@@ -40,7 +40,7 @@ async fn nodes_meet_at_their_own_door_and_nowhere_else() {
         (1..=3).map(|node| (node as u64, cluster.address(node))).collect();
     assert_eq!(addresses(&cluster).await, clients, "clients are told where they are served");
 
-    // Each node passes commands on, follows the leader's time, and asks the others how they are.
+    // Each node forwards commands, follows the leader's time, and queries the status of the others.
     let mut session = Session::open(&cluster, leader % 3 + 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
     cluster.wait_until_all_ready().await;
@@ -52,8 +52,8 @@ async fn nodes_meet_at_their_own_door_and_nowhere_else() {
         assert!(status.nodes.iter().all(|node| node.alive), "{status:?}");
     }
 
-    // No call of a node is served where clients are, whoever calls; and at the other door none of
-    // anybody else's.
+    // The client port serves no peer call, whoever makes it, and the peer port serves no client
+    // call.
     let mut refused = PeerClient::new(cluster.channel(leader));
     let refused = refused.hello(HelloRequest::default()).await.expect_err("not here");
     assert_eq!(refused.code(), Code::PermissionDenied);
@@ -62,21 +62,21 @@ async fn nodes_meet_at_their_own_door_and_nowhere_else() {
     marked.metadata_mut().insert("jam-forwarded", "1".parse().expect("ASCII"));
     let marked = ClusterClient::new(cluster.channel(leader)).transfer(marked).await;
     assert_eq!(marked.expect_err("not here").code(), Code::PermissionDenied);
-    let door = channel(&format!("127.0.0.1:{}", ports[leader - 1]));
-    assert!(PeerClient::new(door.clone()).hello(HelloRequest::default()).await.is_ok());
+    let peer_port = channel(&format!("127.0.0.1:{}", ports[leader - 1]));
+    assert!(PeerClient::new(peer_port.clone()).hello(HelloRequest::default()).await.is_ok());
     assert!(
-        RoomsClient::new(door).list_rooms(ListRoomsRequest {}).await.is_ok(),
+        RoomsClient::new(peer_port).list_rooms(ListRoomsRequest {}).await.is_ok(),
         "from this machine, as a node"
     );
 
-    // The leader dies, and the rest goes on.
+    // The leader dies, and the other nodes continue.
     cluster.kill(leader);
-    let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    let reply = session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     assert_eq!(reply.rejection, None);
 }
 
 #[tokio::test]
-async fn a_cluster_gets_doors_for_nodes_one_after_the_other() {
+async fn a_cluster_gets_peer_ports_in_a_rolling_restart() {
     let mut cluster = Cluster::start(3, &[]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
@@ -97,14 +97,14 @@ async fn a_cluster_gets_doors_for_nodes_one_after_the_other() {
         cluster.set_flags(node, &flags.iter().map(String::as_str).collect::<Vec<_>>());
         cluster.run(node);
         cluster.wait_until_ready(node).await;
-        // The others reach it at its new door, and so it hears the leader.
+        // The others reach the node at its new peer port, so it hears from the leader.
         wait("the node among the others", async || {
             let other = node % 3 + 1;
             let status = cluster.status(other).await.ok()?;
             status.nodes.iter().all(|node| node.alive).then_some(())
         })
         .await;
-        let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+        let reply = session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
         assert_eq!(reply.rejection, None);
     }
     let status = ClusterClient::new(channel(&format!("127.0.0.1:{}", ports[0])))
@@ -113,13 +113,13 @@ async fn a_cluster_gets_doors_for_nodes_one_after_the_other() {
     let clients = status.expect("it answers").into_inner().nodes;
     let clients: Vec<String> = clients.into_iter().map(|node| node.address).collect();
     assert_eq!(clients, (1..=3).map(|node| cluster.address(node)).collect::<Vec<_>>());
-    // They know it by their logs, too.
+    // The nodes also have the new addresses in their logs.
     for node in 1..=3 {
         cluster.kill(node);
     }
     for node in 1..=3 {
         cluster.run(node);
     }
-    let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    let reply = session.send_until_known(&cluster, &room, Command::Play { entry: None }).await;
     assert_eq!(reply.rejection, None);
 }

@@ -1,14 +1,15 @@
-//! What was counted over all seeds.
+//! Statistics over all seeds.
 
 use std::fmt;
 
-/// Bars of the histogram: errors in halves of the stated sigma, the last one for all that are
-/// larger.
+/// The number of bars in the histogram of errors. Each is half the stated sigma wide, and the last
+/// one holds all larger errors.
 const BARS: usize = 9;
-/// Rungs of a ladder of errors, four to a doubling: up to some seconds.
+/// The number of buckets in the logarithmic histogram of errors. With four per doubling, they reach
+/// several seconds.
 const RUNGS: usize = 136;
 
-/// How well something stated covers the true error.
+/// How well a stated bound covers the true error.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Coverage {
     samples: u64,
@@ -33,7 +34,7 @@ impl Default for Coverage {
 }
 
 impl Coverage {
-    /// An error, and what it was said to be at most.
+    /// Records an error and its stated bound.
     pub fn bound(&mut self, error_ns: i64, bound_ns: i64) {
         self.samples += 1;
         self.within_bound += u64::from(error_ns.abs() <= bound_ns);
@@ -41,7 +42,8 @@ impl Coverage {
         self.worst_share = self.worst_share.max(error_ns.abs() as f64 / bound_ns.max(1) as f64);
     }
 
-    /// The same error without what no probe can show, and the stated sigma.
+    /// Records the same error without the path asymmetry, which no probe can detect, and the stated
+    /// sigma.
     pub fn sigma(&mut self, error_ns: i64, sigma_ns: i64) {
         let halves = (2.0 * error_ns.abs() as f64 / sigma_ns.max(1) as f64).ceil() as usize;
         self.bars[halves.clamp(1, BARS) - 1] += 1;
@@ -49,7 +51,7 @@ impl Coverage {
         self.rungs[rung.min(RUNGS - 1)] += 1;
     }
 
-    /// So large is this share of the errors at most, without what no probe can show, µs.
+    /// The quantile of the errors without the path asymmetry, in µs.
     fn quantile_us(&self, share: f64) -> f64 {
         let (all, mut below) = (self.rungs.iter().sum::<u64>() as f64, 0);
         let rung = self.rungs.iter().position(|count| {
@@ -64,7 +66,7 @@ impl Coverage {
         share(self.within_bound, self.samples)
     }
 
-    /// The share within so many sigmas.
+    /// The share of errors within this many sigmas.
     pub fn in_sigmas(&self, sigmas: usize) -> f64 {
         share(self.bars[..2 * sigmas].iter().sum(), self.bars.iter().sum())
     }
@@ -105,43 +107,43 @@ impl fmt::Display for Coverage {
     }
 }
 
-/// All of it.
+/// The statistics of one or more seeds.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Figures {
+pub struct Statistics {
     pub simulated_ns: i64,
-    /// What leaders said of the time, stamps among it.
+    /// The number of clock readings by leaders, including stamps.
     pub told: u64,
     pub stamps: u64,
     pub restarts: u64,
     pub pauses: u64,
     /// Machines all of whose clocks stood still for a while.
     pub stood_still: u64,
-    /// Of those, the ones that led before they had measured anything, and did not go on with their
-    /// own time; and followers that were contradicted by a probe.
+    /// Of those machines, the ones that led before any measurement and did not continue their own
+    /// time. `contradicted` counts followers that a probe contradicted.
     pub caught: u64,
     pub contradicted: u64,
-    /// Leaderships that went on with time, and those that began an epoch.
+    /// Leaderships that continued the epoch. `bumped` counts those that began a new one.
     pub continued: u64,
     pub bumped: u64,
-    /// Of those that went on, the ones that did with another node's time.
+    /// Leaderships that continued the epoch with another node's time.
     pub adopted: u64,
-    /// Phase changes against what the new leader commits.
+    /// Phase changes, against the bound that the new leader commits.
     pub phases: Coverage,
-    /// Distances from all the earlier leaders of an epoch against what the log sums up.
+    /// Distances from all earlier leaders of an epoch, against the bound that the log accumulates.
     pub sums: Coverage,
-    /// What followers' and listeners' filters say.
+    /// The estimates of followers' and listeners' filters.
     pub follower_filters: Coverage,
     pub listener_filters: Coverage,
-    /// What nodes' clocks say of their distance from the leader's time.
+    /// The nodes' distances from the leader's time, against their stated bounds.
     pub nodes: Coverage,
-    /// What listeners say who play by what they have published.
+    /// The published times that listeners play by.
     pub listeners: Coverage,
-    /// Coarse first estimates of listeners that were put right by a step.
+    /// Coarse first estimates of listeners that were corrected by a step.
     pub coarse_steps: u64,
 }
 
-impl Figures {
-    /// What states its own bound, all the time.
+impl Statistics {
+    /// The clocks and filters that always state an error bound.
     pub fn stated(&self) -> [(&'static str, &Coverage); 4] {
         [
             ("followers' filters", &self.follower_filters),
@@ -151,7 +153,7 @@ impl Figures {
         ]
     }
 
-    /// Together with another seed's.
+    /// Adds the statistics of another seed.
     pub fn add(&mut self, other: &Self) {
         self.simulated_ns += other.simulated_ns;
         self.told += other.told;
@@ -174,7 +176,7 @@ impl Figures {
     }
 }
 
-impl fmt::Display for Figures {
+impl fmt::Display for Statistics {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(
             out,

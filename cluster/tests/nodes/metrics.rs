@@ -1,15 +1,16 @@
-//! What dashboards rely on: the names, types and meanings of a node's figures.
+//! Dashboards rely on the names, types and meanings of a node's metrics.
 
 use crate::backups::party;
-use crate::calls::figure;
+use crate::calls::metric_value;
 use crate::cluster::{Cluster, wait};
 use crate::jam::Jam;
 
-/// As the build wrote it that put the page together by itself. New figures may come; these stay.
+/// Recorded from the build that formatted the metrics page by hand. Metrics may be added, but these
+/// must stay.
 const FAMILIES: &str = include_str!("../fixtures/metrics.txt");
 
 #[tokio::test]
-async fn figures_keep_their_names_types_and_meanings() {
+async fn metrics_keep_their_names_types_and_meanings() {
     let cluster = Cluster::start(1, &[]).await;
     let page = cluster.page(1, "/metrics");
     for line in FAMILIES.lines() {
@@ -24,15 +25,17 @@ const USES: [&str; 2] = [
 ];
 
 #[tokio::test]
-async fn figures_follow_what_happens_and_are_documented() {
+async fn metrics_reflect_activity_and_are_documented() {
     let mut cluster = Cluster::start(3, &[]).await;
     let (first, _) = cluster.leader().await;
     let node = first % 3 + 1;
     let jam = Jam::at(&cluster, &[node]);
+
     jam.done(&["create", "Friday"]).await;
     jam.done(&["cluster", "snapshot"]).await;
     jam.done(&["cluster", "backup", "monday.jam"]).await;
     jam.all_ready().await;
+
     cluster.kill(first);
     for sample in [
         "jam_server_leader_changes_seen_total",
@@ -46,9 +49,10 @@ async fn figures_follow_what_happens_and_are_documented() {
         "process_resident_memory_bytes",
         "process_open_fds",
     ] {
-        let is_there = || figure(&cluster.page(node, "/metrics"), sample) >= Some(1.0);
+        let is_there = || metric_value(&cluster.page(node, "/metrics"), sample) >= Some(1.0);
         wait(sample, async || is_there().then_some(())).await;
     }
+
     let page = cluster.page(node, "/metrics");
     for name in page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()) {
         let is_listed = TABLE.contains(&format!("`{name}`"));
@@ -57,13 +61,13 @@ async fn figures_follow_what_happens_and_are_documented() {
 }
 
 #[tokio::test]
-async fn a_listener_shows_in_the_figures() {
+async fn a_listener_shows_in_the_metrics() {
     let cluster = Cluster::start(1, &["--renditions=none"]).await;
     let jam = Jam::at(&cluster, &[1]);
     let (room, _) = party(&jam).await;
     let _listener = jam.spawn(&["join", &room, "--headless", "--output", "virtual"]);
     let counted =
-        |sample| figure(&cluster.page(1, "/metrics"), sample).filter(|count| *count > 0.0);
+        |sample| metric_value(&cluster.page(1, "/metrics"), sample).filter(|count| *count > 0.0);
     for sample in
         ["jam_listeners_by_kind{kind=\"cli\"}", "jam_segments_served_total{rendition=\"original\"}"]
     {
@@ -75,7 +79,7 @@ async fn a_listener_shows_in_the_figures() {
 }
 
 #[test]
-fn alerts_and_dashboard_use_only_documented_figures() {
+fn alerts_and_dashboard_use_only_documented_metrics() {
     let words =
         USES.iter().flat_map(|text| text.split(|it: char| !it.is_alphanumeric() && it != '_'));
     for word in words.filter(|word| word.starts_with("jam_") || word.starts_with("process_")) {
