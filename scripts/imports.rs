@@ -1,41 +1,55 @@
 //! Checks the imports in the folders that it is given. `scripts/check` compiles and runs it, so it
 //! depends on nothing.
 //!
-//! Modules that lie beside each other must not import each other in a circle, except for two files
-//! that belong together. A module counts as one with its folder, and what lies in the folder may
-//! use what the module defines.
+//! Sibling modules must not import each other in a cycle, except for two files that belong
+//! together. A module and its folder count as one, and the files in the folder may use what the
+//! module defines.
 //!
 //! If `lib.rs` has a table of layers, every top-level module must be in it, and may import only
 //! from the rows below its own.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::{env, fs, process};
+use std::process::ExitCode;
+use std::{env, fs};
 
-/// A module's path within its crate. The crate itself has none.
+/// A module's path within its crate. It is empty for the crate's root.
 type Module = Vec<String>;
 
-/// A name that a module imports, and the path that it stands for.
-type Imports = Vec<(String, Module)>;
+/// The imports of one module.
+type Imports = Vec<Import>;
+
+/// For each module, the sibling modules that it imports.
+type Graph = BTreeMap<Module, BTreeSet<Module>>;
+
+struct Import {
+    /// The name that it binds. It is empty for a path in code.
+    name: String,
+    path: Module,
+}
 
 #[derive(Default)]
 struct Crate {
     modules: BTreeMap<Module, Imports>,
 }
 
-fn main() {
+fn main() -> ExitCode {
     let mut has_failed = false;
     for folder in env::args().skip(1) {
         let mut found = Crate::default();
         found.read(Path::new(&folder), &Vec::new());
+        // A crate without `lib.rs` has no table of layers.
         let root = fs::read_to_string(Path::new(&folder).join("lib.rs")).unwrap_or_default();
-        let circles = found.circles().into_iter().map(|it| format!("a circle of imports: {it}"));
-        for problem in circles.chain(found.layer_violations(&layers(&root))) {
+
+        let cycles =
+            found.cycles().into_iter().map(|cycle| format!("a circle of imports: {cycle}"));
+        for problem in cycles.chain(found.layer_violations(&layers(&root))) {
             println!("{folder}: {problem}");
             has_failed = true;
         }
     }
-    process::exit(i32::from(has_failed));
+
+    if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
 /// The first column of the table under `# Layers`, from the top down.
@@ -47,12 +61,13 @@ fn layers(root: &str) -> Vec<&str> {
 impl Crate {
     fn layer_violations(&self, layers: &[&str]) -> BTreeSet<String> {
         let row = |module: &Module| {
-            layers.iter().position(|it| module.first().is_some_and(|top| top == it))
+            layers.iter().position(|layer| module.first().is_some_and(|top| top == layer))
         };
         let compat = vec!["compat".to_owned()];
         let is_old = |name: &String| {
-            self.modules.get(&compat).into_iter().flatten().any(|(old, _)| old == name)
+            self.modules.get(&compat).into_iter().flatten().any(|import| import.name == *name)
         };
+
         let mut problems = BTreeSet::new();
         for (module, imports) in &self.modules {
             if layers.is_empty() || module.is_empty() || *module == compat {
@@ -62,7 +77,8 @@ impl Crate {
                 problems.insert(format!("{} is not in the table of layers in lib.rs", module[0]));
                 continue;
             };
-            for (_, path) in imports {
+
+            for Import { path, .. } in imports {
                 let target = self.find(module, path);
                 let why = match target.as_ref().map(row) {
                     Some(Some(other)) if other < own => "a higher layer",
@@ -85,12 +101,12 @@ impl Crate {
             let name = path.file_stem().expect("a name").to_string_lossy().into_owned();
             let mut inner = module.clone();
             match name.as_str() {
-                // What tests import is no part of the structure, and a program is above its
-                // library.
+                // The imports of tests do not count, and a program is above its library.
                 "tests" | "main" | "bin" => continue,
                 "lib" | "mod" => {}
                 _ => inner.push(name),
             }
+
             if path.is_dir() {
                 self.read(&path, &inner);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
@@ -112,19 +128,20 @@ impl Crate {
                 module.clone()
             }
         };
+
         while let Some((name, further)) = rest.split_first() {
             if name == "super" {
                 at.pop();
             } else if self.modules.contains_key(&inside(&at, name)) {
                 at.push(name.clone());
             } else {
-                // Handed on from elsewhere, or defined here; a bare name that is neither comes from
+                // The name is re-exported or defined here. A bare name that is neither comes from
                 // another crate.
                 let imports = self.modules.get(&at)?;
                 let import =
-                    imports.iter().find(|(bound, path)| bound == name && path[..] != *rest);
+                    imports.iter().find(|import| import.name == *name && import.path[..] != *rest);
                 return match import {
-                    Some((_, path)) => self.find(&at, path),
+                    Some(import) => self.find(&at, &import.path),
                     None if rest.len() == path.len() => None,
                     None => Some(at),
                 };
@@ -134,50 +151,49 @@ impl Crate {
         Some(at)
     }
 
-    /// Who imports whom, of the modules that lie in one.
-    fn neighbours(&self) -> BTreeMap<Module, BTreeMap<Module, BTreeSet<Module>>> {
-        let mut all: BTreeMap<Module, BTreeMap<Module, BTreeSet<Module>>> = BTreeMap::new();
+    /// For each parent module, the import graph of its children.
+    fn sibling_graphs(&self) -> BTreeMap<Module, Graph> {
+        let mut all: BTreeMap<Module, Graph> = BTreeMap::new();
         for (module, imports) in &self.modules {
             if module == &["compat"] {
                 continue;
             }
-            for target in imports.iter().filter_map(|(_, path)| self.find(module, path)) {
+            for target in imports.iter().filter_map(|import| self.find(module, &import.path)) {
                 let shared =
                     module.iter().zip(&target).take_while(|(one, other)| one == other).count();
                 if shared < module.len().min(target.len()) {
-                    let (from, to) = (module[..=shared].to_vec(), target[..=shared].to_vec());
-                    all.entry(module[..shared].to_vec())
-                        .or_default()
-                        .entry(from)
-                        .or_default()
-                        .insert(to);
+                    let from = module[..=shared].to_vec();
+                    let to = target[..=shared].to_vec();
+                    let graph = all.entry(module[..shared].to_vec()).or_default();
+                    graph.entry(from).or_default().insert(to);
                 }
             }
         }
         all
     }
 
-    /// Each as its arrows, `a -> b` for a module that imports another one.
-    fn circles(&self) -> Vec<String> {
-        let mut circles = Vec::new();
-        for arrows in self.neighbours().values() {
+    /// The forbidden cycles, each as a list of edges. `a -> b` means that `a` imports `b`.
+    fn cycles(&self) -> Vec<String> {
+        let mut cycles = Vec::new();
+        for graph in self.sibling_graphs().values() {
             let mut seen = BTreeSet::new();
-            for start in arrows.keys() {
-                let mut circle = reach(arrows, start);
-                circle.retain(|other| reach(arrows, other).contains(start));
-                if circle.is_empty() || !seen.insert(circle.clone()) {
+            for start in graph.keys() {
+                let mut cycle = reachable(graph, start);
+                cycle.retain(|other| reachable(graph, other).contains(start));
+                if cycle.is_empty() || !seen.insert(cycle.clone()) {
                     continue;
                 }
-                if circle.len() > 2 || circle.iter().any(|one| self.is_folder(one)) {
-                    let ties = circle.iter().flat_map(|from| {
-                        let targets = arrows[from].intersection(&circle);
+
+                if cycle.len() > 2 || cycle.iter().any(|module| self.is_folder(module)) {
+                    let edges = cycle.iter().flat_map(|from| {
+                        let targets = graph[from].intersection(&cycle);
                         targets.map(|to| format!("{} -> {}", from.join("::"), to.join("::")))
                     });
-                    circles.push(ties.collect::<Vec<_>>().join(", "));
+                    cycles.push(edges.collect::<Vec<_>>().join(", "));
                 }
             }
         }
-        circles
+        cycles
     }
 
     fn is_folder(&self, module: &Module) -> bool {
@@ -189,12 +205,12 @@ fn inside(module: &Module, name: &str) -> Module {
     module.iter().cloned().chain([name.to_owned()]).collect()
 }
 
-/// All that one imports, straight or through others.
-fn reach(arrows: &BTreeMap<Module, BTreeSet<Module>>, start: &Module) -> BTreeSet<Module> {
+/// The modules that `start` imports, directly or through others.
+fn reachable(graph: &Graph, start: &Module) -> BTreeSet<Module> {
     let mut reached = BTreeSet::new();
     let mut open = vec![start];
     while let Some(next) = open.pop() {
-        for target in arrows.get(next).into_iter().flatten() {
+        for target in graph.get(next).into_iter().flatten() {
             if reached.insert(target.clone()) {
                 open.push(target);
             }
@@ -208,22 +224,23 @@ fn imports(text: &str) -> Imports {
     let code = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default();
     let lines = code.lines().map(|line| line.split("//").next().unwrap_or_default());
     let code = lines.collect::<Vec<_>>().join("\n");
+
     let mut imports = Vec::new();
     for statement in code.split(';') {
-        // Behind attributes and `pub(crate)`, and in the first one behind those of the file.
+        // A `use` may follow a visibility, or lines with attributes.
         let start = statement.rfind("use ").filter(|start| {
             let line = statement[..*start].rsplit('\n').next().unwrap_or_default().trim();
             line.is_empty() || line.starts_with("pub")
         });
         match start {
-            Some(start) => unfold(&[], statement[start + 4..].trim(), &mut imports),
+            Some(start) => unfold(&[], statement[start + "use ".len()..].trim(), &mut imports),
             None => paths(statement, &mut imports),
         }
     }
     imports
 }
 
-/// The names of a tree of imports, such as `a::{b, c as d}`.
+/// Adds each name of a `use` tree, such as `a::{b, c as d}`, below the prefix `before`.
 fn unfold(before: &[String], tree: &str, imports: &mut Imports) {
     let (path, group) = match tree.split_once('{') {
         Some((path, group)) => (path, Some(group.trim_end().strip_suffix('}').unwrap_or(group))),
@@ -233,15 +250,19 @@ fn unfold(before: &[String], tree: &str, imports: &mut Imports) {
         path.split_once(" as ").map_or((path, None), |(path, alias)| (path, Some(alias)));
     let mut full = before.to_vec();
     full.extend(path.split("::").map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned));
+
     let Some(group) = group else {
         if full.last().is_some_and(|last| last == "self") && full.len() > 1 {
             full.pop();
         }
         let name = alias.map(|alias| alias.trim().to_owned()).or(full.last().cloned());
-        imports.extend(name.map(|name| (name, full)));
+        imports.extend(name.map(|name| Import { name, path: full }));
         return;
     };
-    let (mut depth, mut start) = (0, 0);
+
+    // The group is split at the commas outside nested braces.
+    let mut depth = 0;
+    let mut start = 0;
     for (at, letter) in group.char_indices().chain([(group.len(), ',')]) {
         match letter {
             '{' => depth += 1,
@@ -257,13 +278,13 @@ fn unfold(before: &[String], tree: &str, imports: &mut Imports) {
     }
 }
 
-/// Paths in code that begin at the crate or the module above. They bind no name.
+/// Adds the paths in code that begin with `crate` or `super`. They bind no name.
 fn paths(code: &str, imports: &mut Imports) {
     let is_part = |letter: char| letter.is_alphanumeric() || letter == '_' || letter == ':';
     for path in code.split(|letter| !is_part(letter)) {
         if path.starts_with("crate::") || path.starts_with("super::") {
             let path = path.split("::").filter(|name| !name.is_empty()).map(str::to_owned);
-            imports.push((String::new(), path.collect()));
+            imports.push(Import { name: String::new(), path: path.collect() });
         }
     }
 }

@@ -1,50 +1,54 @@
-//! What of a sound is compared, on both sides: what players agree on, and what tells places apart.
+//! The filter that is applied to both the recording and the songs before they are compared.
 //!
-//! Above 20 kHz each resampler leaves something else, most of it where a song begins or ends at
-//! full level: two good players differ there, and nobody hears it. So that is left out. And music
-//! has most of its power in the bass, where neighbouring places look alike: that is turned down, by
-//! y(n) = x(n) - 0.85 x(n-1).
+//! Above 20 kHz every resampler leaves different artefacts, mostly where a song begins or ends at
+//! full level. Two good players differ there inaudibly, so a low-pass removes that band. Music also
+//! has most of its power in the bass, where neighbouring positions look alike, so a pre-emphasis
+//! attenuates it: y(n) = x(n) - 0.85 x(n-1).
 
 use std::f64::consts::PI;
 
 const EMPHASIS: f64 = 0.85;
 
-/// Half the level passes here, in Hz or as a share of a slow device's rate. The filter is shut 2
-/// kHz above, where resamplers of 44.1 kHz still pass all.
-const TOP_HZ: f64 = 17_000.0;
-const TOP_SHARE: f64 = 0.38;
-/// The filter reaches so many frames to either side.
+/// The cutoff at half amplitude, in Hz or as a share of a low sample rate. The stopband begins 2
+/// kHz higher, which is still within the passband of resamplers for 44.1 kHz.
+const CUTOFF_HZ: f64 = 17_000.0;
+const CUTOFF_SHARE: f64 = 0.38;
+/// The filter's half-length, in frames.
 const REACH: usize = 32;
-/// Frames filtered at a time: they stay in the processor's nearest cache.
+/// Frames that are filtered at a time, so that they stay in the L1 cache.
 const BLOCK: usize = 1024;
 
-/// The part of `samples` that is compared; frame for frame.
+/// Filters `samples` to the band that is compared, without delaying them.
 pub(super) fn compared(samples: &[f32], sample_rate: u32) -> Vec<f32> {
     let taps = taps(f64::from(sample_rate));
-    let mut around = vec![0.0; samples.len() + taps.len()];
-    around[REACH + 1..][..samples.len()].copy_from_slice(samples);
+    let mut padded = vec![0.0; samples.len() + taps.len()];
+    padded[REACH + 1..][..samples.len()].copy_from_slice(samples);
+
     let mut out = vec![0.0; samples.len()];
     for (n, block) in out.chunks_mut(BLOCK).enumerate() {
         for (k, tap) in taps.iter().enumerate() {
             let from = n * BLOCK + k;
-            for (out, sample) in block.iter_mut().zip(&around[from..]) {
+            for (out, sample) in block.iter_mut().zip(&padded[from..]) {
                 *out += tap * sample;
             }
         }
     }
+
     out
 }
 
-/// A sinc in Blackman's window, emphasised. It is symmetric, so it needs no turning around; the
-/// emphasis comes first.
+/// A Blackman-windowed sinc, with the pre-emphasis applied first. The sinc is symmetric, so the
+/// convolution need not reverse it.
 fn taps(sample_rate: f64) -> Vec<f32> {
-    let top = (TOP_HZ / sample_rate).min(TOP_SHARE);
+    let cutoff = (CUTOFF_HZ / sample_rate).min(CUTOFF_SHARE);
     let low_pass = |k: i64| {
-        let (x, turn) = (k as f64, PI * k as f64 / (REACH + 1) as f64);
-        let window = 0.42 + 0.5 * turn.cos() + 0.08 * (2.0 * turn).cos();
-        let sinc = if k == 0 { 2.0 * top } else { (2.0 * PI * top * x).sin() / (PI * x) };
+        let x = k as f64;
+        let angle = PI * k as f64 / (REACH + 1) as f64;
+        let window = 0.42 + 0.5 * angle.cos() + 0.08 * (2.0 * angle).cos();
+        let sinc = if k == 0 { 2.0 * cutoff } else { (2.0 * PI * cutoff * x).sin() / (PI * x) };
         if k.unsigned_abs() as usize > REACH { 0.0 } else { window * sinc }
     };
+
     let reach = REACH as i64;
     (-reach - 1..=reach).map(|k| (low_pass(k) - EMPHASIS * low_pass(k + 1)) as f32).collect()
 }
@@ -53,7 +57,7 @@ fn taps(sample_rate: f64) -> Vec<f32> {
 mod tests {
     use super::*;
 
-    /// The level of a tone behind the filter.
+    /// The level of a tone after the filter.
     fn level(hertz: f64) -> f64 {
         let tone = |n: usize| (2.0 * PI * hertz * n as f64 / 48_000.0).sin() as f32;
         let out = compared(&(0..4800).map(tone).collect::<Vec<_>>(), 48_000);
@@ -62,10 +66,10 @@ mod tests {
     }
 
     #[test]
-    fn it_passes_what_is_heard_and_turns_the_bass_down() {
+    fn the_filter_passes_the_audible_band_and_attenuates_the_bass() {
         let emphasis = |hertz: f64| {
-            let turn = 2.0 * PI * hertz / 48_000.0;
-            (1.0 - 2.0 * EMPHASIS * turn.cos() + EMPHASIS * EMPHASIS).sqrt()
+            let angle = 2.0 * PI * hertz / 48_000.0;
+            (1.0 - 2.0 * EMPHASIS * angle.cos() + EMPHASIS * EMPHASIS).sqrt()
         };
         for hertz in [100.0, 1000.0, 8000.0, 14_000.0] {
             assert!((level(hertz) / emphasis(hertz) - 1.0).abs() < 0.01, "{hertz}");
@@ -75,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn it_delays_nothing() {
+    fn the_filter_adds_no_delay() {
         let mut click = vec![0.0; 101];
         click[50] = 1.0;
         let out = compared(&click, 48_000);

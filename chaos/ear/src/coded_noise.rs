@@ -1,24 +1,28 @@
-//! Position-coded songs: noise in which no two places are alike.
+//! Position-coded songs: noise in which no two passages are alike.
 //!
-//! Any few milliseconds of one say where in the song they are. The noise is shaped a little (most
-//! of its power below 5 kHz, as in music), so that lossy codecs keep it, and its level breathes, so
-//! that it is not one grey mass to look at.
+//! Any few milliseconds identify their position in the song. Most of the power is below 5 kHz, as
+//! in music, so that lossy codecs preserve it. The level varies slowly, so that the waveform does
+//! not look uniform.
 
 /// A song of `secs` seconds, mono, -1 to 1. The same seed gives the same song.
 pub fn position_coded(seed: u64, sample_rate: u32, secs: f64) -> Vec<f32> {
     let mut noise = Noise(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
     let frames = (secs * f64::from(sample_rate)).round() as usize;
+
     // Two poles, at 700 Hz and at 5 kHz.
     let pole = |hertz: f64| (-std::f64::consts::TAU * hertz / f64::from(sample_rate)).exp() as f32;
-    let (slow, fast) = (pole(700.0), pole(5000.0));
-    let (mut low, mut mid) = (0.0f32, 0.0f32);
+    let slow = pole(700.0);
+    let fast = pole(5000.0);
+
+    let mut low = 0.0f32;
+    let mut mid = 0.0f32;
     (0..frames)
         .map(|n| {
             let white = noise.next();
             low = slow * low + (1.0 - slow) * white;
             mid = fast * mid + (1.0 - fast) * white;
-            let breath = 0.8 + 0.2 * (n as f32 / sample_rate as f32 * 2.1).sin();
-            breath * (1.2 * low + 0.55 * mid)
+            let envelope = 0.8 + 0.2 * (n as f32 / sample_rate as f32 * 2.1).sin();
+            envelope * (1.2 * low + 0.55 * mid)
         })
         .collect()
 }
@@ -38,6 +42,7 @@ pub fn wav(samples: &[f32], channels: u16, sample_rate: u32) -> Vec<u8> {
         }
         writer.finalize()
     });
+
     written.expect("memory takes everything");
     bytes.into_inner()
 }
@@ -46,7 +51,7 @@ pub fn wav(samples: &[f32], channels: u16, sample_rate: u32) -> Vec<u8> {
 pub struct Noise(pub u64);
 
 impl Noise {
-    /// The next value, evenly spread over -1 to 1.
+    /// The next value, uniformly distributed from -1 to 1.
     #[expect(clippy::should_implement_trait, reason = "an endless source, not a collection")]
     pub fn next(&mut self) -> f32 {
         self.0 ^= self.0 << 13;

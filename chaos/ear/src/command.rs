@@ -1,4 +1,4 @@
-//! The command line of the judge: `jam-ear`, and `jam-chaos sound`.
+//! The command line of `jam-ear` and `jam-chaos sound`.
 
 use std::path::{Path, PathBuf};
 
@@ -7,7 +7,8 @@ use clap::Parser;
 use crate::report::{Listener, report};
 use crate::{Heard, Recording, Reference, Song, listen, read_song};
 
-/// Exit codes, after Jepsen's.
+/// Exit codes, as in Jepsen.
+const PASSED: u8 = 0;
 const BROKEN: u8 = 1;
 const INCONCLUSIVE: u8 = 2;
 
@@ -50,8 +51,8 @@ pub struct Sound {
 }
 
 impl Sound {
-    /// Judges, and prints what was heard. The exit code: 0, 1 if a promise was broken, 2 if that
-    /// can't be told.
+    /// Checks the recordings and prints the report. Returns the exit code: 0 if all promises held,
+    /// 1 if one was broken, and 2 if the result is inconclusive.
     ///
     /// # Errors
     /// If a song or a recording can't be read.
@@ -59,10 +60,12 @@ impl Sound {
         let songs = self.songs.iter().map(|path| read_song(path)).collect::<Result<Vec<_>, _>>()?;
         if self.positions {
             for path in &self.heard {
-                println!("{}", serde_json::to_string(&positions(&hear(path, &songs)?))?);
+                let heard = hear(path, &songs)?;
+                println!("{}", serde_json::to_string(&positions(&heard))?);
             }
-            return Ok(0);
+            return Ok(PASSED);
         }
+
         let listeners = self
             .heard
             .iter()
@@ -74,10 +77,11 @@ impl Sound {
         } else {
             print!("{report}");
         }
+
         Ok(match (report.broken.is_empty(), report.open.is_empty()) {
             (false, _) => BROKEN,
             (true, false) => INCONCLUSIVE,
-            (true, true) => 0,
+            (true, true) => PASSED,
         })
     }
 }
@@ -88,7 +92,8 @@ fn hear(path: &Path, songs: &[Song]) -> anyhow::Result<Heard> {
     Ok(listen(&reference, recording))
 }
 
-/// The instants are multiples of the step, so that all recordings share them.
+/// Pairs of an instant and the song position in seconds. The instants are multiples of the step, so
+/// that all recordings share them.
 fn positions(heard: &Heard) -> Vec<(i64, f64)> {
     let (from_ns, to_ns) = heard.span_ns().unwrap_or_default();
     (from_ns / POSITION_STEP_NS..=to_ns / POSITION_STEP_NS)
@@ -97,8 +102,10 @@ fn positions(heard: &Heard) -> Vec<(i64, f64)> {
         .collect()
 }
 
+/// Analyses a recording, together with its trace file if there is one.
 fn listener(path: &Path, songs: &[Song]) -> anyhow::Result<Listener> {
     let heard = hear(path, songs)?;
+
     let mut trace = path.as_os_str().to_owned();
     trace.push(".trace");
     let trace = match std::fs::read_to_string(&trace) {
@@ -106,6 +113,7 @@ fn listener(path: &Path, songs: &[Song]) -> anyhow::Result<Listener> {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => None,
         Err(error) => return Err(error.into()),
     };
+
     let name =
         path.file_stem().map_or_else(String::new, |name| name.to_string_lossy().into_owned());
     Ok(Listener::new(name, heard, trace.as_deref())?)

@@ -1,35 +1,41 @@
-//! What should be heard at a place, by all that is known of a recording.
+//! Reconstructs the sound that a recording should have, from the runs that were found in it.
 //!
-//! Where one song follows the other, both are heard: filters ring, before a begin at full level as
-//! well as behind an end. Their sum is what a player makes of the two on one tape.
+//! At a gapless song boundary both songs contribute, because filters ring before a start at full
+//! level and after an end. Their sum is what a player produces when it resamples the two as one
+//! stream.
 
 use super::heard::Heard;
 use super::reference::{RINGS, Reference};
 
 impl Heard {
-    /// Puts into `out` what should sound from `frame` on. Before the first run and behind the last
-    /// one their songs are expected to go on: a passage may be too quiet to be placed.
+    /// Fills `out` with the expected sound from `frame` on. The first and the last run are
+    /// extrapolated, because a passage may be too quiet to be located.
     pub(super) fn expect(&self, reference: &Reference, frame: usize, out: &mut [f32]) {
         out.fill(0.0);
         let end = frame + out.len();
         let mut sound = Vec::new();
+
         let first = self.runs.partition_point(|run| run.to + RINGS <= frame);
         for at in first.min(self.runs.len().saturating_sub(1))..self.runs.len() {
             let (from, to) = self.span(at);
-            let (from, to) = (from.max(frame), to.min(end));
+            let from = from.max(frame);
+            let to = to.min(end);
             if from >= end {
                 break;
             }
+
             if from < to {
                 sound.resize(to - from, 0.0);
                 self.runs[at].sound(reference, from, &mut sound);
                 let part = out[from - frame..to - frame].iter_mut();
-                part.zip(&sound).for_each(|(out, sample)| *out += sample);
+                for (out, sample) in part.zip(&sound) {
+                    *out += sample;
+                }
             }
         }
     }
 
-    /// The output frames in which a run's song is heard.
+    /// The output frames to which the song of run number `at` contributes.
     fn span(&self, at: usize) -> (usize, usize) {
         let run = &self.runs[at];
         let from = match at {

@@ -1,24 +1,24 @@
-//! From places to events: where the sound had holes, went back or ahead, or was not the song's.
+//! Turns the runs of a recording into findings: gaps, jumps and wrong sound.
 
 use super::band::compared;
 use super::recording::{Index, Recording};
 use super::reference::Reference;
-use super::run::Run;
+use super::run::{Run, Span};
 use super::short::insert_short_songs;
 use super::walk::{SEAM_SECS, STEP_SECS, rms, walk};
 
-/// Silence from this length on is looked at, in seconds. A hole is heard from about 2 ms.
+/// The shortest silence that is examined. A gap is audible from about 2 ms.
 const HOLE_SECS: f64 = 500e-6;
-/// What the song must miss in such a silence for it to be a hole, in seconds and in steps of 16-bit
-/// sound: the ringing at the edge of a song's own silence is less.
+/// A silence is a gap if it replaces this much of the song, at this level in steps of 16-bit sound.
+/// The ringing at the edge of a song's own silence is less.
 const MISSED_SECS: f64 = 2e-3;
 const MISSED_RMS: f32 = 20.0;
-/// What a silence should have been is looked at in blocks of this length, in frames.
+/// The expected sound of a silence is examined in blocks of this many frames.
 const BLOCK: usize = 24;
-/// This close to a gap or a jump it can't be told to which place a sample belongs, in seconds.
+/// This close to a gap or a jump, the song position of a sample is ambiguous.
 const EDGE_SECS: f64 = 0.05;
 
-/// A rate is known to this much after a short song; over a long silence that adds up.
+/// The uncertainty of a rate that was measured on a short song. It adds up over a long silence.
 const DRIFT_MAX: f64 = 20e-6;
 
 /// A position in a song.
@@ -37,7 +37,7 @@ pub struct Gap {
     pub frame: usize,
     /// Its length in output frames.
     pub frames: usize,
-    /// CLOCK_MONOTONIC at its begin.
+    /// CLOCK_MONOTONIC at its start.
     pub at_ns: i64,
     /// Its length.
     pub length_ns: i64,
@@ -54,9 +54,9 @@ pub struct Jump {
     pub at_ns: i64,
     /// What would have sounded there.
     pub from: Place,
-    /// What did.
+    /// What sounded instead.
     pub to: Place,
-    /// By how much; none if another song began before this one was over.
+    /// The size of the step. `None` if another song began before this one was over.
     pub size_ns: Option<i64>,
 }
 
@@ -67,38 +67,39 @@ pub struct Damage {
     pub frame: usize,
     /// Its length in output frames.
     pub frames: usize,
-    /// CLOCK_MONOTONIC at its begin.
+    /// CLOCK_MONOTONIC at its start.
     pub at_ns: i64,
 }
 
-/// Everything that can be said about one recording.
+/// The analysis of one recording.
 pub struct Heard {
     /// Names of the songs, and their tracks (see [`super::Song::track`]).
     pub songs: Vec<(String, String)>,
-    /// Holes, in order.
+    /// The gaps, in order.
     pub gaps: Vec<Gap>,
-    /// Steps, in order.
+    /// The jumps, in order.
     pub jumps: Vec<Jump>,
     /// Wrong sound, in order.
     pub damage: Vec<Damage>,
     sample_rate: u32,
     pub(super) song_frames: Vec<f64>,
     pub(super) runs: Vec<Run>,
-    /// Where the gaps and the jumps are: spans of output frames, in order and apart from each
-    /// other.
-    breaks: Vec<(usize, usize)>,
-    /// Plain silence, and the recording's length, in output frames.
-    holes: Vec<(usize, usize)>,
+    /// The gaps and the jumps, as sorted spans that do not overlap.
+    breaks: Vec<Span>,
+    /// All digital silence, including the songs' own.
+    holes: Vec<Span>,
+    /// The recording's length.
     frames: usize,
     index: Index,
 }
 
-/// Listens to a whole recording.
+/// Analyses a whole recording.
 ///
 /// # Panics
 /// If `reference` was made for another rate than the recording's.
 pub fn listen(reference: &Reference, recording: Recording) -> Heard {
     assert_eq!(reference.sample_rate, recording.sample_rate, "the reference is for this recording");
+
     let Recording { sample_rate, samples: raw, index } = recording;
     let holes = holes(&raw, (HOLE_SECS * f64::from(sample_rate)) as usize);
     let stretches = between(&holes, raw.len());
@@ -120,6 +121,7 @@ pub fn listen(reference: &Reference, recording: Recording) -> Heard {
         holes: Vec::new(),
         index,
     };
+
     heard.join_runs(reference, &sound);
     heard.find_gaps(reference, &holes);
     heard.note_breaks();
@@ -131,56 +133,60 @@ pub fn listen(reference: &Reference, recording: Recording) -> Heard {
 impl Heard {
     /// The CLOCK_MONOTONIC nanoseconds between which known sound was heard.
     pub fn span_ns(&self) -> Option<(i64, i64)> {
-        let (first, last) = (self.runs.first()?, self.runs.last()?);
+        let first = self.runs.first()?;
+        let last = self.runs.last()?;
         Some((self.instant(first.from), self.instant(last.to)))
     }
 
-    /// Output frames per second, by the device's claim.
+    /// The device's nominal sample rate.
     pub fn sample_rate(&self) -> u32 {
         self.sample_rate
     }
 
-    /// The position that sounds at a CLOCK_MONOTONIC nanosecond, with its fraction: song, seconds.
-    /// None where it is no song's, and close to a gap or a jump, where one place fades into
-    /// another.
+    /// The song and the position in it, in seconds, that sound at a CLOCK_MONOTONIC nanosecond.
+    /// `None` where no song sounds, and close to a gap or a jump, where the player cross-fades.
     pub fn position_at(&self, instant_ns: i64) -> Option<(usize, f64)> {
         let frame = self.index.frame_at(instant_ns as f64);
         let edge = EDGE_SECS * f64::from(self.sample_rate);
         if frame < 0.0 || self.is_broken(frame - edge, frame + edge) {
             return None;
         }
+
         let run = self.run_at(frame as usize)?;
         Some((run.track, run.position(frame) / f64::from(self.sample_rate)))
     }
 
-    /// Whether a gap or a jump lies between two output frames, or in part.
+    /// Whether a gap or a jump overlaps the span between two output frames.
     pub(super) fn is_broken(&self, from: f64, to: f64) -> bool {
-        let next = self.breaks.partition_point(|span| (span.1 as f64) < from);
-        self.breaks.get(next).is_some_and(|span| span.0 as f64 <= to)
+        let next = self.breaks.partition_point(|span| (span.to as f64) < from);
+        self.breaks.get(next).is_some_and(|span| span.from as f64 <= to)
     }
 
     fn note_breaks(&mut self) {
-        let gaps = self.gaps.iter().map(|gap| (gap.frame, gap.frame + gap.frames));
-        let jumps = self.jumps.iter().map(|jump| (jump.frame, jump.frame));
+        let gaps = self.gaps.iter().map(|gap| Span { from: gap.frame, to: gap.frame + gap.frames });
+        let jumps = self.jumps.iter().map(|jump| Span { from: jump.frame, to: jump.frame });
         let mut spans: Vec<_> = gaps.chain(jumps).collect();
         spans.sort_unstable();
-        // A jump may lie within a gap.
+
+        // Overlapping spans are merged, since a jump may be within a gap.
         spans.dedup_by(|next, last| {
-            let is_within = next.0 <= last.1;
-            last.1 = if is_within { last.1.max(next.1) } else { last.1 };
-            is_within
+            let overlaps = next.from <= last.to;
+            if overlaps {
+                last.to = last.to.max(next.to);
+            }
+            overlaps
         });
         self.breaks = spans;
     }
 
-    /// How long known sound was heard in all, without the holes, in seconds.
+    /// The total time for which known sound was heard, without the gaps.
     pub fn sounding_secs(&self) -> f64 {
-        let held: usize = self.gaps.iter().map(|gap| gap.frames).sum();
+        let in_gaps: usize = self.gaps.iter().map(|gap| gap.frames).sum();
         let frames: usize = self.runs.iter().map(|run| run.to - run.from).sum();
-        frames.saturating_sub(held) as f64 / f64::from(self.sample_rate)
+        frames.saturating_sub(in_gaps) as f64 / f64::from(self.sample_rate)
     }
 
-    /// The first places of each run of sound: what was heard, in order.
+    /// The song position at which each run begins, in order.
     pub fn sequence(&self) -> Vec<Place> {
         self.runs.iter().map(|run| self.place(run, run.from)).collect()
     }
@@ -190,9 +196,9 @@ impl Heard {
         self.runs.iter().map(|run| (run.from, run.to))
     }
 
-    /// Plain silence, in order: output frames.
+    /// The spans of digital silence in output frames, in order.
     pub fn holes(&self) -> impl Iterator<Item = (usize, usize)> {
-        self.holes.iter().copied()
+        self.holes.iter().map(|hole| (hole.from, hole.to))
     }
 
     /// The length of the recording, in output frames.
@@ -200,7 +206,7 @@ impl Heard {
         self.frames
     }
 
-    /// Song, and the position in it in frames of the recording's rate, at an output frame of a run.
+    /// The song of a run, and its position at an output frame, in frames of the recording's rate.
     pub fn position(&self, run: usize, frame: usize) -> (usize, f64) {
         let run = &self.runs[run];
         (run.track, run.position(frame as f64))
@@ -219,9 +225,9 @@ impl Heard {
         Place { song: run.track, position_ns: self.nanos(run.position(frame as f64)) }
     }
 
-    /// Makes neighbouring runs meet where the sound changes from one to the other, and notes the
-    /// steps. Where there is none, a search has found the place again at which the song went on:
-    /// they become one.
+    /// Makes neighbouring runs meet where the sound changes from one to the other, and records the
+    /// jumps. Two runs without a step between them are merged: a search has only found the same
+    /// course again.
     fn join_runs(&mut self, reference: &Reference, sound: &[f32]) {
         let mut joined: Vec<Run> = Vec::new();
         for mut b in std::mem::take(&mut self.runs) {
@@ -229,13 +235,20 @@ impl Heard {
                 joined.push(b);
                 continue;
             };
+
             if let Some(seam) = seam(a, &b, self.song_frames[a.track], self.sample_rate) {
-                (a.to, b.from, b.follows) = (seam, seam, true);
+                a.to = seam;
+                b.from = seam;
+                b.follows = true;
                 joined.push(b);
                 continue;
             }
+
+            // The step is measured within one song or across the song boundary, whichever is
+            // smaller.
             let meet = meeting(reference, sound, a, &b);
-            let (left, right) = (a.position(meet as f64), b.position(meet as f64));
+            let left = a.position(meet as f64);
+            let right = b.position(meet as f64);
             let end = self.song_frames[a.track];
             let straight = (a.track == b.track).then_some(right - left);
             let seam = right - (left - end);
@@ -245,12 +258,14 @@ impl Heard {
                 (Some(straight), _) => Some(straight),
                 (None, seam) => seam,
             };
+
             let step_max = STEP_SECS * f64::from(self.sample_rate);
             if straight.is_some_and(|straight| straight.abs() < step_max) {
                 a.points.append(&mut b.points);
                 a.to = b.to;
                 continue;
             }
+
             if size.is_none_or(|size| size.abs() >= step_max) {
                 let jump = Jump {
                     frame: meet,
@@ -261,18 +276,21 @@ impl Heard {
                 };
                 self.jumps.push(jump);
             }
-            (a.to, b.from) = (meet, meet);
+            a.to = meet;
+            b.from = meet;
             joined.push(b);
         }
         self.runs = joined;
     }
 
-    fn find_gaps(&mut self, reference: &Reference, holes: &[(usize, usize)]) {
+    /// Finds the silences within known sound in which the song is not silent.
+    fn find_gaps(&mut self, reference: &Reference, holes: &[Span]) {
         let (Some(first), Some(last)) = (self.runs.first(), self.runs.last()) else { return };
-        let (from, to) = (first.from, last.to);
+        let inner = holes.iter().filter(|hole| hole.from > first.from && hole.to < last.to);
+
         let mut gaps = Vec::new();
         let mut expected = [0.0; BLOCK];
-        for (begin, end) in holes.iter().copied().filter(|hole| hole.0 > from && hole.1 < to) {
+        for &Span { from: begin, to: end } in inner {
             let mut missed = 0;
             for block in (begin..end).step_by(BLOCK) {
                 let expected = &mut expected[..BLOCK.min(end - block)];
@@ -281,6 +299,7 @@ impl Heard {
                     missed += expected.len();
                 }
             }
+
             let enough = (MISSED_SECS * f64::from(self.sample_rate)) as usize;
             if missed >= enough.min((end - begin) / 2)
                 && let Some(run) = self.run_at(begin)
@@ -295,59 +314,70 @@ impl Heard {
                 });
             }
         }
+
         self.gaps = gaps;
     }
 
-    /// The run that accounts for an output frame; none outside of all known sound.
+    /// The run that covers an output frame. `None` outside all known sound.
     pub(super) fn run_at(&self, frame: usize) -> Option<&Run> {
         let at = self.runs.partition_point(|run| run.from <= frame);
         self.runs[..at].last().filter(|run| frame < run.to)
     }
 }
 
-/// Where run `b` goes on with a song that begins as the one of run `a`, of `frames` frames, ends.
-/// The sound would not always tell: between a fade-out and a fade-in there may be seconds of nearly
-/// nothing.
+/// The output frame of the song boundary, if the song of run `b` begins just as that of run `a`
+/// ends, which is `frames` long. It is computed from the positions, because there may be seconds of
+/// near silence between a fade-out and a fade-in.
 fn seam(a: &Run, b: &Run, frames: f64, sample_rate: u32) -> Option<usize> {
-    let (ends, begins) = (a.ends_at(frames), b.begins_at());
+    let ends = a.ends_at(frames);
+    let begins = b.begins_at();
     let unheard = (ends - a.to as f64).max(0.0) + (b.from as f64 - begins).max(0.0);
     let off_max = STEP_SECS * f64::from(sample_rate) + DRIFT_MAX * unheard;
+
     let is_between = (a.from as f64..b.to as f64).contains(&ends);
     (is_between && (begins - ends).abs() < off_max).then(|| ends.round() as usize)
 }
 
-/// The frame from which on run `b` explains the sound better than `a` does.
+/// The frame from which run `b` matches the sound better than run `a`.
 fn meeting(reference: &Reference, sound: &[f32], a: &Run, b: &Run) -> usize {
     let last = a.points[a.points.len() - 1].frame as usize;
     let from = last.min(a.to).max(a.from);
     let to = (b.points[0].frame as usize).max(from + 1).min(sound.len());
+
     let expected = |run: &Run| {
         let mut out = vec![0.0; to - from];
         run.sound(reference, from, &mut out);
         out
     };
-    let (ours, theirs) = (expected(a), expected(b));
-    // Every frame before the meeting is a's to explain, every one behind it b's.
-    let (mut cost, mut best, mut meet) = (0.0f64, 0.0f64, from);
+    let sound_a = expected(a);
+    let sound_b = expected(b);
+
+    // Minimises the squared error of taking `a` before the meeting point and `b` after it.
+    let mut cost = 0.0f64;
+    let mut best = 0.0f64;
+    let mut meet = from;
     for (n, sample) in sound[from..to].iter().enumerate() {
-        cost += f64::from((sample - ours[n]).powi(2) - (sample - theirs[n]).powi(2));
+        cost += f64::from((sample - sound_a[n]).powi(2) - (sample - sound_b[n]).powi(2));
         if cost < best {
-            (best, meet) = (cost, from + n + 1);
+            best = cost;
+            meet = from + n + 1;
         }
     }
     meet
 }
 
-/// Spans of at least `least` frames of plain silence.
-fn holes(samples: &[f32], least: usize) -> Vec<(usize, usize)> {
+/// The spans of digital silence that have at least `frames_min` frames.
+fn holes(samples: &[f32], frames_min: usize) -> Vec<Span> {
     let mut found = Vec::new();
     let mut begin = None;
+
+    // The extra loud sample ends a silence that lasts to the end.
     for (n, sample) in samples.iter().chain(std::iter::once(&f32::MAX)).enumerate() {
         match (sample.abs() <= 1.0, begin) {
             (true, None) => begin = Some(n),
             (false, Some(from)) => {
-                if n - from >= least {
-                    found.push((from, n));
+                if n - from >= frames_min {
+                    found.push(Span { from, to: n });
                 }
                 begin = None;
             }
@@ -357,14 +387,15 @@ fn holes(samples: &[f32], least: usize) -> Vec<(usize, usize)> {
     found
 }
 
-fn between(holes: &[(usize, usize)], len: usize) -> Vec<(usize, usize)> {
+/// The spans of sound between `holes`, in a recording of `len` frames.
+fn between(holes: &[Span], len: usize) -> Vec<Span> {
     let mut found = Vec::new();
     let mut from = 0;
-    for (begin, end) in holes.iter().copied().chain(std::iter::once((len, len))) {
-        if begin > from {
-            found.push((from, begin));
+    for hole in holes.iter().copied().chain(std::iter::once(Span { from: len, to: len })) {
+        if hole.from > from {
+            found.push(Span { from, to: hole.from });
         }
-        from = end;
+        from = hole.to;
     }
     found
 }

@@ -1,6 +1,6 @@
-//! Reading a sampled sound between its samples.
+//! Interpolates a sound between its samples.
 
-/// Samples that one value is made of.
+/// The number of samples that contribute to one value.
 const TAPS: usize = 32;
 /// Steps between two samples. The nearest step is taken, so positions are good to 1/1024 frame.
 const STEPS: usize = 512;
@@ -17,11 +17,12 @@ impl Sinc {
     pub fn new() -> Self {
         let half = (TAPS / 2) as f64;
         let weight = |offset: f64| {
-            // Blackman's window reaches further down than Hann's for the same taps.
-            let turn = std::f64::consts::PI * offset / half;
-            let window = 0.42 + 0.5 * turn.cos() + 0.08 * (2.0 * turn).cos();
+            // Blackman's window has lower side lobes than Hann's for the same taps.
+            let angle = std::f64::consts::PI * offset / half;
+            let window = 0.42 + 0.5 * angle.cos() + 0.08 * (2.0 * angle).cos();
             if offset.abs() >= half { 0.0 } else { (sinc(offset) * window) as f32 }
         };
+
         let row = |step: usize| {
             let fraction = step as f64 / STEPS as f64;
             std::array::from_fn(|tap| weight(tap as f64 - (half - 1.0) - fraction))
@@ -29,7 +30,8 @@ impl Sinc {
         Self { table: (0..=STEPS).map(row).collect() }
     }
 
-    /// Fills `out` with `samples` read at `position`, `position + rate`, …; silence outside.
+    /// Fills `out` with the values at `position`, `position + rate`, …. Outside `samples` they are
+    /// 0.
     pub fn read(&self, samples: &[f32], position: f64, rate: f64, out: &mut [f32]) {
         for (n, value) in out.iter_mut().enumerate() {
             *value = self.at(samples, position + n as f64 * rate);
@@ -40,6 +42,7 @@ impl Sinc {
         let whole = position.floor();
         let row = &self.table[((position - whole) * STEPS as f64).round() as usize];
         let first = whole as i64 - (TAPS as i64 / 2 - 1);
+
         if first >= 0 && first as usize + TAPS <= samples.len() {
             let around = &samples[first as usize..first as usize + TAPS];
             // Eight sums side by side, which the compiler turns into vector instructions.
@@ -52,6 +55,7 @@ impl Sinc {
             let [a, b, c, d, e, f, g, h] = sums;
             return ((a + b) + (c + d)) + ((e + f) + (g + h));
         }
+
         (0..TAPS)
             .filter_map(|tap| {
                 let at = usize::try_from(first + tap as i64).ok()?;
@@ -76,6 +80,6 @@ impl Sinc {
 }
 
 fn sinc(x: f64) -> f64 {
-    let turn = std::f64::consts::PI * x;
-    if turn.abs() < 1e-9 { 1.0 } else { turn.sin() / turn }
+    let angle = std::f64::consts::PI * x;
+    if angle.abs() < 1e-9 { 1.0 } else { angle.sin() / angle }
 }

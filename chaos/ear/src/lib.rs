@@ -1,17 +1,17 @@
-//! An ear, and what is judged from what it hears.
+//! Analyses recordings of what listeners heard, and checks Jam's promises against them.
 //!
-//! The ear hears which song, and which part of it, sounds at which instant of a recording
-//! ([`listen`]). It knows the songs and has the sound; it asks neither player nor cluster. From
-//! what it heard is judged, each in a file of its own, and put together by [`mod@report`]:
+//! [`listen`] finds which song, and which position in it, sounds at each instant of a recording. It
+//! uses only the songs and the sound, and asks neither the player nor the cluster. Each promise is
+//! checked in a module of its own, and [`mod@report`] combines the results:
 //!
 //! | promise | file |
 //! | --- | --- |
 //! | the music does not stop: no gap, repeat, jump or wrong sound | [`mod@sound`] |
 //! | everyone hears the same instant | [`mod@skew`] |
 //! | … through a change of the leader too | [`mod@phase`] |
-//! | a trace says what was heard | [`mod@trace`] |
+//! | a trace agrees with the sound | [`mod@trace`] |
 //!
-//! It is a crate of its own so that `scripts/demo` can judge what was heard without the rest of
+//! This is a separate crate so that `scripts/demo` can check recordings without the rest of
 //! `jam-chaos`.
 
 mod band;
@@ -33,7 +33,7 @@ pub mod skew;
 mod songs;
 pub mod sound;
 pub mod trace;
-mod untold;
+mod unreported;
 mod walk;
 
 pub use heard::{Damage, Gap, Heard, Jump, Place, listen};
@@ -41,7 +41,7 @@ pub use recording::{Recording, RecordingError, Unreadable};
 pub use reference::{Reference, Song};
 pub use songs::{SongError, read_song};
 
-/// The value below which a share of `sorted` lies; nearest rank.
+/// The quantile `share` of `sorted`, by nearest rank.
 fn quantile(sorted: &[i64], share: f64) -> i64 {
     let rank = (share * sorted.len() as f64).ceil() as usize;
     sorted[rank.clamp(1, sorted.len()) - 1]

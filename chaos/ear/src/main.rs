@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use jam_cli::{Program, is_json_asked_for};
 use jam_ear::command::Cli;
 
-/// Exit codes, after Jepsen's.
+/// Exit codes, as in Jepsen.
 const USAGE: u8 = 254;
 const HARNESS: u8 = 255;
 

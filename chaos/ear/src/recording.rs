@@ -1,18 +1,18 @@
-//! What a listener's virtual device wrote: the sound, and when each frame of it sounded.
+//! Reads the output of a listener's virtual device: the sound, and when each frame sounded.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// A listener's sound on its own device's clock, and that clock on this machine's.
+/// A listener's sound, with an index that maps its frames to this machine's clock.
 pub struct Recording {
-    /// Frames per second, by the device's own claim.
+    /// The device's nominal sample rate.
     pub sample_rate: u32,
     /// Mono mix, in steps of the 16-bit output.
     pub samples: Vec<f32>,
     pub(super) index: Index,
 }
 
-/// Why a recording can't be judged.
+/// Why a recording can't be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum RecordingError {
     /// A file can't be read.
@@ -20,7 +20,7 @@ pub enum RecordingError {
     Read {
         /// Which file.
         path: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         source: std::io::Error,
     },
     /// Not the kind of WAV that the virtual device writes.
@@ -31,7 +31,7 @@ pub enum RecordingError {
         /// What is wrong with it.
         what: &'static str,
     },
-    /// The index says when frames sounded; without two entries there is no clock.
+    /// The index is invalid. It needs at least two entries to map frames to instants.
     #[error("{path} is not a recording's index: {what}")]
     NotIndex {
         /// Which file.
@@ -44,9 +44,9 @@ pub enum RecordingError {
 /// What is wrong with the bytes of a recording.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unreadable {
-    /// With the sound.
+    /// The sound is invalid.
     Wav(&'static str),
-    /// With the index.
+    /// The index is invalid.
     Index(&'static str),
 }
 
@@ -57,17 +57,19 @@ impl Recording {
             fs::read(path).map_err(|source| RecordingError::Read { path: path.to_owned(), source })
         };
         let bytes = read(wav)?;
+
         let mut idx = wav.as_os_str().to_owned();
         idx.push(".idx");
         let idx = PathBuf::from(idx);
         let index = read(&idx)?;
+
         Self::parse(&bytes, &index).map_err(|error| match error {
             Unreadable::Wav(what) => RecordingError::NotWav { path: wav.to_owned(), what },
             Unreadable::Index(what) => RecordingError::NotIndex { path: idx, what },
         })
     }
 
-    /// From what the two files hold.
+    /// Parses the contents of the two files.
     pub fn parse(wav: &[u8], index: &[u8]) -> Result<Self, Unreadable> {
         let (sample_rate, samples) = parse_wav(wav).map_err(Unreadable::Wav)?;
         let index = Index::parse(index).map_err(Unreadable::Index)?;
@@ -86,7 +88,7 @@ impl Recording {
         Some(self.index.instant_ns(first as f64) as i64)
     }
 
-    /// From sound at hand; `index` holds pairs of frame and CLOCK_MONOTONIC nanosecond.
+    /// Builds a recording in memory. `index` holds pairs of frame and CLOCK_MONOTONIC nanosecond.
     ///
     /// # Panics
     /// If `index` has fewer than two pairs or does not rise.
@@ -96,23 +98,26 @@ impl Recording {
     }
 }
 
-/// Reads everything after the header of the `data` chunk, whatever length that header claims: a
-/// listener that was killed never came to correct it.
+/// Returns the sample rate and the mono mix. It reads everything after the header of the `data`
+/// chunk, whatever length that claims, because a killed listener never updates the length.
 fn parse_wav(bytes: &[u8]) -> Result<(u32, Vec<f32>), &'static str> {
     if bytes.len() < 12 || &bytes[..4] != b"RIFF" || &bytes[8..12] != b"WAVE" {
         return Err("it does not begin with a RIFF header");
     }
+
     let mut rest = &bytes[12..];
     let mut format = None;
     while let Some((header, body)) = rest.split_first_chunk::<8>() {
         let (id, len) = header.split_at(4);
         let len = u32::from_le_bytes([len[0], len[1], len[2], len[3]]) as usize;
+
         match id {
             b"fmt " => {
                 let fmt = body.get(..16).ok_or("its format chunk is cut off")?;
                 let channels = usize::from(u16::from_le_bytes([fmt[2], fmt[3]]));
                 let rate = u32::from_le_bytes([fmt[4], fmt[5], fmt[6], fmt[7]]);
-                if u16::from_le_bytes([fmt[14], fmt[15]]) != 16 || channels == 0 || rate == 0 {
+                let bits = u16::from_le_bytes([fmt[14], fmt[15]]);
+                if bits != 16 || channels == 0 || rate == 0 {
                     return Err("it is not 16-bit sound");
                 }
                 format = Some((rate, channels));
@@ -130,17 +135,25 @@ fn parse_wav(bytes: &[u8]) -> Result<(u32, Vec<f32>), &'static str> {
             }
             _ => {}
         }
+
+        // Chunks are padded to an even length.
         rest = body.get(len + len % 2..).ok_or("it has no sound")?;
     }
     Err("it has no sound")
 }
 
-/// The device's clock: which frame sounded when, straight lines between.
-pub(super) struct Index(Vec<(f64, f64)>);
+/// The device's clock: when some frames sounded, with linear interpolation between them.
+pub(super) struct Index(Vec<Stamp>);
+
+#[derive(Clone, Copy)]
+struct Stamp {
+    frame: f64,
+    at_ns: f64,
+}
 
 impl Index {
     fn parse(bytes: &[u8]) -> Result<Self, &'static str> {
-        // A kill may leave half a pair at the end; what is whole is good.
+        // A kill may leave half a pair at the end, which is ignored.
         let pairs = bytes.chunks_exact(16).map(|pair| {
             let (frame, instant) = pair.split_at(8);
             let number =
@@ -155,24 +168,36 @@ impl Index {
         if pairs.len() < 2 {
             return Err("it needs two entries at least");
         }
-        if pairs.windows(2).any(|pair| pair[1].0 <= pair[0].0 || pair[1].1 <= pair[0].1) {
+        let rises = |pair: &[(u64, u64)]| {
+            let (frame, at_ns) = pair[0];
+            let (next_frame, next_at_ns) = pair[1];
+            next_frame > frame && next_at_ns > at_ns
+        };
+        if !pairs.windows(2).all(rises) {
             return Err("its frames and instants must rise");
         }
-        Ok(Self(pairs.into_iter().map(|(frame, instant)| (frame as f64, instant as f64)).collect()))
+
+        let stamps = pairs
+            .into_iter()
+            .map(|(frame, at_ns)| Stamp { frame: frame as f64, at_ns: at_ns as f64 });
+        Ok(Self(stamps.collect()))
     }
 
     /// The CLOCK_MONOTONIC nanosecond at which `frame` began to sound.
     pub fn instant_ns(&self, frame: f64) -> f64 {
-        let at = self.0.partition_point(|pair| pair.0 <= frame).clamp(1, self.0.len() - 1);
-        let ((f0, t0), (f1, t1)) = (self.0[at - 1], self.0[at]);
-        t0 + (frame - f0) * (t1 - t0) / (f1 - f0)
+        let at = self.0.partition_point(|stamp| stamp.frame <= frame).clamp(1, self.0.len() - 1);
+        let from = self.0[at - 1];
+        let to = self.0[at];
+        from.at_ns + (frame - from.frame) * (to.at_ns - from.at_ns) / (to.frame - from.frame)
     }
 
     /// The frame that began to sound at a CLOCK_MONOTONIC nanosecond.
     pub fn frame_at(&self, instant_ns: f64) -> f64 {
-        let at = self.0.partition_point(|pair| pair.1 <= instant_ns).clamp(1, self.0.len() - 1);
-        let ((f0, t0), (f1, t1)) = (self.0[at - 1], self.0[at]);
-        f0 + (instant_ns - t0) * (f1 - f0) / (t1 - t0)
+        let at =
+            self.0.partition_point(|stamp| stamp.at_ns <= instant_ns).clamp(1, self.0.len() - 1);
+        let from = self.0[at - 1];
+        let to = self.0[at];
+        from.frame + (instant_ns - from.at_ns) * (to.frame - from.frame) / (to.at_ns - from.at_ns)
     }
 }
 
@@ -192,11 +217,13 @@ mod tests {
             bytes.extend(sample.to_le_bytes());
         }
         std::fs::write(&path, bytes).expect("written");
+
         let mut idx = Vec::new();
         for number in [0u64, 1_000, 48_000, 1_000_001_000, 96_000] {
             idx.extend(number.to_le_bytes());
         }
         std::fs::write(dir.path().join("a.wav.idx"), idx).expect("written");
+
         let recording = Recording::open(&path).expect("readable");
         assert_eq!(recording.sample_rate, 48_000);
         assert_eq!(recording.samples, [200.0, -6.0]);
@@ -205,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn rubbish_is_refused() {
+    fn malformed_files_are_refused() {
         for bytes in [
             &b""[..],
             b"RIFF",

@@ -1,4 +1,4 @@
-//! All the listeners of one run, judged together: for people in plain words, for scripts as JSON.
+//! Checks all listeners of one run together, and reports the result as text or JSON.
 
 use std::fmt;
 
@@ -10,23 +10,23 @@ use super::sound::{broken, millis};
 use super::trace::{self, Agreement, Knowledge, TraceError, agreement};
 use crate::Heard;
 
-/// Looked at around a change of the leader, after it.
+/// The window after a change of the leader in which skew is measured.
 const CHANGE_NS: i64 = 5_000_000_000;
 
 /// One listener's part in a run.
 pub struct Listener {
-    /// How the report calls it.
+    /// Its name in the report.
     pub name: String,
     /// What it heard.
     pub heard: Heard,
     /// How its trace agrees with that, if there is one.
     pub trace: Option<Agreement>,
-    /// What it knew of the room, by the trace.
+    /// The room revisions that it had, according to the trace.
     pub knows: Knowledge,
 }
 
 impl Listener {
-    /// Somebody with a trace, or without.
+    /// A listener with a recording, and optionally the text of its trace.
     ///
     /// # Errors
     /// If the trace can't be read.
@@ -44,9 +44,9 @@ pub struct Report {
     pub listeners: Vec<ListenerReport>,
     /// Skews of all pairs, by names, in the common span.
     pub skews: Vec<PairReport>,
-    /// What broke a promise, one sentence each.
+    /// The broken promises, one sentence each.
     pub broken: Vec<String>,
-    /// What could not be judged, one sentence each.
+    /// The checks that were inconclusive, one sentence each.
     pub open: Vec<String>,
 }
 
@@ -57,11 +57,11 @@ pub struct ListenerReport {
     pub name: String,
     /// How long it heard songs.
     pub sounding_secs: f64,
-    /// Number of gaps, of jumps and repeats, of spans of wrong sound.
+    /// The number of gaps.
     pub gaps: usize,
-    /// See there.
+    /// The number of jumps and repeats.
     pub jumps: usize,
-    /// See there.
+    /// The number of spans of wrong sound.
     pub damage: usize,
     /// How its phase moved when the leader changed.
     pub phase_change: Option<PhaseChange>,
@@ -69,7 +69,7 @@ pub struct ListenerReport {
     pub trace: Option<Agreement>,
 }
 
-/// Two listeners against each other.
+/// The skew between two listeners.
 #[derive(Debug, Serialize)]
 pub struct PairReport {
     /// Their names.
@@ -80,24 +80,26 @@ pub struct PairReport {
     pub change: Option<Skew>,
 }
 
-/// Judges `listeners`; `change_ns` is the CLOCK_MONOTONIC nanosecond at which the leader was lost,
+/// Checks `listeners`. `change_ns` is the CLOCK_MONOTONIC nanosecond at which the leader was lost,
 /// if it was.
 pub fn report(listeners: &[Listener], change_ns: Option<i64>) -> Report {
     let mut report = Report { listeners: vec![], skews: vec![], broken: vec![], open: vec![] };
-    let since_ns = listeners.iter().filter_map(|l| Some(l.heard.span_ns()?.0)).min().unwrap_or(0);
+    let starts = listeners.iter().filter_map(|listener| listener.heard.span_ns());
+    let since_ns = starts.map(|(from_ns, _)| from_ns).min().unwrap_or(0);
+
     for listener in listeners {
-        report.one(listener, since_ns, change_ns);
+        report.check_listener(listener, since_ns, change_ns);
     }
     for (n, a) in listeners.iter().enumerate() {
         for b in &listeners[n + 1..] {
-            report.pair(a, b, change_ns);
+            report.check_pair(a, b, change_ns);
         }
     }
     report
 }
 
 impl Report {
-    fn one(&mut self, listener: &Listener, since_ns: i64, change_ns: Option<i64>) {
+    fn check_listener(&mut self, listener: &Listener, since_ns: i64, change_ns: Option<i64>) {
         let Listener { name, heard, trace, .. } = listener;
         if heard.span_ns().is_none() {
             self.open.push(format!("{name} heard no song"));
@@ -105,6 +107,7 @@ impl Report {
         self.broken.extend(
             broken(heard, since_ns).into_iter().map(|fault| format!("{name}: {}", fault.what)),
         );
+
         let change = change_ns.and_then(|at| phase_change(heard, at));
         if change_ns.is_some() && change.is_none() {
             self.open
@@ -116,6 +119,7 @@ impl Report {
                 millis(change.max_ns)
             ));
         }
+
         if let Some(untold_ns) = trace.map(|trace| trace.untold_ns).filter(|ns| *ns > 0) {
             let untold = millis(untold_ns);
             self.broken.push(format!("{name}: its trace does not report {untold} of a silence"));
@@ -126,13 +130,15 @@ impl Report {
                     .push(format!("{name}: no line of its trace could be compared with the sound"));
             }
             Some(trace) if trace.max_ns > trace::OFF_MAX_NS || trace.other_song > 1 => {
-                let (off, others) = (millis(trace.max_ns), trace.other_song);
+                let off = millis(trace.max_ns);
+                let others = trace.other_song;
                 self.broken.push(format!(
                     "{name}: its trace is off by up to {off}, and names another song in {others} lines"
                 ));
             }
             _ => {}
         }
+
         self.listeners.push(ListenerReport {
             name: name.clone(),
             sounding_secs: heard.sounding_secs(),
@@ -144,32 +150,36 @@ impl Report {
         });
     }
 
-    fn pair(&mut self, a: &Listener, b: &Listener, change_ns: Option<i64>) {
+    fn check_pair(&mut self, a: &Listener, b: &Listener, change_ns: Option<i64>) {
         let span = common_span(&[&a.heard, &b.heard]);
-        // Who has not heard of a seek yet is not out of time.
+        // A listener that has not received a seek yet does not count as out of sync.
         let skew =
             |from, to| skew_where(&a.heard, &b.heard, from, to, |at| a.knows.same(&b.knows, at));
         let all = span.and_then(|(from, to)| skew(from, to));
-        let change = change_ns.and_then(|at| skew(at, at + CHANGE_NS)).filter(|_| all.is_some());
-        let names = (a.name.clone(), b.name.clone());
-        let pair = format!("{} and {}", names.0, names.1);
+        let change =
+            if all.is_some() { change_ns.and_then(|at| skew(at, at + CHANGE_NS)) } else { None };
+        let pair = format!("{} and {}", a.name, b.name);
+
         match &all {
             None => self.open.push(format!("{pair} were not heard together for long enough")),
             Some(skew) if skew.p99_ns > skew::P99_MAX_NS => {
                 self.broken.push(format!("{pair} were {} apart at p99", millis(skew.p99_ns)));
             }
-            // A look or two at each seam may fall between the two songs.
+            // One or two samples at each song boundary may fall into different songs.
             Some(skew) if skew.apart > 2 + skew.looks / 100 => {
                 self.broken.push(format!("{pair} heard different songs in {} samples", skew.apart));
             }
             Some(_) => {}
         }
+
         if let Some(change) = change.as_ref().filter(|change| change.max_ns > skew::CHANGE_MAX_NS) {
             self.broken.push(format!(
                 "{pair} were {} apart after the leader's loss",
                 millis(change.max_ns)
             ));
         }
+
+        let names = (a.name.clone(), b.name.clone());
         self.skews.push(PairReport { names, all, change });
     }
 }
@@ -181,6 +191,7 @@ impl fmt::Display for Report {
             1 => format!("1 {what}"),
             _ => format!("{count} {what}s"),
         };
+
         for one in &self.listeners {
             writeln!(
                 out,
@@ -191,6 +202,7 @@ impl fmt::Display for Report {
                 plural(one.jumps, "jump"),
                 plural(one.damage, "wrong sound"),
             )?;
+
             if let Some(change) = one.phase_change {
                 writeln!(
                     out,
@@ -199,7 +211,8 @@ impl fmt::Display for Report {
                 )?;
             }
             if let Some(trace) = one.trace.filter(|trace| trace.compared > 0) {
-                let (half, most) = (millis(trace.p50_ns), millis(trace.max_ns));
+                let half = millis(trace.p50_ns);
+                let most = millis(trace.max_ns);
                 writeln!(
                     out,
                     "  its trace against the sound: {half} off at p50, {most} at most, in {} lines; {}",
@@ -208,11 +221,13 @@ impl fmt::Display for Report {
                 )?;
             }
         }
+
         for pair in &self.skews {
             let names = format!("{} and {}", pair.names.0, pair.names.1);
             if let Some(skew) = &pair.all {
-                let (p50, p99, max) =
-                    (millis(skew.p50_ns), millis(skew.p99_ns), millis(skew.max_ns));
+                let p50 = millis(skew.p50_ns);
+                let p99 = millis(skew.p99_ns);
+                let max = millis(skew.max_ns);
                 writeln!(out, "{names}: {p50} apart at p50, {p99} at p99, {max} at most")?;
             }
             if let Some(skew) = &pair.change {
@@ -223,6 +238,7 @@ impl fmt::Display for Report {
                 )?;
             }
         }
+
         for what in &self.broken {
             writeln!(out, "BROKEN: {what}")?;
         }

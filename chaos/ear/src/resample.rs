@@ -1,10 +1,10 @@
 //! Changing a whole song's sample rate, as exactly as floating point allows.
 //!
-//! The judge has all the samples at hand, so it needs no filter design: it takes the spectrum
-//! of the song, cuts or extends it to the other rate's, and goes back. Frame 0 stays at time 0.
+//! All samples are available at once, so no filter needs to be designed: the song's spectrum is cut
+//! or extended to the other rate, and transformed back. Frame 0 stays at time 0.
 //!
-//! A filter rings: a song that begins or ends at full level is heard a little before and behind
-//! itself. That is sound that players make, so it is kept.
+//! A song that begins or ends at full level rings a little before and after itself. Players produce
+//! that sound too, so it is kept.
 
 use std::f32::consts::PI;
 
@@ -14,11 +14,11 @@ use jam_fft::Complex;
 /// the song's end to its beginning.
 const MARGIN_SECS: f64 = 0.1;
 
-/// Players' resamplers pass half the level at half the lower rate and close over this share of the
-/// rate, to either side. What lies above is the mirror image of what lies below.
-const CLOSING: f32 = 0.031;
+/// Players' resamplers have half amplitude at the lower Nyquist frequency, and a transition band of
+/// this share of the rate on each side. Above that frequency, the spectrum is mirrored.
+const TRANSITION: f32 = 0.031;
 
-/// `samples` at rate `from`, brought to rate `to`, with `around` frames before and behind them.
+/// Resamples from rate `from` to rate `to`, with `around` extra frames before and after the sound.
 pub fn resample(samples: &[f32], from: u32, to: u32, around: usize) -> Vec<f32> {
     let frames = (samples.len() as u64 * u64::from(to)).div_ceil(u64::from(from)) as usize;
     let mut out = vec![0.0; frames + 2 * around];
@@ -26,15 +26,18 @@ pub fn resample(samples: &[f32], from: u32, to: u32, around: usize) -> Vec<f32> 
         out[around..around + frames].copy_from_slice(samples);
         return out;
     }
+
     // The shortest block that is a whole number of samples long at both rates.
     let common = gcd(from, to);
-    let (block_in, block_out) = ((from / common) as usize, (to / common) as usize);
+    let block_in = (from / common) as usize;
+    let block_out = (to / common) as usize;
     let margin = (f64::from(from) * MARGIN_SECS) as usize;
     // Powers of two times the block keep the transform's length smooth, thus fast.
     let blocks = (samples.len() + 2 * margin).div_ceil(block_in);
     let octave = (blocks as f64 / 16.0).log2().ceil().max(0.0) as u32;
     let blocks = blocks.div_ceil(1 << octave) << octave;
-    let (len_in, len_out) = (blocks * block_in, blocks * block_out);
+    let len_in = blocks * block_in;
+    let len_out = blocks * block_out;
 
     let forward = jam_fft::forward(len_in);
     let backward = jam_fft::inverse(len_out);
@@ -43,22 +46,24 @@ pub fn resample(samples: &[f32], from: u32, to: u32, around: usize) -> Vec<f32> 
     let mut spectrum = forward.make_output_vec();
     forward.process(&mut time, &mut spectrum).expect("the buffers were made for this plan");
 
-    let mut spectrum = pass(&spectrum, len_in, len_out);
+    let mut spectrum = convert(&spectrum, len_in, len_out);
     let mut sound = backward.make_output_vec();
     backward.process(&mut spectrum, &mut sound).expect("the buffers were made for this plan");
 
-    // What rings before the song's begin has wrapped around to the end.
+    // The ringing before the song's start has wrapped around to the end.
     let before = sound[len_out - around..].iter().chain(&sound);
     let scale = 1.0 / len_in as f32;
-    out.iter_mut().zip(before).for_each(|(out, sample)| *out = sample * scale);
+    for (out, sample) in out.iter_mut().zip(before) {
+        *out = sample * scale;
+    }
     out
 }
 
-/// The spectrum of `len_out` samples that sound like the `len_in` of `spectrum`.
-fn pass(spectrum: &[Complex<f32>], len_in: usize, len_out: usize) -> Vec<Complex<f32>> {
+/// Converts the `spectrum` of `len_in` samples to that of the same sound in `len_out` samples.
+fn convert(spectrum: &[Complex<f32>], len_in: usize, len_out: usize) -> Vec<Complex<f32>> {
     let lower = len_in.min(len_out) as f32;
     let bin = |n: usize| {
-        let over = (n as f32 / lower - 0.5) / CLOSING;
+        let over = (n as f32 / lower - 0.5) / TRANSITION;
         let level = match over {
             ..-1.0 => 1.0,
             1.0.. => return Complex::default(),
@@ -67,11 +72,12 @@ fn pass(spectrum: &[Complex<f32>], len_in: usize, len_out: usize) -> Vec<Complex
         let mirrored = || spectrum[len_in - n].conj();
         spectrum.get(n).copied().unwrap_or_else(mirrored) * level
     };
-    let mut passed: Vec<_> = (0..=len_out / 2).map(bin).collect();
+
+    let mut converted: Vec<_> = (0..=len_out / 2).map(bin).collect();
     // The two ends of a real signal's spectrum are real by definition.
-    passed[0].im = 0.0;
-    passed[len_out / 2].im = 0.0;
-    passed
+    converted[0].im = 0.0;
+    converted[len_out / 2].im = 0.0;
+    converted
 }
 
 fn gcd(a: u32, b: u32) -> u32 {

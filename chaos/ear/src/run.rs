@@ -1,9 +1,23 @@
-//! A run: a span in which one song's position moves on without a step.
+//! A run is a span of a recording in which one song's position advances without a step.
 
 use super::reference::{Fit, Reference};
 use super::walk::CELL;
 
-/// A measured place: which song position sounds at an output frame.
+/// The output frames from `from` to before `to`.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Span {
+    pub from: usize,
+    pub to: usize,
+}
+
+/// A range of gains.
+#[derive(Clone, Copy)]
+pub(super) struct Levels {
+    pub lowest: f32,
+    pub highest: f32,
+}
+
+/// A measurement of the song position that sounds at an output frame.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Point {
     pub frame: f64,
@@ -15,7 +29,7 @@ pub(super) struct Point {
 
 impl Point {
     /// The middle of the `len` frames from `from` on, which begin at the fit's position.
-    pub fn of(fit: Fit, (from, len): (usize, usize)) -> Self {
+    pub fn of(fit: Fit, from: usize, len: usize) -> Self {
         let middle = len as f64 / 2.0;
         let position = fit.position + fit.rate * middle;
         Self { frame: from as f64 + middle, position, gain: fit.gain, likeness: fit.likeness }
@@ -31,26 +45,29 @@ pub(super) struct Run {
     pub to: usize,
     /// Whether its song begins where the one of the run before it ends.
     pub follows: bool,
-    /// Song frames per output frame as they were when it began: it may be too short to tell.
+    /// Song frames per output frame when it began. The run may be too short to measure its own
+    /// rate.
     usual_rate: f64,
 }
 
-/// A player that steers changes its rate so seldom that this many frames are heard at one.
+/// Players change their rate so rarely that it counts as constant over this many frames.
 const PIECE: usize = 256;
-/// Points by which it is known how exact a sound is.
-const LATEST: usize = 4;
-/// Points on either side by which a level is judged.
-const LEVELS: usize = 5;
+/// The number of latest points from which a run's likeness is taken.
+const LIKENESS_POINTS: usize = 4;
+/// The number of points on each side from which a level is estimated.
+const LEVEL_POINTS: usize = 5;
+/// The number of points on each side from which a rate is estimated.
+const RATE_POINTS: usize = 8;
 
 impl Run {
-    /// A run of which one place is known, and the rate there.
-    pub fn new(track: usize, point: Point, (from, to): (usize, usize), usual_rate: f64) -> Self {
+    /// A run of the frames `from..to`, with one measured point and the rate there.
+    pub fn new(track: usize, point: Point, from: usize, to: usize, usual_rate: f64) -> Self {
         Self { track, points: vec![point], from, to, follows: false, usual_rate }
     }
 
-    /// How much alike the latest sound and the song are; a cell with a fault does not count.
+    /// The best likeness of the latest points, so that one faulty cell does not lower it.
     pub fn likeness(&self) -> f32 {
-        let latest = self.points.iter().rev().take(LATEST);
+        let latest = self.points.iter().rev().take(LIKENESS_POINTS);
         latest.map(|point| point.likeness).fold(0.0, f32::max)
     }
 
@@ -59,14 +76,14 @@ impl Run {
         self.rate(self.points.len() - 1)
     }
 
-    /// The output frame at which a song of this length ends, if it goes on as it did.
+    /// The output frame at which a song of this length ends, extrapolated from the last point.
     pub fn ends_at(&self, frames: f64) -> f64 {
         let last = self.points.len() - 1;
         let point = self.points[last];
         point.frame + (frames - point.position) / self.rate(last)
     }
 
-    /// The output frame at which the song began, if it always went on as it does here.
+    /// The output frame at which the song began, extrapolated from the first point.
     pub fn begins_at(&self) -> f64 {
         let point = self.points[0];
         point.frame - point.position / self.rate(0)
@@ -79,6 +96,7 @@ impl Run {
             let first = self.points[0];
             return first.position + (frame - first.frame) * self.rate(0);
         }
+
         let known = self.points[at - 1];
         match self.points.get(at) {
             Some(next) => {
@@ -110,25 +128,29 @@ impl Run {
         }
     }
 
-    /// The lowest and the highest level that may be heard around an output frame: a volume goes
-    /// from one level to another, and only a fault goes away and comes back.
-    pub fn levels(&self, frame: f64) -> (f32, f32) {
+    /// The range of levels that are plausible around an output frame. A volume change moves from
+    /// one level to another, whereas a fault deviates and returns.
+    pub fn levels(&self, frame: f64) -> Levels {
         let at = self.points.partition_point(|point| point.frame <= frame);
-        // The two points around the frame may be of a fault themselves; at the ends of a run there
-        // is no other.
-        let before = &self.points[at.saturating_sub(LEVELS + 1)..at.saturating_sub(1).max(1)];
+        // The two points next to the frame may be part of a fault, so they are skipped except at
+        // the ends of the run.
+        let before = &self.points[at.saturating_sub(LEVEL_POINTS + 1)..at.saturating_sub(1).max(1)];
         let last = self.points.len() - 1;
-        let after = &self.points[(at + 1).min(last)..(at + 1 + LEVELS).min(last + 1)];
-        let (before, after) = (middle(before), middle(after));
-        (before.min(after), before.max(after))
+        let after = &self.points[(at + 1).min(last)..(at + 1 + LEVEL_POINTS).min(last + 1)];
+
+        let before = median_gain(before);
+        let after = median_gain(after);
+        Levels { lowest: before.min(after), highest: before.max(after) }
     }
 
-    /// What is heard of the song from output frame `frame` on.
+    /// Fills `out` with the song as this run plays it from output frame `frame` on.
     pub fn sound(&self, reference: &Reference, frame: usize, out: &mut [f32]) {
         for (n, piece) in out.chunks_mut(PIECE).enumerate() {
-            let (from, len) = (frame + n * PIECE, piece.len());
+            let from = frame + n * PIECE;
+            let len = piece.len();
             let (position, rate) = self.course(from, len);
             reference.expect(self.track, position, rate, piece);
+
             let gain = self.gain(from as f64);
             let rise = (self.gain((from + len) as f64) - gain) / len as f32;
             for (n, sample) in piece.iter_mut().enumerate() {
@@ -139,8 +161,9 @@ impl Run {
 
     /// Song frames per output frame around point `at`: 1 and a few ppm.
     pub fn rate(&self, at: usize) -> f64 {
-        let (a, b) =
-            (self.points[at.saturating_sub(8)], self.points[(at + 8).min(self.points.len() - 1)]);
+        let a = self.points[at.saturating_sub(RATE_POINTS)];
+        let b = self.points[(at + RATE_POINTS).min(self.points.len() - 1)];
+
         // Over a short span the measuring error is larger than any real clock's.
         if b.frame - a.frame < 4.0 * CELL as f64 {
             return self.usual_rate;
@@ -149,8 +172,7 @@ impl Run {
     }
 }
 
-/// The level of most of these points.
-fn middle(points: &[Point]) -> f32 {
+fn median_gain(points: &[Point]) -> f32 {
     let mut gains: Vec<f32> = points.iter().map(|point| point.gain).collect();
     gains.sort_by(f32::total_cmp);
     gains[gains.len() / 2]

@@ -1,32 +1,32 @@
-//! Everyone hears the same instant: how far apart two listeners hear the same sample.
+//! Checks that everyone hears the same instant, by measuring the skew between two listeners.
 
 use serde::Serialize;
 
 use super::quantile;
 use crate::Heard;
 
-/// Between two listeners on one LAN, at p99.
+/// The limit for the p99 of the skew between two listeners on one LAN.
 pub const P99_MAX_NS: i64 = 200_000;
-/// Through a leader change, at most.
+/// The limit for the skew during a leader change.
 pub const CHANGE_MAX_NS: i64 = 1_000_000;
-/// A listener that has just joined is still being steered to its place; seconds.
+/// How long a listener that has just joined may take to converge.
 pub const SETTLE_SECS: f64 = 2.0;
 
-/// One look per this many nanoseconds.
+/// The interval at which the skew is sampled.
 const STEP_NS: i64 = 50_000_000;
 
-/// How far apart two listeners were, look by look.
+/// Statistics of the skew between two listeners.
 #[derive(Clone, Debug, Serialize)]
 pub struct Skew {
-    /// Instants at which both were heard in the same song.
+    /// The number of samples at which both played the same song.
     pub looks: usize,
-    /// Instants at which both were heard, but in different songs.
+    /// The number of samples at which they played different songs.
     pub apart: usize,
-    /// Half of the looks were nearer than this.
+    /// The median.
     pub p50_ns: i64,
-    /// 99 in 100 were.
+    /// The 99th percentile.
     pub p99_ns: i64,
-    /// All were.
+    /// The maximum.
     pub max_ns: i64,
     /// When the largest was seen.
     pub max_at_ns: i64,
@@ -38,7 +38,7 @@ pub fn skew(a: &Heard, b: &Heard, from_ns: i64, to_ns: i64) -> Option<Skew> {
     skew_where(a, b, from_ns, to_ns, |_| true)
 }
 
-/// The same, at instants that count.
+/// Like [`skew()`], but only at the instants for which `counts` is true.
 pub fn skew_where(
     a: &Heard,
     b: &Heard,
@@ -48,40 +48,45 @@ pub fn skew_where(
 ) -> Option<Skew> {
     let mut apart = 0;
     let mut largest = (0, from_ns);
-    let mut looks = Vec::new();
+    let mut skews = Vec::new();
     for at in (from_ns..to_ns).step_by(STEP_NS as usize).filter(|at| counts(*at)) {
         let (Some((song_a, a)), Some((song_b, b))) = (a.position_at(at), b.position_at(at)) else {
             continue;
         };
         if song_a != song_b {
-            // At a seam one may be a moment ahead; far apart is another matter.
+            // At a song boundary one may be a moment ahead, so these are only counted.
             apart += 1;
             continue;
         }
+
         let skew = ((b - a) * 1e9).abs() as i64;
         largest = largest.max((skew, at));
-        looks.push(skew);
+        skews.push(skew);
     }
-    if looks.is_empty() {
+    if skews.is_empty() {
         return None;
     }
-    looks.sort_unstable();
+
+    skews.sort_unstable();
+    let (max_ns, max_at_ns) = largest;
     Some(Skew {
-        looks: looks.len(),
+        looks: skews.len(),
         apart,
-        p50_ns: quantile(&looks, 0.5),
-        p99_ns: quantile(&looks, 0.99),
-        max_ns: largest.0,
-        max_at_ns: largest.1,
+        p50_ns: quantile(&skews, 0.5),
+        p99_ns: quantile(&skews, 0.99),
+        max_ns,
+        max_at_ns,
     })
 }
 
 /// The span in which all were heard and had time to settle.
 pub fn common_span(all: &[&Heard]) -> Option<(i64, i64)> {
-    let mut common = (i64::MIN, i64::MAX);
+    let mut from_ns = i64::MIN;
+    let mut to_ns = i64::MAX;
     for heard in all {
         let (from, to) = heard.span_ns()?;
-        common = (common.0.max(from + (SETTLE_SECS * 1e9) as i64), common.1.min(to));
+        from_ns = from_ns.max(from + (SETTLE_SECS * 1e9) as i64);
+        to_ns = to_ns.min(to);
     }
-    (common.0 < common.1).then_some(common)
+    (from_ns < to_ns).then_some((from_ns, to_ns))
 }

@@ -4,8 +4,10 @@ use std::path::{Path, PathBuf};
 
 use super::Song;
 
-/// Longer songs than this are no test songs; in seconds.
+/// Longer songs are refused.
 const SECS_MAX: u64 = 3600;
+/// Scales the sum of two channels to a mono mix in steps of 16-bit sound.
+const MIX_SCALE: f32 = 16_384.0;
 
 /// Why a song can't serve as a reference.
 #[derive(Debug, thiserror::Error)]
@@ -24,6 +26,7 @@ pub fn read_song(path: &Path) -> Result<Song, SongError> {
         .map_err(|refusal| error(refusal.to_string()))?;
     let mut decoder = jam_media::Decoder::open(source()?, info.frames, info.sample_rate)
         .map_err(|refusal| error(refusal.to_string()))?;
+
     let mut samples = Vec::new();
     let mut stereo = vec![0.0; 2 * 4096];
     loop {
@@ -32,9 +35,10 @@ pub fn read_song(path: &Path) -> Result<Song, SongError> {
             break;
         }
         samples.extend(
-            stereo[..2 * frames].chunks_exact(2).map(|frame| (frame[0] + frame[1]) * 16_384.0),
+            stereo[..2 * frames].chunks_exact(2).map(|frame| (frame[0] + frame[1]) * MIX_SCALE),
         );
     }
+
     Ok(Song {
         name: path.file_name().map_or_else(String::new, |name| name.to_string_lossy().into_owned()),
         track: blake3::hash(&bytes).to_hex().to_string(),

@@ -1,20 +1,19 @@
-//! A trace says what was heard: its lines must agree with the sound.
+//! Checks that the lines of a player's trace agree with its recorded sound.
 
 use serde::{Deserialize, Serialize};
 
 use super::quantile;
-use super::untold::untold_ns;
+use super::unreported::unreported_ns;
 use crate::Heard;
 
-/// Players render so far ahead, at most: what they hear of takes as long to be heard.
+/// Players render at most this far ahead, so a change may take this long to become audible.
 const RENDERED_NS: i64 = 500_000_000;
 /// How far a line may be from the sound.
 pub const OFF_MAX_NS: i64 = 100_000;
-/// So near to a change of songs it can't be told which one is heard: one fades into the other. A
-/// line may name either.
+/// This close to a change of songs, one fades into the other, so a line may name either.
 const SEAM_NS: i64 = 20_000_000;
 
-/// What of a trace's line can be heard.
+/// The fields of a trace line that can be checked against the sound.
 #[derive(Deserialize)]
 struct TraceLine {
     mono_ns: i64,
@@ -38,31 +37,38 @@ pub struct Agreement {
     pub compared: usize,
     /// Lines that name another song than the one that sounded.
     pub other_song: usize,
-    /// Half of the compared lines were nearer than this.
+    /// The median error of the compared lines.
     pub p50_ns: i64,
-    /// All were.
+    /// Their largest error.
     pub max_ns: i64,
     /// The instant of the line that was furthest off, CLOCK_MONOTONIC.
     pub max_at_ns: i64,
-    /// The longest part of one silence that was heard and that it does not tell of.
+    /// The longest part of one gap that the trace does not report.
     pub untold_ns: i64,
     /// Underruns, by the trace.
     pub underruns: u64,
 }
 
-/// What its listener knew of the room, and when: revisions by CLOCK_MONOTONIC nanoseconds.
+/// The room revisions that a listener had over time.
 #[derive(Clone, Debug, Default)]
-pub struct Knowledge(Vec<(i64, u64)>);
+pub struct Knowledge(Vec<KnownRevision>);
+
+#[derive(Clone, Debug)]
+struct KnownRevision {
+    /// CLOCK_MONOTONIC of the first line that has it.
+    since_ns: i64,
+    revision: u64,
+}
 
 impl Knowledge {
-    /// From a trace. A line that can't be read tells nothing.
+    /// Reads a trace. Invalid lines are skipped, since [`agreement`] reports them.
     pub fn of(trace: &str) -> Self {
-        let mut known: Vec<(i64, u64)> = Vec::new();
+        let mut known: Vec<KnownRevision> = Vec::new();
         for line in trace.lines().filter_map(|text| serde_json::from_str::<TraceLine>(text).ok()) {
             if let Some(revision) = line.revision
-                && known.last().is_none_or(|(_, last)| *last != revision)
+                && known.last().is_none_or(|last| last.revision != revision)
             {
-                known.push((line.mono_ns, revision));
+                known.push(KnownRevision { since_ns: line.mono_ns, revision });
             }
         }
         Self(known)
@@ -70,17 +76,17 @@ impl Knowledge {
 
     /// The revision that was known at an instant.
     fn at(&self, instant_ns: i64) -> Option<u64> {
-        let after = self.0.partition_point(|(from_ns, _)| *from_ns <= instant_ns);
-        after.checked_sub(1).map(|last| self.0[last].1)
+        let after = self.0.partition_point(|known| known.since_ns <= instant_ns);
+        after.checked_sub(1).map(|last| self.0[last].revision)
     }
 
-    /// Whether two knew the same, and had for long enough to play it. Without traces they did.
+    /// Whether two listeners had the same revision, for long enough to play it. It is true if
+    /// either has no trace.
     pub fn same(&self, other: &Self, instant_ns: i64) -> bool {
-        let both = !self.0.is_empty() && !other.0.is_empty();
-        !both
-            || [0, RENDERED_NS]
-                .iter()
-                .all(|ago| self.at(instant_ns - ago) == other.at(instant_ns - ago))
+        if self.0.is_empty() || other.0.is_empty() {
+            return true;
+        }
+        [0, RENDERED_NS].iter().all(|ago| self.at(instant_ns - ago) == other.at(instant_ns - ago))
     }
 }
 
@@ -94,7 +100,7 @@ pub struct TraceError {
 
 /// Compares a trace with the sound.
 pub fn agreement(heard: &Heard, trace: &str) -> Result<Agreement, TraceError> {
-    let mut found = Agreement { untold_ns: untold_ns(heard, trace), ..Agreement::default() };
+    let mut found = Agreement { untold_ns: unreported_ns(heard, trace), ..Agreement::default() };
     let mut off = Vec::new();
     let count = trace.lines().count();
     for (number, text) in trace.lines().enumerate().filter(|(_, text)| !text.is_empty()) {
@@ -105,6 +111,7 @@ pub fn agreement(heard: &Heard, trace: &str) -> Result<Agreement, TraceError> {
             Err(source) => return Err(TraceError { line: number + 1, source }),
         };
         found.underruns = found.underruns.max(line.underruns);
+
         let (Some(track), Some(frame), Some(rate)) = (line.track, line.frame, line.sample_rate)
         else {
             continue;
@@ -116,22 +123,25 @@ pub fn agreement(heard: &Heard, trace: &str) -> Result<Agreement, TraceError> {
         if near.is_empty() {
             continue;
         }
-        let said = frame as f64 / f64::from(rate);
-        // A song may follow itself: where it does, two positions are right.
+
+        let claimed_secs = frame as f64 / f64::from(rate);
+        // Where a song follows itself, two positions are right.
         let off_ns = near
             .into_iter()
             .filter(|(song, _)| heard.songs[*song].1 == track)
-            .map(|(_, position)| ((position - said) * 1e9).abs() as i64)
+            .map(|(_, position)| ((position - claimed_secs) * 1e9).abs() as i64)
             .min();
         let Some(off_ns) = off_ns else {
             found.other_song += 1;
             continue;
         };
         if off_ns > found.max_ns {
-            (found.max_ns, found.max_at_ns) = (off_ns, line.mono_ns);
+            found.max_ns = off_ns;
+            found.max_at_ns = line.mono_ns;
         }
         off.push(off_ns);
     }
+
     off.sort_unstable();
     if !off.is_empty() {
         found.compared = off.len();

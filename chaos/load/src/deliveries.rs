@@ -1,5 +1,5 @@
-//! When each event was sent, and when its last subscriber had it. All times are taken in this
-//! process.
+//! Records when each event was sent, and when its last subscriber received it. All times are taken
+//! in this process.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -45,14 +45,17 @@ impl Deliveries {
     pub async fn report(&self, skip: usize) -> Value {
         let events = &self.events[skip..];
         let missing =
-            |it: &Event| self.subscribers.saturating_sub(it.received.load(Ordering::Acquire));
+            |event: &Event| self.subscribers.saturating_sub(event.received.load(Ordering::Acquire));
         let lost = || events.iter().map(missing).sum::<usize>();
+
         let began = Instant::now();
         while lost() > 0 && began.elapsed() < PATIENCE {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
-        let took = |it: &Event| {
-            it.last_ns.load(Ordering::Relaxed).checked_sub(it.sent_ns.load(Ordering::Relaxed))
+
+        let took = |event: &Event| {
+            let last_ns = event.last_ns.load(Ordering::Relaxed);
+            last_ns.checked_sub(event.sent_ns.load(Ordering::Relaxed))
         };
         let times = events.iter().filter_map(took).map(Duration::from_nanos).collect();
         json!({"lost": lost(), "send_to_last_ms": quantiles_ms(times)})

@@ -14,6 +14,10 @@ use crate::grpc::{Call, Client};
 use crate::template::Request;
 use crate::timing::{Size, Tally};
 
+const BUFFER_BYTES: usize = 256 << 10;
+/// The blank line that ends the head of an HTTP response.
+const HEAD_END: &[u8] = b"\r\n\r\n";
+
 #[derive(clap::Args)]
 pub(crate) struct Streams {
     #[command(flatten)]
@@ -25,7 +29,9 @@ pub(crate) struct Streams {
 impl Streams {
     pub async fn run(self) -> Result<Value> {
         let connections = self.call.connect_all(self.size.clients).await?;
-        let (window, mut clients) = (self.size.start(), JoinSet::new());
+        let window = self.size.start();
+
+        let mut clients = JoinSet::new();
         for mut connection in connections {
             let call = self.call.clone();
             clients.spawn(async move {
@@ -40,13 +46,18 @@ impl Streams {
                 tally
             });
         }
-        Ok(Tally::report(clients.join_all().await, self.size.secs, "whole_ms"))
+
+        let tallies = clients.join_all().await;
+        Ok(Tally::report(tallies, self.size.secs, "whole_ms"))
     }
 }
 
+/// Reads a stream to its end, and returns the number of bytes.
 async fn read_stream(client: &mut Client, call: &Call) -> Result<usize, tonic::Status> {
     let request = Request::default().encode(&call.fields);
-    let (mut stream, mut bytes) = (client.stream(&call.path, request, false).await?, 0);
+    let mut stream = client.stream(&call.path, request, false).await?;
+
+    let mut bytes = 0;
     while let Some(message) = stream.message().await? {
         bytes += message.len();
     }
@@ -71,22 +82,29 @@ pub(crate) struct Ranges {
 impl Ranges {
     pub async fn run(self) -> Result<Value> {
         let Self { addr, path, range, size } = self;
-        let (window, mut clients, last) = (size.start(), JoinSet::new(), range.get() - 1);
+        let window = size.start();
+        let last = range.get() - 1;
+
+        let mut clients = JoinSet::new();
         for _ in 0..size.clients {
             let request =
                 format!("GET {path} HTTP/1.1\r\nHost: {addr}\r\nRange: bytes=0-{last}\r\n\r\n");
             clients.spawn(async move {
                 let mut socket = TcpStream::connect(addr).await?;
                 socket.set_nodelay(true)?;
-                let (mut tally, mut buffer) = (Tally::default(), vec![0; 256 << 10]);
+
+                let mut tally = Tally::default();
+                let mut buffer = vec![0; BUFFER_BYTES];
                 while window.is_open() {
                     let began = Instant::now();
                     socket.write_all(request.as_bytes()).await?;
-                    tally.succeed(window, began, read_response(&mut socket, &mut buffer).await?);
+                    let bytes = read_response(&mut socket, &mut buffer).await?;
+                    tally.succeed(window, began, bytes);
                 }
                 Ok(tally)
             });
         }
+
         let tallies = clients.join_all().await.into_iter().collect::<Result<_>>()?;
         Ok(Tally::report(tallies, size.secs, "whole_ms"))
     }
@@ -98,14 +116,17 @@ async fn read_response(socket: &mut TcpStream, buffer: &mut [u8]) -> Result<usiz
     let mut received = 0;
     let head_bytes = loop {
         received += read_some(socket, &mut buffer[received..]).await?;
-        if let Some(at) = buffer[..received].windows(4).position(|it| it == b"\r\n\r\n") {
-            break at + 4;
+        let mut windows = buffer[..received].windows(HEAD_END.len());
+        if let Some(at) = windows.position(|window| window == HEAD_END) {
+            break at + HEAD_END.len();
         }
     };
+
     let head = String::from_utf8_lossy(&buffer[..head_bytes]).to_ascii_lowercase();
     ensure!(head.starts_with("http/1.1 206"), "the server sent no range: {head}");
     let length = head.lines().find_map(|line| line.strip_prefix("content-length:"));
     let length: usize = length.context("the response has no length")?.trim().parse()?;
+
     while received - head_bytes < length {
         received += read_some(socket, buffer).await?;
     }

@@ -74,14 +74,19 @@ impl Watchers {
         for client in 0..self.plan.subs {
             timeout(SUBSCRIBE_TIMEOUT, self.watch(client, deliveries.clone())).await??;
         }
+
         let mut writer = self.write.connect(self.publish_to).await?;
-        let (mut ticks, mut errors) = (self.plan.ticks(), 0);
+        let mut ticks = self.plan.ticks();
+        let mut errors = 0_u32;
         for number in 0..self.plan.total() {
             ticks.tick().await;
             let message = Request { client: 0, number, is_marked: true }.encode(&self.write.fields);
             deliveries.sending(number);
-            errors += u32::from(writer.unary(&self.write.path, message).await.is_err());
+            if writer.unary(&self.write.path, message).await.is_err() {
+                errors += 1;
+            }
         }
+
         let mut report = deliveries.report(self.plan.skip).await;
         report["errors"] = errors.into();
         Ok(report)
@@ -101,6 +106,7 @@ impl Watchers {
             });
             return Ok(());
         }
+
         let mut connection = self.write.connect(client).await?;
         let mut stream = connection.stream(&self.stream_path, request, self.bidi).await?;
         stream.message().await?.context("the server ended a watch at once")?;
@@ -130,13 +136,16 @@ impl Subscribers {
     pub async fn run(self) -> Result<Value> {
         let deliveries = Arc::new(Deliveries::new(self.plan.subs, self.plan.total()));
         for _ in 0..self.plan.subs {
-            let (mut socket, deliveries) = (self.connect().await?, deliveries.clone());
+            let mut socket = self.connect().await?;
+            let deliveries = deliveries.clone();
             socket.write_all(b"SUB room 1\r\nPING\r\n").await?;
             timeout(SUBSCRIBE_TIMEOUT, read_until_pong(&mut socket, &deliveries)).await??;
             // No second PONG comes. A subscriber that fails shows as lost events.
             tokio::spawn(async move { read_until_pong(&mut socket, &deliveries).await });
         }
-        let (mut publisher, mut ticks) = (self.connect().await?, self.plan.ticks());
+
+        let mut publisher = self.connect().await?;
+        let mut ticks = self.plan.ticks();
         for number in 0..self.plan.total() {
             ticks.tick().await;
             let payload = format!("{:x<1$}", marker(number), usize::from(self.bytes));
@@ -144,6 +153,7 @@ impl Subscribers {
             deliveries.sending(number);
             publisher.write_all(message.as_bytes()).await?;
         }
+
         Ok(deliveries.report(self.plan.skip).await)
     }
 
@@ -155,11 +165,14 @@ impl Subscribers {
     }
 }
 
+/// Reads the NATS protocol and records each message, until the server sends `PONG`.
 async fn read_until_pong(socket: &mut BufReader<TcpStream>, deliveries: &Deliveries) -> Result<()> {
-    let (mut line, mut payload) = (String::new(), Vec::new());
+    let mut line = String::new();
+    let mut payload = Vec::new();
     loop {
         line.clear();
         ensure!(socket.read_line(&mut line).await? > 0, "NATS closed the connection");
+
         let mut words = line.split_ascii_whitespace();
         match (words.next(), words.next_back()) {
             (Some("MSG"), Some(length)) => {

@@ -89,6 +89,7 @@ impl Client {
     }
 }
 
+/// A codec that passes bytes through unchanged.
 struct Raw;
 
 impl Codec for Raw {

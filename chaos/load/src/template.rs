@@ -40,8 +40,10 @@ impl FromStr for Field {
 
     fn from_str(text: &str) -> anyhow::Result<Self> {
         let (path, value) = text.split_once('=').context("write PATH=TYPE:VALUE")?;
-        let number = |it: &str| it.parse().ok().filter(|it| (1..=encoding::MAX_TAG).contains(it));
+        let number =
+            |digits: &str| digits.parse().ok().filter(|tag| (1..=encoding::MAX_TAG).contains(tag));
         let path: Option<_> = path.split('.').map(number).collect();
+
         let value = match value.split_once(':') {
             Some(("s", text)) => Value::Text(text.to_owned()),
             Some(("u", digits)) => {
@@ -56,6 +58,7 @@ impl FromStr for Field {
             Some(("x", digits)) => Value::Bytes(hex::decode(digits)?),
             _ => bail!("begin the value with s:, u:, r: or x:"),
         };
+
         Ok(Self { path: path.context("a path is field numbers, joined by dots")?, value })
     }
 }
@@ -74,6 +77,8 @@ impl Request {
         self.message(fields, 0).into()
     }
 
+    /// Encodes `fields` from level `depth` of their paths. Adjacent fields with the same parent
+    /// share one nested message.
     fn message(self, fields: &[Field], depth: usize) -> Vec<u8> {
         let is_nested = |field: &Field| field.path.len() > depth + 1;
         let mut out = Vec::with_capacity(512);
@@ -87,6 +92,7 @@ impl Request {
                 Value::Noise(length) => self.noise(*length),
                 Value::Bytes(bytes) => bytes.clone(),
                 Value::Number(digits) => {
+                    // The digits were validated, so only an overflow can fail.
                     let number = self.fill(digits).parse().unwrap_or(u64::MAX);
                     encoding::uint64::encode(tag, &number, &mut out);
                     continue;
@@ -97,6 +103,7 @@ impl Request {
         out
     }
 
+    /// Replaces the placeholders `{c}` and `{n}`.
     fn fill(self, text: &str) -> String {
         text.replace("{c}", &self.client.to_string()).replace("{n}", &self.number.to_string())
     }
@@ -119,7 +126,7 @@ pub(crate) fn marker(event: usize) -> String {
 pub(crate) fn marked_events(message: &[u8]) -> impl Iterator<Item = usize> {
     message
         .windows(MARKER_BYTES)
-        .filter_map(|it| str::from_utf8(it.strip_prefix(b"MK:")?).ok()?.parse().ok())
+        .filter_map(|window| str::from_utf8(window.strip_prefix(b"MK:")?).ok()?.parse().ok())
 }
 
 #[cfg(test)]

@@ -51,7 +51,7 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    /// A request has just ended. It counts if it lies wholly within the window.
+    /// Records a request that has just ended, if it began and ended within the window.
     pub fn succeed(&mut self, window: Window, began: Instant, bytes: usize) {
         let ended = Instant::now();
         if window.from <= began && ended <= window.to {
@@ -76,6 +76,7 @@ impl Tally {
             all.errors += client.errors;
             all.last_error = client.last_error.or(all.last_error);
         }
+
         json!({
             "ops_s": all.took.len() as f64 / span.as_secs_f64(),
             "MB_s": all.bytes as f64 / 1e6 / span.as_secs_f64(),
@@ -86,7 +87,7 @@ impl Tally {
     }
 }
 
-/// By nearest rank.
+/// The median, the 99th percentile and the maximum, by nearest rank.
 pub(crate) fn quantiles_ms(mut times: Vec<Duration>) -> Value {
     times.sort_unstable();
     let at = |percent: usize| {
@@ -115,7 +116,8 @@ mod tests {
 
     #[test]
     fn a_request_that_begins_during_the_warm_up_is_not_counted() {
-        let (mut tally, from) = (Tally::default(), Instant::now());
+        let mut tally = Tally::default();
+        let from = Instant::now();
         let window = Window { from, to: from + Duration::from_secs(3600) };
         tally.succeed(window, from - Duration::from_millis(1), 5_000_000);
         tally.succeed(window, from, 3_000_000);

@@ -27,21 +27,26 @@ impl Upgraded {
         );
         let length = u32::try_from(request.len())?.to_be_bytes();
         socket.write_all(&[head.as_bytes(), &[0], &length, request, &END].concat()).await?;
+
         let mut line = String::new();
         socket.read_line(&mut line).await?;
         ensure!(line.contains(" 101 "), "{address} answered {line}");
+        // Skips the headers, up to the blank line.
         while socket.read_line(&mut line).await? > "\r\n".len() {}
         Ok(Self { socket, message: Vec::new(), written: Instant::now() })
     }
 
-    /// A server sends one at least each second.
+    /// The next message. A server sends at least one each second.
     pub async fn message(&mut self) -> Result<&[u8]> {
         if self.written.elapsed() >= ALIVE_EVERY {
             self.written = Instant::now();
             self.socket.write_all(&END).await?;
         }
-        ensure!(self.socket.read_u8().await? == 0, "the server ended a watch");
-        self.message.resize(self.socket.read_u32().await? as usize, 0);
+
+        let flags = self.socket.read_u8().await?;
+        ensure!(flags == 0, "the server ended a watch");
+        let length = self.socket.read_u32().await?;
+        self.message.resize(length as usize, 0);
         self.socket.read_exact(&mut self.message).await?;
         Ok(&self.message)
     }

@@ -31,18 +31,22 @@ pub(crate) struct ClosedLoop {
 impl ClosedLoop {
     pub async fn run(self) -> anyhow::Result<Value> {
         let connections = self.call.connect_all(self.size.clients).await?;
-        let (window, started, sent) =
-            (self.size.start(), Instant::now(), Arc::new(AtomicU64::new(0)));
+        let window = self.size.start();
+        let started = Instant::now();
+        let sent = Arc::new(AtomicU64::new(0));
+
         let mut clients = JoinSet::new();
         for (client, mut connection) in (self.salt..).zip(connections) {
-            let (call, sent) = (self.call.clone(), sent.clone());
+            let call = self.call.clone();
+            let sent = sent.clone();
             clients.spawn(async move {
                 let mut tally = Tally::default();
                 let may_send =
                     || self.count.is_none_or(|count| sent.fetch_add(1, Ordering::Relaxed) < count);
                 for number in (0..).take_while(|_| window.is_open() && may_send()) {
                     let message = Request { client, number, is_marked: false }.encode(&call.fields);
-                    let (began, bytes) = (Instant::now(), message.len());
+                    let began = Instant::now();
+                    let bytes = message.len();
                     match connection.unary(&call.path, message).await {
                         Ok(()) => tally.succeed(window, began, bytes),
                         Err(status) => tally.fail(status.message()).await,
@@ -51,6 +55,7 @@ impl ClosedLoop {
                 tally
             });
         }
+
         let tallies = clients.join_all().await;
         Ok(Tally::report(tallies, self.size.secs.min(started.elapsed()), "ms"))
     }
@@ -83,14 +88,17 @@ impl Retrying {
         let until = Instant::now() + self.secs;
         let writers: JoinSet<_> =
             (0..self.workers).map(|writer| self.clone().write(writer, until)).collect();
-        json!({"acks": writers.join_all().await})
+        let acks = writers.join_all().await;
+        json!({"acks": acks})
     }
 
     async fn write(self, writer: usize, until: Instant) -> Vec<(u64, u64)> {
         let limit = Duration::from_millis(self.timeout_ms);
         let mut servers: Vec<_> =
-            self.call.addrs.iter().map(|it| Client::lazy(*it, limit)).collect();
-        let (mut server, mut acks) = (writer % servers.len(), Vec::new());
+            self.call.addrs.iter().map(|address| Client::lazy(*address, limit)).collect();
+        let mut server = writer % servers.len();
+
+        let mut acks = Vec::new();
         while Instant::now() < until {
             let request =
                 Request { client: self.salt + writer, number: acks.len(), is_marked: false };

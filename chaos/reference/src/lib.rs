@@ -14,12 +14,12 @@ pub use random::Random;
 
 /// A song's number, which is also its key in a list that is not [`Source::Chosen`].
 pub type Song = u32;
-/// A name.
+/// A person's name.
 pub type Person = &'static str;
 
-/// They may use every control. The first one owns the room.
+/// The people who may use every control. The first one owns the room.
 pub const DJS: [Person; 2] = ["ann", "bob"];
-/// They request and vote, and the limit on waiting songs applies to them.
+/// The people who may only request and vote. The limit on waiting songs applies to them.
 pub const GUESTS: [Person; 3] = ["cat", "dan", "eve"];
 
 /// Where the songs of a list come from.
@@ -29,11 +29,11 @@ pub enum Source {
     Library,
     /// One album.
     Album,
-    /// Any songs, also twice. Their keys are their positions, from 1.
+    /// Any songs, possibly repeated. Their keys are their positions, from 1.
     Chosen,
 }
 
-/// What plays again.
+/// The repeat mode.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Repeat {
     /// Nothing.
@@ -50,13 +50,13 @@ pub enum Repeat {
 pub enum Control {
     /// Replaces the list or radio.
     Start {
-        /// What `songs` are.
+        /// Where `songs` come from.
         source: Source,
         /// In list order.
         songs: Vec<Song>,
         /// The index of the song to begin with.
         first: usize,
-        /// Of the shuffle; 0: in order.
+        /// The seed of the shuffle, or 0 for list order.
         seed: u64,
         /// Whether it interrupts the current song.
         now: bool,
@@ -75,9 +75,9 @@ pub enum Control {
     RemoveCurrent,
     /// Goes back one song.
     Previous,
-    /// With a new seed; 0: off.
+    /// Shuffles with a new seed, or turns the shuffle off with 0.
     Shuffle(u64),
-    /// Sets the mode.
+    /// Sets the repeat mode.
     Repeat(Repeat),
     /// Plays a row now.
     Play(usize),
@@ -87,13 +87,13 @@ pub enum Control {
     RemoveGroup(usize),
     /// Moves a row ahead of another, or to the end of its section.
     Move(usize, Option<usize>),
-    /// `false` withdraws it.
+    /// Upvotes a row; `false` withdraws the upvote.
     Upvote(usize, bool),
     /// A vote to skip, among two to four listeners; `false` withdraws it.
     Vote(bool),
     /// Takes out all that follows.
     Clear,
-    /// Brings that back.
+    /// Restores what the last clear removed.
     UndoClear,
     /// Sets whether people take turns.
     FairTurns(bool),

@@ -14,17 +14,18 @@ pub struct List {
     pub is_over: bool,
     pub seed: u64,
     /// Where the shuffle began.
-    pub first: Option<Key>,
+    /// The song at which the shuffle began.
     /// The song that began last.
     pub at: Option<Key>,
     /// Played by this round of the shuffle, or turned into a request.
     pub used: BTreeSet<Key>,
     pub removed: BTreeSet<Key>,
+    /// Each moved song, with the song that it was put before, or `None` for the end.
     pub moves: Vec<(Key, Option<Key>)>,
 }
 
 impl List {
-    /// The songs that this round has behind it, and those that it has left.
+    /// The songs that this round has passed, and those that it has left, in playing order.
     pub fn split(&self) -> (Vec<Key>, Vec<Key>) {
         let mut keys: Vec<Key> = self.songs.keys().copied().collect();
         if self.seed != 0 {
@@ -32,13 +33,13 @@ impl List {
                 (Some(key) != self.first, split_mix(self.seed, key.into()))
             });
         }
+
         for &(moved, before) in &self.moves {
             keys.retain(|key| *key != moved);
-            keys.insert(
-                keys.iter().position(|key| Some(*key) == before).unwrap_or(keys.len()),
-                moved,
-            );
+            let at = keys.iter().position(|key| Some(*key) == before).unwrap_or(keys.len());
+            keys.insert(at, moved);
         }
+
         let cut = keys.iter().position(|key| Some(*key) == self.at).map_or(0, |at| at + 1);
         let (mut behind, mut left): (Vec<Key>, Vec<Key>) = match self.seed {
             0 => (keys[..cut].into(), keys[cut..].into()),
@@ -50,15 +51,24 @@ impl List {
     }
 
     pub fn go_to(&mut self, key: Key) {
-        (self.at, self.is_over) = (Some(key), false);
-        self.used.extend(self.at.filter(|_| self.seed != 0));
+        self.at = Some(key);
+        self.is_over = false;
+        if self.seed != 0 {
+            self.used.insert(key);
+        }
     }
 
     pub fn shuffle(&mut self, seed: u64) {
-        if (self.seed == 0) != (seed == 0) {
+        let is_toggled = (self.seed == 0) != (seed == 0);
+        if is_toggled {
             self.first = self.at;
-            self.used = self.at.into_iter().filter(|_| seed != 0).collect();
+            self.used.clear();
+            if seed != 0 {
+                self.used.extend(self.at);
+            }
         }
-        (self.seed, self.moves) = (seed, Vec::new());
+
+        self.seed = seed;
+        self.moves.clear();
     }
 }

@@ -1,4 +1,4 @@
-//! Requests, then the list, then the radio's picks.
+//! The reference player. It plays the requests first, then the list, then the radio's picks.
 
 mod history;
 
@@ -8,6 +8,9 @@ use std::mem::take;
 
 use crate::list::{Key, List};
 use crate::{Control, GUESTS, Person, Repeat, Song, Source, split_mix};
+
+/// The votes that skip a song, among the two to four listeners that [`Control::Vote`] assumes.
+const VOTES_TO_SKIP: usize = 2;
 
 /// One room.
 #[derive(Clone, Debug, Default)]
@@ -42,7 +45,7 @@ pub(crate) struct Queue {
 /// A song in a player.
 #[derive(Clone, Debug, Default)]
 pub struct Row {
-    /// Which one.
+    /// The song's number.
     pub song: Song,
     /// Who asked for it, or started its list.
     pub by: Person,
@@ -62,8 +65,11 @@ pub struct Row {
 enum Kind {
     #[default]
     Plain,
+    /// It keeps its position when the requests are sorted.
     Pinned,
+    /// It has played, and was queued again by repeat.
     Repeated,
+    /// The radio chose it.
     Pick,
 }
 
@@ -73,7 +79,7 @@ impl Player {
         Self { is_below_level_16: true, ..Self::default() }
     }
 
-    /// The player after a control; `None` if it refuses that.
+    /// The player after a control, or `None` if the control is refused.
     pub fn after(&self, by: Person, control: &Control) -> Option<Self> {
         let mut next = self.clone();
         next.apply(by, control)?;
@@ -100,30 +106,8 @@ impl Player {
     fn apply(&mut self, by: Person, control: &Control) -> Option<()> {
         match *control {
             Control::Start { source, ref songs, first, seed, now } => {
-                let key =
-                    |at: usize| if source == Source::Chosen { at as Key + 1 } else { songs[at] };
-                let at = first.checked_sub(1).filter(|_| seed == 0).map(key);
-                let songs = (0..songs.len()).map(|at| (key(at), songs[at])).collect();
-                let is_endless = source == Source::Library;
-                let list = List {
-                    songs,
-                    by,
-                    is_endless,
-                    seed,
-                    first: Some(key(first)),
-                    at,
-                    ..List::default()
-                };
-                self.replace_list(Some(list.clone()));
-                self.queue.requests.retain(|row| row.kind != Kind::Repeated && !row.is_from_list);
-                let history = take(&mut self.history);
-                self.history = history.into_iter().map(|row| self.detached(row)).collect();
-                self.set_history_aside(false);
-                if now {
-                    let cuts_request = self.plays_request();
-                    self.play(listed(&list, key(first)));
-                    self.set_history_aside(cuts_request);
-                }
+                let list = new_list(by, source, songs, first, seed);
+                self.start_list(list, now);
             }
             Control::Radio(..) if self.repeat == Repeat::All => return None,
             Control::Radio(song, now) => {
@@ -135,14 +119,19 @@ impl Player {
             }
             Control::Request(ref songs, next) => self.request(by, songs, next)?,
             Control::Scan(ref songs) => {
-                self.queue.list.as_mut()?.songs.extend(songs.iter().zip(songs))
+                self.queue.list.as_mut()?.songs.extend(songs.iter().zip(songs));
             }
+            // Playback.
             Control::End if self.repeat == Repeat::One => self.votes.clear(),
             Control::End | Control::Skip => self.leave(),
-            Control::RemoveCurrent => self.current.take().map(|row| self.remove(&row))?,
+            Control::RemoveCurrent => {
+                let row = self.current.take()?;
+                self.remove(&row);
+            }
             Control::Previous => self.previous()?,
             Control::Shuffle(seed) => self.shuffle(seed),
             Control::Repeat(repeat) => self.repeat = repeat,
+            // Edits of one row.
             Control::Play(at) => self.play(self.row(at)?),
             Control::Remove(at) => self.remove(&self.row(at)?),
             Control::RemoveGroup(at) => match self.row(at)?.group {
@@ -154,35 +143,62 @@ impl Player {
                 self.move_row(by, self.row(at)?, before.and_then(|at| self.row(at)))?
             }
             Control::Upvote(at, is_on) => {
-                set(
-                    &mut self.queue.requests.get_mut(at).filter(|row| row.by != by)?.upvotes,
-                    by,
-                    is_on,
-                );
+                let request = self.queue.requests.get_mut(at).filter(|row| row.by != by)?;
+                set(&mut request.upvotes, by, is_on);
             }
+            // Controls of the whole room.
             Control::Vote(is_on) => set(&mut self.votes, by, is_on),
             Control::Clear => self.clear(),
-            Control::UndoClear => self.cleared.take().map(|queue| self.restore(queue))?,
+            Control::UndoClear => {
+                let cleared = self.cleared.take()?;
+                self.restore(cleared);
+            }
             Control::FairTurns(is_on) => self.set_fair(is_on),
             Control::Limit(limit) => self.limit = limit,
         }
         Some(())
     }
 
+    fn start_list(&mut self, list: List, plays_now: bool) {
+        self.replace_list(Some(list.clone()));
+        self.queue.requests.retain(|row| row.kind != Kind::Repeated && !row.is_from_list);
+
+        let history = take(&mut self.history);
+        self.history = history.into_iter().map(|row| self.detached(row)).collect();
+        self.set_history_aside(false);
+
+        if plays_now && let Some(first) = list.first {
+            let cuts_request = self.plays_request();
+            self.play(listed(&list, first));
+            self.set_history_aside(cuts_request);
+        }
+    }
+
+    /// Applies the consequences of a control: a skip by votes, the order of the requests, the next
+    /// song and the end of the list.
     fn settle(&mut self) {
-        if self.votes.len() >= 2 {
+        if self.votes.len() >= VOTES_TO_SKIP {
             self.leave();
         }
-        self.picks.retain(|_| self.queue.has_radio && self.repeat != Repeat::All);
+        if !self.queue.has_radio || self.repeat == Repeat::All {
+            self.picks.clear();
+        }
         self.sort_requests();
+
         if self.current.is_none() {
             self.votes.clear();
-            self.row(0).into_iter().for_each(|row| self.begin(row));
+            if let Some(row) = self.row(0) {
+                self.begin(row);
+            }
         }
+
         if let (None, Some(list)) = (self.current_key(), &mut self.queue.list) {
             list.is_over |= match self.repeat {
                 Repeat::All => list.removed.len() == list.songs.len(),
-                _ => !list.is_endless && list.split().1.is_empty(),
+                _ => {
+                    let (_, left) = list.split();
+                    !list.is_endless && left.is_empty()
+                }
             };
         }
     }
@@ -196,27 +212,37 @@ impl Player {
         }
     }
 
+    /// Sorts by round of fair turns, then upvotes, then arrival. Pinned rows keep their positions.
     fn sort_requests(&mut self) {
-        let among_own = |row: &Row| {
-            (Reverse(if self.is_below_level_16 { 0 } else { row.upvotes.len() }), row.arrival)
-        };
         let mut free = self.queue.requests.clone();
         free.retain(|row| row.kind != Kind::Pinned);
         free.sort_by_cached_key(|row| {
-            let own =
-                self.queue.requests.iter().filter(|it| it.by == row.by && self.takes_turn(it));
-            let round = own.filter(|it| among_own(it) < among_own(row)).count()
-                + usize::from(self.had_turn.contains(row.by));
-            (
-                if self.takes_turn(row) { round } else { usize::MAX },
-                Reverse(row.upvotes.len()),
-                row.arrival,
-            )
+            (self.round_of(row), Reverse(row.upvotes.len()), row.arrival)
         });
+
         let slots = self.queue.requests.iter_mut().filter(|row| row.kind != Kind::Pinned);
-        slots.zip(free).for_each(|(slot, row)| *slot = row);
+        for (slot, row) in slots.zip(free) {
+            *slot = row;
+        }
     }
 
+    /// The round of fair turns in which a request plays. Those that take no turn come last.
+    fn round_of(&self, row: &Row) -> usize {
+        if !self.takes_turn(row) {
+            return usize::MAX;
+        }
+
+        let rank = |row: &Row| {
+            let upvotes = if self.is_below_level_16 { 0 } else { row.upvotes.len() };
+            (Reverse(upvotes), row.arrival)
+        };
+        let own =
+            self.queue.requests.iter().filter(|other| other.by == row.by && self.takes_turn(other));
+        let ahead = own.filter(|other| rank(other) < rank(row)).count();
+        if self.had_turn.contains(row.by) { ahead + 1 } else { ahead }
+    }
+
+    /// Ends the current song, and moves it to the history.
     fn leave(&mut self) {
         self.votes.clear();
         let Some(row) = self.current.take() else { return };
@@ -226,16 +252,19 @@ impl Player {
         self.history.push(row);
     }
 
+    /// Makes a row the current song.
     fn begin(&mut self, row: Row) {
         self.unqueue(&row);
         if let Some((list, key)) = self.queue.list.as_mut().zip(row.key) {
-            let left = list.split().1;
+            let (_, left) = list.split();
             if left.is_empty() || list.seed == 0 && !left.contains(&key) {
                 list.used.clear();
             }
             list.go_to(key);
         }
+
         if self.takes_turn(&row) {
+            // A person's second turn starts the next round.
             if !self.had_turn.insert(row.by) {
                 self.had_turn = [row.by].into();
             }
@@ -244,9 +273,11 @@ impl Player {
         {
             self.had_turn.clear();
         }
+
         self.current = Some(row);
     }
 
+    /// Interrupts the current song with a row.
     fn play(&mut self, mut row: Row) {
         let cuts_request = self.plays_request();
         self.leave();
@@ -259,12 +290,16 @@ impl Player {
     }
 
     fn request(&mut self, by: Person, songs: &[Song], next: bool) -> Option<()> {
-        let limit = self.limit.filter(|_| GUESTS.contains(&by)).map_or(usize::MAX, usize::from);
-        let space =
-            limit.saturating_sub(self.queue.requests.iter().filter(|row| row.by == by).count());
+        let limit = match self.limit {
+            Some(limit) if GUESTS.contains(&by) => usize::from(limit),
+            _ => usize::MAX,
+        };
+        let waiting = self.queue.requests.iter().filter(|row| row.by == by).count();
+        let space = limit.saturating_sub(waiting);
+
         let group = (songs.len() > 1).then_some(self.counter);
-        let (first, kind) =
-            if next { (0, Kind::Pinned) } else { (self.queue.requests.len(), Kind::Plain) };
+        let first = if next { 0 } else { self.queue.requests.len() };
+        let kind = if next { Kind::Pinned } else { Kind::Plain };
         for (at, &song) in (first..).zip(songs).take(space) {
             let row = self.fresh(Row { song, by, kind, group, ..Row::default() });
             self.queue.requests.insert(at, row);
@@ -274,20 +309,26 @@ impl Player {
 
     fn move_row(&mut self, by: Person, mut row: Row, before: Option<Row>) -> Option<()> {
         self.unqueue(&row);
-        let at = self.queue.requests.iter().position(|it| before.iter().any(|row| row.id == it.id));
+        let before_id = before.as_ref().map(|row| row.id);
+        let at = self.queue.requests.iter().position(|request| Some(request.id) == before_id);
+
         if let Some((list, key)) = self.queue.list.as_mut().zip(row.key) {
             if at.is_none() {
+                // The song moves within the list.
                 let before = before.and_then(|row| row.key);
                 let is_next_round =
-                    list.seed != 0 && before.is_some_and(|it| list.used.contains(&it));
+                    list.seed != 0 && before.is_some_and(|before| list.used.contains(&before));
                 set(&mut list.used, key, is_next_round);
                 list.moves.push((key, before));
                 self.history.retain(|it| it.key != row.key);
                 return (list.at != row.key).then_some(());
             }
+
+            // The song leaves the list and becomes a request.
             list.used.insert(key);
             row = self.fresh(Row { by, ..row });
         }
+
         let row = Row { kind: Kind::Pinned, is_from_list: false, ..row };
         self.queue.requests.insert(at.unwrap_or(self.queue.requests.len()), row);
         Some(())
@@ -315,20 +356,25 @@ impl Player {
             None => {
                 let mut rows: Vec<_> = (1..).zip(take(&mut self.queue.requests)).collect();
                 rows.sort_by_key(|(position, _)| split_mix(seed, *position));
-                rows.into_iter().for_each(|(_, row)| self.append(row));
+                for (_, row) in rows {
+                    self.append(row);
+                }
             }
         }
     }
 
     fn replace_list(&mut self, list: Option<List>) {
         self.current = self.current.take().map(|row| self.detached(row));
-        (self.queue.list, self.queue.has_radio, self.cleared) = (list, false, None);
+        self.queue.list = list;
+        self.queue.has_radio = false;
+        self.cleared = None;
         self.picks.clear();
     }
 
     fn clear(&mut self) {
         if self.list().is_some() || self.queue.has_radio || !self.queue.requests.is_empty() {
-            let (queue, key) = (take(&mut self.queue), self.current_key());
+            let queue = take(&mut self.queue);
+            let key = self.current_key();
             self.replace_list(None);
             self.cleared = Some(Queue {
                 outlasting: key.and(self.current.as_ref()).map(|row| row.id),
@@ -337,18 +383,24 @@ impl Player {
         }
     }
 
+    /// Undoes a clear. Requests that came since then follow the restored ones.
     fn restore(&mut self, cleared: Queue) {
-        let (mut since, current) =
-            (take(&mut self.queue.requests), self.current.as_ref().map(|row| row.id));
+        let mut since = take(&mut self.queue.requests);
+        let current = self.current.as_ref().map(|row| row.id);
         self.queue = cleared;
         since.retain(|row| self.list().is_none() || row.kind != Kind::Repeated);
         self.queue
             .requests
             .retain(|row| Some(row.id) != current && since.iter().all(|it| it.id != row.id));
+
+        // An album that was requested again is not restored a second time.
         let of_album = |row: &Row| row.group.map(|_| (row.by, row.song));
         let again: BTreeSet<_> = since.iter().filter_map(of_album).collect();
-        self.queue.requests.retain(|row| of_album(row).is_none_or(|it| !again.contains(&it)));
-        since.into_iter().for_each(|row| self.append(row));
+        self.queue.requests.retain(|row| of_album(row).is_none_or(|song| !again.contains(&song)));
+
+        for row in since {
+            self.append(row);
+        }
         if current.is_some() && current == self.queue.outlasting {
             self.current = self.list().and_then(|list| Some(listed(list, list.at?)));
         }
@@ -359,6 +411,7 @@ impl Player {
         self.queue.requests.push(Row { arrival: self.counter, ..row });
     }
 
+    /// Gives a row a new id and arrival, and detaches it from the list.
     fn fresh(&mut self, row: Row) -> Row {
         self.counter += 1;
         Row { id: self.counter, arrival: self.counter, key: None, ..row }
@@ -386,11 +439,31 @@ impl Player {
     }
 }
 
+/// A list that is about to play `songs[first]`.
+fn new_list(by: Person, source: Source, songs: &[Song], first: usize, seed: u64) -> List {
+    let key = |at: usize| if source == Source::Chosen { at as Key + 1 } else { songs[at] };
+    let at = if seed == 0 { first.checked_sub(1).map(key) } else { None };
+
+    List {
+        songs: (0..songs.len()).map(|at| (key(at), songs[at])).collect(),
+        by,
+        is_endless: source == Source::Library,
+        seed,
+        first: Some(key(first)),
+        at,
+        ..List::default()
+    }
+}
+
+/// The row of a song of the list.
 fn listed(list: &List, key: Key) -> Row {
     Row { song: list.songs[&key], by: list.by, key: Some(key), ..Row::default() }
 }
 
 fn set<T: Ord>(members: &mut BTreeSet<T>, member: T, is_in: bool) {
-    members.remove(&member);
-    members.extend(is_in.then_some(member));
+    if is_in {
+        members.insert(member);
+    } else {
+        members.remove(&member);
+    }
 }

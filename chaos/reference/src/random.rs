@@ -21,7 +21,7 @@ impl Random {
         (split_mix(self.seed, self.drawn) % bound as u64) as usize
     }
 
-    /// True once in so many times.
+    /// True with a probability of 1 in `times`.
     pub fn one_in(&mut self, times: usize) -> bool {
         self.below(times) == 0
     }
@@ -33,7 +33,9 @@ impl Random {
             1 => (Source::Chosen, self.songs(albums, 1)),
             _ => (Source::Album, self.pick(albums)),
         };
-        let (first, seed) = (self.index(songs.len()), if self.one_in(3) { self.seed() } else { 0 });
+        let first = self.index(songs.len());
+        let seed = if self.one_in(3) { self.seed() } else { 0 };
+
         Control::Start {
             now: source != Source::Library || !self.one_in(3),
             source,
@@ -45,15 +47,22 @@ impl Random {
 
     /// Any control, and a person with the right to it. The player may still refuse it.
     pub fn control(&mut self, player: &Player, albums: &[Vec<Song>]) -> (Person, Control) {
-        let (rows, library) = (player.upcoming(), albums.concat());
-        let (has_song, has_rows) = (player.current.is_some(), !rows.is_empty());
+        let rows = player.upcoming();
+        let library = albums.concat();
+        let has_song = player.current.is_some();
+        let has_rows = !rows.is_empty();
         let requests = player.queue.requests.len();
         let is_library = player.queue.list.as_ref().is_some_and(|list| list.is_endless);
-        let (dj, song, at) = (self.pick(&DJS), self.pick(&library), self.index(rows.len().max(1)));
+
+        let dj = self.pick(&DJS);
+        let song = self.pick(&library);
+        let at = self.index(rows.len().max(1));
         let anybody = if self.one_in(4) { dj } else { self.pick(&GUESTS) };
         let author = rows.get(at).map(|row| row.by).filter(|by| GUESTS.contains(by)).unwrap_or(dj);
         // Without a bound, requests would pile up and the list would never play.
         let takes_requests = requests < self.pick(&[0, 1, 4, 30]);
+
+        // The ranges are percentages. A control that does not suit the state is drawn again.
         match self.below(100) {
             0..4 => (dj, self.start(albums)),
             4 => (dj, Control::Radio(song, self.one_in(2))),
@@ -64,6 +73,7 @@ impl Random {
                 let new = library[library.len() - 1] + 1..;
                 (dj, Control::Scan(new.take(1 + self.below(20)).collect()))
             }
+            // Playback.
             21..38 if has_song => (dj, Control::End),
             38..47 if has_song => (dj, Control::Skip),
             47 if has_song => (dj, Control::RemoveCurrent),
@@ -80,6 +90,7 @@ impl Random {
                     Repeat::One,
                 ])),
             ),
+            // Edits, votes and settings.
             67..71 if has_rows => (dj, Control::Play(at)),
             71..74 if has_rows => (author, Control::Remove(at)),
             74..77 if has_rows => (author, Control::RemoveGroup(at)),
@@ -106,7 +117,8 @@ impl Random {
     }
 
     fn songs(&mut self, albums: &[Vec<Song>], count_min: usize) -> Vec<Song> {
-        let (album, more) = (self.pick(albums), self.pick(&[0, 1, 3, 12]));
+        let album = self.pick(albums);
+        let more = self.pick(&[0, 1, 3, 12]);
         (0..count_min + more).map(|_| self.pick(&album)).collect()
     }
 

@@ -75,6 +75,7 @@ impl Collection {
         if !output.status.success() {
             return Err(io::Error::other(String::from_utf8_lossy(&output.stderr)));
         }
+
         let manifest = serde_json::from_slice(&fs::read(dir.join("manifest.json"))?)?;
         Ok(Self { music: dir.join("Music"), ..manifest })
     }

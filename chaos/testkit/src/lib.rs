@@ -15,8 +15,8 @@ use std::time::Duration;
 
 pub use nodes::Nodes;
 
-/// Ports of 127.0.0.1 that Linux gives to nobody else for a minute, unless it is asked for them by
-/// number.
+/// Ports of 127.0.0.1 that Linux will not assign to another socket for a minute, unless that binds
+/// them explicitly.
 ///
 /// A port that is merely closed may be the next one that another test gets. So each is left in
 /// TCP's state TIME-WAIT. A node asks by number for its default peer port, 100 to 149 above its
@@ -70,6 +70,7 @@ pub fn not_run(test: &str, needs: &str) {
         let log = File::options().create(true).append(true).open(path);
         log.and_then(|mut log| log.write_all(line.as_bytes())).expect("NOT_RUN_LOG is writable");
     }
+
     let is_ci = std::env::var_os("CI").is_some_and(|value| !value.is_empty());
     assert!(!is_ci, "CI must run every test, but \"{test}\" needs {needs}");
     // The test harness would capture `eprintln!`.

@@ -65,7 +65,7 @@ impl Nodes {
         self.dir.join(format!("node{node}"))
     }
 
-    /// What a node has logged in all its runs.
+    /// What a node has logged in all its runs. It is empty if the node was never started.
     pub fn log(&self, node: usize) -> String {
         fs::read_to_string(self.log_path(node)).unwrap_or_default()
     }
@@ -86,7 +86,9 @@ impl Nodes {
 
     /// Sends SIGKILL and waits. Returns whether the node was running.
     pub fn kill(&mut self, node: usize) -> io::Result<bool> {
-        self.children[node - 1].as_mut().map(Child::kill).transpose()?;
+        if let Some(child) = &mut self.children[node - 1] {
+            child.kill()?;
+        }
         Ok(self.wait(node)?.is_some())
     }
 

@@ -8,11 +8,15 @@ use crate::list::List;
 
 impl Player {
     pub(super) fn previous(&mut self) -> Option<()> {
+        // The current song goes back to where it came from.
         match (self.current.take(), &mut self.queue.list) {
             (Some(Row { key: Some(key), .. }), Some(list)) => {
                 list.used.remove(&key);
                 list.at = match list.seed {
-                    0 => list.split().0.into_iter().rfind(|it| *it != key),
+                    0 => {
+                        let (behind, _) = list.split();
+                        behind.into_iter().rfind(|other| *other != key)
+                    }
                     _ => self.history.iter().rev().find_map(|row| row.key),
                 };
             }
@@ -20,19 +24,31 @@ impl Player {
             (Some(row), _) => self.queue.requests.insert(0, Row { kind: Kind::Pinned, ..row }),
             (None, _) => {}
         }
-        let row = self.history.pop().or_else(|| {
-            let list = self.queue.list.as_ref().filter(|list| list.seed == 0)?;
-            let (mut behind, mut left) = List { used: BTreeSet::new(), ..list.clone() }.split();
-            Some(listed(list, behind.pop().or(left.pop().filter(|_| self.repeat == Repeat::All))?))
-        });
+
+        let row = self.history.pop().or_else(|| self.previous_in_list());
         let mut row = row.or_else(|| self.earlier.pop())?;
         match (row.key, &mut self.queue.list) {
             (Some(key), Some(list)) => list.go_to(key),
             (Some(_), None) => row = self.detached(row),
             (None, _) => self.unqueue(&row),
         }
-        (self.current, self.votes) = (Some(row), BTreeSet::new());
+
+        self.current = Some(row);
+        self.votes.clear();
         Some(())
+    }
+
+    /// The previous song of an unshuffled list. On repeat, that wraps around to its end.
+    fn previous_in_list(&self) -> Option<Row> {
+        let list = self.queue.list.as_ref().filter(|list| list.seed == 0)?;
+        let (mut behind, mut left) = List { used: BTreeSet::new(), ..list.clone() }.split();
+
+        let key = match behind.pop() {
+            Some(key) => key,
+            None if self.repeat == Repeat::All => left.pop()?,
+            None => return None,
+        };
+        Some(listed(list, key))
     }
 
     pub(super) fn plays_request(&self) -> bool {
@@ -41,9 +57,10 @@ impl Player {
         !self.is_below_level_16 && self.current.iter().any(is_request)
     }
 
-    /// The list's order comes first from now on.
+    /// Moves the history to `earlier`, so that *Previous* follows the list's order first. With
+    /// `keeps_last`, the latest song stays.
     pub(super) fn set_history_aside(&mut self, keeps_last: bool) {
-        let last = self.history.pop_if(|_| keeps_last);
+        let last = if keeps_last { self.history.pop() } else { None };
         for row in std::mem::replace(&mut self.history, Vec::from_iter(last)) {
             match row.kind {
                 _ if self.is_below_level_16 || row.key.is_some() => {}
@@ -55,6 +72,7 @@ impl Player {
         }
     }
 
+    /// Turns a song of the list into a row that can outlast the list.
     pub(super) fn detached(&mut self, row: Row) -> Row {
         let is_from_list = !self.is_below_level_16;
         if row.key.is_some() { self.fresh(Row { is_from_list, ..row }) } else { row }
