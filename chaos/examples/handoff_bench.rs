@@ -1,4 +1,4 @@
-//! `scripts/bench handoff`: measures the `jam` and `jamd` that lie beside this program.
+//! `scripts/bench handoff`: measures the `jam` and `jamd` in this program's folder.
 
 use clap::Parser;
 use jam_chaos::history::output::Output;

@@ -13,12 +13,11 @@ use jam_chaos::promises::trace;
 use jam_chaos::sound::alignment::{Heard, Recording, Reference, listen, read_song};
 use serde_json::Value;
 
-/// Listeners are paced in real time: two of these tests at once would take the time from each
-/// other.
+/// Listeners run in real time, so two of these tests at once would take CPU time from each other.
 static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
-/// Builds are not optimised and the machine is shared, so only what can be heard is held against
-/// the listeners here; the tighter figure is measured, not tested.
+/// Builds are not optimised and the machine is shared, so only an audible skew fails here. The
+/// tighter figure is measured, not tested.
 const SKEW_MAX_NS: i64 = 1_000_000;
 
 struct Jam {
@@ -66,7 +65,7 @@ impl Jam {
             .map(|(user, drift)| self.cluster.listen(user, &self.room, drift).expect("listening"))
     }
 
-    /// Kills the node that leads; answers which, and when.
+    /// Kills the leader. Returns which node that was, and when.
     fn kill_leader(&mut self) -> (usize, i64) {
         let leader = self.cluster.wait_for_leader().expect("a leader");
         let now = monotonic_ns();
@@ -74,8 +73,8 @@ impl Jam {
         (leader, now)
     }
 
-    /// Has the listeners leave and judges what they heard.
-    fn judge(&mut self, listeners: [JoinProcess; 2], leader_lost_ns: i64) -> [Heard; 2] {
+    /// Stops the listeners and checks their recordings.
+    fn check_recordings(&mut self, listeners: [JoinProcess; 2], leader_lost_ns: i64) -> [Heard; 2] {
         let songs: Vec<_> =
             self.songs.iter().map(|path| read_song(path).expect("a song")).collect();
         let judged = listeners.map(|listener| {
@@ -103,7 +102,7 @@ impl Jam {
             );
         }
         let together = said.skews[0].all.as_ref().expect("heard together");
-        // A stall excuses the one look that it upset, never the run.
+        // A stall excuses only the sample that it disturbed, never the whole run.
         let steady = together.max_ns < SKEW_MAX_NS || stalls.explain(together.max_at_ns);
         assert!(steady && together.p99_ns < SKEW_MAX_NS && together.apart <= 2, "{said}");
         judged.map(|listener| listener.heard)
@@ -206,7 +205,7 @@ fn the_music_goes_on_without_leader_and_without_cluster() {
     for listener in &mut listeners {
         listener.play_on(3.0).expect("playing");
     }
-    // They have found the cluster again, and the room is where they are.
+    // The listeners have reconnected, and the room's position agrees with theirs.
     let standing = jam.cluster.jam(&["cluster", "status"]).expect("a cluster");
     for listener in &mut listeners {
         let back = |line: &Value| line["term"].as_u64() >= standing["term"].as_u64();
@@ -217,14 +216,14 @@ fn the_music_goes_on_without_leader_and_without_cluster() {
     for listener in &mut listeners {
         listener.play_on(1.0).expect("playing");
     }
-    jam.judge(listeners, lost_ns);
+    jam.check_recordings(listeners, lost_ns);
 }
 
 #[test]
 fn the_end_of_a_song_needs_no_leader() {
     let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
     let mut jam = Jam::new();
-    // Formats and rates change at each seam.
+    // Formats and rates change at each song boundary.
     jam.add("one.flac", 44_100, 14.0);
     jam.add("two.opus", 48_000, 7.0);
     jam.add("three.mp3", 44_100, 30.0);
@@ -248,7 +247,7 @@ fn the_end_of_a_song_needs_no_leader() {
     }
     let status = jam.command("status");
     assert_eq!(entries(&status["queue"]), [last], "{status}");
-    let heard = jam.judge(listeners, lost_ns);
+    let heard = jam.check_recordings(listeners, lost_ns);
     for heard in heard {
         let songs: Vec<usize> = heard.sequence().iter().map(|place| place.song).collect();
         assert_eq!(songs, [0, 1, 2]);

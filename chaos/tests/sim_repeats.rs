@@ -37,7 +37,7 @@ fn main() -> io::Result<()> {
         words if words.contains(&"--list") => {
             writeln!(io::stdout(), "a_seed_has_one_history: test")
         }
-        // Whatever else a test runner says.
+        // Other arguments of a test runner are ignored.
         _ => all(),
     }
 }
@@ -142,19 +142,19 @@ fn one(seed: u64) -> anyhow::Result<()> {
             stopped = Some(now_ms);
         }
     }
-    // What std draws, as hyper and tokio do.
+    // This uses std's own randomness, as hyper and tokio do.
     let hash = RandomState::new().hash_one("x");
     writeln!(log.borrow_mut(), "{hash} {:?} {:?}", SystemTime::now(), entropy::asked())?;
     Ok(())
 }
 
-/// Tells the others its count, and writes down what it heard.
+/// Sends its count to the others, and records what it receives.
 async fn process(name: &str, world: World, log: Log) -> io::Result<()> {
     let listener = world.net.listen(([0, 0, 0, 0], 7400).into()).await?;
     let mut tick = tokio::time::interval(Duration::from_millis(50));
     let mut count = 0_u8;
     loop {
-        // Its order is drawn.
+        // Its iteration order is random.
         tokio::select! {
             accepted = listener.accept() => {
                 let (mut stream, _) = accepted?;

@@ -1,9 +1,9 @@
 //! Rooms as stories: each file in `stories/` is a script with what it printed.
 //!
-//! A line that is not indented is a step (`#`: a comment); the indented lines under it are what it
-//! printed. `UPDATE_EXPECT=1 cargo test -p jam-proto --test stories` rewrites them: read the
-//! difference before you commit it. After every step a client that only folds events, and a node
-//! that comes from a snapshot, must equal the node of the story.
+//! A line that is not indented is a step, or a comment if it begins with `#`. The indented lines
+//! under a step are its output. `UPDATE_EXPECT=1 cargo test -p jam-proto --test stories` rewrites
+//! them: review the diff before you commit it. After every step, a client that only applies events
+//! and a node that was restored from a snapshot must equal the story's node.
 //!
 //! Steps, times being seconds of shared time:
 //!
@@ -29,7 +29,7 @@ use std::path::PathBuf;
 use expect_test::expect_file;
 use world::World;
 
-fn tell(name: &str) {
+fn run_story(name: &str) {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/stories").join(name);
     let script = std::fs::read_to_string(&path).unwrap();
     let mut world = World::default();
@@ -52,7 +52,7 @@ macro_rules! stories {
     ($($name:ident)*) => {
         $(#[test]
         fn $name() {
-            tell(concat!(stringify!($name), ".txt"));
+            run_story(concat!(stringify!($name), ".txt"));
         })*
 
         #[test]

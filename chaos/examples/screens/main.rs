@@ -15,7 +15,7 @@ use vt100::Screen;
 
 const COLUMNS: u16 = 100;
 const ROWS: u16 = 24;
-/// Between two looks at the terminal.
+/// The interval between two captures of the terminal.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// Debug builds on a small machine may hold an election while they copy the requested songs.
 const SETTLE: Duration = Duration::from_secs(25);
@@ -43,7 +43,7 @@ const REQUESTS: [(&str, &str); 9] = [
 struct Session {
     terminal: Terminal,
     folder: PathBuf,
-    /// Each with the time for which it was shown.
+    /// The captured screens, each with the time for which it was shown.
     frames: Vec<(Screen, Duration)>,
 }
 

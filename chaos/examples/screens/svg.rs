@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use vt100::{Cell, Color, Screen};
 
-/// Of a cell, and around all cells: pixels.
+/// The size of a cell and the margin around all cells, in pixels.
 const WIDTH: u32 = 9;
 const HEIGHT: u32 = 18;
 const MARGIN: u32 = 12;
@@ -86,7 +86,7 @@ fn line(screen: &Screen, row: u16) -> String {
     cells.chunk_by(|one, next| one.1 == next.1).map(run).collect()
 }
 
-/// Cells with one paint, each with its place and its character.
+/// Draws cells that share one paint, each with its column and its character.
 fn run(cells: &[(u32, Paint, &str)]) -> String {
     let (x, Paint { ink, paper, is_bold, is_dim, block }, _) = &cells[0];
     let dim = if *is_dim { r#" opacity=".55""# } else { "" };
@@ -101,7 +101,7 @@ fn run(cells: &[(u32, Paint, &str)]) -> String {
     if let Some(block) = block {
         return behind + &rectangle(*block, ink, dim);
     }
-    // Each character has its own place, so the picture is the same in any font.
+    // Each character is positioned explicitly, so the picture is the same in any font.
     let written = cells.iter().filter(|(_, _, text)| !text.trim().is_empty());
     let (places, text): (Vec<String>, String) =
         written.map(|(x, _, text)| (x.to_string(), *text)).unzip();

@@ -10,8 +10,7 @@ pub struct Sound {
     pub rate: f32,
 }
 
-/// One note: when (seconds), how long, how high (MIDI number), how strong, and where (-1 left, 1
-/// right).
+/// One note: its start in seconds, length, MIDI pitch, strength and pan (-1 left, 1 right).
 #[derive(Clone, Copy)]
 pub struct Note {
     pub at: f32,
@@ -44,7 +43,7 @@ impl Sound {
         }
     }
 
-    /// An electric piano: a sine bent by another, with the tine's short ping on top.
+    /// An electric piano: a sine modulated by another, plus the tine's short ping.
     pub fn piano(&mut self, note: Note) {
         let (hertz, bright) = (note.hertz(), 0.4 + 1.4 * note.force);
         let decay = 1.1 + 220.0 / hertz;
@@ -59,13 +58,13 @@ impl Sound {
         });
     }
 
-    /// A plucked string (Karplus and Strong 1983): noise going round in a loop that takes off its
-    /// edge.
+    /// A plucked string (Karplus and Strong 1983): noise that circulates in a low-pass filtered
+    /// delay line.
     pub fn string(&mut self, note: Note, noise: &mut Noise) {
         let period = self.rate / note.hertz() - 0.5;
         let len = period.floor() as usize;
         let fraction = period - len as f32;
-        // An all-pass makes up for the part of a sample that the loop is too short by.
+        // An all-pass supplies the fractional part of the delay.
         let tune = (1.0 - fraction) / (1.0 + fraction);
         let mut soft = 0.0;
         let mut ring: Vec<f32> = (0..len)
@@ -88,7 +87,7 @@ impl Sound {
         });
     }
 
-    /// A bell: partials that are no multiples of one another.
+    /// A bell, with inharmonic partials.
     pub fn bell(&mut self, note: Note) {
         let hertz = note.hertz();
         self.add(note, note.secs + 2.5, |t| {
@@ -99,7 +98,7 @@ impl Sound {
         });
     }
 
-    /// Bowed strings from far: seven harmonics, three players who don't quite agree.
+    /// Distant bowed strings: seven harmonics in three slightly detuned voices.
     pub fn pad(&mut self, note: Note, noise: &mut Noise) {
         for (detune, pan) in [(-0.07, -0.6), (0.0, 0.0), (0.06, 0.6)] {
             let player = Note { key: note.key + detune + 0.02 * noise.next(), pan, ..note };
@@ -136,7 +135,7 @@ impl Sound {
         });
     }
 
-    /// A brush or shaker: noise between two low-passes, `key` tells how bright (0 to 1).
+    /// A brush or shaker: band-passed noise. `key` is the brightness, from 0 to 1.
     pub fn brush(&mut self, note: Note, noise: &mut Noise) {
         let (mut bright, mut dull) = (0.0, 0.0);
         let rate = self.rate;
@@ -151,7 +150,7 @@ impl Sound {
         });
     }
 
-    /// The air in the room: noise, hardly heard.
+    /// Barely audible room noise.
     pub fn air(&mut self, force: f32, noise: &mut Noise) {
         let mut low = [0.0f32; 2];
         for frame in &mut self.frames {
@@ -164,7 +163,7 @@ impl Sound {
     }
 }
 
-/// Up in `attack` seconds, and down in `release` from `until` on.
+/// An envelope that rises in `attack` seconds, and falls in `release` seconds from `until` on.
 fn swell(t: f32, attack: f32, until: f32, release: f32) -> f32 {
     let up = (t / attack).min(1.0);
     let down = (1.0 - (t - until) / release).clamp(0.0, 1.0);

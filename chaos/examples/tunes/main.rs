@@ -1,14 +1,13 @@
-//! Makes the tunes that Jam brings along, from nothing but arithmetic.
+//! Synthesises the tunes that come with Jam.
 //!
-//! They are this project's own work. The files in `docs/tunes` are what this makes and ffmpeg
-//! packs:
+//! They are this project's own work. The files in `docs/tunes` are its output, encoded by ffmpeg:
 //!
 //! ```sh
 //! cargo run -p jam-chaos --example tunes -- docs/tunes
 //! ```
 //!
-//! Two formats and two sample rates, so that whoever plays them one after the other has gone
-//! through most of what a player must get right.
+//! They use two formats and two sample rates, so that playing them in sequence exercises most of a
+//! player.
 
 mod instruments;
 mod room;
@@ -32,7 +31,7 @@ fn main() -> anyhow::Result<()> {
     pack(&slow_tide(48_000), &folder.join("slow-tide.opus"), &["-c:a", "libopus", "-b:a", "96k"])
 }
 
-/// Puts the piece into a room, levels it, and has ffmpeg write it.
+/// Adds reverb to the piece, normalises it, and encodes it with ffmpeg.
 fn pack(piece: &Piece, path: &Path, codec: &[&str]) -> anyhow::Result<()> {
     let mut sound = reverberate(&piece.dry, &piece.wet, piece.sample_rate);
     finish(&mut sound, piece.sample_rate);
@@ -66,7 +65,7 @@ fn pack(piece: &Piece, path: &Path, codec: &[&str]) -> anyhow::Result<()> {
 
 /// Brings the loudest sample to -1 dB, softly, and fades the last seconds to silence.
 fn finish(sound: &mut [[f32; 2]], sample_rate: u32) {
-    // The loudest peaks are rounded off, so that the rest need not be quiet because of them.
+    // The loudest peaks are soft-clipped, so that the rest can stay loud.
     let square: f32 = sound.iter().flatten().map(|s| s * s).sum::<f32>() / (2 * sound.len()) as f32;
     let drive = 0.17 / square.sqrt();
     let fade = 4 * sample_rate as usize;

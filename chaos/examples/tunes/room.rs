@@ -1,6 +1,6 @@
-//! A room around the instruments: eight delay lines that feed one another (Jot and Chaigne 1991).
+//! Reverb from a feedback delay network of eight lines (Jot and Chaigne 1991).
 
-/// Delays in seconds, without a common measure, so that no echo falls on another.
+/// Delays in seconds. They have no common divisor, so that echoes do not coincide.
 const DELAYS: [f32; 8] = [0.0297, 0.0371, 0.0411, 0.0437, 0.0533, 0.0617, 0.0719, 0.0793];
 /// Seconds in which the sound falls by 60 dB.
 const DECAY_SECS: f32 = 2.1;
@@ -14,7 +14,7 @@ pub fn reverberate(dry: &[[f32; 2]], wet: &[[f32; 2]], rate: u32) -> Vec<[f32; 2
         .zip(wet)
         .map(|(dry, wet)| {
             let heard: [f32; 8] = std::array::from_fn(|n| lines[n].read());
-            // Householder's mirror: nothing is lost, everything is mixed.
+            // A Householder reflection mixes all lines without losing energy.
             let mirror = heard.iter().sum::<f32>() / 4.0;
             for (n, line) in lines.iter_mut().enumerate() {
                 line.write(heard[n] - mirror + wet[n % 2]);

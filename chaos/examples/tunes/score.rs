@@ -1,24 +1,24 @@
-//! The pieces, written down.
+//! The scores of the pieces.
 
 use jam_chaos::coded_noise::Noise;
 
 use crate::instruments::{Note, Sound};
 
-/// A piece as played, before the room is added.
+/// A piece before reverb is added.
 pub struct Piece {
     pub title: &'static str,
     pub number: &'static str,
     pub sample_rate: u32,
-    /// What is heard directly.
+    /// The direct sound.
     pub dry: Vec<[f32; 2]>,
-    /// What the room hears.
+    /// The sound that is sent to the reverb.
     pub wet: Vec<[f32; 2]>,
 }
 
 /// Beat within its bar, key, length in beats.
 type Tone = (f32, f32, f32);
 
-/// People at their instruments: nobody is ever exactly on the beat.
+/// Plays notes slightly off the beat, as people do.
 struct Band {
     near: Sound,
     far: Sound,
@@ -51,9 +51,9 @@ impl Band {
         }
     }
 
-    /// `play` on the near sound, and `echo` of it into the room.
+    /// Adds `play` to the direct sound, and the share `echo` of it to the reverb's input.
     fn both(&mut self, note: Note, echo: f32, play: impl Fn(&mut Sound, Note, &mut Noise)) {
-        // Both must hear the same string, so the noise is the same too.
+        // Both signals must have the same plucked string, so they use the same noise.
         let mut again = Noise(self.noise.0);
         play(&mut self.near, note, &mut self.noise);
         play(&mut self.far, Note { force: note.force * echo, ..note }, &mut again);
@@ -70,7 +70,7 @@ impl Band {
     }
 }
 
-/// A walk home late, in no hurry: electric piano, a guitar that knows the way, brushes.
+/// A slow piece for electric piano, guitar and brushes.
 pub fn lantern_street(rate: u32) -> Piece {
     // Bass, then the chord above it.
     const VERSE: [[f32; 5]; 4] = [
@@ -161,7 +161,7 @@ pub fn lantern_street(rate: u32) -> Piece {
             }
         }
     }
-    // The last chord is left standing.
+    // The last chord is sustained.
     for (voice, key) in [38.0, 50.0, 57.0, 61.0, 64.0, 66.0, 69.0].into_iter().enumerate() {
         let note = band.note(bars, (0.06 * voice as f32, key, 6.0), 0.26, -0.2);
         band.both(note, 0.4, |sound, note, _| sound.piano(note));
@@ -170,7 +170,7 @@ pub fn lantern_street(rate: u32) -> Piece {
     band.piece("Lantern Street", "1")
 }
 
-/// Water that comes and goes: a harp in threes over slow strings, and a bell now and then.
+/// A piece in triple time for harp, slow strings and an occasional bell.
 pub fn slow_tide(rate: u32) -> Piece {
     const CHORDS: [[f32; 6]; 8] = [
         [45.0, 52.0, 57.0, 59.0, 60.0, 64.0],
@@ -198,7 +198,7 @@ pub fn slow_tide(rate: u32) -> Piece {
     let mut band = Band::new(74.0, rate, 72.0, 3.0, 0x51_de);
     for bar in 0..bars {
         let chord = &CHORDS[bar % 8];
-        // Louder towards the middle, as a wave is.
+        // The level swells towards the middle.
         let tide = 0.6 + 0.4 * (std::f32::consts::PI * bar as f32 / bars as f32).sin();
         if bar >= 1 {
             for key in [chord[0], chord[1], chord[3], chord[4]] {
@@ -222,7 +222,7 @@ pub fn slow_tide(rate: u32) -> Piece {
                 band.both(note, 0.9, |sound, note, _| sound.bell(note));
             }
         }
-        // The water itself.
+        // The sound of the water.
         if bar % 2 == 0 {
             let side = if bar % 4 == 0 { -0.7 } else { 0.7 };
             let note = band.note(bar, (0.5, 0.15, 1.6), 0.035 * tide, side);

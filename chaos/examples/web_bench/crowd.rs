@@ -34,7 +34,7 @@ fn node(dir: &std::path::Path) -> Result<(LocalCluster, String, String)> {
     Ok((cluster, room, added["track"].as_str().context("a track")?.to_owned()))
 }
 
-/// Somebody who follows a room, on a connection of their own.
+/// A client that follows a room on its own connection.
 enum Follower {
     Page(Box<WebSocket>),
     Watcher(Box<Streaming<WatchMessage>>),

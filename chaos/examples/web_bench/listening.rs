@@ -18,14 +18,14 @@ use crate::chromium::Chromium;
 use crate::party::Party;
 
 const SECOND_NS: i64 = 1_000_000_000;
-/// Before and after the loss of a node.
+/// The time that is measured before and after the loss of a node.
 const HALF: Duration = Duration::from_secs(15);
-/// A page is steady so long after it has started, and after an underrun.
+/// A page is steady this long after its start or an underrun.
 const AFTER_START_NS: i64 = 3 * SECOND_NS;
 const AFTER_UNDERRUN_NS: i64 = SECOND_NS / 2;
 const LOOK_EVERY_NS: usize = 50_000_000;
 const PRESSES: usize = 12;
-/// After the browser's own start, which takes both cores.
+/// Waits out the browser's own start, which takes both cores.
 const QUIET: Duration = Duration::from_secs(4);
 const CPU_SPAN: Duration = Duration::from_secs(10);
 /// A page stays hidden for long. Chromium collects all garbage in its first seconds, and a song
@@ -40,7 +40,7 @@ const LOOP_AT_A_TAP: &str = "addEventListener('click', () => {
     loop.start();
 })";
 
-/// A room that plays so many entries of two songs.
+/// A room that plays this many entries of two songs.
 fn party(dir: &Path, entries: usize) -> Result<Party> {
     let mut party = Party::start(dir)?;
     let songs = [party.compose("first", 75.0)?, party.compose("second", 75.0)?];
@@ -139,7 +139,7 @@ pub fn keys(library: &Path, figures: &mut Figures) -> Result<()> {
     sleep(QUIET);
     let mut presses = Vec::new();
     for (n, key) in (0..).zip([Key::Pause, Key::Play, Key::Skip].repeat(PRESSES)) {
-        // At any moment of the page's turns.
+        // The command may come at any phase of the page's scheduling cycle.
         sleep(Duration::from_millis(900 + n * 37 % 100));
         presses.push(Press {
             key,
@@ -163,8 +163,8 @@ pub fn keys(library: &Path, figures: &mut Figures) -> Result<()> {
     Ok(())
 }
 
-/// What Chromium takes for any sound: a hidden page that only loops one buffer, with the same
-/// output.
+/// Measures Chromium's baseline for any sound: a hidden page that only loops one buffer, with the
+/// same output.
 pub fn bare_page(library: &Path, figures: &mut Figures) -> Result<()> {
     let (dir, card) = (tempfile::tempdir()?, Card::Alsa { library: library.to_owned(), ppm: 0 });
     let party = Party::start(dir.path())?;
@@ -174,7 +174,7 @@ pub fn bare_page(library: &Path, figures: &mut Figures) -> Result<()> {
     page.hide(|| measure_cpu(&page, "that only loops a buffer, hidden", &[CPU_SPAN], figures))
 }
 
-/// By how much `a` sounds later than `b`, look by look.
+/// How much later `a` sounds than `b`, at each sampled instant.
 fn skews_us(
     a: &Heard,
     b: &Heard,
@@ -193,8 +193,8 @@ fn sorted(figures: impl Iterator<Item = f64>) -> Vec<f64> {
     figures
 }
 
-/// Of all processes of the browser, and of those that run pages. All `spans` begin together, and
-/// the shortest comes first.
+/// Measures the CPU use of all browser processes, and of those that run pages. All `spans` begin
+/// together, and the shortest comes first.
 fn measure_cpu(
     page: &Chromium,
     state: &str,
@@ -205,7 +205,7 @@ fn measure_cpu(
     let group = page.process.0.id().to_string();
     let read =
         |pid: u32, file| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
-    // The group is the fifth field of `stat`, and the third behind the name (proc(5)).
+    // The group is the fifth field of `stat`, and the third after the name (proc(5)).
     let is_in_group = |pid: &u32| {
         read(*pid, "stat").rsplit_once(") ").and_then(|(_, it)| it.split(' ').nth(2))
             == Some(&group)

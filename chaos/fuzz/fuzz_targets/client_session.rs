@@ -1,4 +1,4 @@
-//! A user's session file of any text: taken up, or told to be damaged.
+//! A user's session file of any text is either resumed or reported as damaged.
 #![no_main]
 
 use std::path::Path;

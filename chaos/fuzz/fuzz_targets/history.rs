@@ -1,5 +1,5 @@
-//! A run's history of any text: what is read is written as it was, shown, and judged without a
-//! panic.
+//! A run's history of any text. If it parses, it round-trips, and is displayed and checked without
+//! a panic.
 #![no_main]
 
 use jam_chaos::history::History;

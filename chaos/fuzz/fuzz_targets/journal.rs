@@ -1,4 +1,4 @@
-//! A journal that was written and then damaged: what is read is what was written, up to its end, or
+//! A journal that was written and then damaged. Reading it gives a prefix of what was written, or
 //! an error.
 #![no_main]
 
@@ -13,7 +13,7 @@ const FILE_BYTES: usize = 4096;
 
 #[derive(Arbitrary, Debug)]
 struct Input {
-    /// Lengths of entries; 0: the next generation.
+    /// The lengths of entries. 0 starts the next generation.
     written: Vec<u8>,
     seal: bool,
     damage: Vec<Damage>,
@@ -34,7 +34,7 @@ fuzz_target!(|input: Input| {
     let mut written: Vec<Vec<u8>> = Vec::new();
     for (number, length) in input.written.iter().enumerate() {
         if *length == 0 {
-            // What the other file held must be in the database first: it is, as far as this goes.
+            // The other file's entries must be in the database first, which this test assumes.
             journal.next_generation().expect("memory takes it");
             continue;
         }
@@ -50,7 +50,7 @@ fuzz_target!(|input: Input| {
     let last = journal.generation();
     let harmless = input.damage.is_empty() && input.raw.is_none();
     for damage in &input.damage {
-        spoil(&disk, damage);
+        apply_damage(&disk, damage);
     }
     if let Some(raw) = input.raw {
         disk.put("journal.1", &raw);
@@ -71,7 +71,7 @@ fuzz_target!(|input: Input| {
     }
 });
 
-fn spoil(disk: &Memory, damage: &Damage) {
+fn apply_damage(disk: &Memory, damage: &Damage) {
     let name = |file: bool| if file { "journal.1" } else { "journal.0" };
     match *damage {
         Damage::Set { file, at, to } => disk.change(name(file), |bytes| {

@@ -1,10 +1,10 @@
-//! A story in the log: events fold to the same rooms everywhere, retries change nothing, snapshots
-//! are whole.
+//! A random log: events give the same rooms everywhere, retries change nothing, and snapshots are
+//! complete.
 #![no_main]
 
 use std::collections::BTreeMap;
 
-use jam_fuzz::{Deed, Log};
+use jam_fuzz::{Action, Log};
 use jam_proto::command::Reply;
 use jam_proto::event::{Event, Repeat};
 use jam_proto::ids::RoomCode;
@@ -13,12 +13,12 @@ use jam_proto::shard::{Outcome, Shard};
 use jam_proto::time::{Flicks, SharedTime};
 use libfuzzer_sys::fuzz_target;
 
-fuzz_target!(|deeds: Vec<Deed>| {
+fuzz_target!(|actions: Vec<Action>| {
     let (mut shard, mut log) = (Shard::default(), Log::default());
     let mut followed: BTreeMap<RoomCode, Room> = BTreeMap::new();
-    for deed in &deeds {
+    for action in &actions {
         let revision = |code: &RoomCode| shard.room(code).map_or(0, |room| room.revision().0);
-        let Some(entry) = log.entry(deed, revision) else { continue };
+        let Some(entry) = log.entry(action, revision) else { continue };
         let before = shard.last_stamp();
         let applied = shard.apply(1, &entry);
         assert!(shard.last_stamp() > before);
@@ -39,15 +39,15 @@ fuzz_target!(|deeds: Vec<Deed>| {
     }
     for (code, room) in shard.rooms() {
         assert_eq!(followed.get(code), Some(room));
-        look_at(room, SharedTime(log.now()));
-        look_at(room, room.last_effective());
+        check_timeline(room, SharedTime(log.now()));
+        check_timeline(room, room.last_effective());
         assert!(shard.order_at(code, SharedTime(log.now())).is_some());
     }
     assert_eq!(Shard::from_wire(&shard.to_wire()).as_ref(), Ok(&shard));
 });
 
-/// What sounds is without a hole, and ends unless the room repeats.
-fn look_at(room: &Room, now: SharedTime) {
+/// Checks that the timeline has no gap, and ends unless the room repeats.
+fn check_timeline(room: &Room, now: SharedTime) {
     let mut ends = None;
     let spans_max = room.entries() + jam_proto::limits::PIECES_MAX + 2;
     let repeats = room.repeat() != Repeat::Off;

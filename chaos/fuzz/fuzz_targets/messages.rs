@@ -1,4 +1,4 @@
-//! The public API's messages: what is parsed comes back as itself.
+//! Every message of the public API that parses must round-trip.
 #![no_main]
 
 use jam_fuzz::comes_back;

@@ -1,4 +1,4 @@
-//! What people and headers write: room codes, names, addresses, positions, outputs, peers, ranges.
+//! Text from users and headers: room codes, names, addresses, positions, outputs, peers and ranges.
 #![no_main]
 
 use jam_client::cli::SeekTo;

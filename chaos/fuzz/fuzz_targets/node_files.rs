@@ -1,4 +1,4 @@
-//! A node's small files, of any text: who it is, and the time that it saved.
+//! A node's identity file and saved clock, of any text.
 #![no_main]
 
 use std::path::Path;

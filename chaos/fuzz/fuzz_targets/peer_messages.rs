@@ -1,5 +1,5 @@
-//! What other nodes send: Raft's messages, who calls whom, a snapshot's head, answers to what was
-//! passed on.
+//! Messages from other nodes: Raft's messages, the ids of caller and callee, snapshot headers, and
+//! replies to forwarded requests.
 #![no_main]
 
 use jam_cluster::group::forward::answer;

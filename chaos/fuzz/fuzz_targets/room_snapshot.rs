@@ -1,4 +1,4 @@
-//! A room as a node sends it, and events after it: what a listener must stand from a faulty node.
+//! A room's snapshot and later events. A listener must survive whatever a faulty node sends.
 #![no_main]
 
 use jam_fuzz::parts;

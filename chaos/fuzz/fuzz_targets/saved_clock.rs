@@ -1,4 +1,4 @@
-//! A saved clock of any numbers: not believed, or gone on with.
+//! A saved clock with any values is either rejected or continued.
 #![no_main]
 
 use jam_cluster::time::awake::Awake;
@@ -20,7 +20,7 @@ struct Input {
     term: u64,
     since: i64,
     doubt: (i64, i64),
-    /// Since it was saved.
+    /// The time since it was saved.
     passed_ns: u64,
 }
 

@@ -1,5 +1,5 @@
-//! Bytes as a manifest: refused, or encoded as they were. Bytes as a segment, under a manifest that
-//! calls it right: refused, or as long as the manifest says.
+//! Any bytes as a manifest are refused or round-trip. Any bytes as a segment, with a manifest that
+//! vouches for them, are refused or have the length that the manifest states.
 #![no_main]
 
 use std::sync::Arc;
@@ -23,10 +23,10 @@ fuzz_target!(|input: Input| {
         let last = manifest.segments().last().expect("it has some");
         assert_eq!(last.end(), manifest.frames());
         assert_eq!(manifest.segment_at(last.first_frame), Some(manifest.segments().len() - 1));
-        // Whatever its codec is, and its headers are.
+        // This holds for any codec and headers.
         let _ = SegmentDecoder::new(Arc::new(manifest));
     }
-    let Ok(manifest) = Manifest::decode(&around(&input)) else { return };
+    let Ok(manifest) = Manifest::decode(&manifest_for(&input)) else { return };
     let mut decoder = SegmentDecoder::new(Arc::new(manifest)).expect("it is 16-bit mono");
     if decoder.take(0, input.segment).is_err() {
         return;
@@ -46,12 +46,12 @@ fuzz_target!(|input: Input| {
     }
 });
 
-/// A manifest of 16-bit mono with this segment, which it believes in.
-fn around(input: &Input) -> Vec<u8> {
+/// A manifest of 16-bit mono that lists this segment as valid.
+fn manifest_for(input: &Input) -> Vec<u8> {
     let mut wire = vec![1, 1, 9];
     wire.extend_from_slice(b"pcm_s16le");
     put_number(&mut wire, 8000);
-    // One channel, in the middle; as many bits as there are; no headers.
+    // One centre channel, the full bit depth, and no headers.
     wire.extend_from_slice(&[1, 1, 4, 0, 0, 0]);
     put_number(&mut wire, u64::from(input.frames));
     wire.push(1);

@@ -20,11 +20,11 @@ fuzz_target!(|bytes: &[u8]| {
     }
     let chapters = panics_may_be_caught(|| jam_media::read_chapters(from(bytes)));
     assert!(chapters.is_sorted_by(|one, next| one.start_ms < next.start_ms));
-    // A panic of a parser is a refusal there.
+    // The inspection turns a parser's panic into a refusal.
     let Ok(info) = panics_may_be_caught(|| inspect(from(bytes), LIMITS)) else { return };
     assert!(info.frames > 0 && info.sample_rate > 0);
     assert!(info.frames <= LIMITS.secs_max * u64::from(info.sample_rate));
-    // Inspected while it comes it is the same song.
+    // Inspecting the song as a stream gives the same result.
     if let Some(early) = panics_may_be_caught(|| inspect_early(|| from(bytes), LIMITS)) {
         assert_eq!((early.frames, early.sample_rate), (info.frames, info.sample_rate));
     }
@@ -42,12 +42,12 @@ fuzz_target!(|bytes: &[u8]| {
         }
         assert_eq!(frames, info.frames - begin);
     }
-    in_segments(bytes, &info);
+    check_segments(bytes, &info);
 });
 
-/// One after the other they are the song, to the last bit.
-fn in_segments(bytes: &[u8], info: &SongInfo) {
-    // Another one: AAC's noise goes on when a decoder is reset.
+/// Checks that the concatenated segments equal the song, bit for bit.
+fn check_segments(bytes: &[u8], info: &SongInfo) {
+    // This needs a new decoder, because a reset does not restart AAC's noise generator.
     let song = Decoder::open(from(bytes), info.frames, info.sample_rate);
     let mut song = song.expect("it was opened before");
     let mut segments = Vec::new();

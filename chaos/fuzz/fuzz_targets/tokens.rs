@@ -1,4 +1,4 @@
-//! What strangers present: access tokens, invite links and names.
+//! Input from unauthenticated clients: access tokens, invite links and names.
 #![no_main]
 
 use std::sync::LazyLock;
@@ -21,7 +21,7 @@ const LINK: &str = "https://jam.example.net:7701/j/ABCD-EFGH-JKMN#00112233445566
 
 fuzz_target!(|input: (u16, u16, &str)| {
     let (from, length, text) = input;
-    // Nobody finds a good one by chance, so the text takes the place of a part of one.
+    // The fuzzer cannot guess a valid token, so the text replaces a part of one.
     let within = |good: &str| {
         let from = usize::from(from) % good.len();
         [&good[..from], text, &good[good.len().min(from + usize::from(length))..]].concat()

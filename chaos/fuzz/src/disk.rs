@@ -9,7 +9,7 @@ use std::time::SystemTime;
 
 use jam_world::{Database, Disk, Entries, File, Meta, Open, World};
 
-/// The real machine's world over this disk.
+/// The real environment, with this disk in place of the file system.
 pub fn world(disk: &Memory) -> World {
     World { disk: Arc::new(disk.clone()), ..World::real() }
 }
@@ -18,7 +18,7 @@ pub fn world(disk: &Memory) -> World {
 #[derive(Clone, Debug, Default)]
 pub struct Memory {
     files: Arc<Mutex<BTreeMap<PathBuf, Bytes>>>,
-    /// The database, wherever it is asked for.
+    /// The one database, which is returned for any path.
     pub database: Map,
 }
 
@@ -35,12 +35,12 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Memory {
-    /// Puts a file there.
+    /// Creates a file.
     pub fn put(&self, path: &str, bytes: &[u8]) {
         lock(&self.files).insert(path.into(), Bytes(Arc::new(Mutex::new(bytes.to_vec()))));
     }
 
-    /// Changes the bytes of a file that is there.
+    /// Changes the bytes of an existing file.
     pub fn change(&self, path: &str, change: impl FnOnce(&mut Vec<u8>)) {
         if let Some(file) = lock(&self.files).get(Path::new(path)) {
             change(&mut lock(&file.0));

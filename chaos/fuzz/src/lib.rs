@@ -1,6 +1,6 @@
-//! What the fuzz targets share: a disk in memory, and operations of the log that go deep.
+//! Shared code of the fuzz targets: a disk in memory, and a generator of log operations.
 
-mod deeds;
+mod actions;
 #[cfg(feature = "programs")]
 mod disk;
 
@@ -8,11 +8,11 @@ use std::panic;
 use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-pub use deeds::{Deed, Log};
+pub use actions::{Action, Log};
 #[cfg(feature = "programs")]
 pub use disk::{Map, Memory, world};
 
-/// A message that was parsed comes back as itself.
+/// Checks that a message that parses also round-trips.
 #[macro_export]
 macro_rules! comes_back {
     ($type:ty, $wire:ty, $bytes:expr) => {
@@ -24,7 +24,7 @@ macro_rules! comes_back {
     };
 }
 
-/// Input in parts: each begins with its length, two bytes; the last one is what is left.
+/// Splits the input into parts, each with a two-byte length prefix. The last part is the remainder.
 pub fn parts(mut bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         let Some((length, rest)) = bytes.split_first_chunk::<2>() else {

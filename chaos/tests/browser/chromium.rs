@@ -54,7 +54,7 @@ impl Drop for Group {
 }
 
 impl Chromium {
-    /// Starts one whose files lie in `dir`, and loads a link.
+    /// Starts a browser with its files in `dir`, and loads a link.
     pub fn open(dir: &Path, name: &str, card: Card, link: &str) -> Result<Self> {
         let (profile, wav) = (dir.join(format!("{name}-profile")), dir.join(format!("{name}.wav")));
         let mut command = Command::new("chromium");
@@ -121,7 +121,7 @@ impl Chromium {
         self.driver.call("evaluate", &[script])
     }
 
-    /// Waits until an element says something.
+    /// Waits until an element has a text.
     pub fn wait_for_text(&self, id: &str, text: &str) -> Result<()> {
         let says = format!("document.getElementById('{id}')?.textContent.includes({text:?})");
         // While it loads, a page answers with errors.
@@ -131,7 +131,7 @@ impl Chromium {
         waited.with_context(|| format!("the page says {:?}", self.run("document.body.innerText")))
     }
 
-    /// Ends it. Returns what it played, and when its card had run dry.
+    /// Closes the browser. Returns what it played, and when its card had underruns.
     pub fn close(self) -> Result<(Recording, Vec<i64>)> {
         drop(self.process);
         Ok((self.card.recording(&self.wav)?, Card::underruns(&self.wav)?))

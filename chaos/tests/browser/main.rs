@@ -1,4 +1,4 @@
-//! The page in a real Chromium beside a `jam join`, judged by what both played.
+//! The page in a real Chromium beside a `jam join`, checked from what both played.
 
 mod chromium;
 mod devices;
@@ -23,21 +23,21 @@ use jam_ear::skew::{common_span, skew_where};
 use self::chromium::{Chromium, INSECURE_HOST};
 use self::party::Party;
 
-/// Builds are not optimised and the machine is shared, so this is what can't be heard.
+/// Builds are not optimised and the machine is shared, so the limit is only what is inaudible.
 /// `scripts/bench web` has the figures.
 const SKEW_P50_MAX_NS: i64 = 1_000_000;
-/// A break of the page is a command's if `jam join` has one so near. On a busy machine a page hears
-/// a command late.
+/// A break of the page is attributed to a command if `jam join` has one this close. On a busy
+/// machine a page receives a command late.
 const SAME_BREAK_NS: i64 = 500_000_000;
-/// From before a card runs dry until the page is in step again.
+/// The time from before an underrun until the page is in sync again.
 const AROUND_UNDERRUN_NS: i64 = 700_000_000;
 /// Underruns that no stall explains, also where they are not heard, as during a pause.
 const UNDERRUNS_MAX: usize = 8;
-/// While it finds the time, a page may step.
+/// A page may jump while its clock converges.
 const SETTLING_NS: i64 = 3_000_000_000;
-/// Two of the ear's stretches, and less than one of the page's buffers.
+/// This spans two of the analysed stretches, and less than one of the page's buffers.
 const BEND_FRAMES: usize = 9_600;
-/// What a change of 1,000 ppm adds up to in that time, twice over.
+/// Twice the offset that a rate change of 1,000 ppm causes in that time.
 const BEND_NS: i64 = 400_000;
 /// A title that would do something if it were taken for markup.
 const HOSTILE: &str = "<img src=x onerror=document.title=1>";
@@ -85,8 +85,8 @@ fn two_phones_hear_what_jam_join_hears() -> Result<()> {
     drop(party);
     let ann = listen(&reference, Recording::open(&wav)?);
     for (name, (recording, underruns)) in pages {
-        let heard = without_bends(listen(&reference, recording));
-        judge(&heard, &underruns, &ann, &stalls, ended_ns).context(name)?;
+        let heard = without_rate_changes(listen(&reference, recording));
+        check_page(&heard, &underruns, &ann, &stalls, ended_ns).context(name)?;
     }
     Ok(dir.close()?)
 }
@@ -126,7 +126,7 @@ fn a_song_plays_to_its_end_without_any_node() -> Result<()> {
 
     let ((recording, underruns), stalls) = (page.close()?, stalls.stop());
     let is_excused = excuses(&underruns, &stalls)?;
-    let heard = without_bends(listen(&party.reference()?, recording));
+    let heard = without_rate_changes(listen(&party.reference()?, recording));
     let mut faults = broken(&heard, lost_ns);
     faults.retain(|fault| fault.at_ns > lost_ns && !is_excused(fault.at_ns));
     ensure!(faults.is_empty(), "{faults:#?}");
@@ -137,9 +137,9 @@ fn a_song_plays_to_its_end_without_any_node() -> Result<()> {
 }
 
 /// A page changes its speed by up to 1,000 ppm from one buffer to the next. Its sound stays
-/// continuous, but the ear fits one speed to a tenth of a second, and takes the bend for wrong
-/// sound or a tiny jump. The tests in `web_core` look for clicks.
-fn without_bends(mut heard: Heard) -> Heard {
+/// continuous, but `jam-ear` fits one speed to a tenth of a second, and mistakes the change for
+/// wrong sound or a tiny jump. The tests in `web_core` look for clicks.
+fn without_rate_changes(mut heard: Heard) -> Heard {
     heard.damage.retain(|wrong| wrong.frames > BEND_FRAMES);
     heard.jumps.retain(|jump| jump.size_ns.is_none_or(|ns| ns.abs() > BEND_NS));
     heard
@@ -204,8 +204,9 @@ fn command(
     ann.play_on(3.0)
 }
 
-/// A page heard all songs in step with `jam join`, and no break that `jam join` did not.
-fn judge(
+/// Checks that a page played all songs in sync with `jam join`, and had no break that `jam join`
+/// did not have.
+fn check_page(
     page: &Heard,
     underruns: &[i64],
     ann: &Heard,

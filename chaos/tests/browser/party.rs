@@ -1,4 +1,4 @@
-//! Three nodes, and a room with songs whose sound tells its place.
+//! Three nodes, and a room with position-coded songs.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use tokio::runtime::Runtime;
 
 use super::chromium::INSECURE_HOST;
 
-/// Not the card's, so that the page resamples what the node decodes.
+/// This differs from the card's rate, so that the page resamples what the node decodes.
 const SONG_RATE: u32 = 44_100;
 const CARD_RATE: u32 = 48_000;
 
@@ -31,7 +31,8 @@ impl Party {
 
     /// The same, with this flag instead of the origins.
     pub fn start_with(dir: &Path, flag: &str) -> Result<Self> {
-        // At a lower bitrate Opus makes other noise of noise, and the ear loses its place.
+        // At a lower bitrate Opus replaces the noise with other noise, and `jam-ear` can't locate
+        // it.
         let cluster =
             LocalCluster::start_with(dir, 3, &["--renditions=320", "--eager-renditions", flag])?;
         let (claim, password) = (dir.join("node1/claim"), dir.join("password"));
@@ -85,7 +86,7 @@ impl Party {
         Ok(format!("{}/j/{}#{secret}", self.cluster.url(node), self.room))
     }
 
-    /// What the ear compares recordings with: all songs that were written.
+    /// The reference for analysing recordings, with all songs that were written.
     pub fn reference(&self) -> Result<Reference> {
         let songs = self.songs.iter().map(|path| read_song(path)).collect::<Result<_, _>>()?;
         Ok(Reference::new(songs, CARD_RATE))

@@ -1,6 +1,6 @@
-//! Thousands of keys, pressed up to every few milliseconds: what leaves the virtual device is what
-//! the room plays, from the first frame of each change on. Player and device run in made-up time,
-//! one turn after the other.
+//! Thousands of key presses, as little as a few milliseconds apart. The virtual device must output
+//! what the room plays, from the first frame of each change on. The player and the device take
+//! turns in simulated time.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -26,11 +26,11 @@ const MS: i64 = 1_000_000;
 const SONGS: u8 = 4;
 /// 6 s.
 const FRAMES: u64 = 6 * VIRTUAL_RATE as u64;
-/// In which a song begins and ends softly, as most do.
+/// The length of the soft start and end of a song.
 const EDGE: usize = 240;
-/// A fade takes 5 ms, and the ear takes what goes on for less than 2 ms for no song.
+/// A fade takes 5 ms, and `jam-ear` does not recognise a song in less than 2 ms.
 const FADE_NS: i64 = 7_500_000;
-/// A change is heard so long after it is known at the latest: two thirds of it are a period of the
+/// The longest time from knowing a change to hearing it. Two thirds of it are a period of the
 /// device.
 const REACH_NS: i64 = 26 * MS;
 /// From one frame to the next, a fade changes a sample by 1/240 at most, and so does the soft edge
@@ -38,7 +38,7 @@ const REACH_NS: i64 = 26 * MS;
 /// samples themselves.
 const STEP_MAX: f32 = 5.1 / EDGE as f32;
 
-/// The songs, each of which says in every frame which one it is, and where.
+/// The songs. Every frame identifies its song and its position.
 struct Concert(Vec<Arc<Vec<f32>>>);
 
 struct Playing {
@@ -95,7 +95,7 @@ impl SampleSource for Playing {
     }
 }
 
-/// What the device hands its sound to.
+/// Receives the device's output.
 #[derive(Clone)]
 struct Listening(Arc<Mutex<(CodedListener, [f32; 2], f32)>>);
 
@@ -126,7 +126,7 @@ struct Jam {
     judged: usize,
 }
 
-/// From when on the room says something else, and until when the sound may still be another one.
+/// When a change takes effect in the room, and until when the sound may still differ.
 struct Change {
     from_ns: i64,
     heard_ns: i64,
@@ -190,7 +190,7 @@ impl Jam {
         }
     }
 
-    /// Something happens now, announced so far ahead.
+    /// Applies a change now, with the given lead.
     fn press(&mut self, lead_ns: i64, kind: EventKind) {
         let now_ns = self.stage.now_ns();
         let effective_at = self.at(now_ns + lead_ns).max(self.room.last_effective());
@@ -238,22 +238,22 @@ impl Jam {
     fn run_for(&mut self, ns: i64) {
         self.stage.run_until(self.stage.now_ns() + ns);
         let heard = self.listening.0.lock().expect("nobody panicked").0.heard();
-        heard.iter().for_each(|stretch| self.judge(stretch));
+        heard.iter().for_each(|stretch| self.check_sound(stretch));
         let long_ago = self.stage.now_ns() - 1000 * MS;
-        // The last of those before then says what played since.
+        // The last earlier change determines what has played since.
         while self.changes.get(1).is_some_and(|change| change.heard_ns < long_ago) {
             self.changes.pop_front();
         }
     }
 
-    /// What the room said of an instant when that had come.
+    /// What the room was playing at an instant, as known at that time.
     fn due(&self, at_ns: i64) -> Sounding {
         let begun = self.changes.iter().rev().find(|change| change.from_ns <= at_ns);
         begun.map_or(&self.room, |change| change.room.as_ref()).at(self.at(at_ns))
     }
 
-    /// What was heard is what the room plays, but for the fades.
-    fn judge(&mut self, heard: &Stretch) {
+    /// Checks that the sound is what the room plays, except for the fades.
+    fn check_sound(&mut self, heard: &Stretch) {
         let mut at_ns = heard.from_ns;
         while at_ns < heard.until_ns {
             let due = self.due(at_ns);
@@ -261,8 +261,8 @@ impl Jam {
                 Heard::Silence => !due.playing || due.entry.is_none(),
                 Heard::Song { track, from_ns, until_ns } => {
                     due.entry.as_ref().is_some_and(|entry| {
-                        // Where it begins or ends in a fade, what fades with it blurs its position
-                        // there.
+                        // Where it begins or ends in a fade, the other sound of the fade blurs its
+                        // position.
                         let places =
                             [from_ns + at_ns - heard.from_ns, until_ns + at_ns - heard.until_ns];
                         let is_there =
@@ -283,7 +283,7 @@ impl Jam {
         }
     }
 
-    /// Some key, whatever makes sense now.
+    /// Presses a random key that is valid now.
     fn any_key(&self, draws: &mut Stream, lead_ns: i64) -> EventKind {
         let then =
             self.room.at(self.at(self.stage.now_ns() + lead_ns).max(self.room.last_effective()));
@@ -314,7 +314,8 @@ fn every_key_is_heard_at_its_frame_however_quickly_they_follow() {
     let mut draws = Stream::new(22, "keys");
     let (mut queued, mut pressed) = (4, 0);
     while pressed < 2_000 {
-        // As far apart as in a drag of a seek bar, as keys in a row, or as after a thought.
+        // The intervals are those of dragging a seek bar, of quick key presses, and of a short
+        // pause.
         let apart_ms = [5, 16, 20, 50, 90, 250][draws.within(0..=5) as usize];
         for _ in 0..draws.within(1..=1 + 400 / apart_ms) {
             // Some come too late to be heard in time.

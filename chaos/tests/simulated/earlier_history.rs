@@ -1,5 +1,5 @@
-//! A history that an earlier `jam-chaos` saved (`tests/fixtures`) is read and judged as it was
-//! then.
+//! A history that an earlier `jam-chaos` saved (`tests/fixtures`) is still read, and gets the same
+//! verdict.
 
 use std::path::Path;
 use std::process::Command;
@@ -8,15 +8,14 @@ use expect_test::expect_file;
 use jam_chaos::history::History;
 use jam_chaos::promises::all::{Bounds, judge};
 
-/// A judge that sees more than before may say more. Then this changes with it, and the commit says
-/// why.
+/// An improved checker may report more. Then update this test, and say why in the commit.
 #[test]
-fn an_earlier_history_is_judged_as_it_was() {
+fn an_earlier_history_gets_the_same_verdict() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/history.jsonl.gz");
     let unpacked = Command::new("gzip").arg("-dc").arg(path).output().expect("gzip runs");
     assert!(unpacked.status.success());
     let history = History::read(unpacked.stdout.as_slice()).expect("a history");
-    // As `jam-chaos sim` judges its runs.
+    // These are the checks of `jam-chaos sim`.
     let mut bounds = Bounds::default();
     (bounds.shared_time.slack_ns, bounds.hearing.slack_ns) = (1_000_000, 1_000_000);
     let judged = judge(&history, &bounds);

@@ -1,5 +1,4 @@
-//! A machine on which only those things happen that take turns, each at its instant of a made-up
-//! time.
+//! A simulated machine that runs only paced tasks, each at its due instant of simulated time.
 
 use std::fmt::{self, Debug, Formatter};
 use std::io;
@@ -11,7 +10,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use jam_world::{Apart, Clock, Pacer, Turn, Work, World};
 
-/// The machine.
+/// The simulated machine.
 pub struct Stage {
     clock: Arc<Time>,
     paced: Arc<AllPaced>,
@@ -23,14 +22,14 @@ struct Time(AtomicI64);
 #[derive(Debug, Default)]
 struct AllPaced(Mutex<Vec<Arc<Paced>>>);
 
-/// Something that takes turns.
+/// A paced task.
 struct Paced {
     turn: Mutex<Option<Turn>>,
     due_ns: AtomicI64,
     woken: AtomicBool,
 }
 
-/// Ends it when dropped.
+/// Stops its task when dropped.
 #[derive(Debug)]
 struct Handle(Arc<Paced>);
 
@@ -47,7 +46,7 @@ impl Stage {
         self.clock.mono_ns()
     }
 
-    /// Everything takes its turns, in the order in which they are due.
+    /// Runs all tasks in the order in which they are due.
     pub fn run_until(&self, until_ns: i64) {
         loop {
             let all = self.paced.0.lock().expect("nobody panicked").clone();

@@ -1,10 +1,10 @@
-//! Plans in `chaos/plans` that once broke a promise, or that no judge asked about: each holds.
+//! Regression tests for the plans in `chaos/plans`, which cover rare faults.
 
 use std::path::PathBuf;
 use std::process::Command;
 
-/// Answers what the run printed.
-fn holds(name: &str) -> String {
+/// Runs a plan, asserts that every promise held, and returns the output.
+fn run_plan(name: &str) -> String {
     let plan = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("plans").join(name);
     let keep = tempfile::tempdir().expect("a temporary folder");
     let ran = Command::new(env!("CARGO_BIN_EXE_jam-chaos"))
@@ -22,22 +22,23 @@ fn holds(name: &str) -> String {
 /// A node loses its disk, and its successor loses its own before it votes.
 #[test]
 fn lost_replacement() {
-    holds("lost-replacement.json");
+    run_plan("lost-replacement.json");
 }
 
 /// Three people edit one playlist while each node fails in turn.
 #[test]
 fn playlist_editors() {
-    let said = holds("playlist-editors.json");
+    let said = run_plan("playlist-editors.json");
     assert!(said.contains("playlist edited") && said.contains("leader changed"), "{said}");
     // The same run has a music folder that rooms shuffle.
     assert!(said.contains("music folder offline"), "{said}");
 }
 
-/// Each disk fills up, each fails, and then all are full at once. No node is killed, and none ends.
+/// Each disk fills up, each fails, and then all are full at once. No node is killed, and none
+/// exits.
 #[test]
 fn disks_come_back() {
-    let said = holds("disks-come-back.json");
+    let said = run_plan("disks-come-back.json");
     assert!(said.contains("a stalled log went on without a restart"), "{said}");
     assert!(!said.contains("a node stopped by itself"), "{said}");
 }
@@ -45,7 +46,7 @@ fn disks_come_back() {
 /// Voters evict every song that they may, while the store loses responses, refuses and hangs.
 #[test]
 fn object_store() {
-    let said = holds("object-store.json");
+    let said = run_plan("object-store.json");
     assert!(said.contains("evicted song queued"), "{said}");
 }
 

@@ -1,5 +1,5 @@
-//! The page's pure modules, run by Node.js with time injected, against what the Rust code says of
-//! the same input.
+//! Runs the page's pure modules in Node.js with injected time, and compares them with the Rust code
+//! on the same input.
 
 mod clocks;
 mod rooms;
@@ -9,7 +9,8 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-/// Calls a function of `stage.js` with one argument. Both that and the result go by JSON.
+/// Calls a function of `stage.js` with one argument. The argument and the result are passed as
+/// JSON.
 fn call(function: &str, argument: &Value) -> Value {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/simulated/web_core/call.js");
     let mut node = Command::new("node");

@@ -1,5 +1,5 @@
-//! What a load generator that only fills numbers into a fixed request needs: a room, sessions, and
-//! whom to kill.
+//! The setup for a load generator that only fills numbers into a fixed request: a room, sessions,
+//! and the leader to kill.
 #![allow(clippy::unwrap_used)] // a test may panic
 
 use std::process::{Command, Output};
@@ -25,7 +25,7 @@ fn prepare(cluster: &LocalCluster, sessions: &str) {
     assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
 }
 
-/// Renames the room in the session of this number; what was refused, if it was.
+/// Renames the room in the session of this number. Returns the refusal, if there is one.
 #[tokio::main(flavor = "current_thread")]
 async fn rename(address: String, session: u64) -> Option<String> {
     let address = Address::parse(&address).unwrap();

@@ -4,12 +4,12 @@
 use std::path::Path;
 use std::process::Command;
 
-/// Seconds since 1970 before titles were checked, and behind that.
+/// Unix times before and after the check of titles was introduced.
 const BEFORE: u64 = 1_700_000_000;
 const SINCE: u64 = 1_800_000_000;
 
-/// A repository that has the scripts and these commits, by date and title. Answers what is said of
-/// them, if they are wrong.
+/// Runs the check in a repository with the scripts and these commits, each a date and a title.
+/// Returns its message if it fails.
 fn complaint(commits: &[(u64, &str)]) -> Option<String> {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let top = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("it is in the workspace");
@@ -48,7 +48,7 @@ fn titles_have_an_area_and_fit_a_line() {
 }
 
 #[test]
-fn what_is_older_than_the_check_is_left_alone() {
+fn commits_from_before_the_check_are_ignored() {
     assert_eq!(complaint(&[(BEFORE, "wip"), (SINCE, "client: play on")]), None);
 }
 

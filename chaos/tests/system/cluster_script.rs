@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
 
-/// A folder for a cluster, with ports of its own. What runs in it is stopped at the end.
-struct Place {
+/// A folder for a cluster, with ports of its own. Its processes are stopped on drop.
+struct Sandbox {
     folder: tempfile::TempDir,
     base_port: u16,
 }
 
-impl Place {
+impl Sandbox {
     fn new() -> Self {
         Self { folder: tempfile::tempdir().expect("a temporary folder"), base_port: free_ports() }
     }
@@ -37,7 +37,7 @@ impl Place {
         self.command(&["up", "--base-port", &self.base_port.to_string()])
     }
 
-    /// The processes of this place's nodes.
+    /// The processes of this cluster's nodes.
     fn nodes(&self) -> Vec<u32> {
         let data = self.path("node").into_os_string().into_string().expect("UTF-8");
         let processes = fs::read_dir("/proc").expect("Linux").flatten();
@@ -52,13 +52,13 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for Sandbox {
     fn drop(&mut self) {
         let _ = self.run(&["wipe"]);
     }
 }
 
-/// The top of the tree, and where the tests' binaries are.
+/// The root of the repository.
 fn top() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("it is in the workspace")
 }
@@ -67,7 +67,7 @@ fn bin() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_jam-chaos")).parent().expect("in a folder")
 }
 
-/// A base port with nine free ones above it, each time another one.
+/// A new base port with nine free ones above it.
 fn free_ports() -> u16 {
     static TAKEN: AtomicU16 = AtomicU16::new(0);
     let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
@@ -89,11 +89,11 @@ fn stderr(output: &Output) -> String {
 }
 
 #[test]
-fn two_that_start_it_at_once_get_one_cluster_and_lost_pid_files_lose_no_node() {
-    let place = Place::new();
+fn concurrent_starts_give_one_cluster_and_lost_pid_files_lose_no_node() {
+    let sandbox = Sandbox::new();
     let both: Vec<Child> = (0..2)
         .map(|_| {
-            place.up().stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts")
+            sandbox.up().stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts")
         })
         .collect();
     let servers: Vec<String> = both
@@ -106,16 +106,16 @@ fn two_that_start_it_at_once_get_one_cluster_and_lost_pid_files_lose_no_node() {
         .collect();
     assert!(servers[0].starts_with("servers: 127.0.0.1:"), "{servers:?}");
     assert_eq!(servers[0], servers[1]);
-    assert_eq!(place.nodes().len(), 3);
+    assert_eq!(sandbox.nodes().len(), 3);
 
-    fs::write(place.path("node1.pid"), "").expect("emptied");
-    fs::remove_file(place.path("node2.pid")).expect("removed");
-    assert!(place.up().output().expect("it runs").status.success());
-    assert_eq!(place.nodes().len(), 3, "nodes that run are not started again");
+    fs::write(sandbox.path("node1.pid"), "").expect("emptied");
+    fs::remove_file(sandbox.path("node2.pid")).expect("removed");
+    assert!(sandbox.up().output().expect("it runs").status.success());
+    assert_eq!(sandbox.nodes().len(), 3, "nodes that run are not started again");
     for (args, flag) in
         [(["up", "--nodes", "5"], "--nodes"), (["up", "--base-port", "7700"], "--base-port")]
     {
-        let refused = place.run(&args);
+        let refused = sandbox.run(&args);
         assert!(
             !refused.status.success() && stderr(&refused).contains(flag),
             "{}",
@@ -123,50 +123,50 @@ fn two_that_start_it_at_once_get_one_cluster_and_lost_pid_files_lose_no_node() {
         );
     }
 
-    assert!(place.run(&["kill", "leader"]).status.success());
-    assert_eq!(place.nodes().len(), 2);
-    let paused = ["1", "2"].map(|node| place.run(&["pause", node]).status.success());
+    assert!(sandbox.run(&["kill", "leader"]).status.success());
+    assert_eq!(sandbox.nodes().len(), 2);
+    let paused = ["1", "2"].map(|node| sandbox.run(&["pause", node]).status.success());
     assert!(paused.contains(&true));
-    assert!(place.run(&["resume", "leader"]).status.success());
-    assert!(stderr(&place.run(&["resume", "leader"])).contains("no node is paused"));
-    assert!(place.run(&["wipe"]).status.success());
-    assert_eq!(place.nodes(), Vec::<u32>::new());
-    assert!(!place.folder.path().join("cluster").exists());
+    assert!(sandbox.run(&["resume", "leader"]).status.success());
+    assert!(stderr(&sandbox.run(&["resume", "leader"])).contains("no node is paused"));
+    assert!(sandbox.run(&["wipe"]).status.success());
+    assert_eq!(sandbox.nodes(), Vec::<u32>::new());
+    assert!(!sandbox.folder.path().join("cluster").exists());
 }
 
 #[test]
 fn a_start_that_fails_leaves_nothing_running() {
-    let place = Place::new();
-    fs::create_dir_all(place.path("")).expect("made");
-    // No node can keep its data there.
-    fs::write(place.path("node3"), "a file").expect("written");
-    let failed = place.up().output().expect("it runs");
+    let sandbox = Sandbox::new();
+    fs::create_dir_all(sandbox.path("")).expect("made");
+    // No node can store its data there.
+    fs::write(sandbox.path("node3"), "a file").expect("written");
+    let failed = sandbox.up().output().expect("it runs");
     assert!(!failed.status.success());
     assert!(stderr(&failed).contains("node 3 exited"), "{}", stderr(&failed));
-    assert_eq!(place.nodes(), Vec::<u32>::new());
-    // And nothing but that file is in the way of another try.
-    fs::remove_file(place.path("node3")).expect("what was there before stays");
-    let again = place.run(&["up", "--base-port", &free_ports().to_string()]);
+    assert_eq!(sandbox.nodes(), Vec::<u32>::new());
+    // Only that file prevents another attempt.
+    fs::remove_file(sandbox.path("node3")).expect("what was there before stays");
+    let again = sandbox.run(&["up", "--base-port", &free_ports().to_string()]);
     assert!(again.status.success(), "{}", stderr(&again));
-    assert_eq!(place.nodes().len(), 3);
+    assert_eq!(sandbox.nodes().len(), 3);
 }
 
 #[test]
 fn a_roll_restarts_every_node_and_no_command_is_refused_or_lost() {
-    let place = Place::new();
-    let up = stdout(&place.up().output().expect("it runs"));
+    let sandbox = Sandbox::new();
+    let up = stdout(&sandbox.up().output().expect("it runs"));
     let servers = up.trim().rsplit(' ').next().expect("the servers");
     let jam = |words: &[&str]| {
         let mut jam = Command::new(bin().join("jam"));
-        jam.env_clear().env("HOME", place.folder.path());
+        jam.env_clear().env("HOME", sandbox.folder.path());
         let output =
             jam.args(["--servers", servers, "--deadline", "60", "--json"]).args(words).output();
         let output = output.expect("it runs");
         assert!(output.status.success(), "{words:?}: {}", stdout(&output));
         stdout(&output)
     };
-    let before = place.nodes();
-    let mut roll = place.command(&["roll"]).stdout(Stdio::null()).spawn().expect("it starts");
+    let before = sandbox.nodes();
+    let mut roll = sandbox.command(&["roll"]).stdout(Stdio::null()).spawn().expect("it starts");
     let mut created = 0;
     let ended = loop {
         created += 1;
@@ -177,14 +177,14 @@ fn a_roll_restarts_every_node_and_no_command_is_refused_or_lost() {
     };
     assert!(ended.success());
     assert_eq!(jam(&["rooms"]).lines().count(), created);
-    let after = place.nodes();
+    let after = sandbox.nodes();
     assert!(
         after.len() == 3 && after.iter().all(|id| !before.contains(id)),
         "{before:?} {after:?}"
     );
 }
 
-/// The first block of commands below a heading of a page, as it stands there.
+/// The first block of commands below a heading of a page, verbatim.
 fn commands(page: &str, heading: &str) -> String {
     let text = fs::read_to_string(top().join(page)).expect("the page is there");
     let (_, below) = text.split_once(heading).expect("the heading is there");
@@ -192,13 +192,13 @@ fn commands(page: &str, heading: &str) -> String {
     commands.split_once("```").expect("they end").0.to_owned()
 }
 
-/// Runs commands of the manual with the tests' programs, and with the folder and ports of `place`.
-/// All of them must succeed. Returns what they printed.
-fn run_commands(place: &Place, commands: &str) -> String {
-    let up = format!("scripts/cluster up --base-port {}", place.base_port);
+/// Runs commands of the manual with the tests' programs, and with the folder and ports of
+/// `sandbox`. All of them must succeed. Returns what they printed.
+fn run_commands(sandbox: &Sandbox, commands: &str) -> String {
+    let up = format!("scripts/cluster up --base-port {}", sandbox.base_port);
     let mut script = commands.replace("scripts/cluster up", &up);
     for node in 1..=3 {
-        let own = format!("127.0.0.1:{}", place.base_port + node);
+        let own = format!("127.0.0.1:{}", sandbox.base_port + node);
         script = script.replace(&format!("127.0.0.1:{}", 7700 + node), &own);
     }
     script = script.replace("$PWD/target/debug", "target/debug");
@@ -206,8 +206,8 @@ fn run_commands(place: &Place, commands: &str) -> String {
 
     let mut shell = Command::new("bash");
     shell.args(["-e", "-o", "pipefail", "-c", &script]).stdin(Stdio::null());
-    shell.env("JAM_BIN", bin()).env("JAM_CLUSTER_DIR", place.folder.path().join("cluster"));
-    shell.env("HOME", place.folder.path());
+    shell.env("JAM_BIN", bin()).env("JAM_CLUSTER_DIR", sandbox.folder.path().join("cluster"));
+    shell.env("HOME", sandbox.folder.path());
     shell.env_remove("XDG_STATE_HOME").env_remove("XDG_CACHE_HOME");
     let output = shell.current_dir(top()).output().expect("bash runs");
 
@@ -217,25 +217,25 @@ fn run_commands(place: &Place, commands: &str) -> String {
 }
 
 #[test]
-fn the_walk_of_the_manual_works_as_it_stands() {
-    let place = Place::new();
-    let printed = run_commands(&place, &commands("docs/start/cluster.md", "## A walkthrough"));
+fn the_walkthrough_of_the_manual_works_verbatim() {
+    let sandbox = Sandbox::new();
+    let printed = run_commands(&sandbox, &commands("docs/start/cluster.md", "## A walkthrough"));
     assert!(printed.contains("0 underruns, 0 jumps, no silence"), "{printed}");
     assert!(printed.contains("resumed at 0:0"), "{printed}");
-    assert_eq!(place.nodes(), Vec::<u32>::new(), "all of them were stopped");
+    assert_eq!(sandbox.nodes(), Vec::<u32>::new(), "all of them were stopped");
 }
 
 #[test]
-fn the_cluster_and_the_client_of_the_readme_work_as_they_stand() {
-    let place = Place::new();
+fn the_cluster_and_client_commands_of_the_readme_work_verbatim() {
+    let sandbox = Sandbox::new();
     let cluster = commands("README.md", "### A three-node cluster");
     // The test has no sound card, and nobody to press q.
     let join = "jam join --output virtual --headless --for 2s";
     let client = commands("README.md", "### The terminal client").replace("jam join", join);
 
-    let printed = run_commands(&place, &(cluster + &client));
+    let printed = run_commands(&sandbox, &(cluster + &client));
     assert!(printed.contains("underruns"), "the listener reports when it leaves: {printed}");
-    assert_eq!(place.nodes(), Vec::<u32>::new(), "all of them were stopped");
+    assert_eq!(sandbox.nodes(), Vec::<u32>::new(), "all of them were stopped");
 }
 
 #[test]
@@ -243,7 +243,7 @@ fn the_chaos_runner_accepts_the_commands_of_the_readme() {
     let chaos = commands("README.md", "### The chaos runner");
     let (_, after_build) = chaos.split_once('\n').expect("the first line builds");
     // A real run depends on the machine's speed, so this one only prints its schedule.
-    let printed = run_commands(&Place::new(), &format!("export JAM_DRY=1\n{after_build}"));
+    let printed = run_commands(&Sandbox::new(), &format!("export JAM_DRY=1\n{after_build}"));
     assert!(printed.contains("The leader is killed again and again"), "{printed}");
 }
 
@@ -251,7 +251,7 @@ fn the_chaos_runner_accepts_the_commands_of_the_readme() {
 fn the_demo_plays_on_a_machine_without_a_sound_card() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let config = folder.path().join("asound.conf");
-    // What ALSA's library finds where there is no card.
+    // This is ALSA's configuration on a machine without a card.
     let null = r#"pcm.null { type null hint { show on description "Discard all samples" } }"#;
     fs::write(&config, format!("{null}\npcm.!default {{ type plug slave.pcm null }}"))
         .expect("written");
@@ -271,16 +271,16 @@ fn the_demo_plays_on_a_machine_without_a_sound_card() {
 
 #[test]
 fn edges_start_with_the_cluster_and_a_dead_one_holds_up_no_rolling_restart() {
-    let place = Place::new();
-    let up = place.up().args(["--nodes", "1", "--edges", "2"]).output().expect("it runs");
+    let sandbox = Sandbox::new();
+    let up = sandbox.up().args(["--nodes", "1", "--edges", "2"]).output().expect("it runs");
     let edges =
-        format!("edges: 127.0.0.1:{},127.0.0.1:{}\n", place.base_port + 2, place.base_port + 3);
+        format!("edges: 127.0.0.1:{},127.0.0.1:{}\n", sandbox.base_port + 2, sandbox.base_port + 3);
     assert!(up.status.success() && stdout(&up).contains(&edges), "{up:?}");
-    let status = stdout(&place.run(&["status", "--json"]));
+    let status = stdout(&sandbox.run(&["status", "--json"]));
     assert_eq!(status.matches(r#""role":"edge""#).count(), 2, "{status}");
-    assert!(place.run(&["kill", "3"]).status.success());
-    let rolled = place.run(&["roll"]);
+    assert!(sandbox.run(&["kill", "3"]).status.success());
+    let rolled = sandbox.run(&["roll"]);
     assert_eq!(stdout(&rolled), "edge 2 is back\nnode 1 is back\n", "{rolled:?}");
-    assert!(place.run(&["wipe"]).status.success());
-    assert!(place.nodes().is_empty() && !place.path("").exists());
+    assert!(sandbox.run(&["wipe"]).status.success());
+    assert!(sandbox.nodes().is_empty() && !sandbox.path("").exists());
 }

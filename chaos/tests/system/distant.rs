@@ -53,7 +53,7 @@ fn a_distant_edge_serves_and_leaves_the_timeouts_of_voters_alone() -> anyhow::Re
 
 #[test]
 #[ignore = "takes two minutes"]
-fn so_they_do_on_other_paths() {
+fn distant_nodes_continue_the_clock_with_other_delays() {
     assert_continues("--rtt-ms 20,20,20", 20.0);
     assert_continues("--rtt-ms 0,200,200 --jitter-ms 60", 200.0);
     assert_continues("--rtt-ms 300,300,300 --tls", 300.0);

@@ -87,8 +87,8 @@ impl Site {
         files.find(|file| file.extension().is_some_and(|is| is == "json")).context("a login")
     }
 
-    /// Spoils the signature of a machine's access token: nodes answer as they do to one that has
-    /// expired. Returns the login.
+    /// Corrupts the signature of a machine's access token, which nodes treat like an expired one.
+    /// Returns the login.
     fn expire(&self, machine: &str) -> Result<Value> {
         let path = self.login_file(machine)?;
         let mut login: Value = serde_json::from_slice(&fs::read(&path)?)?;
@@ -142,13 +142,13 @@ fn processes_share_a_login_and_a_copy_ends_it() -> Result<()> {
         let all: Vec<_> = (0..6).map(|_| scope.spawn(|| site.jam("olga", &["whoami"]))).collect();
         all.into_iter().try_for_each(|one| one.join().expect("no panic").map(drop))
     })?;
-    // As if the answer had been lost. This is no theft only if the six have rotated once between
-    // them.
+    // This simulates a lost answer. It would count as theft unless the six processes have rotated
+    // the token only once in all.
     before["next"] = site.expire("olga")?["refresh"].clone();
     fs::write(site.login_file("olga")?, before.to_string())?;
     site.jam("olga", &["whoami"])?;
 
-    // The copy is of that same moment, and the owner has gone on since.
+    // The copy dates from that moment, and the owner has rotated the token since.
     site.expire("olga")?;
     site.jam("olga", &["whoami"])?;
     fs::create_dir_all(site.path("thief/state/logins"))?;

@@ -1,4 +1,4 @@
-//! A listener uses one node and a spare, judged by the connections of its process.
+//! A listener uses one node and a spare, as the connections of its process show.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -46,8 +46,8 @@ fn connections(cluster: &LocalCluster, listener: &JoinProcess) -> Result<BTreeMa
     Ok(counts)
 }
 
-/// Waits until the listener plays by fresh time, with at most four connections to two nodes, which
-/// are as `wanted`.
+/// Waits until the listener plays with a freshly synchronised clock, and has at most four
+/// connections to two nodes that satisfy `wanted`.
 fn settle(
     cluster: &LocalCluster,
     listener: &mut JoinProcess,

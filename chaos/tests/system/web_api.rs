@@ -1,8 +1,7 @@
-//! The web API of real nodes, without a browser: what a page does, and what somebody else might
-//! try.
+//! The web API of real nodes, without a browser: a page's requests, and those that must be refused.
 
+mod access;
 mod app;
-mod doors;
 mod offline;
 mod party;
 mod presence;

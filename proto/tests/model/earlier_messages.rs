@@ -1,8 +1,8 @@
-//! Messages as an earlier build wrote them (`fixtures/messages.txt`): this one reads them, and
-//! writes the same bytes.
+//! This build reads the messages that an earlier build wrote (`fixtures/messages.txt`), and writes
+//! the same bytes.
 //!
-//! A line is the name of a message and its bytes in hex digits. Lines are added, and none is ever
-//! made anew.
+//! Each line has the name of a message and its bytes in hex. Lines are only added, never
+//! regenerated.
 
 use jam_proto::command::{Command, Reply, RoomCommand};
 use jam_proto::event::Event;
@@ -18,12 +18,12 @@ fn messages_of_an_earlier_build_are_read_and_written_as_they_were() {
     for (line, message) in MESSAGES.lines().enumerate() {
         let (name, digits) = message.split_once(' ').expect("a name and digits");
         let bytes = unhex(digits);
-        assert_eq!(again(name, &bytes), Some(bytes), "line {}: {name}", line + 1);
+        assert_eq!(reencode(name, &bytes), Some(bytes), "line {}: {name}", line + 1);
     }
 }
 
-/// The message once it was parsed and written. `None`: it can't be.
-fn again(name: &str, bytes: &[u8]) -> Option<Vec<u8>> {
+/// Parses the message and encodes it again. `None` if it can't be parsed.
+fn reencode(name: &str, bytes: &[u8]) -> Option<Vec<u8>> {
     Some(match name {
         "Command" => {
             Command::from_wire(&wire::Command::decode(bytes).ok()?).ok()?.to_wire().encode_to_vec()

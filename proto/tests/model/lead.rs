@@ -1,5 +1,5 @@
-//! How far ahead commands are announced, in made-up crowds: whoever can be waited for hears changes
-//! in time, and a few can't keep the others waiting.
+//! The lead of commands in simulated audiences: listeners that can be waited for hear changes in
+//! time, and a few slow ones can't delay the others.
 #![allow(clippy::unwrap_used)]
 
 use jam_proto::ids::Origin;
@@ -10,17 +10,17 @@ use proptest::prelude::*;
 const MS: i64 = 1_000_000;
 const COMMIT_MS: i64 = 3;
 
-/// A listener as it is, and what the leader was told of it.
+/// A listener's true delays, and what it has reported to the leader.
 #[derive(Clone, Debug)]
 struct Listener {
     place: u8,
     user: String,
     rtt_ms: i64,
-    /// From hearing of a change to the sound of it.
+    /// The time from receiving a change until it sounds.
     device_ms: i64,
-    /// By how much that varies.
+    /// How much that time varies.
     jitter_ms: i64,
-    /// What it says instead of the truth.
+    /// The false value that it reports, if any.
     lie: Option<Option<i64>>,
     reported: Reported,
     changes: u64,
@@ -69,13 +69,13 @@ impl Crowd {
         Audience::of(streams).lead(COMMIT_MS * MS).as_nanos() / MS
     }
 
-    /// Below `bound`.
+    /// A random number below `bound`.
     fn draw(&mut self, bound: i64) -> i64 {
         self.draws = self.draws.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (self.draws >> 33) as i64 % bound.max(1)
     }
 
-    /// In each of so many seconds there are `keys` changes, and then everybody reports.
+    /// Simulates some seconds. Each has `keys` changes, after which every listener reports.
     fn play(&mut self, seconds: u32, keys: u32) {
         for _ in 0..seconds {
             for _ in 0..keys {
@@ -100,8 +100,7 @@ impl Crowd {
         }
     }
 
-    /// Whether each of the first ones hears nineteen of twenty changes in time, of those that come
-    /// from now on.
+    /// Asserts that each of the first listeners hears 19 of 20 future changes in time.
     fn assert_in_time(&mut self, listeners: usize) {
         self.listeners.iter_mut().for_each(|one| (one.changes, one.late) = (0, 0));
         self.play(300, 2);
@@ -112,7 +111,7 @@ impl Crowd {
 }
 
 #[test]
-fn where_everybody_is_near_a_key_is_heard_at_once() {
+fn the_lead_is_short_if_all_listeners_are_near() {
     let mut crowd =
         Crowd::new((0..5).map(|place| listener(place, 2, 25 + 5 * i64::from(place), 10)));
     assert_eq!(crowd.lead_ms(), 400, "nobody has reported yet");
@@ -130,14 +129,14 @@ fn a_far_listener_is_waited_for_alone_and_among_many() {
         crowd.play(2, 3);
         crowd.assert_in_time(1);
         assert!((180..=195).contains(&crowd.lead_ms()), "{near}: {}", crowd.lead_ms());
-        // They leave.
+        // The far listener leaves.
         crowd.listeners.remove(0);
         assert_eq!(crowd.lead_ms() < 65, near > 0, "{near}: {}", crowd.lead_ms());
     }
 }
 
 #[test]
-fn a_slower_device_lengthens_it_at_once_and_a_quicker_one_over_a_minute() {
+fn the_lead_rises_at_once_for_a_slower_device_and_falls_over_a_minute() {
     let mut crowd = Crowd::new([listener(1, 2, 30, 0), listener(2, 2, 30, 0)]);
     crowd.play(5, 1);
     assert_eq!(crowd.lead_ms(), 34 + 20);
@@ -152,7 +151,7 @@ fn a_slower_device_lengthens_it_at_once_and_a_quicker_one_over_a_minute() {
 }
 
 #[test]
-fn a_new_leader_begins_with_what_is_known_of_nobody() {
+fn a_new_leader_uses_the_default_lead_until_listeners_report() {
     let mut crowd = Crowd::new([listener(1, 2, 30, 5), listener(2, 100, 30, 5)]);
     crowd.play(60, 2);
     let known_ms = crowd.lead_ms();
@@ -163,7 +162,7 @@ fn a_new_leader_begins_with_what_is_known_of_nobody() {
 }
 
 #[test]
-fn who_needs_more_than_the_others_can_give_is_left_out_and_alone_is_not() {
+fn a_very_slow_listener_is_waited_for_only_when_alone() {
     let speaker = listener(1, 2, 300, 0);
     let mut alone = Crowd::new([speaker.clone()]);
     alone.play(2, 1);
@@ -175,10 +174,10 @@ fn who_needs_more_than_the_others_can_give_is_left_out_and_alone_is_not() {
 }
 
 #[test]
-fn who_is_late_whatever_it_asked_for_is_not_counted() {
+fn a_listener_whose_delay_keeps_growing_is_ignored_until_it_is_steady() {
     let mut crowd =
         Crowd::new([listener(2, 2, 30, 5), listener(3, 2, 40, 5), listener(4, 2, 30, 0)]);
-    // Each of its needs is longer than all before.
+    // Each delay that it needs is longer than all earlier ones.
     for second in 0..5 {
         crowd.listeners[2].device_ms = 40 + 22 * second;
         crowd.play(1, 1);
@@ -190,7 +189,7 @@ fn who_is_late_whatever_it_asked_for_is_not_counted() {
 }
 
 #[test]
-fn liars_neither_slow_down_the_rest_nor_make_it_late() {
+fn false_reports_neither_delay_other_listeners_nor_make_them_late() {
     let honest = || (0..3).map(|place| listener(place, 2, 30 + i64::from(place), 10));
     let says = [None, Some(i64::MAX), Some(3000 * MS), Some(140 * MS), Some(0), Some(i64::MIN)];
     for lie in says {
@@ -198,7 +197,7 @@ fn liars_neither_slow_down_the_rest_nor_make_it_late() {
         crowd.play(60, 2);
         crowd.assert_in_time(3);
         assert!(crowd.lead_ms() <= 1 + COMMIT_MS + 150, "{lie:?}: {}", crowd.lead_ms());
-        // Of one place, however many they are by the names that they give, they are one.
+        // Listeners from one origin count as one, however many names they use.
         let mut crowd = Crowd::new(honest());
         let named = |name: i32| Listener { user: format!("liar {name}"), ..liar(9, lie) };
         crowd.listeners.extend((0..50).map(named));
@@ -225,19 +224,20 @@ fn lead_ns(streams: &[(u8, u8, i64, Option<i64>)], commit_ns: i64) -> i64 {
 }
 
 proptest! {
-    /// Whatever is said, it is no longer than without any word, and no shorter than a commit takes.
+    /// Whatever is reported, the lead is no longer than without reports, and no shorter than a
+    /// commit takes.
     #[test]
-    fn it_has_bounds(streams in streams(), commit_ns in 0..i64::MAX) {
+    fn the_lead_is_bounded(streams in streams(), commit_ns in 0..i64::MAX) {
         let silent: Vec<_> = streams.iter().map(|one| (one.0, one.1, one.2, None)).collect();
         let lead_ns = lead_ns(&streams, commit_ns);
         prop_assert!(lead_ns <= self::lead_ns(&silent, commit_ns));
         prop_assert!(lead_ns >= commit_ns.min(3000 * MS) - 2, "{lead_ns}");
     }
 
-    /// One more place can't lengthen it by more than a report may, where most of the others are
-    /// near.
+    /// If most listeners are near, one more origin can't lengthen the lead by more than the limit
+    /// of one report.
     #[test]
-    fn one_more_place_changes_little(
+    fn one_more_origin_changes_the_lead_little(
         needs_ms in prop::collection::vec(20..130i64, 2..9),
         rtt_ms in 0..2000i64,
         need in prop::option::of(any::<i64>()),
@@ -246,7 +246,7 @@ proptest! {
         let mut streams: Vec<_> = needs_ms.iter().enumerate().map(near).collect();
         let before_ns = lead_ns(&streams, 0);
         streams.push((99, 0, rtt_ms, need));
-        // What the leader measured itself is another matter.
+        // The delay that the leader measures itself is not subject to that limit.
         let measured_ns = rtt_ms.min(500) / 2 * MS;
         let after_ns = lead_ns(&streams, 0);
         prop_assert!(after_ns <= before_ns.max(MS + measured_ns + 150 * MS) + 2, "{before_ns} {after_ns}");

@@ -78,7 +78,7 @@ fn a_full_queue_takes_no_more() {
     }
     let full = Some(Rejection::QueueFull { limit: limits::QUEUE_ENTRIES_MAX });
     assert_eq!(send(0, enqueue.clone()).rejection, full);
-    // A song that ends makes room for one, and a skipped one that is brought back needs it again.
+    // A song that ends frees one slot, and a skipped song that is brought back needs one again.
     let first = jam_proto::ids::EntryId(1);
     assert_eq!(send(1, Command::Play { entry: Some(first) }).rejection, None);
     assert_eq!(send(10, enqueue.clone()).rejection, full);
@@ -123,13 +123,13 @@ fn from_level_1_on_a_session_without_a_command_makes_room() {
 }
 
 #[test]
-fn all_unused_sessions_are_swept_up_in_the_end() {
+fn all_idle_sessions_are_eventually_removed() {
     let mut shard = Shard::default();
     for session in 0..100 {
         open(&mut shard, 0, session);
     }
     let later = limits::SESSION_IDLE_SECS_MAX + 1;
-    // The one that is asked for is gone at once, whoever's turn it is.
+    // A session that is used expires at once, even if the sweep has not reached it.
     assert_eq!(
         submit(&mut shard, later, 99, 1, 1, create()).rejection,
         Some(Rejection::SessionExpired)
@@ -153,7 +153,7 @@ fn a_full_cluster_makes_no_more_rooms() {
 }
 
 #[test]
-fn what_happens_at_the_end_of_time_can_be_read_again() {
+fn events_and_snapshots_round_trip_at_the_largest_timestamp() {
     let mut shard = Shard::default();
     let end = |op| log::LogEntry {
         proposed_stamp: i64::MAX,
@@ -188,8 +188,7 @@ fn what_happens_at_the_end_of_time_can_be_read_again() {
     assert_eq!(Shard::from_wire(&shard.to_wire()), Ok(shard));
 }
 
-/// The largest of each thing that a snapshot holds, in bytes of its encoding with what goes before
-/// it in a list.
+/// The largest encoded size of each item in a snapshot, including its tag and length in a list.
 mod largest {
     use super::*;
     use jam_proto::ids::Origin;
@@ -313,7 +312,7 @@ mod largest {
         }
     }
 
-    /// With so many devices and rooms, and without uploads.
+    /// A person with this many devices and rooms, and without uploads.
     fn person(devices: usize, rooms: usize) -> log::Person {
         let (id, name) = (|| vec![255; 16], || text(limits::USER_NAME_BYTES_MAX));
         let derived = || text(limits::DERIVED_TEXT_BYTES_MAX);
@@ -336,19 +335,19 @@ mod largest {
     }
 
     #[test]
-    fn what_rooms_weigh_is_no_less_than_what_a_snapshot_holds_of_them() {
+    fn the_weights_of_rooms_and_entries_cover_their_encoded_size() {
         // A room's length in the list may take four bytes more once it has entries.
         assert!(in_list(&room()) + 4 <= weight::ROOM_BYTES);
         assert!(in_list(&entry(0, 0)) <= weight::ENTRY_BYTES);
     }
 
     #[test]
-    fn the_largest_snapshot_that_the_limits_allow_is_within_its_own() {
+    fn the_largest_possible_snapshot_is_within_the_snapshot_limit() {
         let count = |count: usize| count as u64;
         let unused = log::UnusedTrack { track: id(), since: i64::MIN };
         let replaced = log::Replacement { place: u64::MAX, node: u64::MAX };
         let parts = [
-            // What is repeated is queued and remembered.
+            // A repeated entry is both in the queue and in the history.
             ("rooms and entries", 2 * limits::ROOMS_BYTES_MAX),
             ("pieces", count(limits::ROOMS_MAX * pieces()) * in_list(&piece())),
             ("tracks", count(limits::TRACKS_MAX) * in_list(&track())),

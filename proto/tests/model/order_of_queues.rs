@@ -1,4 +1,4 @@
-//! What holds for queues that are shuffled and repeated, whatever people do in them.
+//! Invariants of shuffled and repeated queues, under any sequence of commands.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ struct Live {
 }
 
 impl Live {
-    /// With a song for each length, in seconds; they play.
+    /// A playing room with one song for each length, in seconds.
     fn new(lengths: &[u64]) -> Self {
         let now = SharedTime(0);
         let kind = EventKind::Created { code: RoomCode::from_random(1), name: "Kitchen".into() };
@@ -60,8 +60,8 @@ impl Live {
         self.now = self.now + Flicks::from_secs(secs);
     }
 
-    /// An event that has nothing to do with the music.
-    fn look(&mut self) {
+    /// Causes an event that does not affect playback.
+    fn unrelated_event(&mut self) {
         self.ask(&Command::Rename { name: self.room.revision().0.to_string() }).unwrap();
     }
 
@@ -93,9 +93,9 @@ fn event(revision: u64, at: SharedTime, kind: EventKind) -> Event {
     Event { revision, stamp: at, effective_at: at, by: "ann".into(), kind }
 }
 
-/// What may be done without adding a song or taking one out.
+/// An action that neither adds nor removes a song.
 #[derive(Clone, Debug)]
-enum Deed {
+enum Action {
     Wait(i64),
     Skip,
     Back,
@@ -107,44 +107,44 @@ enum Deed {
     Seek(i64),
 }
 
-fn deed() -> impl Strategy<Value = Deed> {
+fn action() -> impl Strategy<Value = Action> {
     prop_oneof![
-        4 => (0..200i64).prop_map(Deed::Wait),
-        2 => Just(Deed::Skip),
-        2 => Just(Deed::Back),
-        1 => (0..9usize).prop_map(Deed::Jump),
-        1 => (0..9usize, 0..9usize).prop_map(|(entry, before)| Deed::Move(entry, before)),
-        1 => any::<u64>().prop_map(Deed::Shuffle),
-        1 => Just(Deed::Pause),
-        2 => Just(Deed::Play),
-        1 => (0..20i64).prop_map(Deed::Seek),
+        4 => (0..200i64).prop_map(Action::Wait),
+        2 => Just(Action::Skip),
+        2 => Just(Action::Back),
+        1 => (0..9usize).prop_map(Action::Jump),
+        1 => (0..9usize, 0..9usize).prop_map(|(entry, before)| Action::Move(entry, before)),
+        1 => any::<u64>().prop_map(Action::Shuffle),
+        1 => Just(Action::Pause),
+        2 => Just(Action::Play),
+        1 => (0..20i64).prop_map(Action::Seek),
     ]
 }
 
 impl Live {
-    /// Does it if it can be done.
-    fn attempt(&mut self, deed: &Deed) {
+    /// Performs the action if it is possible.
+    fn attempt(&mut self, action: &Action) {
         let (queue, current) = (self.queue(), self.current());
         let entry = |index: usize| queue[index % queue.len()].0;
-        let command = match *deed {
-            Deed::Wait(secs) => {
+        let command = match *action {
+            Action::Wait(secs) => {
                 self.wait(secs);
                 None
             }
-            Deed::Skip => current.map(|entry| Command::Skip { entry }),
-            Deed::Back => Some(Command::Back { entry: current }),
-            Deed::Jump(index) => Some(Command::Jump { entry: entry(index) }),
-            Deed::Move(index, before) => {
+            Action::Skip => current.map(|entry| Command::Skip { entry }),
+            Action::Back => Some(Command::Back { entry: current }),
+            Action::Jump(index) => Some(Command::Jump { entry: entry(index) }),
+            Action::Move(index, before) => {
                 Some(Command::Move { entry: entry(index), before: Some(entry(before)) })
             }
-            Deed::Shuffle(seed) => Some(Command::Shuffle { seed }),
-            Deed::Pause => Some(Command::Pause { entry: current }),
-            Deed::Play => Some(Command::Play { entry: current }),
-            Deed::Seek(secs) => {
+            Action::Shuffle(seed) => Some(Command::Shuffle { seed }),
+            Action::Pause => Some(Command::Pause { entry: current }),
+            Action::Play => Some(Command::Play { entry: current }),
+            Action::Seek(secs) => {
                 current.map(|entry| Command::Seek { entry, position: Flicks::from_secs(secs) })
             }
         };
-        // Refused or done: neither may lose a song.
+        // No song may be lost, whether the command is refused or not.
         let _ = command.map(|command| self.ask(&command));
     }
 }
@@ -180,15 +180,15 @@ proptest! {
     #[test]
     fn a_queue_that_repeats_neither_loses_a_song_nor_has_it_twice(
         lengths in lengths(),
-        deeds in prop::collection::vec(deed(), 0..60),
+        actions in prop::collection::vec(action(), 0..60),
     ) {
         let mut live = Live::new(&lengths);
         live.ask(&Command::Repeat { repeat: Repeat::All }).unwrap();
         let songs = live.songs();
         let mut seen: BTreeMap<EntryId, TrackId> = BTreeMap::new();
-        for deed in &deeds {
-            live.attempt(deed);
-            prop_assert_eq!(&live.songs(), &songs, "after {:?}", deed);
+        for action in &actions {
+            live.attempt(action);
+            prop_assert_eq!(&live.songs(), &songs, "after {:?}", action);
             for (id, track) in live.queue().into_iter().chain(live.history()) {
                 prop_assert_eq!(*seen.entry(id).or_insert(track), track, "an id is one song's for ever");
             }
@@ -198,10 +198,10 @@ proptest! {
         }
     }
 
-    /// Also where the room has repeated its queue for so long that most rounds are passed over at
-    /// once.
+    /// This includes rooms that have repeated their queue for so long that most rounds are skipped
+    /// in one step.
     #[test]
-    fn it_makes_no_difference_how_often_somebody_looks(
+    fn playback_does_not_depend_on_how_often_unrelated_events_happen(
         lengths in lengths(),
         repeat in prop::sample::select(vec![Repeat::All, Repeat::One]),
         waits in prop::collection::vec(0..20_000i64, 1..20),
@@ -211,10 +211,10 @@ proptest! {
         let mut once = Live { room: often.room.clone(), now: often.now };
         for secs in waits {
             often.wait(secs);
-            often.look();
+            often.unrelated_event();
         }
         once.now = often.now;
-        // As it is known before anybody looks.
+        // This is the prediction, before any event has advanced the room.
         let (queue, history, sounding) = (once.queue(), once.history(), once.room.at(once.now));
         prop_assert_eq!(&sounding, &often.room.at(often.now));
         let current = once.current();
@@ -238,7 +238,7 @@ proptest! {
             prop_assert_eq!(&live.queue(), &queue);
             prop_assert_eq!(&live.history(), &history);
             let ahead = live.room.next_after(live.now, 20);
-            live.look();
+            live.unrelated_event();
             prop_assert_eq!(&live.queue(), &queue);
             prop_assert_eq!(&live.history(), &history);
             prop_assert_eq!(live.room.next_after(live.now, 20), ahead, "what was foretold comes");
@@ -259,9 +259,9 @@ fn the_song_that_comes_next_keeps_its_number_when_others_are_added() {
         if repeat == Repeat::One {
             live.enqueue(7, 60).unwrap();
         } else {
-            live.look();
+            live.unrelated_event();
         }
-        // A player that has the next song ready need not begin it anew.
+        // A player that has prepared the next song need not load it again.
         assert_eq!(next(&live), foretold);
         live.wait(1);
         assert_eq!(live.current(), Some(foretold));

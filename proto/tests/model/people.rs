@@ -69,7 +69,7 @@ fn only_the_latest_claim_counts_for_a_day_and_once() {
         cluster.change(Anonymous, Kind::Register(admit(who, who, &who.to_string(), number)))
     };
     assert_eq!(cluster.change(Anonymous, invite(1, &Purpose::Claim)), Err(Denial::NeedsNode));
-    // The first one comes again, late.
+    // The first claim is delivered again, late.
     for number in [1, 2, 1] {
         cluster.grant(Admin, invite(number, &Purpose::Claim));
     }
@@ -107,7 +107,7 @@ fn a_repeated_rotation_is_harmless_and_a_copied_token_ends_its_device() {
         for (old, next) in [(0, 1), (0, 1), (1, 2), (1, 2)] {
             cluster.grant(Anonymous, refresh(BOB, old, next));
         }
-        // What was held up on its way gives no token, and ends nothing.
+        // A delayed request gives no token and logs no device out.
         for late in [refresh(BOB, 0, 1), Kind::Register(admit(9, BOB, "Eve", 0))] {
             assert_eq!(cluster.change(Anonymous, late), Err(Denial::Superseded));
         }
@@ -129,7 +129,7 @@ fn devices_are_bounded_in_number_and_age() {
 }
 
 #[test]
-fn a_reset_leaves_no_way_in_but_its_link() {
+fn after_a_reset_only_its_link_logs_in() {
     let mut cluster = Cluster::with_people(Role::Guest);
     cluster.grant(by(BOB), invite(8, &Purpose::Account));
     let reset = invite(9, &Purpose::Reset(PersonId([BOB; 16])));
@@ -153,7 +153,7 @@ fn a_reset_leaves_no_way_in_but_its_link() {
 }
 
 #[test]
-fn a_thief_keeps_no_way_back() {
+fn ending_a_stolen_login_voids_the_invites_that_it_made() {
     for end in
         [Kind::SetPassword("new".into()), Kind::EndAllDevices(Done {}), refresh(OPERATOR, 7, 8)]
     {
@@ -176,8 +176,8 @@ fn a_thief_keeps_no_way_back() {
 }
 
 #[test]
-fn who_may_change_which_people() {
-    // By an unverified person, a guest, an account, an operator.
+fn changes_of_people_need_the_right_role() {
+    // The callers are an unverified person, a guest, an account and an operator.
     for (kind, may) in [
         (invite(9, &Purpose::Room(room(), Role::Dj)), [true, false, true, true]),
         (invite(9, &Purpose::Account), [true, false, true, true]),
@@ -194,7 +194,7 @@ fn who_may_change_which_people() {
 }
 
 #[test]
-fn what_each_role_may_send_before_rooms_have_rules() {
+fn roles_limit_commands_before_rooms_have_rules() {
     let (others, own) = (EntryId(1), EntryId(2));
     for (command, least) in [
         (ENQUEUE, Some(Role::Guest)),
@@ -299,7 +299,7 @@ fn no_snapshot_has_a_name_that_was_changed_or_forgotten() {
 
 proptest! {
     #[test]
-    fn snapshots_are_whole_and_nobody_makes_themselves_an_operator(steps in prop::collection::vec(any::<[u8; 4]>(), 0..120)) {
+    fn snapshots_are_complete_and_nobody_makes_themselves_an_operator(steps in prop::collection::vec(any::<[u8; 4]>(), 0..120)) {
         let (mut cluster, mut has_admin_acted) = (Cluster::new(), false);
         for step in steps {
             has_admin_acted |= cluster.take_any(step);

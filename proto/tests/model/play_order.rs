@@ -37,7 +37,7 @@ const READY_SECS: u32 = 30 * 60;
 struct Run {
     jam: Jam,
     player: Player,
-    /// So many songs must follow without another log entry.
+    /// This many songs must follow without another log entry.
     ready: usize,
 }
 
@@ -141,7 +141,7 @@ impl Run {
         self.compare();
     }
 
-    /// What must not show in the order.
+    /// Causes disturbances that must not affect the order.
     fn interfere(&mut self, diligence: usize, random: &mut Random) {
         match random.below(16) {
             0 => self.jam.restart(),

@@ -114,7 +114,7 @@ fn op() -> impl Strategy<Value = Op> {
         1 => epoch.prop_map(Op::ClockEpoch),
         1 => unheard.prop_map(Op::PauseUnheard),
         1 => replace.prop_map(Op::ReplaceNode),
-        // What only a faulty node could have proposed.
+        // Only a faulty node could propose these.
         1 => Just(Op::Command(log::RoomCommand { number: 1, ..Default::default() })),
         1 => Just(Op::RegisterTrack(log::RegisterTrack::default())),
     ]
@@ -168,8 +168,8 @@ fn whole_log() -> impl Strategy<Value = Vec<log::LogEntry>> {
     })
 }
 
-/// All of the shard but the last stamp, which every entry moves.
-fn but_for_the_stamp(shard: &Shard) -> log::ShardSnapshot {
+/// The whole shard except the last stamp, which every entry changes.
+fn without_last_stamp(shard: &Shard) -> log::ShardSnapshot {
     log::ShardSnapshot { last_stamp: 0, ..shard.to_wire() }
 }
 
@@ -198,7 +198,7 @@ proptest! {
     }
 
     #[test]
-    fn who_folds_the_events_has_the_same_rooms(entries in whole_log(), raises in any::<bool>()) {
+    fn a_client_that_applies_the_events_has_the_same_rooms(entries in whole_log(), raises in any::<bool>()) {
         let mut shard = Shard::default();
         let mut client: BTreeMap<RoomCode, Room> = BTreeMap::new();
         for entry in raised(raises).iter().chain(&entries) {
@@ -220,7 +220,7 @@ proptest! {
         let mut shard = Shard::default();
         for entry in &entries {
             let first = shard.apply(1, entry);
-            let before = but_for_the_stamp(&shard);
+            let before = without_last_stamp(&shard);
             let settled = match (&entry.op, &first.outcome) {
                 (Some(Op::Command(_)), Outcome::Command(reply)) => {
                     !matches!(reply.rejection.as_ref().map(|rejection| rejection.code()), Some(ErrorCode::SessionExpired))
@@ -237,14 +237,14 @@ proptest! {
                 };
                 let second = shard.apply(1, &again);
                 prop_assert!(second.events.is_empty());
-                prop_assert_eq!(but_for_the_stamp(&shard), before);
+                prop_assert_eq!(without_last_stamp(&shard), before);
                 if let (Outcome::Command(first), Outcome::Command(second)) = (&first.outcome, &second.outcome) {
                     let refused = |reply: &Reply| match reply.rejection.as_ref().map(|rejection| rejection.code()) {
                         Some(code @ (ErrorCode::Stale | ErrorCode::NumberReused)) => Some(code),
                         _ => None,
                     };
-                    // A command that was refused unjudged is refused again; any other gets its
-                    // reply again.
+                    // A command that was refused before validation is refused again. Any other gets
+                    // the same reply.
                     prop_assert!(first == second || (refused(first).is_some() && refused(first) == refused(second)));
                 }
             }
@@ -301,14 +301,14 @@ proptest! {
             let Ok(snapshot) = wire::RoomSnapshot::decode(bytes.as_slice()) else { continue };
             if let Ok(room) = Room::from_wire(&snapshot) {
                 prop_assert_eq!(Room::from_wire(&room.to_wire()), Ok(room.clone()));
-                use_it(room, &events, SharedTime(time));
+                exercise_room(room, &events, SharedTime(time));
             }
         }
     }
 
-    /// Events that no sound node would send change what they can, and nothing breaks.
+    /// Events that no correct node would send are applied as far as possible, and nothing breaks.
     #[test]
-    fn odd_events_do_no_harm(events in prop::collection::vec(event(), 0..30), time in any::<i64>()) {
+    fn invalid_events_do_no_harm(events in prop::collection::vec(event(), 0..30), time in any::<i64>()) {
         let created = Event {
             revision: Revision(1),
             stamp: SharedTime(0),
@@ -316,15 +316,15 @@ proptest! {
             by: "ann".into(),
             kind: EventKind::Created { code: RoomCode::from_random(1), name: "Kitchen".into() },
         };
-        use_it(Room::begin(&created).unwrap(), &events, SharedTime(time));
+        exercise_room(Room::begin(&created).unwrap(), &events, SharedTime(time));
     }
 }
 
-fn use_it(mut room: Room, events: &[Event], time: SharedTime) {
+fn exercise_room(mut room: Room, events: &[Event], time: SharedTime) {
     for event in events {
         let event =
             Event { revision: Revision(room.revision().0.wrapping_add(1)), ..event.clone() };
-        // Refused if the revision is at its very end.
+        // This is refused if the revision has its largest value.
         let _ = room.fold(&event);
         room.at(time);
         room.queue_at(time);

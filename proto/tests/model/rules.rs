@@ -62,7 +62,7 @@ impl Party {
         party
     }
 
-    /// As `apply` does it.
+    /// Handles a command as `apply` does.
     fn send(&mut self, who: u8, command: &Command) -> Option<()> {
         let (Self { room, now }, by) = (self, person(who));
         may(&by, room.role_of(&by).ok()?, room.settings(), command, room, *now).ok()?;
@@ -152,7 +152,7 @@ fn cell(party: &Party, role: Role, command: &Command) -> String {
 }
 
 #[test]
-fn the_table_in_the_docs_is_what_may_says_of_every_command() {
+fn the_table_of_rights_in_the_docs_matches_the_code() {
     let (party, mut kinds) = (Party::new(), BTreeSet::new());
     for (name, commands) in rows(EntryId(1), EntryId(2), EntryId(4)) {
         for command in commands {
@@ -201,7 +201,7 @@ fn the_members_of_a_large_room_come_in_small_parts() {
 fn any_command() -> impl Strategy<Value = Command> {
     let entry = || (1..8u64).prop_map(EntryId);
     (entry(), entry(), entry()).prop_flat_map(|(one, two, three)| {
-        // Whoever leaves sends nothing more.
+        // A guest who leaves can send no more commands.
         let staying = rows(one, two, three).into_iter().skip(1);
         prop::sample::select(staying.flat_map(|(_, commands)| commands).collect::<Vec<_>>())
     })

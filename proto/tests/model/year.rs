@@ -1,5 +1,5 @@
-//! Two years of a cluster's life, in which the leader does its chores. The second year must leave
-//! no more behind than the first.
+//! Two years of a cluster, with the leader's housekeeping. The state must be no larger after the
+//! second year than after the first.
 #![allow(missing_docs)]
 
 use jam_proto::command::{Command, RoomCommand};
@@ -25,7 +25,7 @@ const SONG_SECS: u32 = 200;
 const ROOMS_KEPT: Flicks = Flicks::from_secs(90 * DAY);
 const SONGS_KEPT: Flicks = Flicks::from_secs(7 * DAY);
 
-/// Somebody on one device, with one session.
+/// A person on one device, with one session.
 struct Client {
     person: [u8; 16],
     device: [u8; 16],
@@ -34,15 +34,15 @@ struct Client {
 }
 
 #[derive(Default)]
-struct Life {
+struct Simulation {
     shard: Shard,
     now_secs: i64,
     ids: u128,
     term: u64,
 }
 
-impl Life {
-    /// One that was never given.
+impl Simulation {
+    /// A new, unused id.
     fn id(&mut self) -> [u8; 16] {
         self.ids += 1;
         self.ids.to_be_bytes()
@@ -64,7 +64,7 @@ impl Life {
         assert_eq!(self.apply(Op::People(Box::new(actor.asks(kind)))), Outcome::People(Ok(())));
     }
 
-    /// A person comes in on a new device, rotates its token, and opens a session.
+    /// A person logs in on a new device, rotates its token, and opens a session.
     fn come(&mut self, way: fn(log::Admit) -> Kind, person: [u8; 16], invite: &[u8]) -> Client {
         let (device, session, first, next) = (self.id(), self.id(), self.id(), self.id());
         let shown = format!("p{:08}", u128::from_be_bytes(person));
@@ -132,9 +132,9 @@ impl Life {
         Some(self.shard.room(room)?.at(self.now().max(self.shard.last_stamp())).entry?.id)
     }
 
-    /// What a new leader does: it opens its term, lets rooms expire, and forgets songs.
+    /// Acts as a new leader: opens a term, expires rooms, and forgets songs.
     fn lead(&mut self) {
-        // Time has run on under the leader before.
+        // Time has advanced under the previous leader.
         self.apply(Op::TimeMark(log::TimeMark {}));
         self.term += 1;
         let (term, floor) = (self.term, self.now().0);
@@ -162,7 +162,7 @@ impl Life {
     }
 
     /// Each day has a party in a new room, and one in the room that is always there.
-    fn live_a_year(&mut self, hosts: &mut [Client], kitchen: &RoomCode) {
+    fn simulate_year(&mut self, hosts: &mut [Client], kitchen: &RoomCode) {
         for day in 0..YEAR_DAYS as usize {
             self.now_secs = (self.now_secs / DAY + 1) * DAY;
             self.lead();
@@ -179,7 +179,7 @@ impl Life {
     }
 }
 
-/// How many there are of all that a state holds.
+/// The size of each collection in the state.
 fn counts(state: &log::ShardSnapshot) -> [(&'static str, usize); 8] {
     let people = state.people.clone().unwrap_or_default();
     let of_all = |count: fn(&log::Person) -> usize| people.people.iter().map(count).sum();
@@ -196,17 +196,17 @@ fn counts(state: &log::ShardSnapshot) -> [(&'static str, usize); 8] {
 }
 
 #[test]
-fn a_second_year_leaves_nothing_more_but_the_codes_of_closed_rooms() {
-    let mut life = Life::default();
-    life.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::CURRENT.0 }));
+fn a_second_year_adds_only_the_codes_of_closed_rooms_to_the_state() {
+    let mut simulation = Simulation::default();
+    simulation.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::CURRENT.0 }));
     let register = |_| {
-        let person = life.id();
-        life.come(Kind::Register, person, &[])
+        let person = simulation.id();
+        simulation.come(Kind::Register, person, &[])
     };
     let mut hosts: Vec<Client> = (0..=HOSTS).map(register).collect();
     let [mut first, mut second] = [(); 2].map(|()| {
-        life.live_a_year(&mut hosts, &RoomCode::from_random(u64::MAX));
-        life.shard.to_wire()
+        simulation.simulate_year(&mut hosts, &RoomCode::from_random(u64::MAX));
+        simulation.shard.to_wire()
     });
     println!("{:?}, {} and {} bytes", counts(&second), first.encoded_len(), second.encoded_len());
     assert_eq!(counts(&second), counts(&first));

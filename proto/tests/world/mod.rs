@@ -1,4 +1,4 @@
-//! The world of a story: a node's shard, and a client for each room that knows its events only.
+//! The state of a story: a node's shard, and for each room a client that only receives its events.
 
 mod show;
 
@@ -23,7 +23,7 @@ pub struct World {
     lead: Flicks,
     now: SharedTime,
     sent: BTreeMap<String, RoomCommand>,
-    /// Of the leader.
+    /// The leader's term.
     term: u64,
 }
 
@@ -120,7 +120,7 @@ impl World {
         }))
     }
 
-    /// A client that folded the events, and a node from a snapshot, equal the node.
+    /// Asserts that the clients, and a node restored from a snapshot, equal the node.
     pub fn check(&self, line: &str) {
         for (code, room) in self.shard.rooms() {
             assert_eq!(self.clients.get(code), Some(room), "the client after: {line}");
@@ -228,7 +228,7 @@ impl World {
         let rooms_told = events.len();
         for (code, events) in events {
             for event in events {
-                // As it comes over the network.
+                // The event goes through the wire format, as over the network.
                 let event = Event::from_wire(&event.to_wire()).unwrap();
                 let before = if rooms_told > 1 {
                     format!("{}: ", self.clients[&code].name())
@@ -295,8 +295,8 @@ fn entry(text: &str) -> EntryId {
     EntryId(text.parse().unwrap())
 }
 
-/// A room's code, a session's or a track's id: made from its name, since nothing is drawn in a
-/// story.
+/// A room's code, a session's or a track's id is derived from its name, since nothing is random in
+/// a story.
 fn bits(name: &str) -> u64 {
     name.bytes().fold(7, |bits, byte| bits.wrapping_mul(1_000_003).wrapping_add(byte.into()))
 }

@@ -1,4 +1,4 @@
-//! How things look in a story.
+//! Formats the output of a story.
 
 use jam_proto::command::{Reply, clock_text};
 use jam_proto::event::{Entry, Event, EventKind, Repeat};

@@ -1,5 +1,5 @@
-//! Listeners against each other, against time and against their traces: known distances must be
-//! read as they are.
+//! Compares listeners with each other, with the clock and with their traces. Known offsets must be
+//! measured correctly.
 
 use jam_ear::phase::phase_change;
 use jam_ear::report::{Listener, report};
@@ -21,7 +21,7 @@ fn steady(song: &Song, ppm: f64, late: f64, secs: f64) -> Stage {
 }
 
 #[test]
-fn skew_is_read_as_it_is() {
+fn a_known_skew_is_measured() {
     let one = song(21, 44_100, 20.0);
     let first = hear(&one, &steady(&one, 80.0, 0.0, 8.0));
     for late in [0.0, 0.000_02, 0.000_1, 0.001, 0.03] {
@@ -37,7 +37,7 @@ fn skew_is_read_as_it_is() {
 }
 
 #[test]
-fn a_phase_that_moves_is_seen_moving() {
+fn a_phase_change_is_measured() {
     let one = song(22, 48_000, 30.0);
     let at_ns = BEGIN_NS + 5_000_000_000;
     assert!(
@@ -66,7 +66,7 @@ fn trace_line(song: &Song, frame: u64, mono_ns: i64) -> String {
 }
 
 #[test]
-fn a_trace_is_held_against_the_sound() {
+fn a_trace_is_compared_with_the_sound() {
     let one = song(23, 44_100, 20.0);
     let heard = hear(&one, &steady(&one, 80.0, 0.0, 6.0));
     let trace = |off_frames: f64| {
@@ -79,7 +79,7 @@ fn a_trace_is_held_against_the_sound() {
         text.push(
             r#"{"mono_ns":1,"entry":null,"track":null,"frame":null,"state":"joining"}"#.to_owned(),
         );
-        // Cut off by a kill.
+        // The last line is cut off, as by a kill.
         text.push(r#"{"mono_ns":17,"shar"#.to_owned());
         text.join("\n")
     };
@@ -92,7 +92,7 @@ fn a_trace_is_held_against_the_sound() {
 }
 
 #[test]
-fn a_trace_may_tell_of_a_change_with_its_own_instant() {
+fn a_trace_line_at_a_song_boundary_may_name_either_song() {
     let (one, other) = (song(24, 44_100, 4.0), song(25, 44_100, 10.0));
     let hear_then = |next: &Song| {
         // To its end.

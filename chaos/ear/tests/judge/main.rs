@@ -1,4 +1,4 @@
-//! The judge is judged: it must hear every planted fault, and none that is not there.
+//! Tests of the sound checker: it must find every planted fault, and report no false one.
 
 mod listeners;
 mod music;
@@ -21,7 +21,7 @@ fn assert_clean(heard: &Heard, what: &str) {
     assert_eq!(heard.damage, [], "{what}");
 }
 
-/// The position heard at a real time, against the one that was played, in seconds.
+/// Asserts that the position found at a real time is the one that was played, in seconds.
 fn assert_position(heard: &Heard, secs: f64, song: usize, position: f64) {
     let (found, at) = heard.position_at(BEGIN_NS + (secs * 1e9) as i64).expect("something sounds");
     assert_eq!(found, song, "at {secs} s");

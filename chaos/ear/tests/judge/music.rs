@@ -1,5 +1,5 @@
-//! What music and good players do is no fault, however odd it looks: loops, seams, fades, volumes,
-//! encoders.
+//! Normal behaviour of music and players is not a fault: loops, song boundaries, fades, volume
+//! changes and lossy encoding.
 
 use jam_ear::Song;
 
@@ -8,7 +8,8 @@ use crate::{assert_clean, assert_position, hear};
 
 const BAR_SECS: f64 = 0.1234;
 
-/// A song that begins with one bar again and again, from quiet to loud; `own` of each is its own.
+/// A song that begins with one repeated bar, from quiet to loud. `own` is the level of what is
+/// unique to each repetition.
 fn looped(seed: u64, own: f32) -> Song {
     let mut one = song(seed, 44_100, 10.0);
     let bar = (BAR_SECS * 44_100.0) as usize;
@@ -21,7 +22,7 @@ fn looped(seed: u64, own: f32) -> Song {
 }
 
 #[test]
-fn music_that_repeats_itself_is_no_repeat() {
+fn repetitive_music_is_not_reported_as_a_repeat() {
     for (seed, own) in [(1, 0.02), (2, 0.02), (3, 0.0), (4, 0.0)] {
         for position in [0.0, 0.3, 1.5] {
             let one = looped(seed, own);
@@ -71,7 +72,7 @@ fn quiet(seed: u64, sample_rate: u32, at_its_end: bool) -> Song {
 }
 
 #[test]
-fn a_loud_begin_behind_a_quiet_end_is_no_wrong_sound() {
+fn a_loud_start_after_a_quiet_end_is_not_damage() {
     for (first_rate, next_rate) in
         [(44_100, 44_100), (44_100, 48_000), (48_000, 44_100), (22_050, 44_100), (44_100, 32_000)]
     {
@@ -85,7 +86,7 @@ fn a_loud_begin_behind_a_quiet_end_is_no_wrong_sound() {
 }
 
 #[test]
-fn the_song_that_sounds_is_known_in_silence_too() {
+fn the_song_is_identified_in_silent_passages() {
     for silence in [0.0, 15.0] {
         let (mut first, next) = (quiet(1, 44_100, true), quiet(2, 48_000, false));
         first.samples.resize(first.samples.len() + (silence * 44_100.0) as usize, 0.0);
@@ -119,7 +120,7 @@ fn a_volume_may_change() {
         let mut stage = Stage::new(50.0);
         stage.volume = 1.0;
         stage.play(&one, 1.0, 6.0);
-        // Full scale in 20 ms, as the player turns it.
+        // The player ramps over the full scale in 20 ms.
         let mut volume: f32 = before;
         for sample in &mut stage.samples[3 * RATE as usize + 777..] {
             volume += (after - volume).clamp(-1.0 / 960.0, 1.0 / 960.0);
@@ -131,7 +132,7 @@ fn a_volume_may_change() {
 }
 
 #[test]
-fn what_an_encoder_left_out_is_no_wrong_sound() {
+fn lossy_encoding_is_not_damage() {
     let (one, noise) = (song(5, 48_000, 9.0), song(6, 48_000, 9.0));
     let mut encoded = one.clone();
     for (n, sample) in encoded.samples.iter_mut().enumerate() {

@@ -1,4 +1,4 @@
-//! What one listener heard: every planted fault, with its place and its size.
+//! Every fault that is planted in one recording is found, with its position and its size.
 
 use jam_ear::Song;
 
@@ -6,7 +6,7 @@ use crate::stage::{BEGIN_NS, Stage, song};
 use crate::{assert_clean, assert_position, hear};
 
 #[test]
-fn sound_as_it_should_be_is_called_so() {
+fn correct_sound_has_no_faults() {
     for ppm in [0.0, 80.0, -80.0] {
         for rate in [44_100, 48_000, 96_000] {
             let one = song(1, rate, 12.0);
@@ -39,7 +39,7 @@ fn a_recording_may_begin_while_the_player_catches_up() {
 }
 
 #[test]
-fn songs_that_follow_each_other_are_one_sound() {
+fn gapless_songs_have_no_faults() {
     let (one, two, other) = (song(1, 44_100, 5.013), song(2, 48_000, 6.0), song(3, 44_100, 9.0));
     for ppm in [0.0, 80.0, -60.0] {
         let mut stage = Stage::new(ppm);
@@ -63,7 +63,7 @@ fn a_song_may_follow_itself() {
 }
 
 #[test]
-fn holes_are_found_with_their_length() {
+fn gaps_are_found_with_their_length() {
     let one = song(4, 44_100, 20.0);
     for secs in [0.001, 0.002, 0.021, 0.3] {
         let mut stage = Stage::new(-60.0);
@@ -116,7 +116,7 @@ fn repeats_and_jumps_are_found_with_their_size() {
 }
 
 #[test]
-fn a_late_seam_and_a_skip_are_jumps() {
+fn a_late_song_boundary_and_a_skip_are_jumps() {
     let (one, two) = (song(6, 44_100, 5.0), song(7, 48_000, 9.0));
     let mut stage = Stage::new(-60.0);
     stage.play(&one, 2.0, 3.0);
@@ -157,7 +157,7 @@ fn wrong_sound_is_damage() {
 }
 
 #[test]
-fn a_song_that_is_not_among_them_is_not_recognised() {
+fn an_unknown_song_is_not_recognised() {
     let (one, foreign) = (song(8, 48_000, 60.0), song(9, 44_100, 20.0));
     let mut stage = Stage::new(0.0);
     stage.play(&foreign, 0.0, 15.0);
@@ -168,7 +168,7 @@ fn a_song_that_is_not_among_them_is_not_recognised() {
 }
 
 #[test]
-fn silence_is_nothing() {
+fn a_silent_recording_has_no_findings() {
     let one = song(8, 48_000, 10.0);
     let mut stage = Stage::new(0.0);
     stage.silence(10.0);
@@ -179,7 +179,7 @@ fn silence_is_nothing() {
 }
 
 #[test]
-fn silence_that_belongs_to_the_song_is_no_hole() {
+fn silence_within_a_song_is_not_a_gap() {
     let mut one = song(8, 44_100, 12.0);
     one.samples[3 * 44_100..5 * 44_100].fill(0.0);
     let mut stage = Stage::new(80.0);
@@ -190,7 +190,7 @@ fn silence_that_belongs_to_the_song_is_no_hole() {
 }
 
 #[test]
-fn a_silent_song_is_no_repeat() {
+fn a_silent_song_is_not_a_repeat() {
     let (one, two) = (song(1, 44_100, 5.0), song(2, 48_000, 6.0));
     let mut silent = song(3, 44_100, 0.2);
     silent.samples.fill(0.0);
@@ -199,7 +199,7 @@ fn a_silent_song_is_no_repeat() {
     stage.silence(0.2);
     stage.play(&two, 0.0, 3.0);
     assert_clean(&hear(&[&one, &two, &silent], &stage), "as it should be");
-    // Without that song, the next one came late; and so it did with silence of another length.
+    // Without that song, or with silence of another length, the next song counts as late.
     assert_eq!(hear(&[&one, &two], &stage).jumps.len(), 1);
     let mut stage = Stage::new(30.0);
     stage.play(&one, 2.0, 3.0);
@@ -209,7 +209,7 @@ fn a_silent_song_is_no_repeat() {
 }
 
 #[test]
-fn a_song_of_a_millisecond_is_no_wrong_sound() {
+fn a_song_of_a_millisecond_is_not_damage() {
     let (one, two) = (song(1, 48_000, 5.0), song(2, 48_000, 6.0));
     let (short, foreign) = (song(3, 48_000, 0.001), song(4, 48_000, 0.001));
     for follows in [true, false] {
@@ -225,14 +225,14 @@ fn a_song_of_a_millisecond_is_no_wrong_sound() {
         };
         assert_clean(&hear(&[&one, &two, &short], &play(&short)), "as it should be");
         let heard = hear(&[&one, &two, &short], &play(&foreign));
-        // Behind the last song, a player's fade may last as long.
+        // After the last song, a player's fade may last as long.
         let is_told = heard.damage.len() + heard.jumps.len() > 0;
         assert_eq!(is_told, follows, "other sound of the same length");
     }
 }
 
 #[test]
-fn a_fade_out_that_is_too_quiet_to_be_placed_is_no_wrong_sound() {
+fn a_fade_out_that_is_too_quiet_to_locate_is_not_damage() {
     let fading = |seed| {
         let mut one = song(seed, 44_100, 8.0);
         let from = 6 * 44_100;
@@ -251,7 +251,7 @@ fn a_fade_out_that_is_too_quiet_to_be_placed_is_no_wrong_sound() {
         let heard = hear(&[&one, &after], &stage);
         assert_clean(&heard, "as it should be");
     }
-    // Another song in its place is wrong as long as it is louder than the rounding.
+    // Another song in its place is wrong sound as long as it is louder than the rounding noise.
     let mut stage = Stage::new(0.0);
     let at = stage.play(&one, 2.0, 4.1);
     stage.play(&other, at, 8.0 - at);

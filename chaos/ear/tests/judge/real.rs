@@ -1,5 +1,5 @@
-//! Real music does what no made-up song does: the songs of a folder are played whole, and with
-//! planted faults.
+//! Real music has cases that synthetic songs lack. The songs of a folder are played in full, and
+//! with planted faults.
 //!
 //! `SONGS=~/Music cargo test -p jam-ear --test judge -- --ignored --nocapture real`
 
@@ -11,7 +11,7 @@ use jam_ear::{Heard, Reference, Song, listen, read_song, sound};
 use crate::hear;
 use crate::stage::{BEGIN_NS, RATE, Stage};
 
-/// Filters ring so far over the edges of a song, in seconds.
+/// Filters ring this far beyond the edges of a song, in seconds.
 const RINGS_SECS: f64 = 0.01;
 
 fn songs() -> Vec<Song> {
@@ -26,13 +26,13 @@ fn secs(song: &Song) -> f64 {
     song.samples.len() as f64 / f64::from(song.sample_rate)
 }
 
-/// As loud as a song's peaks let it.
+/// A player at the highest volume that a song's peaks allow.
 fn stage(song: &Song, ppm: f64) -> Stage {
     let peak = song.samples.iter().fold(1.0f32, |peak, sample| peak.max(sample.abs()));
     Stage { volume: (24_000.0 / peak).min(4.0), ..Stage::new(ppm) }
 }
 
-/// Songs one after the other, whole, as players do: on one tape.
+/// Plays whole songs gaplessly, resampled as one stream, as players do.
 fn play(songs: &[Song], ppm: f64) -> Stage {
     let mut all = Stage::new(ppm);
     let mut begin = 0.0;
@@ -67,9 +67,9 @@ fn real_songs_are_heard_whole() {
     assert_eq!(wrong, 0);
 }
 
-/// Each planted fault is found, and none where there is none. Which kind it is and how large can't
-/// always be told, and is printed: a song may hold the same bar in two places, and of a gap in
-/// nothing but bass only the ends are heard.
+/// Each planted fault is found, and no other. Its kind and size are only printed, since they can be
+/// ambiguous: a song may have the same bar twice, and only the ends of a gap in pure bass are
+/// detected.
 #[test]
 #[ignore = "takes as long as there are songs in the folder that SONGS names"]
 fn real_songs_hide_no_fault() {

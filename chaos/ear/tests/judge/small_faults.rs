@@ -1,12 +1,11 @@
-//! In sound that is exact otherwise, faults are found that are far quieter and shorter than the
-//! music.
+//! In otherwise exact sound, even very quiet and very short faults are found.
 
 use jam_ear::Heard;
 
 use crate::hear;
 use crate::stage::{RATE, Stage, song};
 
-/// What is heard of a song in which `plant` makes a fault, from a frame on.
+/// Analyses a song in which `plant` makes a fault from a given frame on.
 fn with(ppm: f64, plant: impl Fn(&mut [f32])) -> (Heard, usize) {
     let one = song(1, 44_100, 9.0);
     let mut stage = Stage::new(ppm);
@@ -16,7 +15,7 @@ fn with(ppm: f64, plant: impl Fn(&mut [f32])) -> (Heard, usize) {
     (hear(&[&one], &stage), at)
 }
 
-/// Exactly one wrong sound, there.
+/// Asserts that there is exactly one span of wrong sound, at the planted position.
 fn assert_found(plant: impl Fn(&mut [f32]), what: &str) {
     for ppm in [0.0, 80.0] {
         let (heard, at) = with(ppm, &plant);
@@ -29,7 +28,7 @@ fn assert_found(plant: impl Fn(&mut [f32]), what: &str) {
 }
 
 #[test]
-fn there_is_nothing_to_find_without_a_fault() {
+fn nothing_is_found_without_a_fault() {
     let (heard, _) = with(80.0, |_| {});
     assert_eq!((heard.gaps.len(), heard.jumps.len(), heard.damage.len()), (0, 0, 0));
 }
@@ -78,8 +77,8 @@ fn quiet_foreign_sound_is_found() {
 }
 
 #[test]
-fn a_frame_that_comes_twice_or_never_is_found() {
-    // Too short for a jump: a step of less than 0.1 ms is steering if it takes its time.
+fn a_duplicated_or_dropped_frame_is_found() {
+    // This is too short for a jump. A gradual step of less than 0.1 ms would be a rate correction.
     for frames in [1, 3] {
         let left_out = |sound: &mut [f32]| sound.copy_within(frames.., 0);
         let doubled = |sound: &mut [f32]| sound.copy_within(..sound.len() - frames, frames);

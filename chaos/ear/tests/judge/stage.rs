@@ -1,4 +1,4 @@
-//! A player that is told exactly what to do, right or wrong: what the ear must hear is known.
+//! A scripted player, correct or faulty, for which the expected analysis is known.
 
 use jam_ear::{Recording, Song};
 
@@ -27,8 +27,8 @@ impl Stage {
         f64::from(RATE) * (1.0 + self.ppm * 1e-6)
     }
 
-    /// Plays `song` from `position` (seconds) for `secs` of real time; past its end, nothing.
-    /// Answers the position it came to.
+    /// Plays `song` from `position` (seconds) for `secs` of real time, with silence past its end.
+    /// Returns the position that it reached.
     pub fn play(&mut self, song: &Song, position: f64, secs: f64) -> f64 {
         let frames = (secs * self.rate()).round() as usize;
         let step = f64::from(song.sample_rate) / self.rate();
@@ -41,8 +41,8 @@ impl Stage {
         position + frames as f64 / self.rate()
     }
 
-    /// Plays `first` from `position` to its end and `next` behind it, `secs` in all, as players do:
-    /// a resampler has both on one tape, so they ring across the seam.
+    /// Plays `first` from `position` to its end and then `next`, for `secs` in all. As in real
+    /// players, they are resampled as one stream, so they ring across the boundary.
     pub fn play_on(&mut self, first: &Song, position: f64, next: &Song, secs: f64) {
         let from = self.samples.len();
         let length = first.samples.len() as f64 / f64::from(first.sample_rate);
@@ -67,8 +67,8 @@ impl Stage {
     }
 }
 
-/// A windowed sinc by table. A cutoff below 1 leaves out what the slower rate of the device can't
-/// hold.
+/// A windowed sinc by table. A cutoff below 1 removes the frequencies that the device's lower rate
+/// can't represent.
 struct Kernel {
     reach: i64,
     rows: Vec<Vec<f32>>,

@@ -1,4 +1,4 @@
-//! Shared time on the page, and the line through its output's stamps.
+//! Shared time on the page, and the linear fit of its output's timestamps.
 
 use jam_chaos::history::seed::Stream;
 use jam_proto::sync::{ClockFilter, Probe};
@@ -16,8 +16,8 @@ fn truth_ns(local_ns: i64) -> i64 {
     AHEAD_NS + local_ns + local_ns / 12_500
 }
 
-/// Eight probes on a path whose ways take 0.1 ms and up to `jitter_ns` more, to a node that is
-/// `off_ns` off.
+/// Eight probes to a node whose clock is `off_ns` off. Each direction takes 0.1 ms and up to
+/// `jitter_ns` more.
 fn burst(draws: &mut Stream, mut sent_ns: i64, jitter_ns: i64, off_ns: i64) -> Vec<Probe> {
     let mut probe = |_| {
         let came_ns = sent_ns + 100_000 + draws.within(0..=jitter_ns);
@@ -47,7 +47,7 @@ fn to_json(burst: &[Probe]) -> Value {
 fn the_same_probes_give_the_same_offset_to_a_microsecond() {
     for (seed, jitter_ns) in [(1, 20_000), (2, 500_000), (3, 30_000_000)] {
         let mut draws = Stream::new(seed, "probes");
-        // The other clock moves by 9 ms in the middle, so that the filter begins anew.
+        // The other clock moves by 9 ms in the middle, so that the filter restarts.
         let at = |second| burst(&mut draws, second * SECOND_NS, jitter_ns, second / 45 * 9_000_000);
         let bursts: Vec<_> = (0..90).map(at).collect();
         let page = call("filter", &bursts.iter().map(|burst| to_json(burst)).collect());
@@ -67,7 +67,7 @@ fn the_same_probes_give_the_same_offset_to_a_microsecond() {
 }
 
 #[test]
-fn the_time_that_is_played_by_steps_only_with_the_epoch_and_keeps_its_bound() {
+fn the_playback_clock_steps_only_with_the_epoch_and_keeps_its_bound() {
     const TURN_NS: i64 = SECOND_NS / 10;
     let mut draws = Stream::new(4, "probes");
     // From 20 s on a leader that is 3 ms off, from 50 s on none, and from 70 s on a new epoch.
@@ -88,7 +88,7 @@ fn the_time_that_is_played_by_steps_only_with_the_epoch_and_keeps_its_bound() {
         assert_eq!((is_smooth, now[2] == before[2]), (turn != 700, turn != 700), "turn {turn}");
         let local_ns = turn as i64 * TURN_NS;
         let error_ns = (now[0] - (truth_ns(local_ns) + off_ns(local_ns)) as f64).abs();
-        // It takes some bursts to believe that the other clock has moved.
+        // The filter needs some bursts to accept that the other clock has moved.
         assert!(
             error_ns <= now[1] || (200..260).contains(&turn),
             "turn {turn}: {error_ns} and {now:?}"

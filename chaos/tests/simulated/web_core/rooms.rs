@@ -33,7 +33,7 @@ fn at(ms: i64) -> SharedTime {
 struct Story(Vec<(i64, Room)>);
 
 impl Story {
-    /// Songs of so many milliseconds at these rates, which play from 120 ms on.
+    /// Songs with these lengths in milliseconds and these rates, which play from 120 ms on.
     fn of(songs: &[(u64, u32)]) -> Self {
         let created = EventKind::Created { code: RoomCode::from_random(1), name: String::new() };
         let mut story = Self(vec![(0, Room::begin(&event(1, 0, created)).expect("a room"))]);
@@ -89,7 +89,7 @@ impl Story {
         self.play_ahead(0.75, secs, has, late_ms)
     }
 
-    /// The same, with so much sound scheduled ahead.
+    /// The same, with this much sound scheduled ahead.
     fn play_ahead(
         &self,
         ahead_secs: f64,
@@ -138,8 +138,8 @@ fn event(revision: u64, ms: i64, kind: EventKind) -> Event {
     }
 }
 
-/// The instants at which the sound moves further from one sample to the next than its sine does,
-/// and a fade besides.
+/// The instants at which the step between two samples is larger than the sine and a fade can
+/// explain.
 fn clicks(sound: &[(f64, f64)]) -> Vec<i64> {
     let steepest = 0.5 * TAU * HZ / CARD_RATE + 0.03;
     let mut clicks: Vec<i64> = sound
@@ -222,7 +222,7 @@ fn the_long_buffers_of_a_hidden_page_stay_in_step() {
 }
 
 #[test]
-fn each_filter_resamples_all_that_is_heard_to_within_60_db() {
+fn each_filter_resamples_the_audible_band_to_within_60_db() {
     for (song_rate, rate, is_opus, top_hz) in [
         (48_000, 48_000, true, 20_000),
         (48_000, 44_100, true, 20_000),
@@ -271,7 +271,7 @@ fn sound_that_starves_fades_out_and_comes_back_in_phase() {
 }
 
 #[test]
-fn a_step_of_the_output_is_made_good_at_the_next_turn() {
+fn a_step_of_the_output_is_corrected_at_the_next_turn() {
     let story = Story::of(&[(9_000, 11_025)]);
     let sound = story.play(2, |_| Some("pcm"), |ms| if ms < 1_000 { 0.0 } else { 0.7 });
     assert_within(&story.wrong(&sound), &[(116, 123), (1_000, 1_046)]);

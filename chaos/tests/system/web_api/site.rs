@@ -21,7 +21,7 @@ pub struct Site {
     dir: TempDir,
 }
 
-/// What a browser holds.
+/// The credentials of one browser.
 pub struct Guest {
     pub token: String,
     pub cookie: String,
@@ -65,7 +65,7 @@ impl Site {
         self.cluster.jam(&[&[verb, &self.room], more].concat())
     }
 
-    /// What a page sends to come in by a new invite that works once.
+    /// The request with which a page enters by a new single-use invite.
     pub fn entering(&self, name: &str, role: &str) -> Result<Value> {
         let link = self.host("invite", &["--as", role, "--uses=1"])?["link"].clone();
         let (_, secret) = link.as_str().and_then(|link| link.split_once('#')).context("a link")?;
@@ -89,7 +89,7 @@ impl Site {
             .map(|token| Guest { token: token.to_owned(), cookie }))
     }
 
-    /// Repeats it as a page does, while the nodes elect a leader.
+    /// Posts a request, and retries as a page does while the nodes elect a leader.
     pub fn post(&self, path: &str, headers: &str, message: &Value) -> Result<Answer> {
         wait_until("an answer that is final", || {
             let answer =

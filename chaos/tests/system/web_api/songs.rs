@@ -30,7 +30,7 @@ fn titles(site: &Site, guest: &Guest, words: &str) -> Result<Vec<Value>> {
 }
 
 #[test]
-fn an_upload_is_hashed_by_the_node_and_known_to_whom_it_concerns() -> Result<()> {
+fn an_upload_is_hashed_by_the_node_and_visible_only_to_those_with_access() -> Result<()> {
     let site = Site::start(1, &[])?;
     let [sam, pat, lee] = [("Sam", "guest"), ("Pat", "guest"), ("Lee", "listener")]
         .map(|(name, role)| site.enter(name, role));

@@ -42,8 +42,8 @@ impl Cluster {
         self.shard.people().get(person).is_some()
     }
 
-    /// A guest comes by a link for a thousand, and the leader takes all guests as idle but the
-    /// `connected`.
+    /// A guest enters by a link with a thousand uses. The leader considers all guests idle except
+    /// the `connected`.
     fn arrive(
         &mut self,
         number: usize,

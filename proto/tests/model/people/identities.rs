@@ -24,7 +24,7 @@ fn at(issuer: &str) -> log::Identity {
     log::Identity { issuer: issuer.into(), subject: "subject-7".into() }
 }
 
-/// Returns whose the device is afterwards. A new account has the device's number.
+/// Returns the device's owner afterwards. A new account has the device's number.
 fn log_in(
     cluster: &mut Cluster,
     issuer: &str,

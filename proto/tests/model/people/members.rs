@@ -133,7 +133,7 @@ fn a_room_goes_to_its_eldest_dj_then_member_then_to_operators() {
 }
 
 #[test]
-fn quotas_of_rooms_and_entries_are_free_again_when_these_go() {
+fn removing_rooms_and_entries_frees_their_quotas() {
     let mut cluster = Cluster::with_rules();
     let mut send = |number: usize, command| {
         cluster.send_to(RoomCode::from_random(10 + number as u64), BOB, BOB, command)

@@ -155,7 +155,7 @@ fn the_personal_room_waits_for_the_next_speaker() {
 }
 
 #[test]
-fn it_plays_through_an_outage_and_rewinds_after_a_death() {
+fn the_personal_room_plays_through_an_outage_and_rewinds_after_its_speaker_dies() {
     let mut cluster = Cluster::at_home();
     assert_eq!(cluster.position_after(200, dropped(1, 193_000)), (true, 1, 100.0));
     assert_eq!(cluster.position_after(230, attach(1, true, 1)), (true, 1, 130.0));

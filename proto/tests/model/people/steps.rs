@@ -1,5 +1,5 @@
-//! A shard with one room and one track, and changes of people in few words. A number names a person
-//! and their first device.
+//! A shard with one room and one track, and shorthands for changes of people. A number names a
+//! person and their first device.
 
 use jam_proto::command::{Command, Rejection, RoomCommand};
 use jam_proto::ids::{DeviceId, PersonId, RoomCode, SessionId, TrackId};
@@ -34,7 +34,7 @@ pub fn name(shown: &str) -> log::Name {
     log::Name { shown: shown.into(), skeletons: vec![folded.replace('0', "o")], folded }
 }
 
-/// With the refresh token 0. The invite 0 is none.
+/// An admission with the refresh token 0. Invite 0 means no invite.
 pub fn admit(person: u8, device: u8, called: &str, invite: u8) -> log::Admit {
     log::Admit {
         person: id(person),
@@ -47,7 +47,7 @@ pub fn admit(person: u8, device: u8, called: &str, invite: u8) -> log::Admit {
     }
 }
 
-/// For one use within a day.
+/// An invite for one use within a day.
 pub fn invite(number: u8, purpose: &Purpose) -> Kind {
     let purpose = Some(purpose.to_wire());
     Kind::Invite(log::NewInvite { id: id(number), purpose, lifetime_secs: DAY as u32, uses: 1 })
@@ -60,7 +60,7 @@ pub fn refresh(device: u8, old: u8, next: u8) -> Kind {
 pub struct Cluster {
     pub shard: Shard,
     pub now_secs: i64,
-    /// The room, as somebody has it who folds its events.
+    /// The room as a client has it that applies its events.
     folded: Option<Room>,
     sent: u64,
 }
@@ -101,7 +101,8 @@ impl Cluster {
         }
     }
 
-    /// In the session of a person, by a device. Both 0: as the unverified person `Zoltan`.
+    /// Sends a command in a person's session, from a device. If both are 0, the sender is the
+    /// unverified person `Zoltan`.
     pub fn send(&mut self, person: u8, device: u8, command: Command) -> Option<Rejection> {
         self.send_to(room(), person, device, command)
     }
@@ -132,7 +133,7 @@ impl Cluster {
         }
     }
 
-    /// Any bytes are a step. Returns whether it was the admin's.
+    /// Applies a step that is decoded from arbitrary bytes. Returns whether the admin took it.
     pub fn take_any(&mut self, [what, who, one, other]: [u8; 4]) -> bool {
         let (one, other, called) =
             (1 + one % 4, 1 + other % 4, ["Bob", "B0B", "Ann"][usize::from(one % 3)]);

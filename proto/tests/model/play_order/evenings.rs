@@ -102,7 +102,7 @@ fn a_song_that_waits_behind_a_station_counts_as_played_and_not_as_added() {
 }
 
 #[test]
-fn nothing_gets_behind_the_last_song() {
+fn nothing_is_queued_after_the_last_song() {
     let mut jam = party();
     jam.does(ANN, Control::Radio(153, true));
     let room = code().to_string();

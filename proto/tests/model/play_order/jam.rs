@@ -23,7 +23,7 @@ pub const ANN: Person = DJS[0];
 pub const CAT: Person = GUESTS[0];
 pub const DAN: Person = GUESTS[1];
 pub const NODE: Person = "";
-/// Between two log entries, and from an entry's stamp to its effect.
+/// The time between two log entries, and from an entry's stamp to its effect.
 const TICK: Flicks = Flicks::from_millis(100);
 
 pub type Answer = Result<(), ErrorCode>;
@@ -34,7 +34,7 @@ pub struct Jam {
     pub now: SharedTime,
     /// Who chose the current song.
     pub switched_by: Person,
-    /// Of the largest log entry so far.
+    /// The size of the largest log entry so far.
     pub entry_bytes_max: usize,
     /// Songs that were requested by their bytes, which no scan could bring back.
     pub uploads: Vec<Song>,
@@ -65,7 +65,7 @@ fn song_of_track(track: TrackId) -> Song {
 }
 
 impl Jam {
-    /// With albums of these lengths. Songs count up from 1.
+    /// A library with albums of these lengths. Songs count up from 1.
     pub fn new(albums: &[u32]) -> Self {
         Self::at_level(FeatureLevel::LISTS, albums)
     }
@@ -251,7 +251,7 @@ impl Jam {
         is_due
     }
 
-    /// Copies one song at most, and fills. False: there was nothing to do.
+    /// Copies at most one song, and fills. Returns false if there was nothing to do.
     pub fn work(&mut self) -> bool {
         let (_, needed) = self.shard.order_needs(&code(), self.now);
         needed.inspect(|item| self.copy(item.0));
@@ -262,7 +262,7 @@ impl Jam {
         assert!((0..200).any(|_| !self.work()), "the leader's work never ends");
     }
 
-    /// Goes on from a snapshot.
+    /// Continues from a snapshot.
     pub fn restart(&mut self) {
         let loaded = Shard::from_wire(&self.shard.to_wire()).expect("a snapshot");
         assert!(loaded == self.shard, "the snapshot differs at {:?}", self.now);

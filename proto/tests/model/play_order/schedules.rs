@@ -252,7 +252,7 @@ fn a_room_expires_only_while_none_of_its_times_is_on() {
 }
 
 #[test]
-fn a_time_that_makes_no_sense_is_refused() {
+fn an_invalid_time_is_refused() {
     let mut jam = with_time(weekly("pause"));
     for wrong in [
         weekly("stop"),

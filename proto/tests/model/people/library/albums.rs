@@ -1,4 +1,4 @@
-//! Regrouping: old ids lead on, and a song with several encodings is listed once.
+//! Regrouping: old ids still resolve, and a song with several encodings is listed once.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! A cluster with accounts and a source, and changes of playlists in few words.
+//! A cluster with accounts and a source, and shorthands for changes of playlists.
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::PersonId;

@@ -390,7 +390,7 @@ fn the_last_plays_still_belong_to_the_borrower() {
 }
 
 #[test]
-fn its_changes_wait_for_their_level() {
+fn house_speaker_changes_need_their_feature_level() {
     let home = Home::new();
     let attach = Kind::Attach(attach(RUN, None));
     for kind in [attach, home.share(CARL, false), home.send(&room(), true), home.adjust(None, true)]

@@ -1,5 +1,5 @@
-//! What ends with its reason: songs and recaps that are not meant for a new guest, and the rights
-//! of machines.
+//! Access that must end: songs and recaps that are not meant for a new guest, and the rights of
+//! machines.
 
 use jam_proto::author::User;
 use jam_proto::event::Repeat;

@@ -1,4 +1,4 @@
-//! Operations of the log that make sense often enough to go deep: few users, few rooms, few songs.
+//! Log operations over few users, rooms and songs, so that enough are valid to reach deep states.
 
 mod library;
 
@@ -16,35 +16,35 @@ use jam_proto::wire::log::v1::{
 };
 use jam_proto::wire::v1::Track;
 
-use self::library::LibraryDeed;
+use self::library::LibraryAction;
 
 const SONGS: u8 = 5;
 
 /// One entry of the log, or time that passes.
 #[derive(Arbitrary, Clone, Debug)]
-pub enum Deed {
-    /// Milliseconds.
+pub enum Action {
+    /// Lets this many milliseconds pass.
     Wait(u32),
-    /// The leader's time jumps: to any flick.
+    /// Sets the leader's time to any value, in flicks.
     Jump(i64),
-    /// A session.
+    /// Opens a session.
     Open { user: u8 },
     /// A command: its session's next, the same one again, or one with an old number.
-    Command { user: u8, number: Number, room: u8, what: What },
-    /// A song: its length in frames.
+    Command { user: u8, number: Number, room: u8, choice: CommandKind },
+    /// Registers a song with a length in frames.
     Register { song: u8, frames: u32, rate: u32 },
-    /// It goes.
+    /// Forgets a song.
     Forget { song: u8 },
-    /// A leader begins.
+    /// A new leader starts a clock epoch.
     Epoch { bump: bool, floor: Option<i64>, bound_ns: i64, drift_ppb: i64 },
-    /// Nobody listens.
+    /// Pauses a room because nobody listens.
     Pause { room: u8, back: u8 },
-    /// A place gets another node.
+    /// Gives a node id to a replacement node.
     Replace { place: u64, holder: u64 },
     /// The feature level rises to the highest.
     Raise,
-    /// By a user, or by a node.
-    Library { user: Option<u8>, deed: LibraryDeed },
+    /// A change of the library, by a user or by a node.
+    Library { user: Option<u8>, action: LibraryAction },
 }
 
 /// Which number a command has.
@@ -57,7 +57,7 @@ pub enum Number {
 
 /// A command. Entries are counted from 0.
 #[derive(Arbitrary, Clone, Debug)]
-pub enum What {
+pub enum CommandKind {
     Create(String),
     Enqueue { song: u8, next: bool },
     Remove(u8),
@@ -79,7 +79,7 @@ pub enum What {
     Close,
 }
 
-/// Makes log entries of deeds.
+/// Turns actions into log entries.
 #[derive(Default)]
 pub struct Log {
     now: i64,
@@ -89,27 +89,32 @@ pub struct Log {
 }
 
 impl Log {
-    /// The leader's time, flicks.
+    /// The leader's time, in flicks.
     pub fn now(&self) -> i64 {
         self.now
     }
 
-    /// The entry of a deed; `None`: only time passed. `revision` is that of a room, by its number.
-    pub fn entry(&mut self, deed: &Deed, revision: impl Fn(&RoomCode) -> u64) -> Option<LogEntry> {
-        let op = match *deed {
-            Deed::Wait(millis) => {
+    /// The log entry of an action, or `None` if only time passed. `revision` gives the revision of
+    /// a room by its number.
+    pub fn entry(
+        &mut self,
+        action: &Action,
+        revision: impl Fn(&RoomCode) -> u64,
+    ) -> Option<LogEntry> {
+        let op = match *action {
+            Action::Wait(millis) => {
                 self.now = self.now.saturating_add(Flicks::from_millis(millis.into()).0);
                 return None;
             }
-            Deed::Jump(to) => {
+            Action::Jump(to) => {
                 self.now = to;
                 return None;
             }
-            Deed::Open { user } => {
+            Action::Open { user } => {
                 let (session, user) = (session(user).to_wire(), format!("user {}", user % 4));
                 Op::OpenSession(OpenSession { session, user, ..Default::default() })
             }
-            Deed::Command { user, number, room, ref what } => {
+            Action::Command { user, number, room, ref choice } => {
                 let last = &mut self.numbers[usize::from(user % 4)];
                 let number = match number {
                     Number::Next => {
@@ -119,10 +124,10 @@ impl Log {
                     Number::Same => *last,
                     Number::Any(number) => number,
                 };
-                let (session, room, command) = (session(user), self::room(room), command(what));
+                let (session, room, command) = (session(user), self::room(room), command(choice));
                 Op::Command(RoomCommand { session, number, room, command }.to_wire())
             }
-            Deed::Register { song, frames, rate } => {
+            Action::Register { song, frames, rate } => {
                 let track = Track {
                     id: self::song(song).to_wire(),
                     frames: frames.into(),
@@ -132,11 +137,11 @@ impl Log {
                 };
                 Op::RegisterTrack(RegisterTrack { track: Some(track), ..Default::default() })
             }
-            Deed::Forget { song } => Op::ForgetTrack(ForgetTrack {
+            Action::Forget { song } => Op::ForgetTrack(ForgetTrack {
                 track: self::song(song).to_wire(),
                 unused_before: self.now,
             }),
-            Deed::Epoch { bump, floor, bound_ns, drift_ppb } => {
+            Action::Epoch { bump, floor, bound_ns, drift_ppb } => {
                 self.epoch = self.epoch.saturating_add(bump.into());
                 self.term += 1;
                 Op::ClockEpoch(ClockEpoch {
@@ -150,19 +155,21 @@ impl Log {
                     stopped_at: None,
                 })
             }
-            Deed::Pause { room, back } => {
+            Action::Pause { room, back } => {
                 let room = self::room(room);
                 let revision = revision(&room).wrapping_sub(u64::from(back % 2));
                 Op::PauseUnheard(PauseUnheard { room: room.as_str().to_owned(), revision })
             }
-            Deed::Replace { place, holder } => Op::ReplaceNode(ReplaceNode { node: place, holder }),
-            Deed::Raise => Op::RaiseLevel(RaiseLevel { level: FeatureLevel::CURRENT.0 }),
-            Deed::Library { user, ref deed } => {
+            Action::Replace { place, holder } => {
+                Op::ReplaceNode(ReplaceNode { node: place, holder })
+            }
+            Action::Raise => Op::RaiseLevel(RaiseLevel { level: FeatureLevel::CURRENT.0 }),
+            Action::Library { user, ref action } => {
                 let caller = user.map(|user| Caller {
                     user: format!("user {}", user % 4),
                     ..Default::default()
                 });
-                Op::Library(Box::new(LibraryChange { caller, kind: Some(deed.kind()) }))
+                Op::Library(Box::new(LibraryChange { caller, kind: Some(action.kind()) }))
             }
         };
         let lead = Flicks::from_millis(400).0;
@@ -191,46 +198,48 @@ fn entry(entry: u8) -> EntryId {
     EntryId(u64::from(entry) + 1)
 }
 
-fn command(what: &What) -> Command {
-    match *what {
-        What::Create(ref name) => Command::Create { name: name.clone() },
-        What::Enqueue { song, next } => {
+fn command(choice: &CommandKind) -> Command {
+    match *choice {
+        CommandKind::Create(ref name) => Command::Create { name: name.clone() },
+        CommandKind::Enqueue { song, next } => {
             Command::Enqueue { track: self::song(song), next, title: String::new() }
         }
-        What::Remove(removed) => Command::Remove { entry: entry(removed) },
-        What::Move { entry: moved, before } => {
+        CommandKind::Remove(removed) => Command::Remove { entry: entry(removed) },
+        CommandKind::Move { entry: moved, before } => {
             Command::Move { entry: entry(moved), before: before.map(entry) }
         }
-        What::Clear => Command::Clear,
-        What::Play(current) => Command::Play { entry: current.map(entry) },
-        What::Pause(current) => Command::Pause { entry: current.map(entry) },
-        What::Seek { entry: current, millis } => {
+        CommandKind::Clear => Command::Clear,
+        CommandKind::Play(current) => Command::Play { entry: current.map(entry) },
+        CommandKind::Pause(current) => Command::Pause { entry: current.map(entry) },
+        CommandKind::Seek { entry: current, millis } => {
             let position = Flicks::from_millis(millis.into());
             Command::Seek { entry: entry(current), position }
         }
-        What::Skip(current) => Command::Skip { entry: entry(current) },
-        What::Back(current) => Command::Back { entry: current.map(entry) },
-        What::Rename(ref name) => Command::Rename { name: name.clone() },
-        What::Jump(to) => Command::Jump { entry: entry(to) },
-        What::Shuffle(seed) => Command::Shuffle { seed },
-        What::Repeat(what) => {
-            let repeat = [Repeat::Off, Repeat::All, Repeat::One][usize::from(what % 3)];
+        CommandKind::Skip(current) => Command::Skip { entry: entry(current) },
+        CommandKind::Back(current) => Command::Back { entry: current.map(entry) },
+        CommandKind::Rename(ref name) => Command::Rename { name: name.clone() },
+        CommandKind::Jump(to) => Command::Jump { entry: entry(to) },
+        CommandKind::Shuffle(seed) => Command::Shuffle { seed },
+        CommandKind::Repeat(choice) => {
+            let repeat = [Repeat::Off, Repeat::All, Repeat::One][usize::from(choice % 3)];
             Command::Repeat { repeat }
         }
-        What::Vote { entry: current, present } => Command::Vote { entry: entry(current), present },
-        What::Note { entry: noted, ref text } => {
+        CommandKind::Vote { entry: current, present } => {
+            Command::Vote { entry: entry(current), present }
+        }
+        CommandKind::Note { entry: noted, ref text } => {
             Command::Note { entry: entry(noted), text: text.clone() }
         }
-        What::Switch(which, is_on) => {
+        CommandKind::Switch(which, is_on) => {
             let switch = Switch::ALL[usize::from(which) % Switch::ALL.len()];
             Command::Configure(Setting::Switch(switch, is_on))
         }
-        What::Member { user, change } => {
+        CommandKind::Member { user, change } => {
             let others = [MemberChange::Kick, MemberChange::Ban, MemberChange::Unban];
             let changes = [&Role::ALL.map(MemberChange::Role)[..], &others].concat();
             let person = format!("user {}", user % 4).as_str().into();
             Command::Member { person, change: changes[usize::from(change) % changes.len()] }
         }
-        What::Close => Command::Close,
+        CommandKind::Close => Command::Close,
     }
 }

@@ -1,4 +1,4 @@
-//! Changes of a small library, and of the play orders of rooms. Excerpts need not be true.
+//! Changes of a small library, and of the play orders of rooms. Excerpts may be wrong.
 
 use arbitrary::Arbitrary;
 use jam_proto::wire::log::v1 as log;
@@ -9,7 +9,7 @@ use super::{SONGS, room, song};
 
 /// A change of the library or of an order.
 #[derive(Arbitrary, Clone, Debug)]
-pub enum LibraryDeed {
+pub enum LibraryAction {
     Source { online: bool },
     Scan { batches: u8 },
     Copy(u8),
@@ -38,7 +38,7 @@ pub enum Edit {
     UndoList,
 }
 
-impl LibraryDeed {
+impl LibraryAction {
     pub(super) fn kind(&self) -> Kind {
         let code = |number| room(number).to_string();
         match *self {

@@ -1,4 +1,4 @@
-//! Who gets what: strangers, foreign pages, thieves, and those who were kicked.
+//! Access control for unauthenticated clients, foreign origins, stolen cookies and kicked guests.
 
 use anyhow::{Context, Result};
 use serde_json::json;
@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::web_api::site::Site;
 
 #[test]
-fn a_stranger_gets_the_page_and_nothing_else() -> Result<()> {
+fn an_unauthenticated_client_gets_only_the_page() -> Result<()> {
     let site = Site::start(1, &[])?;
     for path in ["/", "/j/ANY", "/j/ANY/screen", "/link", "/tv", "/login/callback"] {
         let page = site.http(&format!("GET {path}"), "", b"")?;
@@ -113,7 +113,7 @@ fn a_kick_ends_the_socket_and_a_role_changes_the_rights() -> Result<()> {
 }
 
 #[test]
-fn rubbish_ends_a_socket_with_a_sentence() -> Result<()> {
+fn an_invalid_message_closes_the_socket_with_an_error() -> Result<()> {
     let site = Site::start(1, &[])?;
     let guest = site.enter("Sam", "dj")?;
     let seek = json!({"kind": "seek", "entry": 1, "position_ms": -1});
