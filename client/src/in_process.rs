@@ -22,13 +22,15 @@ pub struct Invocation(Arc<Simulated>);
 impl Invocation {
     /// A run on the simulated machine `world`, without a terminal.
     pub fn on(world: World) -> Self {
-        Self(Simulated::new(world, false))
+        let has_terminal = false;
+        Self(Simulated::new(world, has_terminal))
     }
 
     /// As [`Self::on`], but for a person who reads the output at a terminal, so that `jam` may
     /// guess what words mean. It asks no questions, and has no full screen.
     pub fn at_terminal(world: World) -> Self {
-        Self(Simulated::new(world, true))
+        let has_terminal = true;
+        Self(Simulated::new(world, has_terminal))
     }
 
     /// Runs `jam` with these arguments, and returns its exit code.

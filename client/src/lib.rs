@@ -95,6 +95,8 @@ pub fn run(commit: Option<&'static str>) -> ExitCode {
 /// The threads of the async runtime.
 const WORKER_THREADS: usize = 2;
 
+/// Parses the command line, starts the log and tracing, and runs the command. Output that could not
+/// be written counts as a failure, even if the command has succeeded.
 fn run_command(commit: Option<&'static str>) -> ExitCode {
     #[cfg(feature = "planted")]
     jam_proto::planted::Bug::plant_as_told();

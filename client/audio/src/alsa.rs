@@ -40,7 +40,8 @@ pub(super) fn is_silent(pcm: &str) -> bool {
         return false;
     }
 
-    let open = || PCM::new(pcm, Direction::Playback, true);
+    let is_nonblocking = true;
+    let open = || PCM::new(pcm, Direction::Playback, is_nonblocking);
     // libjack prints five lines by itself if it finds no server.
     let opened = if pcm == "jack" { without_stderr(open) } else { open() };
     match opened {

@@ -104,6 +104,8 @@ impl CpalDevice {
         })
     }
 
+    /// Opens the `wanted` output, or else the default one. A direct stream to the sound server is
+    /// preferred to a stream through cpal.
     fn open_in(
         machine: Arc<dyn Clock>,
         wanted: Option<&str>,
@@ -207,6 +209,8 @@ pub fn find(host: &cpal::Host, wanted: Option<&str>) -> Result<cpal::Device, Aud
     alsa::capture_messages(|| find_in(host, wanted))
 }
 
+/// Finds the output whose id is `wanted`, or else the first whose name contains it. Without
+/// `wanted`, it returns the default output.
 fn find_in(host: &cpal::Host, wanted: Option<&str>) -> Result<cpal::Device, AudioError> {
     let Some(wanted) = wanted else {
         let device = host.default_output_device().ok_or(AudioError::NoDevice)?;

@@ -41,6 +41,8 @@ pub(super) struct CpalStream {
 }
 
 impl CpalStream {
+    /// Starts a stream in the device's sample format, and returns it with the ring buffer's writer
+    /// that feeds it.
     pub fn start(
         machine: Arc<dyn Clock>,
         device: &cpal::Device,

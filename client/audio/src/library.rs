@@ -147,6 +147,8 @@ impl Library {
         }
     }
 
+    /// Opens an entry's sound. A song that fails to open is logged, and is not tried again until
+    /// its retry time. A player that is not audible gets silence in place of the sound.
     fn open(&mut self, entry: &Entry, now_ns: i64) -> Option<Box<dyn SampleSource>> {
         self.not_before.retain(|(_, again_at)| *again_at > now_ns);
         if self.not_before.iter().any(|(failed, _)| *failed == entry.track) {

@@ -140,6 +140,8 @@ impl Output {
         }
     }
 
+    /// Tries to open the device again, and attaches the renderer to it. After a failure, the pause
+    /// before the next attempt grows with the time that this one took since `began_ns`.
     fn reopen(&mut self, renderer: &mut Renderer, gain: f32, began_ns: i64) {
         let opened = Device::open(&self.world, &mut self.config, gain);
         let now = self.world.clock.mono_ns();

@@ -57,7 +57,8 @@ impl Player {
         config: PlayerConfig,
         inputs: PlayerInputs,
     ) -> Result<Self, AudioError> {
-        Self::begin(world, config, inputs, false)
+        let waits_for_output = false;
+        Self::begin(world, config, inputs, waits_for_output)
     }
 
     /// Like [`Player::start`], but a missing output is only reported in [`PlayerStatus::trouble`],
@@ -68,9 +69,12 @@ impl Player {
         config: PlayerConfig,
         inputs: PlayerInputs,
     ) -> Result<Self, AudioError> {
-        Self::begin(world, config, inputs, true)
+        let waits_for_output = true;
+        Self::begin(world, config, inputs, waits_for_output)
     }
 
+    /// Opens the output and starts the player's thread. With `waits`, an output that is missing for
+    /// now is not an error.
     fn begin(
         world: &World,
         config: PlayerConfig,
@@ -217,6 +221,8 @@ struct Playing {
 }
 
 impl Playing {
+    /// Opens the trace and the output. If the output is missing for now, the renderer starts
+    /// detached, with a ring buffer that nothing reads.
     fn start(
         world: World,
         config: PlayerConfig,
@@ -349,6 +355,8 @@ impl Playing {
         }
     }
 
+    /// Writes a report to the trace, if there is one, and replaces the status that other threads
+    /// read.
     fn publish_report(&mut self, report: Report, at: i64) {
         let buffer_ms = self.renderer.buffer_ms(&report);
         if let Some(trace) = &mut self.trace {

@@ -65,6 +65,8 @@ impl Plugin {
         Self::find(&alsa::definitions(), id.id())
     }
 
+    /// Follows ALSA's `definitions` from `pcm` to the sound server's sink behind it. Returns `None`
+    /// if the chain ends elsewhere, or remixes the channels on its way.
     fn find(definitions: &BTreeMap<String, String>, pcm: &str) -> Option<Self> {
         let mut path = pcm.to_owned();
         for _ in 0..CHAIN_MAX {

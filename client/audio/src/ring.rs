@@ -178,6 +178,7 @@ impl Bank {
 
     fn write(&self, block: &Block) {
         for (frame, sound) in (block.start..).zip(block.sound().chunks_exact(CHANNELS)) {
+            // One word holds a whole frame, with the left sample in its upper half.
             let bits = u64::from(sound[0].to_bits()) << 32 | u64::from(sound[1].to_bits());
             self.slot(frame).store(bits, Ordering::Relaxed);
         }
@@ -356,6 +357,8 @@ impl RingReader {
         }
     }
 
+    /// Scales the samples by the gain, which approaches a new value by one step per frame, so that
+    /// a change does not click.
     fn apply_gain(&mut self, out: &mut [f32]) {
         let wanted = f32::from_bits(self.shared.gain.load(Ordering::Relaxed));
         if self.gain == wanted {

@@ -68,6 +68,7 @@ impl OutputSpec {
     }
 }
 
+/// Parses the comma-separated options of a virtual output: `drift=PPM` and `wav=FILE`.
 fn parse_virtual(options: &str) -> Result<VirtualSpec, String> {
     let mut spec = VirtualSpec::default();
     let mut rest = options;

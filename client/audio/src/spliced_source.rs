@@ -180,6 +180,7 @@ impl SplicedSource {
 }
 
 impl Input for SplicedInput {
+    /// Fills `out` with the next frames of the parts, one after the other and each with its gain.
     fn feed(&mut self, out: &mut [f32]) {
         let frames = (out.len() / CHANNELS) as i64;
         let mut done = 0;

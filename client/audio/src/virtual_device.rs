@@ -122,6 +122,7 @@ impl Card {
         self.take_due(self.machine.mono_ns());
         let wait_ns =
             self.time.ns_at(self.reader.next_frame() + self.period()) - self.machine.mono_ns();
+        // A time that has passed gives the shortest wait.
         Duration::from_nanos(u64::try_from(wait_ns).unwrap_or(0).max(1))
     }
 

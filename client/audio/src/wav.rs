@@ -130,6 +130,8 @@ struct Files {
 }
 
 impl Files {
+    /// Creates the WAV file with a header for no frames, and an empty index beside it, whose name
+    /// ends in `.idx`.
     fn create(path: &Path, time: DeviceTime) -> Result<Self, AudioError> {
         let mut index_path = path.as_os_str().to_owned();
         index_path.push(".idx");

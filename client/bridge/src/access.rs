@@ -79,6 +79,7 @@ impl Listener {
     }
 }
 
+/// Listens on `port`. If that is 0, which means any port, it tries the `last` run's port first.
 fn listen(address: IpAddr, port: u16, last: Option<u16>) -> Result<TcpListener, Error> {
     if let (0, Some(last)) = (port, last) {
         match listen(address, last, None) {

@@ -95,6 +95,8 @@ impl Input {
         self.noise ^= self.noise << 13;
         self.noise ^= self.noise >> 17;
         self.noise ^= self.noise << 5;
+        // The difference of two uniform 16-bit numbers is triangular noise of less than one step in
+        // either direction.
         let dither = ((self.noise >> 16) as f32 - (self.noise & 0xffff) as f32) / 65_536.0;
         let scaled = sample * 32_768.0 + dither;
         (scaled + 0.5_f32.copysign(scaled)) as i16

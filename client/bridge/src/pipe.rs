@@ -34,6 +34,8 @@ impl Protocol for Pipe {
         Ok(Self(path))
     }
 
+    /// Writes the sound to the FIFO whenever it has a reader, and polls for the next reader in
+    /// between.
     async fn run(self, context: Arc<Context>) {
         let mut idle_writer = None;
         loop {

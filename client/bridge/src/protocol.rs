@@ -40,6 +40,8 @@ pub(crate) struct Context {
 }
 
 impl Context {
+    /// Validates the configuration, opens the state file, resumes the saved clock, and saves the
+    /// clock's offset and the room.
     pub fn new(mut config: Config) -> Result<Self, Error> {
         if !(200..=5000).contains(&config.buffer_ms()) {
             return Err(Error::Invalid("the buffer must be between 200 ms and 5 s".into()));

@@ -135,6 +135,9 @@ impl Registry {
         Ok(self.table().device(&device.id).unwrap_or(Device { on: false, ..device }))
     }
 
+    /// Saves a change to a device. Turning it on or off, or forgetting it, also clears its problem
+    /// and ends the wait for it. `request` says whether turning it on may interrupt what a renderer
+    /// is playing.
     pub fn apply(&self, device: &Device, change: Change, request: Request) -> Result<(), Error> {
         let Device { id, kind, name, .. } = target(&self.table(), device, change)?;
 

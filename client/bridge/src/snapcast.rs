@@ -31,6 +31,7 @@ impl Protocol for Snapcast {
         let config = &context.config;
         let saved = context.registry.table().saved.clone();
         let port = config.snapcast_port.or(saved.snapcast_port).unwrap_or(DEFAULT_PORT);
+        // A configured port of 0 means any port, and the saved one is then tried first.
         let listener = Listener::open(config, port, saved.snapcast_port)?;
 
         let port = listener.port;

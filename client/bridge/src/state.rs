@@ -110,6 +110,8 @@ pub(crate) struct StateFile {
 }
 
 impl StateFile {
+    /// Locks the state file against a second bridge, and reads it. Without a file, it returns a new
+    /// state for `room`, which is not saved yet.
     pub fn open(disk: Arc<dyn Disk>, path: &Path, room: &str) -> Result<(Self, Saved), Error> {
         let failed = |error| Error::State(path.into(), error);
         let path = std::path::absolute(path).map_err(failed)?;

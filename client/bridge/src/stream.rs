@@ -41,6 +41,7 @@ impl Protocol for Stream {
     fn open(context: &Context) -> Result<Self, Error> {
         let config = &context.config;
         let last = context.registry.table().saved.stream_port;
+        // Port 0 means any port.
         let listener = Listener::open(config, config.stream_port.unwrap_or(0), last)?;
 
         let port = listener.port;
@@ -86,6 +87,8 @@ fn authorize(config: &Config, saved: &Saved, secret: &str) -> Option<Holder> {
     Some(Holder { renderer: Some(id.clone()) })
 }
 
+/// Answers one HTTP request for the stream. It checks the secret, and sends sound until the
+/// connection or the body ends, or the secret is revoked.
 async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::Result<()> {
     let request = match timeout(TIMEOUT, read_request(&mut socket)).await?? {
         Ok(request) => request,
@@ -162,6 +165,7 @@ async fn refuse(mut socket: TcpStream, status: &str) -> io::Result<()> {
     socket.write_all(format!("HTTP/1.1 {status}\r\n{headers}\r\n\r\n").as_bytes()).await
 }
 
+/// The status line and the headers of a successful response.
 fn head(request: &Request, length: Length, name: &str) -> String {
     let mut head = format!(
         "HTTP/1.1 200 OK\r\nContent-Type: {}\r\nConnection: close\r\nAccept-Ranges: none\r\n\

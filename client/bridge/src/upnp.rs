@@ -52,6 +52,9 @@ impl Protocol for Upnp {
         Ok(Self { configured: locations.collect::<Result<_, _>>()? })
     }
 
+    /// Runs one task for each renderer that is configured or that answers the search, up to the
+    /// limits in total and per address. Configured renderers without a task are tried again at
+    /// intervals.
     async fn run(self, context: Arc<Context>) {
         let (found, mut answers) = mpsc::channel(RENDERERS_MAX);
         tokio::spawn(ssdp::search(context.config.clone(), found));

@@ -152,6 +152,7 @@ struct Calibrator {
 }
 
 impl Calibrator {
+    /// Synchronizes with the cluster's clock, and starts a player on a local room of clicks.
     async fn start(
         options: &Options,
         args: &CalibrateArgs,

@@ -75,6 +75,7 @@ impl Run for DownloadsArgs {
         match self.verb.unwrap_or(DownloadsVerb::List) {
             DownloadsVerb::List => show(options),
             DownloadsVerb::Remove { name } => remove(options, Some(&name)).await,
+            // Without a name, all downloads are removed.
             DownloadsVerb::Clear => remove(options, None).await,
             DownloadsVerb::Lease { secs } => lease(options, secs).await,
         }
@@ -114,6 +115,8 @@ async fn try_contact(options: &Options) {
     }
 }
 
+/// Lists the downloads, followed by the space that they use, the state of their lease, and the
+/// plays that are not reported yet.
 fn show(options: &Options) -> Result<(), Failure> {
     let output = options.output();
     let Some(store) = options.downloads()? else {

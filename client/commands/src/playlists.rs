@@ -96,6 +96,7 @@ async fn dispatch(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
         PlaylistVerb::Remove { which, entries } => service.remove(&which, &entries).await,
 
         PlaylistVerb::Move { which, entries, to_end: true, .. } => {
+            // With neither `before` nor `after`, the entries move to the end.
             service.reorder(&which, &entries, None, None).await
         }
         PlaylistVerb::Move { which, entries, before, after, to_end: false } => {
@@ -111,6 +112,7 @@ async fn dispatch(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
         }
 
         PlaylistVerb::Share(args) => service.share(args).await,
+        // The flag is `undo`.
         PlaylistVerb::Follow(which) => service.follow_playlist(&which.into(), false).await,
         PlaylistVerb::Unfollow(which) => service.follow_playlist(&which.into(), true).await,
         PlaylistVerb::Play(args) => service.play(&args).await,

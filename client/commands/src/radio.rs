@@ -18,7 +18,8 @@ use crate::common::catalog::{Catalog, is_id};
 
 /// Adds the user's stored mixes and skips to `jam me export`.
 pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
-    match mixes(options, "", true).await {
+    let is_export = true;
+    match mixes(options, "", is_export).await {
         Ok(list) => {
             all["mixes"] = json!(list.mixes);
             all["skips"] = json!(list.skipped);

@@ -110,6 +110,8 @@ async fn show(options: &Options) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Connects the account to a scrobbling service. Last.fm needs the user's approval, and other
+/// services need a token.
 async fn connect(options: &Options, service: String, url: Option<String>) -> Result<(), Failure> {
     let output = options.output();
     if service == "lastfm" && url.is_some() {
@@ -173,6 +175,8 @@ async fn authorize(options: &Options, cluster: &mut ClusterConnection) -> Result
     Ok(token)
 }
 
+/// Disconnects a scrobbling service. It asks first if plays are waiting, since those are then never
+/// sent.
 async fn disconnect(options: &Options, word: &str) -> Result<(), Failure> {
     let mut cluster = options.find().await?;
     let own = list(options, &mut cluster).await?.scrobblers;
@@ -199,6 +203,7 @@ async fn disconnect(options: &Options, word: &str) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Sets the cluster's Last.fm key, whose secret it asks for. The key `none` removes it.
 async fn set_lastfm_key(options: &Options, api_key: String, url: String) -> Result<(), Failure> {
     let asked = match api_key.as_str() {
         "none" => wire::SetLastFmKeyRequest::default(),

@@ -91,10 +91,12 @@ impl Run for SpeakersArgs {
                 sharing::invite(options, &name, &link).await
             }
             SpeakersVerb::Share { name, accounts, .. } => {
-                sharing::share(options, &name, accounts, false).await
+                let withdraw = false;
+                sharing::share(options, &name, accounts, withdraw).await
             }
             SpeakersVerb::Unshare { name, accounts } => {
-                sharing::share(options, &name, accounts, true).await
+                let withdraw = true;
+                sharing::share(options, &name, accounts, withdraw).await
             }
             SpeakersVerb::TakeBack { name } => sharing::take_back(options, &name).await,
             SpeakersVerb::Cap { number } => set_cap(options, number).await,

@@ -116,6 +116,7 @@ impl Run for StationArgs {
     }
 }
 
+/// Lists the saved stations that match `words`, or all of them.
 async fn show(options: &Options, words: &str, output: Output) -> Result<(), Failure> {
     let mut cluster = options.find().await?;
     let stations = matching(options, &mut cluster, words).await?;
@@ -139,6 +140,7 @@ async fn show(options: &Options, words: &str, output: Output) -> Result<(), Fail
     Ok(())
 }
 
+/// Saves a station. The node checks its address, and a problem with that is printed as a warning.
 async fn save(options: &Options, url: String, name: String, output: Output) -> Result<(), Failure> {
     let user = options.user()?;
     let asked = wire::SaveStationRequest { url, name, check: true, user, ..Default::default() };
@@ -158,6 +160,8 @@ async fn save(options: &Options, url: String, name: String, output: Output) -> R
     Ok(())
 }
 
+/// Sends a file of stations to the cluster, and prints how many were saved, known already or
+/// skipped.
 async fn import(options: &Options, path: &Path, output: Output) -> Result<(), Failure> {
     let file = STANDARD.encode(read(path)?);
     let asked = wire::ImportStationsRequest { file, user: options.user()?, request: String::new() };

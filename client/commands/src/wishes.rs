@@ -51,6 +51,7 @@ impl Run for WishesArgs {
             output.show(|| json!(wish), line);
         }
 
+        // Wishes are removed only if they could be printed.
         let is_printed = unwritten().is_none();
         if wishes.is_empty() {
             output.remark("your wish list is empty; guests add to it when a search finds nothing");

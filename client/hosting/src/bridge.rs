@@ -202,6 +202,7 @@ fn state_file(options: &Options, flags: &BridgeFlags) -> Result<PathBuf, Failure
     std::path::absolute(path).map_err(|error| Failure::local("can't use --bridge-state", error))
 }
 
+/// Starts a listener on the room of `target`, with the user's song cache.
 fn listen(
     options: &Options,
     target: &Target,

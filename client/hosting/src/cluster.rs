@@ -55,10 +55,12 @@ impl Run for ClusterArgs {
             }
             ClusterVerb::Replace { node } => replace(&mut connecting.await?, node, output).await,
             ClusterVerb::Add { node: (node, address) } => {
-                members::add(&mut connecting.await?, node, address, false, output).await
+                let is_edge = false;
+                members::add(&mut connecting.await?, node, address, is_edge, output).await
             }
             ClusterVerb::AddEdge { node: (node, address) } => {
-                members::add(&mut connecting.await?, node, address, true, output).await
+                let is_edge = true;
+                members::add(&mut connecting.await?, node, address, is_edge, output).await
             }
             ClusterVerb::Promote { node } => {
                 members::promote(&mut connecting.await?, node, output).await
@@ -149,6 +151,7 @@ async fn replace(
     Ok(())
 }
 
+/// Lists the lost songs, after marking the song `lost` if one is given.
 async fn songs(
     cluster: &mut ClusterConnection,
     lost: Option<TrackId>,
@@ -177,6 +180,7 @@ async fn songs(
     Ok(())
 }
 
+/// Has the answering node take a snapshot, and prints its log index.
 async fn snapshot(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
     let node = survey::Survey::of_status(cluster.status()).node_id_of(cluster.status().answered_by);
     // Under writes, each retry would start another snapshot, and a large one would never be

@@ -64,6 +64,8 @@ impl Run for HostArgs {
     }
 }
 
+/// Runs a party: it prepares the data folder, starts the node, and plays until the host quits, the
+/// node exits, or a recovery takes over. It then stops the node and finishes the last backup.
 async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<(), Failure> {
     args.validate()?;
     second_folder::check_key(&args)?;

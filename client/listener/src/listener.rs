@@ -162,7 +162,8 @@ impl Listener {
         config: ListenerConfig,
         nodes: Arc<NodeDirectory>,
     ) -> Result<Self, Failure> {
-        Self::start_with_output(config, nodes, false)
+        let waits_for_output = false;
+        Self::start_with_output(config, nodes, waits_for_output)
     }
 
     /// As [`Self::start_with_directory`]. With `waits_for_output`, an output that does not exist
@@ -385,6 +386,8 @@ impl Listener {
         });
     }
 
+    /// This listener's report to the cluster. Its state is `remote` once an end is set for the
+    /// sound of this player.
     fn own_report(&self, status: &PlayerStatus, clock: Option<&ClockView>) -> wire::ListenerReport {
         let state = if self.player.window().is_open() { status.state.as_str() } else { "remote" };
         wire::ListenerReport {

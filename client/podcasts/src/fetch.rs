@@ -87,6 +87,8 @@ impl Request<'_> {
         fetched.map_err(|_| Error::Limit(format!("the download took more than {secs} s")))?
     }
 
+    /// Requests the URL, follows a limited number of redirects, and writes the body to `out` unless
+    /// the known version is still current.
     async fn follow(&self, out: &mut (dyn Write + Send)) -> Result<Fetched, Error> {
         let mut url = target::parse(self.url)?;
         let mut home = url.clone();

@@ -74,6 +74,7 @@ pub(crate) fn letters(text: &str) -> String {
 
 fn entity(name: &str) -> Option<String> {
     let Some(number) = name.strip_prefix('#') else {
+        // The crate's table is sorted by name.
         let found = NAMED_ENTITIES.binary_search_by_key(&name.as_bytes(), |entry| entry.0);
         return Some(NAMED_ENTITIES[found.ok()?].1.to_owned());
     };

@@ -10,7 +10,7 @@ use jam_listener::listener::Listener;
 use jam_listener::listener::output_claim::OutputClaim;
 use jam_listener::listener::plays::PlayReporter;
 use jam_listener::listener::positions::PositionReporter;
-use jam_listener::listener::speaker::{Speaker, Start};
+use jam_listener::listener::speaker::{Level, Speaker, Start};
 use jam_listener::print::output::error_json;
 use jam_listener::print::{speakers, text};
 use jam_proto::ids::RoomCode;
@@ -145,7 +145,8 @@ impl Device {
             self.volume.is_muted = true;
             self.volume.apply_to(listener.player());
             if let Some(speaker) = &mut self.speaker {
-                speaker.set_level(speaker.id().to_owned(), (self.volume.percent, true));
+                let level = Level { volume: self.volume.percent, is_muted: true };
+                speaker.set_level(speaker.id().to_owned(), level);
             }
         }
     }
@@ -198,9 +199,9 @@ impl Device {
             }
         }
 
-        let (volume, is_muted) = match &self.speaker {
+        let Level { volume, is_muted } = match &self.speaker {
             Some(speaker) => speaker.level(speaker.id()),
-            None => (self.volume.percent, self.volume.is_muted),
+            None => Level { volume: self.volume.percent, is_muted: self.volume.is_muted },
         };
         let is_silent =
             self.speaker.as_ref().is_some_and(|speaker| !speaker.sounds() && !speaker.is_taking());
@@ -312,7 +313,7 @@ impl Device {
     /// The volume of the speaker that the volume keys control.
     pub fn volume(&self) -> Volume {
         let Some(speaker) = &self.speaker else { return self.volume };
-        let (percent, is_muted) = speaker.level(controlled_id(speaker));
+        let Level { volume: percent, is_muted } = speaker.level(controlled_id(speaker));
         Volume { percent, is_muted }
     }
 
@@ -320,7 +321,8 @@ impl Device {
         self.volume = volume;
         match &mut self.speaker {
             Some(speaker) => {
-                speaker.set_level(controlled_id(speaker).into(), (volume.percent, volume.is_muted))
+                let level = Level { volume: volume.percent, is_muted: volume.is_muted };
+                speaker.set_level(controlled_id(speaker).into(), level)
             }
             None => volume.apply_to(listener.player()),
         }
@@ -330,7 +332,8 @@ impl Device {
     pub fn take_sound(&mut self) {
         if let Some(speaker) = &mut self.speaker {
             let own = speaker.id().to_owned();
-            speaker.send(&own, false);
+            let others_keep_playing = false;
+            speaker.send(&own, others_keep_playing);
         }
     }
 

@@ -76,6 +76,7 @@ impl LoanNotices {
         Self { borrower: None, is_json }
     }
 
+    /// Notes who has borrowed this speaker, and prints a notice when that changes.
     pub fn assigned(&mut self, assignment: &Assignment) {
         let Assignment { user, row, .. } = assignment;
         if !row.is_borrowed {

@@ -121,8 +121,14 @@ pub async fn play_offline(
 
     let mut player = OfflinePlayer::start(options.author()?, config, downloaded, queue)?;
     player.player.set_channel(memory.get().channel);
-    player.claim =
-        OutputClaim::start(&options.state_dir()?, &spec, &RoomCode::OUTSIDE, &player.player, false);
+    let is_returning = false;
+    player.claim = OutputClaim::start(
+        &options.state_dir()?,
+        &spec,
+        &RoomCode::OUTSIDE,
+        &player.player,
+        is_returning,
+    );
 
     let wants_full_screen = !args.headless && !args.plain;
     let frontend = async {
@@ -184,6 +190,7 @@ impl Session<'_> {
             FirstRoom::Named(word) => Target::find(options, word).await?,
         };
         if !self.is_returning && !self.is_back_in_silence {
+            // Remember the room as the default for later commands.
             target.used(None);
         }
         let Identity { claims_output, is_host, .. } = self.identity;

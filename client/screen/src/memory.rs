@@ -72,6 +72,7 @@ fn read(path: &Path) -> Option<Remembered> {
     (saved.volume <= 100).then_some(saved)
 }
 
+/// Saves the settings after each change, until their sender is dropped. A failure is only logged.
 async fn write_changes(path: PathBuf, mut changes: watch::Receiver<Remembered>) {
     let world = World::real();
     while changes.changed().await.is_ok() {

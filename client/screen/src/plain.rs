@@ -33,6 +33,8 @@ pub(crate) struct Plain<'a> {
 }
 
 impl Frontend for Plain<'_> {
+    /// Prints news, refreshes the display and handles keys, until the user quits or listening
+    /// fails.
     async fn run(&mut self, listening: &mut Listening) -> Result<(), Failure> {
         let mut keys = keys::read(self.screen.may_be_live(), keys::meaning, || Key::Quit);
         loop {

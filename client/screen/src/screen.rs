@@ -68,12 +68,15 @@ impl Screen {
     /// this process in its foreground, because a terminal stops a background process that changes
     /// its mode.
     pub fn open(output: Output, headless: bool) -> Self {
-        Self::begin(output, !headless && is_for_terminal(output), false)
+        let is_full = false;
+        Self::begin(output, !headless && is_for_terminal(output), is_full)
     }
 
     /// Opens the full screen. Call it only if [`can_be_full`] allows it.
     pub(crate) fn open_full(output: Output) -> Self {
-        Self::begin(output, true, true)
+        let may_be_live = true;
+        let is_full = true;
+        Self::begin(output, may_be_live, is_full)
     }
 
     fn begin(output: Output, may_be_live: bool, is_full: bool) -> Self {
@@ -187,6 +190,7 @@ pub(crate) fn area() -> Rect {
     size.map_or(Rect::ZERO, |(columns, rows)| Rect::new(0, 0, columns, rows))
 }
 
+/// The writer of lines to standard output. It reports lost lines in the output's format.
 fn lines(output: Output) -> LogLines {
     let is_json = output.is_json();
     let notice = move |count| {

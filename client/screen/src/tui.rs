@@ -117,8 +117,11 @@ pub(crate) struct Tui<'a> {
 }
 
 impl Frontend for Tui<'_> {
+    /// The event loop. Each round draws the screen, sends waiting edits, handles one event, and
+    /// runs the effects that the model asks for.
     async fn run(&mut self, listening: &mut Listening) -> Result<(), Failure> {
-        let mut events = keys::read(true, unless_hovering, || None);
+        let is_live = true;
+        let mut events = keys::read(is_live, unless_hovering, || None);
         loop {
             let wake_at = self.show(listening)?;
             // Keys that waited for the order may just have become edits.
@@ -285,6 +288,8 @@ impl<'a> Tui<'a> {
         Ok(self.tick_at.min(now + until_lyrics_change.unwrap_or(TICK)))
     }
 
+    /// Polls the listener, and passes the listeners and new notices to the model. The notices are
+    /// printed too.
     fn tick(&mut self, listening: &mut Listening) {
         let reports_short_outages = true;
         let (_, lines) = listening.poll(reports_short_outages);

@@ -63,6 +63,7 @@ pub(crate) fn complaint(
         .unwrap_or_else(|| program.complaint_about(error, jam, line.iter().cloned()))
 }
 
+/// Advice for common mistakes in a command line, or `None` if there is none for this error.
 fn advice(error: &clap::Error, jam: &Command, line: &[OsString]) -> Option<String> {
     let mut words = line.iter().skip(1).filter_map(|word| word.to_str());
     let command = words.find_map(|word| jam.find_subcommand(word)).map(Command::get_name);

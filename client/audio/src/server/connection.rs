@@ -33,6 +33,8 @@ pub(super) struct Connection {
 }
 
 impl Connection {
+    /// Connects to the sound server's socket, authenticates, agrees on a protocol version, and
+    /// names this client.
     pub fn open(path: &Path) -> Result<Self, ProtocolError> {
         let socket = UnixStream::connect(path)?;
         socket.set_read_timeout(Some(SETUP_TIMEOUT))?;

@@ -154,6 +154,8 @@ fn length_ns(frames: u64) -> i64 {
     (u128::from(frames) * 1_000_000_000 / u128::from(RATE)) as i64
 }
 
+/// The parameters of a stereo stream of floats. A stream for a named sink may not be moved to
+/// another.
 fn stream_params(sink_name: Option<CString>) -> PlaybackStreamParams {
     let mut props = Props::new();
     props.set(Prop::MediaName, c"Music");

@@ -21,6 +21,8 @@ const RICE_PARAMETER_MAX: u32 = 14;
 /// The signature and STREAMINFO, with the frame sizes, length and checksum unknown.
 pub(crate) fn header() -> Vec<u8> {
     let block = (BLOCK_FRAMES as u16).to_be_bytes();
+    // From the top: 20 bits for the rate, 3 for the channels less one, 5 for the bits per sample
+    // less one, and 36 for the length.
     let format = u64::from(RATE) << 44 | (CHANNELS as u64 - 1) << 41 | (16 - 1) << 36;
     [&b"fLaC\x80\0\0\x22"[..], &block, &block, &[0; 6], &format.to_be_bytes(), &[0; 16]].concat()
 }
@@ -67,6 +69,7 @@ fn subframes(block: &[u8], write: fn(&mut Bits, &[i32], u32)) -> Vec<u8> {
     }
 
     let mut bits = Bits { bytes: Vec::with_capacity(BLOCK_BYTES), pending: 0, length: 0 };
+    // The side channel is a difference of two 16-bit samples, so it needs one more bit.
     write(&mut bits, &left, 16);
     write(&mut bits, &side, 17);
     // Completes a partial byte, and no more.
@@ -103,6 +106,9 @@ impl Bits {
         self.subframe(VERBATIM, samples, width);
     }
 
+    /// Writes a subframe of samples that have `width` bits: a constant if all are equal, or else
+    /// the Rice-coded errors of a second-order prediction, unless those would be no shorter than
+    /// the samples.
     fn compressed(&mut self, samples: &[i32], width: u32) {
         if samples.iter().all(|sample| *sample == samples[0]) {
             return self.subframe(CONSTANT, &samples[..1], width);

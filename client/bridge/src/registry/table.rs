@@ -109,6 +109,8 @@ impl Table {
         coordinator.filter(|id| self.live.contains_key(*id)).unwrap_or(id)
     }
 
+    /// Combines a device's live state with its saved settings. Its power, streams and problem are
+    /// those of the device that plays for it, which may be another one.
     pub fn device(&self, id: &str) -> Option<Device> {
         let live = self.live.get(id)?;
         let settings = self.saved.devices.get(id);

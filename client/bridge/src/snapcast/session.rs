@@ -33,10 +33,15 @@ const VOLUME_REST: Duration = Duration::from_millis(500);
 const FIRST_CHUNK_AGE_US: i64 = 100_000;
 /// How many time replies may wait to be written.
 const REPLIES_MAX: usize = 64;
+/// How much unsent sound a socket may hold. A time reply can't overtake that.
+#[cfg(target_os = "linux")]
+const UNSENT_BYTES_MAX: u32 = 4096;
 
+/// Serves one client from its `Hello` until the connection ends. The client counts as online for
+/// that time.
 pub(super) async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::Result<()> {
     #[cfg(target_os = "linux")]
-    if let Err(error) = socket2::SockRef::from(&socket).set_tcp_notsent_lowat(4096) {
+    if let Err(error) = socket2::SockRef::from(&socket).set_tcp_notsent_lowat(UNSENT_BYTES_MAX) {
         tracing::debug!(%error, "can't limit the unsent sound in a socket");
     }
 
@@ -49,6 +54,8 @@ pub(super) async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::R
     let _online = context.registry.connect(&id, Live::new(Kind::Snapcast, &name));
     let shared = context.clone();
     let device = id.clone();
+    // A client that `Config::to` names is turned on now. That writes to the disk, so it runs beside
+    // the session. A failure is recorded as the device's problem.
     spawn_blocking(move || shared.registry.turn_on_if_awaited(&device));
 
     let (reply, replies) = mpsc::channel(REPLIES_MAX);
@@ -133,28 +140,33 @@ struct Sender<'a> {
 }
 
 impl Sender<'_> {
+    /// Sends the settings, time replies and sound. Each round of the outer loop sends the current
+    /// settings, and starts or stops the sound to match them. The first settings are the answer to
+    /// the client's `Hello`.
     async fn run(
         mut self,
-        hello: u16,
+        hello_request_id: u16,
         mut replies: mpsc::Receiver<Outgoing<'static>>,
     ) -> io::Result<()> {
         let mut table = self.context.registry.watch();
         let mut idle = self.context.audio.is_idle.subscribe();
-        let mut hello = Some(hello);
-        let mut attached = None;
+        let mut unanswered_hello = Some(hello_request_id);
+        // The client counts as listening while this guard is held.
+        let mut listening_guard = None;
         let mut sound = None;
 
         loop {
             let settings = self.settings();
             let is_idle = *idle.borrow_and_update();
-            let request = hello.take();
+            let request = unanswered_hello.take();
+            // Settings that answer no request refer to the id 0.
             self.send(&[Outgoing::Settings { request: request.unwrap_or(0), settings }]).await?;
 
             // An idle client still counts as listening.
             if settings.muted {
-                attached = None;
-            } else if attached.is_none() {
-                attached = Some(self.context.registry.attach(Some(self.id)));
+                listening_guard = None;
+            } else if listening_guard.is_none() {
+                listening_guard = Some(self.context.registry.attach(Some(self.id)));
             }
 
             if settings.muted || is_idle {
@@ -218,6 +230,7 @@ impl Sender<'_> {
         self.send(&[Outgoing::Codec { name, header: &header }]).await
     }
 
+    /// Writes the messages, stamped with the time at which the socket accepts their first byte.
     async fn send(&mut self, messages: &[Outgoing<'_>]) -> io::Result<()> {
         loop {
             self.buffer.clear();

@@ -31,6 +31,8 @@ enum Container {
 }
 
 impl Body {
+    /// Starts reading the sound in the requested format, with that format's container and header.
+    /// `bytes_left` limits the length of the body.
     pub fn new(
         context: &Context,
         audio: &Audio,
@@ -81,6 +83,8 @@ impl Body {
 }
 
 impl Container {
+    /// Returns the bytes that carry a packet in this container. ICY inserts a metadata block at
+    /// fixed intervals, which is a single zero if the title has not changed.
     fn wrap(&mut self, packet: &[u8]) -> io::Result<Vec<u8>> {
         match self {
             Self::Plain => Ok(packet.into()),

@@ -135,6 +135,7 @@ impl Control {
     }
 }
 
+/// Calls a SOAP action. A refusal carries the UPnP error code, or else the HTTP status.
 async fn call(
     service: &Service,
     action: &'static str,

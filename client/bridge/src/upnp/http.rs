@@ -89,6 +89,7 @@ impl Location {
     }
 }
 
+/// Sends one request over `socket`, and reads a response of limited size.
 async fn exchange(socket: TcpStream, request: Request<String>) -> io::Result<Response> {
     let own_ip = socket.local_addr()?.ip();
     let mut client = http1::Builder::new();

@@ -58,6 +58,9 @@ pub(crate) enum Verdict {
     Release,
 }
 
+/// Decides what to do with a renderer that should be playing the bridge's stream. It is started on
+/// request and after a fault, but released if somebody has paused or stopped it, or changed its
+/// source.
 pub(crate) fn decide(facts: Facts) -> Verdict {
     use Transport::{Busy, Failed, Paused, Playing, Stopped};
     let Facts { transport, source, streaming, stream_end, .. } = facts;

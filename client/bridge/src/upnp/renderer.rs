@@ -124,6 +124,8 @@ impl Renderer<'_> {
         }
     }
 
+    /// Reads the renderer's state, brings it in line with its power and volume settings, and
+    /// reports the result to the registry.
     async fn poll(&mut self) -> Result<(), Failure> {
         let registry = &self.context.registry;
         let id = self.id;
@@ -164,6 +166,8 @@ impl Renderer<'_> {
         Ok(())
     }
 
+    /// Returns the renderer's power setting and the input for `decide`. `transport` and `url` are
+    /// what the renderer has just reported.
     fn facts(&self, transport: Transport, url: &str) -> (Power, Facts) {
         let table = self.context.registry.table();
         let live = &table.live[self.id];

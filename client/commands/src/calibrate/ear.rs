@@ -32,7 +32,8 @@ pub async fn adjust(player: &Player, from_ms: f64, output: Output) -> Result<Opt
         ));
     }
 
-    let screen = Screen::open(output, false);
+    let is_headless = false;
+    let screen = Screen::open(output, is_headless);
     let mut keys = keys::read(screen.is_live(), key_action, || Key::Quit);
     let mut trim_ms = from_ms;
     loop {

@@ -6,7 +6,7 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::output::{Output, error_json};
 use jam_listener::print::text;
-use jam_listener::songs::order::{Plan, Unread};
+use jam_listener::songs::order::{BadSheet, Plan, Unread};
 use jam_proto::error_code::ErrorCode;
 
 /// Reports the files, folders and cue sheets that a plan leaves out.
@@ -23,7 +23,7 @@ pub(crate) fn report_skipped(options: &Options, plan: &Plan, output: Output) {
     for Unread { folder, why } in &plan.unread {
         output.remark(&format!("skipped the folder {}: {why}", text::path(folder)));
     }
-    for (path, why) in &plan.bad_sheets {
+    for BadSheet { path, why } in &plan.bad_sheets {
         output.remark(&format!("skipped the cue sheet {}: {why}", text::path(path)));
     }
 }
@@ -45,6 +45,7 @@ pub(crate) fn ends_command(failure: &Failure) -> bool {
     is_outcome_unknown || affects_every_file(&failure.code())
 }
 
+/// Whether the failure concerns the cluster, the room or the user rather than one file.
 fn affects_every_file(code: &ErrorCode) -> bool {
     matches!(
         code,

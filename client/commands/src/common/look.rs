@@ -57,6 +57,7 @@ impl View {
     /// for a command that needs only the room's name.
     pub(crate) async fn of_or_stale(target: &mut Target) -> Result<Self, Failure> {
         match Self::of(target).await {
+            // Without a majority, accept the answering node's own state, which may be stale.
             Err(failure) if lacks_majority(&failure) => Self::read(target, true).await,
             view => view,
         }

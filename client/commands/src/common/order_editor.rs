@@ -34,10 +34,12 @@ impl<'a> OrderEditor<'a> {
         Ok(Self { options, target, output })
     }
 
-    /// Applies an action to a row at most once.
+    /// Applies an action to a row at most once. `EditOrderRequest` lists the actions. `row` is
+    /// empty for those that concern the whole order.
     pub async fn edit(&mut self, action: &str, row: &str) -> Result<EditOrderReply, Failure> {
         let id = self.request_id(&(action, row))?;
-        let outcome = self.send(action, row, "", id.text.clone()).await;
+        let before = "";
+        let outcome = self.send(action, row, before, id.text.clone()).await;
         id.close(outcome)
     }
 
@@ -47,6 +49,9 @@ impl<'a> OrderEditor<'a> {
 
     /// Sends an edit with the request id `request`. While the nodes prepare a song for it, this
     /// shows their progress and repeats the request.
+    ///
+    /// `before` is only for moves. It names the row to move ahead of, and is empty for the end of
+    /// the section.
     pub async fn send(
         &mut self,
         action: &str,
@@ -77,6 +82,7 @@ impl<'a> OrderEditor<'a> {
             })?;
 
             let Some(preparation) = &reply.preparing else {
+                // Remember the room as the default for later commands.
                 self.target.used(None);
                 return Ok(reply);
             };

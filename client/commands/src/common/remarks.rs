@@ -102,6 +102,7 @@ impl<'a> Remarks<'a> {
         self.played.iter().find(|played| played.entry == entry.0)
     }
 
+    /// The entry's upvotes, turn, wait to resume, votes to skip and note, as one line.
     fn describe(&self, entry: EntryId, row: Option<&OrderRow>) -> String {
         let mut remarks = Vec::new();
         if let Some(row) = row
@@ -126,6 +127,8 @@ impl<'a> Remarks<'a> {
         remarks.join("  ")
     }
 
+    /// Adds the entry's note, turn and votes to its JSON object, and the details of its row if the
+    /// order is known.
     fn add_fields(&self, value: &mut Value, entry: EntryId, row: Option<&OrderRow>) {
         if let Some(note) = self.room.note(entry) {
             value["note"] = json!(note);

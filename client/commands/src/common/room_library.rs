@@ -103,6 +103,7 @@ pub async fn queue(
             });
         let reply = sending.await?;
         let Some(preparation) = &reply.preparing else {
+            // Remember the room as the default for later commands.
             target.used(None);
             return Ok(reply);
         };
@@ -179,6 +180,8 @@ fn queued_json(reply: &QueueReply, song: &Row) -> Value {
     object
 }
 
+/// Short remarks on how many songs follow, are offline or were left out, and on the list that was
+/// replaced.
 fn queued_notes(reply: &QueueReply) -> Vec<String> {
     let QueueReply { following, unavailable, left_out, .. } = *reply;
     let mut notes = Vec::new();

@@ -78,6 +78,8 @@ impl Run for DownloadArgs {
     }
 }
 
+/// Downloads the lists that `args` names, or else updates all downloads. It renews the lease, saves
+/// the current songs of each list, and fetches those that are missing.
 async fn download(options: &Options, args: &DownloadArgs) -> Result<(), Failure> {
     let cluster = options.find().await?;
     let mut catalog = Catalog::new(options, cluster, String::new())?;

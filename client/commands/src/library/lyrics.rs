@@ -55,6 +55,7 @@ struct Subject {
 }
 
 impl Subject {
+    /// The current song of the default room, with its position.
     async fn current(options: &Options) -> Result<Self, Failure> {
         let mut target = Target::find(options, None).await?;
         let sounding = View::of(&mut target).await?.song_for(Ability::Lyrics)?;
@@ -80,6 +81,8 @@ impl Subject {
     }
 }
 
+/// Prints the lyrics of the song that `words` name. Without words, it prints those of the current
+/// song and marks the current lines.
 async fn show(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
     let Subject { mut catalog, song, position } = if words.is_empty() {
         Subject::current(options).await?

@@ -59,6 +59,8 @@ impl SourceArgs {
     }
 }
 
+/// Removes items from the library. Each needs its id or its whole name, and all are looked up
+/// before any is removed.
 pub(super) async fn remove(
     options: &Options,
     names: &[String],
@@ -110,6 +112,7 @@ pub(super) async fn source(
     Ok(())
 }
 
+/// Applies the flags of `args` to one source. Forgetting an offline source needs a confirmation.
 async fn change_source(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -180,6 +183,7 @@ fn confirm_forgetting(source: &SourceStatus, is_sure: bool, output: Output) -> R
     confirm("Forget it?", is_sure || !stdout().is_terminal())
 }
 
+/// Describes what would be lost by forgetting a source.
 fn effects_of_forgetting(source: &SourceStatus) -> String {
     let count = |number: u32, what| text::count(number as usize, what);
     let name = text::clean(&source.name);

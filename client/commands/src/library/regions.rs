@@ -52,6 +52,7 @@ impl Run for RegionArgs {
     }
 }
 
+/// Sets the regions of what `args` names, and prints that rule. Without a kind, it lists the rules.
 pub(crate) async fn run(
     options: &Options,
     args: RegionArgs,

@@ -24,6 +24,8 @@ pub(super) async fn status(options: &Options, output: Output) -> Result<(), Fail
     Ok(())
 }
 
+/// Starts a scan of one source or of all, and prints the library's status. With `wait`, it first
+/// polls until the scan has ended.
 pub(super) async fn scan(
     options: &Options,
     source: Option<String>,
@@ -52,6 +54,7 @@ pub(super) async fn scan(
         bar.tick();
 
         tokio::time::sleep(interval).await;
+        // Each pause is an eighth longer than the last.
         interval = POLL_INTERVAL_MAX.min(interval * 9 / 8);
         status = read(options, &mut cluster).await?;
     }

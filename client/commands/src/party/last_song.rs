@@ -50,7 +50,8 @@ impl Run for LastSongArgs {
 pub async fn begin_evening(options: &Options, target: &mut Target) -> Result<bool, Failure> {
     match read_recap(options, target).await {
         Ok(reply) if reply.new_evening => {
-            last_song(options, target, true, Output::silent()).await?;
+            let cancel = true;
+            last_song(options, target, cancel, Output::silent()).await?;
             Ok(true)
         }
         Ok(reply) => Ok(!reply.requests_closed),
@@ -64,6 +65,7 @@ pub async fn begin_evening(options: &Options, target: &mut Target) -> Result<boo
     }
 }
 
+/// Closes the room's requests, or with `cancel` opens them again, and prints the outcome.
 async fn last_song(
     options: &Options,
     target: &mut Target,

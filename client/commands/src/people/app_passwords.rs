@@ -79,6 +79,7 @@ pub(super) async fn export(options: &Options) -> Result<Value, Failure> {
     Ok(all.iter().map(password_json).collect())
 }
 
+/// Creates an app password, and prints it with the server and user that a Subsonic app needs.
 async fn create(options: &Options, name: String) -> Result<(), Failure> {
     let mut cluster = options.find().await?;
     let scheme = if options.reach()?.tls { "https" } else { "http" };

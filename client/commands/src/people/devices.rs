@@ -69,7 +69,8 @@ async fn forget_device(options: &Options, word: &str) -> Result<(), Failure> {
     devices.retain(|device| device.name == word || is_id(word, &device.id));
     let device = only_match(devices, word, "devices")?;
     if device.is_this {
-        return log_out(options, false).await;
+        let on_all_devices = false;
+        return log_out(options, on_all_devices).await;
     }
 
     let request = LogOutRequest { device: device.id.clone(), everywhere: false };
@@ -83,7 +84,8 @@ async fn forget_device(options: &Options, word: &str) -> Result<(), Failure> {
 /// The caller's devices: this one first, and then the most recently seen.
 async fn own_devices(options: &Options) -> Result<Vec<Device>, Failure> {
     require_login(options)?;
-    let mut devices = me(options, false).await?.devices;
+    let with_rooms = false;
+    let mut devices = me(options, with_rooms).await?.devices;
     devices.sort_by_key(|device| std::cmp::Reverse((device.is_this, device.seen_unix)));
     Ok(devices)
 }

@@ -101,7 +101,9 @@ pub(super) async fn make(
     lifetime: Duration,
     uses: u32,
 ) -> Result<(), Failure> {
-    make_with(options, purpose, lifetime, uses, false, invite_json, "").await
+    let heading = "";
+    let is_shared = false;
+    make_with(options, purpose, lifetime, uses, is_shared, invite_json, heading).await
 }
 
 /// Like [`make`]. `describe` builds the JSON object to which the link is added, and `heading` is

@@ -30,6 +30,8 @@ impl Run for LogoutArgs {
     }
 }
 
+/// Ends this device's login, or with `everywhere` all logins of the account, and deletes the saved
+/// login.
 pub(super) async fn log_out(options: &Options, everywhere: bool) -> Result<(), Failure> {
     let text = if everywhere {
         require_login(options)?;

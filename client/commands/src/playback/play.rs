@@ -115,7 +115,8 @@ impl Run for PlayArgs {
 /// `jam play` without flags: resumes the room, jumps to an entry or a row, or adds songs and plays
 /// them now.
 async fn play(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
-    let (named, rest) = split_room(options, words, true).await?;
+    let allows_prefix = true;
+    let (named, rest) = split_room(options, words, allows_prefix).await?;
     let has_room = named.is_some();
     let find_target = async || match named {
         Some(target) => Ok(target),
@@ -155,7 +156,8 @@ async fn play_items(
     mut flags: ItemFlags,
     output: Output,
 ) -> Result<(), Failure> {
-    let (named, rest) = split_room(options, words, false).await?;
+    let allows_prefix = false;
+    let (named, rest) = split_room(options, words, allows_prefix).await?;
     match rest {
         // `--shuffle` alone plays the whole library.
         [] if flags.selections() == 0 => flags.all = true,
@@ -223,7 +225,8 @@ fn with_search_advice(failure: Failure, number: &str) -> Failure {
     if failure.code() != ErrorCode::EntryUnknown {
         return failure;
     }
-    let advice = search_advice(&[PathBuf::from(number)], true);
+    let is_now = true;
+    let advice = search_advice(&[PathBuf::from(number)], is_now);
     Failure::refused(ErrorCode::EntryUnknown, format!("{failure}. If it is a title, {advice}"))
 }
 

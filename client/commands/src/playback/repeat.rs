@@ -90,6 +90,7 @@ async fn show(options: &Options, output: Output) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Sets the repeat mode, and says which song or list it repeats.
 async fn set(editor: &mut Editor<'_>, repeat: Repeat) -> Result<(), Failure> {
     let list = editor.order().await.and_then(|order| order.list);
     let set = |view: &View| {

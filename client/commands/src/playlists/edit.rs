@@ -17,6 +17,7 @@ use crate::common::order::show::report_wait;
 use crate::common::room_library;
 
 impl Service<'_> {
+    /// Creates a playlist of the songs that `words` name, and prints it.
     pub(super) async fn create_and_print(
         &mut self,
         name: String,
@@ -83,6 +84,8 @@ impl Service<'_> {
         Ok(())
     }
 
+    /// Removes the entries that `words` name. That can't be undone, so the playlist needs its whole
+    /// name or its id.
     pub(super) async fn remove(&mut self, which: &Which, words: &[String]) -> Result<(), Failure> {
         if words.is_empty() {
             let usage =
@@ -147,6 +150,8 @@ impl Service<'_> {
         word: String,
         moved: &[u32],
     ) -> Result<Option<u32>, Failure> {
+        // Each word yields at least one number, so the default is never used. Of a range, the last
+        // entry counts.
         let after = self.entry_numbers(playlist, &[word]).await?.pop().unwrap_or(0);
         let (_, all) = self.entries(playlist, Page::default()).await?;
 
@@ -204,11 +209,14 @@ impl Service<'_> {
         Ok(())
     }
 
+    /// Plays or queues a playlist in the room that the last word names, or else in the default
+    /// room.
     pub(super) async fn play(&mut self, args: &PlayListArgs) -> Result<(), Failure> {
         // The last word is either a room or a part of the playlist's name.
         let mut further_words = args.words.as_slice();
         let mut named_room = None;
         if let Some((last, others)) = args.words.split_last() {
+            // A prefix of a room's name is enough only if no other word follows the playlist.
             let may_be_prefix = others.is_empty();
             named_room = Target::find_if_room(self.options, last, may_be_prefix).await?;
             if named_room.is_some() {
@@ -230,6 +238,7 @@ impl Service<'_> {
             Some(target) => target,
             None => Target::find_to_play(self.options).await?,
         };
+        // The room is part of the request id, so the same command for another room is not a repeat.
         self.depend_on(target.room.as_str());
 
         let when = match (args.next, args.queue) {

@@ -43,7 +43,8 @@ impl Run for FollowArgs {
         let options = &context.logged_in();
         let (mut service, request_id) =
             Service::open_once(options, &format!("Follow({self:?})")).await?;
-        let outcome = service.follow(&self, false).await;
+        let undo = false;
+        let outcome = service.follow(&self, undo).await;
         request_id.close(outcome)
     }
 
@@ -62,7 +63,8 @@ impl Run for UnfollowArgs {
         let args = FollowArgs { name: self.name, kind: self.kind };
         let (mut service, request_id) =
             Service::open_once(options, &format!("Unfollow({args:?})")).await?;
-        let outcome = service.follow(&args, true).await;
+        let undo = true;
+        let outcome = service.follow(&args, undo).await;
         request_id.close(outcome)
     }
 
@@ -89,6 +91,7 @@ impl Service<'_> {
         }
         if undo {
             let row = self.find_liked(name, &kinds).await?;
+            // The flag is `undo`.
             return self.set_likes_and_print(&[row], true).await;
         }
 

@@ -38,6 +38,8 @@ struct List {
 }
 
 impl Service<'_> {
+    /// Imports the lists of a file as playlists, or as likes, and reports the songs that the
+    /// library lacks. It fails if the library has none of them.
     pub(super) async fn import(&mut self, args: &ImportArgs) -> Result<(), Failure> {
         let path = text::clean(&args.file.to_string_lossy());
         let content = read_file(&args.file)?;
@@ -66,7 +68,8 @@ impl Service<'_> {
 
             let found = ids.len();
             let list = if args.likes {
-                self.set_likes(&ids, false).await?;
+                let undo = false;
+                self.set_likes(&ids, undo).await?;
                 self.find(&Which { playlist: LIKES.to_owned() }).await?
             } else {
                 let name = args.name.clone().unwrap_or_else(|| name_for(&title, &args.file));
@@ -203,6 +206,7 @@ fn parse(path: &Path, content: &str, as_one_list: bool) -> Result<Lists, String>
     }
 }
 
+/// Parses a table of songs, and groups them by their playlist column unless `as_one_list` is set.
 fn parse_table(content: &str, as_one_list: bool) -> Result<Lists, String> {
     let mut songs = Vec::new();
     let mut by_title = BTreeMap::<String, Vec<usize>>::new();
@@ -224,6 +228,7 @@ fn parse_table(content: &str, as_one_list: bool) -> Result<Lists, String> {
     Ok(Lists { songs, lists })
 }
 
+/// Parses the playlists of an iTunes library. With `as_one_list`, it must have only one.
 fn parse_itunes(content: &str, as_one_list: bool) -> Result<Lists, String> {
     let library = itunes::parse(content).map_err(|error| error.to_string())?;
     match library.playlists.len() {

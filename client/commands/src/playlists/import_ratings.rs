@@ -69,6 +69,8 @@ impl Run for MoveInArgs {
 }
 
 impl Service<'_> {
+    /// Reads likes, ratings and play counts from the source, matches them to the library, and sends
+    /// them unless this is a dry run.
     async fn import_ratings(&mut self, args: &MoveInArgs) -> Result<(), Failure> {
         // Only `--undo` comes without a source.
         let Some(source) = &args.source else { return self.undo_import().await };
@@ -115,6 +117,7 @@ impl Service<'_> {
         Ok(())
     }
 
+    /// Whether any of the user's ratings came from an import.
     async fn has_import(&mut self) -> Result<bool, Failure> {
         let user = self.user.clone();
         let mut request = ListRatingsRequest { limit: PAGE_RATINGS, user, ..Default::default() };

@@ -39,7 +39,8 @@ impl Run for LikeArgs {
         let options = &context.logged_in();
         let (mut service, request_id) =
             Service::open_once(options, &format!("Like({self:?})")).await?;
-        let outcome = service.like(&self, false).await;
+        let undo = false;
+        let outcome = service.like(&self, undo).await;
         request_id.close(outcome)
     }
 
@@ -57,7 +58,8 @@ impl Run for UnlikeArgs {
         let options = &context.logged_in();
         let (mut service, request_id) =
             Service::open_once(options, &format!("Unlike({:?})", self.like)).await?;
-        let outcome = service.like(&self.like, true).await;
+        let undo = true;
+        let outcome = service.like(&self.like, undo).await;
         request_id.close(outcome)
     }
 

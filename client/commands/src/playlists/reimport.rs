@@ -46,7 +46,8 @@ impl Service<'_> {
     pub(super) async fn begin_import(&mut self, file: &Path) -> Result<Import, Failure> {
         let records = Records::of(self.options)?;
         let mut owned = Vec::new();
-        for list in self.playlists(false, "", Page::default()).await? {
+        let public = false;
+        for list in self.playlists(public, "", Page::default()).await? {
             if list.role == "owner" && !list.smart {
                 let record = records.read(&row_of(&list).id);
                 owned.push(OwnedPlaylist { list, record });
@@ -145,6 +146,8 @@ impl Service<'_> {
         Ok(Some(best.candidate))
     }
 
+    /// Updates an earlier import: it removes and adds the plan's songs, and then restores the order
+    /// if that is needed.
     async fn apply_plan(&mut self, earlier: &Candidate, plan: &Plan) -> Result<Playlist, Failure> {
         let playlist = row_of(&earlier.list).id;
         if !plan.remove.is_empty() {

@@ -22,6 +22,7 @@ const ADDRESS_BYTES_MAX: usize = 64 << 10;
 const RETRY_AFTER: std::time::Duration = std::time::Duration::from_secs(1);
 
 impl Service<'_> {
+    /// Lists the user's playlists, or the public ones. Naming an `owner` implies `public`.
     pub(super) async fn print_playlists(
         &mut self,
         public: bool,
@@ -166,7 +167,8 @@ impl Service<'_> {
 pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
     let mut service = Service::open(options, Output::silent()).await?;
     let whole = Page::default();
-    let lists = match service.playlists(false, "", whole).await {
+    let public = false;
+    let lists = match service.playlists(public, "", whole).await {
         // A node of an earlier release stores none.
         Err(failure) if failure.code() == ErrorCode::Unimplemented => return Ok(()),
         lists => lists?,

@@ -16,6 +16,7 @@ use super::service::{Service, row_of};
 use super::show::{playlist_json, summary};
 
 impl Service<'_> {
+    /// Creates a smart playlist, or changes the one that `args` names.
     pub(super) async fn define_smart(&mut self, args: SmartArgs) -> Result<(), Failure> {
         let typed =
             args.rules.iter().map(|rule| rules::parse(rule)).collect::<Result<Vec<_>, _>>()?;
@@ -45,6 +46,8 @@ impl Service<'_> {
         self.save_smart(earlier, request).await
     }
 
+    /// Imports a smart playlist from Navidrome's `.nsp` file. It replaces the rules of the user's
+    /// smart playlist of the same name.
     pub(super) async fn import_nsp(&mut self, args: &ImportArgs) -> Result<(), Failure> {
         if args.likes {
             let usage = "a smart playlist has rules and no songs to like; leave out --likes";
@@ -85,7 +88,8 @@ impl Service<'_> {
     /// name with another playlist.
     async fn find_own_smart(&mut self, name: &str) -> Result<Option<Playlist>, Failure> {
         let wanted = name.trim().to_lowercase();
-        let mut lists = self.playlists(false, "", Page::default()).await?;
+        let public = false;
+        let mut lists = self.playlists(public, "", Page::default()).await?;
         lists.retain(|list| row_of(list).title.to_lowercase() == wanted);
         if !lists.is_empty() && lists.iter().all(|list| list.rules.is_none()) {
             self.output.warn(&format!(
@@ -104,6 +108,8 @@ impl Service<'_> {
         Ok(lists.pop())
     }
 
+    /// Saves a smart playlist over `earlier`, or as a new one, and prints it. Rules that were
+    /// replaced are printed too.
     async fn save_smart(
         &mut self,
         earlier: Option<Playlist>,

@@ -16,6 +16,7 @@ use super::show::{playlist_json, print_table, summary};
 use crate::common::once;
 
 impl Service<'_> {
+    /// Deletes a playlist, and says what that affects and whether it can be restored.
     pub(super) async fn delete(&mut self, which: &Which) -> Result<(), Failure> {
         let list = self.find_exactly(which).await?;
         let row = row_of(&list);

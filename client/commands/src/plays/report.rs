@@ -60,6 +60,7 @@ impl Run for ReportArgs {
     }
 }
 
+/// Prints the plays of a period, or the shares of a pool of money, as a table, CSV or JSON.
 async fn report_plays(options: &Options, args: PlaysArgs) -> Result<(), Failure> {
     let output = options.output();
     let is_for_payment = args.pool.is_some() || args.royalties.is_given();

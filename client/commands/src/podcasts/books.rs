@@ -24,6 +24,8 @@ use crate::common::file_failures::report_skipped;
 /// A file of a book may last 100 hours, since a long one is uploaded in parts.
 const LIMITS: Limits = Limits { secs_max: 100 * 3600 };
 
+/// Groups local files into books, and adds each file as an episode. A file that fails does not stop
+/// the others.
 pub(super) async fn add(
     service: &mut Service<'_>,
     paths: &[PathBuf],

@@ -85,7 +85,8 @@ async fn subscribe_to(
 ) -> Result<(), Failure> {
     let url = String::from(target::parse(url).map_err(failure)?);
     if let Some(key) = keys.get(&url) {
-        return refresh_one(service, key, latest, true).await;
+        let is_named = true;
+        return refresh_one(service, key, latest, is_named).await;
     }
 
     let count = service.store.keys()?.len();
@@ -99,7 +100,8 @@ async fn subscribe_to(
     let feed = read_feed(&mut show, &[]).boxed_local().await?.unwrap_or_default();
     // The URL may have redirected to that of an existing subscription.
     if let Some(key) = keys.get(&show.url) {
-        return refresh_one(service, key, latest, true).await;
+        let is_named = true;
+        return refresh_one(service, key, latest, is_named).await;
     }
 
     show.key = key(&[&feed.title, &feed.author]);

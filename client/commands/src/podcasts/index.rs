@@ -45,6 +45,8 @@ pub(super) struct FeedPosition {
 }
 
 impl Index {
+    /// Merges the cluster's shows and episodes with those of the local feeds. Shows are sorted by
+    /// title. Episodes are sorted newest first, with those of books last.
     pub async fn load(service: &mut Service<'_>) -> Result<Self, Failure> {
         let wire::EpisodeList { mut shows, episodes, .. } = service.list("").await?;
         let mut episodes: Vec<_> = episodes.into_iter().map(Listed::of).collect();
@@ -119,6 +121,7 @@ impl Listed {
         Self { row: episode.song.take().unwrap_or_default(), episode, in_feed: None }
     }
 
+    /// An episode that only a local feed has, since it has not been fetched.
     fn of_feed(
         entry: &jam_podcasts::feed::Episode,
         show: &PodcastShow,

@@ -29,6 +29,7 @@ pub(super) async fn play(service: &mut Service<'_>, args: &PlayEpisodeArgs) -> R
     play_in(service, target, args).await
 }
 
+/// Plays or queues an episode in the room of `target`, after fetching it if necessary.
 pub(super) async fn play_in(
     service: &mut Service<'_>,
     mut target: Target,
@@ -135,6 +136,7 @@ pub(super) async fn chapter(service: &mut Service<'_>, words: &str) -> Result<()
     editor.seek(SeekTo::At(Flicks::from_millis(start_ms.into()))).await
 }
 
+/// Marks a fetched episode as finished, or as unplayed if that is the `state`.
 pub(super) async fn mark(
     service: &mut Service<'_>,
     words: &str,

@@ -34,6 +34,7 @@ pub(super) fn opml(options: &Options) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Lists the podcasts and books.
 pub(super) async fn shows(service: &mut Service<'_>, limit: Option<usize>) -> Result<(), Failure> {
     let index = Index::load(service).await?;
 
@@ -52,6 +53,7 @@ pub(super) async fn shows(service: &mut Service<'_>, limit: Option<usize>) -> Re
     Ok(())
 }
 
+/// Lists the episodes of the show that `words` name, or else of all shows.
 pub(super) async fn episodes(
     service: &mut Service<'_>,
     words: &str,
@@ -75,6 +77,7 @@ pub(super) async fn episodes(
     Ok(())
 }
 
+/// Prints the notes and chapters of the episode that `words` name, or else of the current one.
 pub(super) async fn notes(service: &mut Service<'_>, words: &str) -> Result<(), Failure> {
     let listed = match words {
         "" => Listed::of(service.playing().await?.episode),

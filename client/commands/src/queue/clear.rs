@@ -59,6 +59,7 @@ impl Run for ClearArgs {
     }
 }
 
+/// Removes all waiting songs, and mentions `--undo` if the cluster can restore them.
 async fn clear(editor: &mut Editor<'_>) -> Result<(), Failure> {
     let order = editor.order().await;
     let clear = |view: &View| {

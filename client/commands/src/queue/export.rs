@@ -52,6 +52,8 @@ impl Run for ExportArgs {
     }
 }
 
+/// Prints all that the room will play as an M3U playlist, without the songs that the user may not
+/// see.
 async fn export(options: &Options, room: &RoomArg, output: Output) -> Result<(), Failure> {
     let mut target = Target::find(options, room.word()).await?;
     let view = View::of(&mut target).await?;

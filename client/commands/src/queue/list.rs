@@ -58,6 +58,7 @@ impl Run for QueueArgs {
     }
 }
 
+/// Prints the room's queue, and the lists that feed it.
 async fn queue(options: &Options, args: &QueueArgs, output: Output) -> Result<(), Failure> {
     let mut listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
     if args.format.is_none() {

@@ -90,7 +90,8 @@ impl<'a> Listing<'a> {
         if table.is_empty() {
             self.output.remark(if_empty);
         } else {
-            self.output.show(|| Value::Null, || colour::lines(table, false));
+            let has_heading = false;
+            self.output.show(|| Value::Null, || colour::lines(table, has_heading));
         }
     }
 }

@@ -114,6 +114,7 @@ impl Run for MoveArgs {
     }
 }
 
+/// Moves a row of the room's order, or an entry of its queue if the queue is all that will play.
 async fn move_row(mut editor: OrderEditor<'_>, args: MoveRow) -> Result<(), Failure> {
     if args.next {
         let reply = editor.edit("next", &args.row).await?;
@@ -155,6 +156,7 @@ async fn move_row(mut editor: OrderEditor<'_>, args: MoveRow) -> Result<(), Fail
     Ok(())
 }
 
+/// Moves a queue entry before or after another one, or else to the end.
 async fn move_entry(editor: &mut Editor<'_>, args: &MoveEntry) -> Result<(), Failure> {
     let before = args.before.map(EntryId);
     let after = args.after.map(EntryId);

@@ -60,6 +60,7 @@ impl Run for RemoveArgs {
     }
 }
 
+/// Removes what `words` name: first the queue entries, and if that succeeds, the rows of the order.
 async fn remove(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
     let is_entries = |word: &String| Entries::parse(word).is_ok();
     let (mut target, words) = Target::find_in(options, words, is_entries).await?;

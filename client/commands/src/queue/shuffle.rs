@@ -39,10 +39,11 @@ impl Run for ShuffleArgs {
 
         let mut room = self.room.word();
         let mut is_on = self.mode.map(|mode| mode == "on").or(self.off.then_some(false));
+        let may_be_prefix = false;
         // A single word is parsed as the room, even if it is the mode.
         if is_on.is_none()
             && let Some(mode @ ("on" | "off")) = room
-            && Target::find_if_room(options, mode, false).await?.is_none()
+            && Target::find_if_room(options, mode, may_be_prefix).await?.is_none()
         {
             room = None;
             is_on = Some(mode == "on");
@@ -89,6 +90,7 @@ async fn shuffle(mut editor: OrderEditor<'_>, is_on: Option<bool>) -> Result<(),
     Ok(())
 }
 
+/// Shuffles the waiting songs with a new seed, and says what was shuffled.
 async fn reshuffle(editor: &mut Editor<'_>) -> Result<(), Failure> {
     let shuffle = |view: &View| {
         let current = view.room.at(view.settled()).entry.map(|entry| entry.id);

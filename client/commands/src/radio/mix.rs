@@ -44,7 +44,8 @@ impl Run for MixArgs {
         let output = context.output();
 
         let kind = self.kind.as_deref().filter(|kind| *kind != "list").unwrap_or_default();
-        let mut found = mixes(options, kind, false).await?.mixes;
+        let is_export = false;
+        let mut found = mixes(options, kind, is_export).await?.mixes;
         let why_empty = match kind {
             "new" => {
                 "no artist that you follow has new songs; `jam follow --type artist NAME` adds one"
@@ -99,6 +100,7 @@ impl Run for MixArgs {
     }
 }
 
+/// Prints `songs` under the mix's title. In JSON, each song carries the mix's details instead.
 fn show_mix(mix: &Mix, songs: &[Row], output: Output) {
     if output.is_json() {
         for song in songs {

@@ -37,9 +37,10 @@ impl Run for RadioArgs {
         let options = &context.logged_in();
         let output = context.output();
 
+        let may_be_prefix = false;
         // The first word may name a room.
         let named = match self.words.first().filter(|word| !is_id(word)) {
-            Some(word) => Target::find_if_room(options, word, false).await?,
+            Some(word) => Target::find_if_room(options, word, may_be_prefix).await?,
             None => None,
         };
         let (mut target, words) = match named {
@@ -72,6 +73,7 @@ impl Run for RadioArgs {
         let reply = starting.await?;
 
         room_library::show_queued(&reply, output);
+        // Remember the room as the default for later commands.
         target.used(None);
         remark_on_live_sound(&mut target, output).await;
         Ok(())

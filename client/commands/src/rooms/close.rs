@@ -41,6 +41,8 @@ impl Run for CloseArgs {
     }
 }
 
+/// Closes the room, which deletes its schedule too. At a terminal it asks first if the schedule has
+/// times. Otherwise it prints what was deleted.
 async fn close(editor: &mut Editor<'_>) -> Result<(), Failure> {
     // An operator may close a room without being allowed to read it, so the schedule may be
     // unknown.
@@ -48,7 +50,8 @@ async fn close(editor: &mut Editor<'_>) -> Result<(), Failure> {
     let needs_confirmation = schedule.has_times && !editor.output.is_json() && is_stdin_terminal();
     if needs_confirmation {
         let lines = schedule.lines.join("\n");
-        confirm(&format!("This room has a schedule:\n{lines}\nDelete it with the room?"), false)?;
+        let is_sure = false;
+        confirm(&format!("This room has a schedule:\n{lines}\nDelete it with the room?"), is_sure)?;
         editor.target.cluster.extend(editor.options.deadline);
     }
 

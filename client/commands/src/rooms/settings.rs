@@ -77,6 +77,7 @@ async fn configure(editor: &mut Editor<'_>, setting: Setting) -> Result<(), Fail
     editor.edit(&done, &done, |_| Edit::new(Command::Configure(setting), &done)).await
 }
 
+/// Prints the room's settings, members and bans.
 async fn show(options: &Options, room: Option<&String>, output: Output) -> Result<(), Failure> {
     let mut target = Target::find(options, room.map(String::as_str)).await?;
     let view = View::of(&mut target).await?;
@@ -88,9 +89,10 @@ async fn show(options: &Options, room: Option<&String>, output: Output) -> Resul
         library_settings.extend(open_sources::setting(&room));
     }
 
+    let has_heading = true;
     output.show(
         || room_json(&view, &library_settings),
-        || colour::lines(&room_text(&view, &library_settings), true),
+        || colour::lines(&room_text(&view, &library_settings), has_heading),
     );
     Ok(())
 }

@@ -59,9 +59,10 @@ impl Run for StatusArgs {
                 if order.as_ref().is_some_and(|order| order.missed_times > 0) {
                     output.warn(text::MISSED_TIME);
                 }
+                let has_heading = true;
                 output.show(
                     || with_age(status_json(&view, order.as_ref(), &details), is_stale, stale_ms),
-                    || colour::lines(&status_text(&view, order.as_ref(), &details), true),
+                    || colour::lines(&status_text(&view, order.as_ref(), &details), has_heading),
                 );
             }
         }
@@ -239,6 +240,8 @@ fn current_lines(view: &View, order: Option<&wire::OrderPage>, details: &LiveDet
     }
 }
 
+/// The current song with its position and origin, then any remarks, and the reason if the room is
+/// silent.
 fn entry_lines(view: &View, order: Option<&wire::OrderPage>, entry: &Entry) -> String {
     let sounding = view.current();
     let remarks = Remarks::of(view, order);

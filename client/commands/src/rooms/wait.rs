@@ -70,6 +70,8 @@ impl Run for WaitArgs {
     }
 }
 
+/// Follows the room until an awaited event happens, and prints it. It fails once the time limit, if
+/// any, has passed.
 async fn wait(options: &Options, args: &WaitArgs, output: Output) -> Result<(), Failure> {
     let give_up_at = args.stay.map(|stay| Instant::now() + stay);
     let is_event = |word: &String| Awaited::parse(word).is_ok();

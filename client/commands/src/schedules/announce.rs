@@ -47,6 +47,8 @@ impl Run for AnnounceArgs {
 }
 
 impl Editor<'_> {
+    /// Queues a clip as the next entry, or with `every_minutes` repeats it. `clip` is a file to
+    /// upload, or the number of an existing announcement.
     async fn announce(
         &mut self,
         clip: &Path,

@@ -178,6 +178,7 @@ impl Editor<'_> {
             TimeVerb::Start(args) => self.start_time(args).await?,
             TimeVerb::LastSong(when) => weekly("last-song", when)?,
             TimeVerb::Pause(when) => weekly("pause", when)?,
+            // The flag says whether the time is off.
             TimeVerb::On { number } => self.switched_time(number, false).await?,
             TimeVerb::Off { number } => self.switched_time(number, true).await?,
         };

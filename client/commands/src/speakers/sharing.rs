@@ -79,6 +79,7 @@ pub(super) async fn invite(options: &Options, name: &str, link: &str) -> Result<
     Ok(())
 }
 
+/// Stops one of the user's own speakers if somebody has borrowed it.
 pub(super) async fn take_back(options: &Options, name: &str) -> Result<(), Failure> {
     let mut cluster = list::connect(options).await?;
     let list = read(&mut cluster).await?;

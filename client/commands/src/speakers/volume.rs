@@ -85,6 +85,7 @@ impl Run for VolumeArgs {
 
         print(options, &list, |speaker| chosen.iter().any(|other| other.id == speaker.id));
         if change == Some(VolumeChange::Muted(true)) && !options.json {
+            // `chosen` is not empty, and all its speakers are in one room.
             mention_bridges(options, &mut cluster, chosen[0].room.clone()).await;
         }
         Ok(())

@@ -35,6 +35,7 @@ struct Action<'a> {
 /// In place of a name, this selects all speakers that are on.
 const ALL: &str = "all";
 
+/// Lists or changes the streams and devices of the room's running bridges, by way of the cluster.
 pub(super) async fn run(
     options: &Options,
     room: Option<&str>,
@@ -119,6 +120,7 @@ fn show_changed(output: Output, before: &BridgeDevice, now: Option<Row<'_>>) {
     }
 }
 
+/// Translates a subcommand into one action for each device that it names.
 fn actions(list: &BridgeList, verb: BridgeDeviceVerb) -> Result<Vec<Action<'_>>, Failure> {
     Ok(match verb {
         BridgeDeviceVerb::List => Vec::new(),

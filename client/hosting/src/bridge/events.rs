@@ -70,6 +70,7 @@ pub(super) async fn print(
     }
 }
 
+/// The event that says where the bridge can be reached, and which speakers it waits for.
 fn started(room: &Room, bridge: &Bridge) -> Event {
     let snapcast = bridge.snapcast_address();
     let urls = bridge.stream_urls();
@@ -93,6 +94,8 @@ fn started(room: &Room, bridge: &Bridge) -> Event {
     Event { object, text: lines.join("\n") }
 }
 
+/// One event for each device that has changed or gone, and one if the number of attached devices
+/// has changed.
 fn changes(before: &Status, now: &Status) -> Vec<Event> {
     let is_known = |status: &Status, id: &str| status.devices.iter().any(|device| device.id == id);
     let changed = now.devices.iter().filter(|device| !before.devices.contains(device));

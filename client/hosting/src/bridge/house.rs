@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 /// In percent.
 pub(super) const FULL_VOLUME: u8 = 100;
 /// Full volume, and not muted.
-const DEFAULT_LEVEL: Level = (FULL_VOLUME, false);
+const DEFAULT_LEVEL: Level = Level { volume: FULL_VOLUME, is_muted: false };
 /// The cluster refuses house speakers until its upgrade is complete.
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 const DETACH_TIMEOUT: Duration = Duration::from_secs(1);
@@ -86,7 +86,7 @@ impl HouseBridge {
 
         let level = self.level.get().unwrap_or(DEFAULT_LEVEL);
         if self.applied_level.replace(level) != level {
-            let (volume, is_muted) = level;
+            let Level { volume, is_muted } = level;
             listener.player().set_volume(f32::from(volume) / f32::from(FULL_VOLUME));
             listener.player().set_muted(is_muted);
         }

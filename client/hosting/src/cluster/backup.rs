@@ -42,6 +42,7 @@ pub(super) async fn run(
     }
 }
 
+/// Verifies a backup in a file, a folder or a store, and prints what it holds.
 async fn check(backup: &BackupPlace, keys: &SecretKeys, output: Output) -> Result<(), Failure> {
     let (path, contents) = match backup {
         BackupPlace::Path(path) if is_encrypted(path) => {
@@ -66,6 +67,8 @@ async fn check(backup: &BackupPlace, keys: &SecretKeys, output: Output) -> Resul
     Ok(())
 }
 
+/// Downloads the cluster's state, and with `with_songs` its songs, and writes them to `to`. It then
+/// notifies the node, whose metrics show the last backup.
 async fn back_up(
     options: &Options,
     to: &BackupPlace,
@@ -81,7 +84,8 @@ async fn back_up(
     }
 
     let mut cluster = options.find_for_operator().await?;
-    let state = download::state(&mut cluster, false).await?;
+    let whole_log = false;
+    let state = download::state(&mut cluster, whole_log).await?;
     let (path, contents) = match (to, key) {
         (BackupPlace::Path(path), Some(key)) => {
             let written =
@@ -278,6 +282,7 @@ pub(crate) fn summary(state: &State) -> String {
     format!("{}, {} and {}", count(rooms, "room"), count(accounts, "account"), count(songs, "song"))
 }
 
+/// Says when and where a backup was taken, what it holds, and which sound it lacks.
 fn describe(contents: &Contents) -> String {
     let head = &contents.state.head;
     let files = match (contents.files, contents.lacking) {

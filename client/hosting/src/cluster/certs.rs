@@ -24,6 +24,7 @@ const CERTIFICATE_MODE: u32 = 0o644;
 /// Only its owner may read a key.
 const KEY_MODE: u32 = 0o600;
 
+/// Issues a certificate and a key for each requested node, and writes them to the output folder.
 pub(super) fn run(args: &CertsArgs, output: Output) -> Result<(), Failure> {
     let now = SystemTime::now();
     // The requested nodes are validated before anything is written.
@@ -113,7 +114,8 @@ fn authority(args: &CertsArgs, now: SystemTime, output: Output) -> Result<Author
                 );
             };
             let (authority, pair) = Authority::make(name.clone(), now).map_err(not_made)?;
-            files.write(&pair, false)?;
+            let replace = false;
+            files.write(&pair, replace)?;
 
             let expires_unix = authority.expires_unix();
             output.show(

@@ -95,6 +95,8 @@ impl Findings {
     }
 }
 
+/// Prints what is wrong with the cluster, with advice. It fails if any finding is an error rather
+/// than a warning.
 pub(super) async fn check(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
     let survey = Survey::take(cluster).await?;
     let findings = diagnose(&survey);
@@ -120,6 +122,7 @@ pub(super) async fn check(cluster: &mut ClusterConnection, output: Output) -> Re
     }
 }
 
+/// Runs all checks, and returns the findings sorted by kind and then by node.
 fn diagnose(survey: &Survey) -> Vec<Finding> {
     let mut found = Findings { node: None, all: Vec::new() };
     check_quorum(survey, &mut found);
@@ -166,6 +169,7 @@ fn check_legacy_mode(report: &NodeReport, found: &mut Findings) {
     }
 }
 
+/// Reports a cluster of exactly two voters, and a missing leader or majority.
 fn check_quorum(survey: &Survey, found: &mut Findings) {
     let VoterCount { answering, voters } = survey.voters();
     if voters == 2 {
@@ -201,6 +205,7 @@ fn check_quorum(survey: &Survey, found: &mut Findings) {
     );
 }
 
+/// Reports a split, lost songs, differing builds and a held feature level.
 fn check_cluster(survey: &Survey, found: &mut Findings) {
     if !survey.status.split_warning.is_empty() {
         let advice = text::clean(&survey.status.split_warning);
@@ -226,6 +231,7 @@ fn check_cluster(survey: &Survey, found: &mut Findings) {
     }
 }
 
+/// Reports that no node knows of a recent backup.
 fn check_backups(survey: &Survey, found: &mut Findings) {
     let ages = survey
         .reports
@@ -266,6 +272,7 @@ fn check_edge(member: &Member, found: &mut Findings) -> bool {
     true
 }
 
+/// Reports the first reason, if any, why a member does not take full part in the cluster.
 fn check_presence(survey: &Survey, member: &Member, found: &mut Findings) {
     let id = member.node.place;
     let has_leader = survey.has_leader();
@@ -343,6 +350,7 @@ fn lost_disk_advice(survey: &Survey, member: &Member) -> String {
     }
 }
 
+/// Reports a disk that is silent, full or nearly full, a failing song store, and missing songs.
 fn check_storage(report: &NodeReport, found: &mut Findings) {
     let advice = "Free some space there, keep fewer copies with `jam library budget`, or move its --data to a larger disk.";
     match report.disk {
@@ -378,6 +386,8 @@ fn check_storage(report: &NodeReport, found: &mut Findings) {
     }
 }
 
+/// Reports an expiring certificate, poor clock sync, and a time of day that differs from that of
+/// the answering node.
 fn check_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
     let renew = "Renew it (`jam cluster certs --renew`) and copy the files there. The node needs no restart.";
     match report.certificate_expires_secs {

@@ -18,6 +18,8 @@ use super::party;
 const WARNING: &str = "the machine that uses this token gains full control of the cluster, including all songs and accounts; \
                        give it only to a machine that you trust";
 
+/// Creates a join token for one machine, appends the party's room if that is known, and prints the
+/// command that uses it.
 pub(crate) async fn run(
     options: &Options,
     lifetime: Duration,

@@ -30,7 +30,8 @@ async fn hold(cluster: &mut ClusterConnection, output: Output) -> Result<(), Fai
         client.cluster().hold_level(HoldLevelRequest {}).await
     });
     let reply = asked.await?;
-    show(reply.level, true, output);
+    let is_held = true;
+    show(reply.level, is_held, output);
     Ok(())
 }
 
@@ -45,7 +46,8 @@ pub(super) async fn raise(
         client.cluster().raise_level(RaiseLevelRequest { force }).await
     });
     let reply = asked.await?;
-    show(reply.level, false, output);
+    let is_held = false;
+    show(reply.level, is_held, output);
     Ok(())
 }
 

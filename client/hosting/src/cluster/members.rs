@@ -21,6 +21,7 @@ use super::survey::{FOUNDER, NO_LEADER, Survey};
 const COPY_WAIT: Duration = Duration::from_secs(15);
 const COPY_POLL: Duration = Duration::from_millis(250);
 
+/// Reserves a node id for a new voter or edge, and prints how to start that node.
 pub(super) async fn add(
     cluster: &mut ClusterConnection,
     node: u64,
@@ -139,6 +140,8 @@ async fn resolve(cluster: &mut ClusterConnection, machine: &str) -> Result<u64, 
     Err(Failure::refused(code, clean(&why)))
 }
 
+/// Removes a node, and prints the consequences. While songs have too few copies on the other nodes,
+/// it retries for a limited time.
 async fn remove(
     cluster: &mut ClusterConnection,
     request: RemoveRequest,
@@ -183,6 +186,7 @@ async fn remove(
     Ok(())
 }
 
+/// Stops a node from accepting clients, or undoes that, and prints the outcome.
 pub(super) async fn drain(
     cluster: &mut ClusterConnection,
     request: DrainRequest,

@@ -16,6 +16,8 @@ use jam_proto::wire::v1::NodeReport;
 use super::survey::Survey;
 use super::{backup, download};
 
+/// Writes a surviving node's last state and its songs to the empty folder `data`, as the seed of a
+/// new cluster. Unless `is_confirmed`, it only reports what would be lost.
 pub(super) async fn recover(
     options: &Options,
     data: &Path,
@@ -55,7 +57,8 @@ pub(crate) async fn last_state(
     cluster: &mut ClusterConnection,
 ) -> Result<(State, NodeReport), Failure> {
     let survey = Survey::take(cluster).await?;
-    let state = download::state(cluster, true).await.map_err(with_token_advice)?;
+    let whole_log = true;
+    let state = download::state(cluster, whole_log).await.map_err(with_token_advice)?;
 
     let asked = survey.members().into_iter().find(|member| member.node.place == state.head.place);
     let own = asked.and_then(|member| member.report).cloned().unwrap_or_default();

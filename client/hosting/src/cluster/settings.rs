@@ -10,6 +10,8 @@ use jam_listener::print::text;
 use jam_proto::wire::v1::{ClusterSettingState, ClusterSettingsRequest};
 use serde_json::{Value, json};
 
+/// Prints the cluster's settings, or only the one with this `name`. With a `value`, it changes that
+/// setting first.
 pub(super) async fn run(
     options: &Options,
     name: Option<String>,

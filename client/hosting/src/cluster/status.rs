@@ -29,6 +29,8 @@ const COLUMNS: [(&str, Cell); 11] = [
     ("UP", |report, _| Some(roughly(report.uptime_secs))),
 ];
 
+/// Prints the leader, a table of the nodes, and any warnings. If the nodes' reports are withheld,
+/// it shows the rest.
 pub(super) async fn status(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
     let survey = match Survey::take(cluster).await {
         Ok(survey) => survey,
@@ -73,6 +75,7 @@ pub(super) fn roughly(secs: u64) -> String {
     format!("{} {name}", secs / unit)
 }
 
+/// Names the leader, or else says how many voters answer.
 fn headline(survey: &Survey) -> String {
     let status = &survey.status;
     if survey.has_leader() {
@@ -93,6 +96,7 @@ fn headline(survey: &Survey) -> String {
     )
 }
 
+/// One row for each member. The columns for names and reports appear only if there are any.
 fn table(survey: &Survey) -> String {
     let columns = if survey.reports.is_empty() { &[][..] } else { &COLUMNS };
     let has_names = survey.has_names();

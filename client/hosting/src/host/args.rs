@@ -165,6 +165,7 @@ impl HostArgs {
         !self.has_listen && self.listen.ip() == Ipv4Addr::UNSPECIFIED
     }
 
+    /// Refuses flags that conflict or that have unusable values.
     pub(crate) fn validate(&self) -> Result<(), Failure> {
         self.bridge.validate()?;
         if self

@@ -73,6 +73,8 @@ pub(super) async fn run(admin: &Options, copier: &Arc<Copier>) -> Infallible {
     }
 }
 
+/// Writes the daily backup when it is due, and otherwise keeps the latest backup up to date. It
+/// notifies `changed` of new contents, and deletes old daily backups.
 async fn keep_writing(admin: &Options, backups: &Backups, changed: &Notify) -> Infallible {
     let data = &backups.data;
     sleep(START_DELAY).await;
@@ -225,7 +227,8 @@ async fn write(
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let fetch = async {
             let mut cluster = admin.find_for_operator().await?;
-            download::state(&mut cluster, false).await
+            let whole_log = false;
+            download::state(&mut cluster, whole_log).await
         };
         let state = runtime.map_err(cannot_run)?.block_on(fetch)?;
 

@@ -110,7 +110,8 @@ pub(super) async fn begin(admin: &Options, folder: &Folder) -> Result<(), Failur
             folder.update(|state| {
                 state.copying.enabled.insert(source.name.clone());
             })?;
-            configure(admin, &source.name, true).await?;
+            let copy_all = true;
+            configure(admin, &source.name, copy_all).await?;
         }
 
         folder.update(|state| {
@@ -146,7 +147,8 @@ pub(super) async fn end(admin: &Options, folder: &Folder) -> Result<(), Failure>
     })?;
 
     for name in &names {
-        match configure(admin, name, false).await {
+        let copy_all = false;
+        match configure(admin, name, copy_all).await {
             // The source was forgotten.
             Err(failure) if failure.code() == ErrorCode::Invalid => {}
             outcome => outcome?,

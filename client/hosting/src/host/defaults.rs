@@ -43,6 +43,8 @@ pub(super) fn path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failur
     std::path::absolute(&path).map_err(|error| unusable(&path, error))
 }
 
+/// The data folder to use without `--data`. A recovery uses that of the running host, if there is
+/// exactly one.
 fn default_path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
     let base = match &options.state_dir {
         Some(state_dir) => state_dir.clone(),
@@ -71,6 +73,8 @@ fn default_path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> 
     choose(&base, intent)
 }
 
+/// Chooses among the default data folders in `base`. To host or resume, a party that this machine
+/// founded comes before a recovered one. A joined one comes last, and only to resume.
 fn choose(base: &Path, intent: Intent) -> Result<PathBuf, Failure> {
     let founded = base.join(FOUNDED);
     // A start that failed early leaves a folder without a party.

@@ -54,7 +54,9 @@ pub(super) struct State {
     /// The id of the host's account.
     #[serde(with = "hex")]
     pub person: Vec<u8>,
-    /// The host's id in this machine's own party, which a friend may have recovered.
+    /// The host's id in the party that this machine founded, or empty. A friend may have recovered
+    /// that party, that is, started a new cluster from their copy of its state. Joining with a
+    /// token saves this id and `recovered_persons`, so that the host keeps their account there.
     #[serde(with = "hex")]
     pub former_person: Vec<u8>,
     /// The host's ids, in hex, in the parties that this machine has recovered. Another machine may
@@ -104,7 +106,8 @@ impl LastRun {
     /// Applies these flags to `args`, except for those that were given.
     pub fn fill_in(&self, args: &mut HostArgs) {
         if !args.has_listen {
-            // Earlier releases saved only the address.
+            // Earlier releases did not save `has_listen`. `args.listen` is the default here, so a
+            // saved address that differs from it must have been given.
             args.has_listen = self.has_listen || self.listen != args.listen;
             args.listen = self.listen;
         }
@@ -136,7 +139,8 @@ pub(super) struct Server {
 }
 
 impl State {
-    /// The host's ids in this machine's own parties.
+    /// The host's ids in this machine's own parties. The last one is empty if `former_person` is
+    /// not set, and then matches no account.
     pub fn former_persons(&self) -> impl Iterator<Item = Vec<u8>> {
         let recovered = self.recovered_persons.iter().filter_map(|id| hex::decode(id).ok());
         recovered.chain([self.former_person.clone()])
@@ -159,6 +163,8 @@ pub(super) struct Folder {
 }
 
 impl Folder {
+    /// Creates the folder if necessary, locks it, and reads its state. It fails if another
+    /// `jam host` holds the lock.
     pub fn open(path: &Path) -> Result<Self, Failure> {
         let failed = |error| unusable(path, error);
         system::create_private_folder(path).map_err(failed)?;
@@ -201,6 +207,8 @@ impl Folder {
         self.write(PARTY, &party)
     }
 
+    /// Reads the state from its file again, after `swap` may have moved another state file into
+    /// place.
     pub fn reload(&self) -> Result<(), Failure> {
         if let Some(state) = read_state(&self.path)? {
             self.state.replace(state);

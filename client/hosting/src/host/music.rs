@@ -293,6 +293,7 @@ fn flag_for_this_party(folder: &Folder, is_joined: bool) -> String {
     format!(" --data {}", shlex::try_quote(&path).unwrap_or_default())
 }
 
+/// Says how many songs the library has, and which files or sources have problems.
 fn summary(status: &wire::LibraryStatus, has_server: bool) -> String {
     let mut text = match (offered(status), status.sources.len()) {
         (0, 0) => {

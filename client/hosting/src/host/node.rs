@@ -44,6 +44,8 @@ pub(super) struct Node {
 }
 
 impl Node {
+    /// Starts the `jamd` that is installed beside this program, with the data folder `data`. Its
+    /// errors go to the log file.
     pub fn start(
         typed: &Options,
         folder: &Folder,
@@ -158,6 +160,8 @@ fn machine_name(typed: &Options, folder: &Folder) -> Result<String, Failure> {
     saved.map(|login| login.name).or_else(|_| typed.user())
 }
 
+/// The command line of a personal node, which exits when its standard input closes. Of the `JAM_*`
+/// variables, it inherits only those in `TUNING`.
 fn command(jamd: &Path, folder: &Folder, args: &HostArgs, listen: SocketAddr) -> Command {
     let mut command = Command::new(jamd);
     let state = folder.state();

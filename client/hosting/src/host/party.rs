@@ -222,6 +222,8 @@ impl<'a> Party<'a> {
         editor.send("create", &create).await.map(drop)
     }
 
+    /// Tells the node which room is the party's, and makes it the default room. A new room also
+    /// gets its initial settings.
     async fn set_up_room(&self) -> Result<(), Failure> {
         self.folder.announce_party()?;
         let mut target = self.target().await?;

@@ -167,6 +167,7 @@ impl<'a> Player<'a> {
                 self.has_started_music = true;
                 music::report_returns(party, offline).await;
             }
+            // Only the end of the watch may end the `select!` below.
             pending::<Infallible>().await
         };
         tokio::select! {
@@ -200,6 +201,7 @@ impl<'a> Player<'a> {
         }
     }
 
+    /// Waits for `pause` and for a quorum, and then opens the party and gets its link.
     async fn open(&self, pause: Duration) -> Result<(Party<'a>, Link), Failure> {
         sleep(pause).await;
         let admin = node::admin(self.local, &self.folder.path);
@@ -227,6 +229,7 @@ impl<'a> Player<'a> {
         }
     }
 
+    /// Tells the host why this machine is not playing, and what happens next.
     async fn report(&self, failure: &Failure) {
         let code = failure.code();
         if code.kind() != ErrorKind::Refused {
@@ -289,6 +292,7 @@ async fn play(
         join_as(user, room, &args, identity, commands, user.output()).await
     };
 
+    // The flag is `waits_for_output`.
     let failure = match listen(args.output.clone(), false).await {
         Err(failure) if failure.code() == ErrorCode::Audio => failure,
         ended => return ended,

@@ -62,7 +62,8 @@ async fn settle_party(
 ) {
     let admin = &node::admin(local, &folder.path);
     if folder.state().is_joined {
-        leave(admin, false, is_by_hand).await;
+        let ends_party = false;
+        leave(admin, ends_party, is_by_hand).await;
         return friends::end_party(admin, folder, now).await;
     }
 
@@ -96,7 +97,8 @@ async fn settle_party(
         return friends::end_party(admin, folder, now).await;
     }
     if ends {
-        leave(admin, true, is_by_hand).await;
+        let ends_party = true;
+        leave(admin, ends_party, is_by_hand).await;
         return friends::end_party(admin, folder, now).await;
     }
 

@@ -189,6 +189,8 @@ fn mark_waiting(admin: &Options, folder: &Folder, is_waiting: bool) {
     }
 }
 
+/// Shows the party's condition in the status line and as an event. `command` is the command line
+/// that recovers the party on this machine.
 async fn report(admin: &Options, before: Option<&Condition>, now: &Condition, command: &[String]) {
     match now {
         Condition::NoQuorum { missing, has_ended } => {

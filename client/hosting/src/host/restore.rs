@@ -25,6 +25,8 @@ use crate::cluster::backup::choice::{Choice, choose, warn_of_newer_in};
 use crate::cluster::backup::encryption::SecretKeys;
 use crate::cluster::backup::{self, attachments};
 
+/// Restores a backup into the data folder at `path`, and returns that folder. The backup is staged
+/// first, so a failure to read it leaves the current data in place.
 pub(super) async fn run(
     typed: &Options,
     args: &HostArgs,

@@ -156,6 +156,8 @@ impl Copier {
         outcome.map(|()| Some(mirror.to))
     }
 
+    /// The mirror from this machine's backups to its own subfolder of `root`, which is named after
+    /// the machine, the cluster and the key.
     fn mirror(&self, root: &Path, cluster: &str, key: Option<&str>) -> Result<Mirror, Failure> {
         // Several machines and clusters may share the second folder, and each deletes only in its
         // own part.

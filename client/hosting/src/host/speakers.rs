@@ -43,5 +43,6 @@ async fn serve(party: &Party<'_>) -> Result<(), Failure> {
     let cluster = user.find().await?;
     let target = Target::new(user, cluster, room.clone());
     let cache = CacheLimit { mb: args.choices.cache_mb, is_beside_node: true };
-    bridge::serve(user, target, &flags, true, cache, pending()).await
+    let normalizes = true;
+    bridge::serve(user, target, &flags, normalizes, cache, pending()).await
 }

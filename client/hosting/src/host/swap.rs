@@ -58,6 +58,9 @@ pub(super) fn finish(folder: &Folder) -> Result<Option<PathBuf>, Failure> {
     Ok(kept)
 }
 
+/// Moves the staged node and state into place if the swap was committed, and deletes the staging
+/// folder. Returns the folder that keeps the previous node. It can be run again after an
+/// interruption, because the state file moves last.
 fn move_into_place(folder: &Folder) -> io::Result<Option<PathBuf>> {
     let next = folder.path.join(NEXT);
     let old = next.join("old");

@@ -67,6 +67,8 @@ impl Watch<'_> {
         Ok(())
     }
 
+    /// Polls the room and the machines. It keeps this machine awake while the room plays, shows a
+    /// hint if no guest has come, and recalls the speaker when that is due.
     async fn check_room(&mut self) -> Result<(), Failure> {
         let Party { user, room, .. } = self.party;
         let mut cluster = Options { quiet: true, ..user.clone() }.find().await?;

@@ -166,6 +166,7 @@ impl Follower {
             let searched = async {
                 match &mut search {
                     Some(search) => search.await,
+                    // Without a search, this future never completes.
                     None => std::future::pending().await,
                 }
             };
@@ -299,6 +300,8 @@ impl Follower {
         }
     }
 
+    /// Replaces the room with a snapshot, and reports that. It refuses a snapshot of another room,
+    /// or one that is older than the known state.
     fn apply_snapshot(&mut self, snapshot: &wire::RoomSnapshot) -> Result<(), String> {
         let room =
             Room::from_wire(snapshot).map_err(|error| format!("a snapshot is invalid: {error}"))?;

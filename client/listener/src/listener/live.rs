@@ -155,6 +155,9 @@ impl<R: Relays> LiveFetcher<R> {
         }
     }
 
+    /// Keeps fetching the chunks of a live stream, and drops old ones. If another node than the
+    /// first choice delivers, it becomes a detour for a while. Without a stream, this waits
+    /// forever.
     async fn follow(&self, key: Option<StreamKey>) -> Infallible {
         let Some(key) = key else { return pending().await };
         let mut next = i64::MIN;

@@ -104,6 +104,7 @@ impl PlayReporter {
         async move { while self.sending.join_next().await.is_some() {} }
     }
 
+    /// Records the parts of entries that the room played between `from` and `until`.
     fn record_heard(&mut self, room: &Room, from: SharedTime, until: SharedTime) {
         if from >= until {
             return;
@@ -157,6 +158,7 @@ impl PlayReporter {
         self.due = Some(self.due.map_or(due, |earlier| earlier.min(due)));
     }
 
+    /// Sends all unsent spans in batches, on a background task. A batch that is refused is dropped.
     fn send(&mut self, listener: &Listener) {
         let spans = std::mem::take(&mut self.unsent);
         let nodes = Retrying::new(listener.nodes.clone());

@@ -41,6 +41,8 @@ struct Heard {
 }
 
 impl PositionReporter {
+    /// Tracks the position in the entry that is audible. It reports the position at intervals, and
+    /// when the entry stops being heard.
     pub fn step(&mut self, listener: &Listener, snapshot: &ListenerSnapshot) {
         let (Some(room), Some(now)) = (&snapshot.room, snapshot.now) else { return };
         let sounding = room.at(now);
@@ -81,6 +83,7 @@ impl PositionReporter {
         async move { while tasks.join_next().await.is_some() {} }
     }
 
+    /// Passes the position to the entry's sending task, which the first report starts.
     fn report(&mut self, listener: &Listener) {
         let Some(heard) = &mut self.heard else { return };
         if heard.position < BEFORE_RESUME {

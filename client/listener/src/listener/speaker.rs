@@ -108,7 +108,7 @@ impl Speaker {
             call: JoinSet::new(),
             answers: Vec::new(),
             waiting: VecDeque::new(),
-            level: (volume, false),
+            level: Level { volume, is_muted: false },
             start,
             was_listed: false,
             has_input: true,
@@ -212,7 +212,7 @@ impl Speaker {
 
         let level = self.level(self.id());
         if std::mem::replace(&mut self.level, level) != level {
-            let (volume, is_muted) = level;
+            let Level { volume, is_muted } = level;
             listener.player.set_volume(f32::from(volume) / 100.0);
             listener.player.set_muted(is_muted);
         }
@@ -247,7 +247,8 @@ impl Speaker {
     /// Gives the sound of this room to a speaker, which may be this one. With `also`, the others
     /// keep playing.
     pub fn send(&mut self, id: &str, also: bool) {
-        self.send_or_take_over(id, also, false);
+        let take_over = false;
+        self.send_or_take_over(id, also, take_over);
     }
 
     /// As [`Self::send`]. With `take_over`, it interrupts somebody else who is using that speaker.

@@ -252,6 +252,8 @@ impl ClusterConnection {
         self.attempt(what, Some(maybe_applied), op).await
     }
 
+    /// Repeats `op`, at whichever node answers, until it succeeds, is refused, or runs out of time.
+    /// `maybe_applied` is given only for edits, and is set once an attempt's outcome is unknown.
     async fn attempt<T, F>(
         &mut self,
         what: &str,

@@ -154,7 +154,8 @@ impl Session {
         }
 
         let Some((number, room, command)) = self.sent_before(step)? else { return Ok(None) };
-        let mut settled = self.settle(cluster, step, number, room, command, true).await?;
+        let maybe_applied = true;
+        let mut settled = self.settle(cluster, step, number, room, command, maybe_applied).await?;
         settled.earlier = true;
         Ok(Some(settled))
     }
@@ -169,7 +170,8 @@ impl Session {
     ) -> Result<Settled, Failure> {
         self.open(cluster).await?;
         let number = self.save_command(step, room, &command)?;
-        self.settle(cluster, step, number, room.clone(), command, false).await
+        let maybe_applied = false;
+        self.settle(cluster, step, number, room.clone(), command, maybe_applied).await
     }
 
     /// Sends a saved command until its outcome is known. `maybe_applied` says whether it may have
@@ -229,6 +231,8 @@ impl Session {
         Err(Failure::refused(ErrorCode::SessionExpired, message))
     }
 
+    /// Submits the session's command with this `number`. Every retry carries the same number, so
+    /// the cluster applies it at most once.
     async fn send(
         &self,
         cluster: &mut ClusterConnection,

@@ -116,6 +116,8 @@ impl Fetch<'_> {
         Ok(Some(info))
     }
 
+    /// Requests the song's sound from the byte `from` on. The range applies only if the file still
+    /// has this `etag`.
     async fn request(
         &self,
         node: &NodeClient,

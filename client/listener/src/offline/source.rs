@@ -55,6 +55,7 @@ impl Downloaded {
 }
 
 impl Playable {
+    /// Returns `None` unless the store has playable sound for the song.
     fn new(store: &Store, listed: &ListedSong) -> Option<Self> {
         let file = listed.playable(store)?.to_owned();
         let sound = store.sound(&file)?;

@@ -89,6 +89,8 @@ fn path() -> Option<PathBuf> {
     Some(system::jam_folder("XDG_CONFIG_HOME", ".config")?.join("config.toml"))
 }
 
+/// Makes the values of a config file the defaults of the flags with the same names. An unknown name
+/// is an error.
 fn with_defaults(mut command: Command, text: &str, path: &Path) -> Result<Command, Failure> {
     let invalid = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
     let table: Table =

@@ -30,6 +30,7 @@ impl Options {
     pub fn dialer(&self) -> Result<Dialer, Failure> {
         let world = match Simulated::current() {
             Some(simulated) => simulated.world.clone(),
+            // A node accepts its admin token only from a loopback address.
             None if self.has_admin_token() => from_loopback::world(),
             None => World::real(),
         };
@@ -45,7 +46,7 @@ impl Options {
     /// Finds a node to talk to: the leader, if it can be reached. If that takes a while, it prints
     /// which addresses it tries.
     pub async fn find(&self) -> Result<ClusterConnection, Failure> {
-        let found = self.settle(self.servers_and_members()?, Settles::OnLeader).await?;
+        let found = self.connect_and_update(self.servers_and_members()?, Settles::OnLeader).await?;
         let status = found.status();
         if status.is_replaced && !self.quiet && !IS_SPLIT_REPORTED.swap(true, Ordering::Relaxed) {
             self.output().warn(&format!("! {}", text::clean(&status.split_warning)));
@@ -99,15 +100,21 @@ impl Options {
         let given = self.servers()?;
         let all = self.servers_and_members()?;
         let knows_more = all.len() > given.len();
-        match self.settle(given, Settles::WhereTold).await {
+        match self.connect_and_update(given, Settles::WhereTold).await {
             Err(Failure::Unreachable { .. }) if knows_more => {
-                self.settle(all, Settles::WhereTold).await
+                self.connect_and_update(all, Settles::WhereTold).await
             }
             found => found,
         }
     }
 
-    async fn settle(
+    /// Connects to the node that `settles` selects, and updates what this machine keeps about the
+    /// cluster. It saves the members, renews the lease of the downloads, and reports offline plays.
+    /// If the login has ended, it removes the downloads instead.
+    ///
+    /// It also records servers that were reached over TLS, so that a later command does not send
+    /// them a token in plaintext.
+    async fn connect_and_update(
         &self,
         servers: Vec<Address>,
         settles: Settles,
@@ -127,6 +134,7 @@ impl Options {
         Ok(found)
     }
 
+    /// Connects, and prints which addresses it tries if that takes a while.
     async fn find_any(
         &self,
         servers: Vec<Address>,

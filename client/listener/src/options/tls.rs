@@ -54,6 +54,7 @@ impl FromStr for Servers {
 }
 
 impl Server {
+    /// Parses an address, or an `http` or `https` URL, whose port defaults to that of its scheme.
     fn parse(text: &str) -> Result<Self, NotAnAddress> {
         let (scheme, usual_port, rest) = match text.split_once("://") {
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case("https") => {
@@ -96,7 +97,8 @@ impl TlsArgs {
         let config = config.map_err(|error| {
             Failure::Usage(format!("can't verify the nodes' certificates: {error}"))
         })?;
-        Ok(Connector::new(config, false).apply_to(world))
+        let allows_plaintext = false;
+        Ok(Connector::new(config, allows_plaintext).apply_to(world))
     }
 
     /// Whether nodes are reached over TLS.

@@ -248,6 +248,7 @@ pub fn added_by(name: &str) -> String {
     format!("added by {}", clean(name))
 }
 
+/// A table of entries. The `current` one is marked as playing or paused.
 fn entry_table(
     entries: &[Entry],
     current: Option<EntryId>,

@@ -209,6 +209,8 @@ impl DiskCache {
         Ok(files)
     }
 
+    /// Deletes the oldest files until at most `bytes_max` remain. It spares the segments in `keep`,
+    /// and partial files.
     fn evict(&self, keep: &BTreeSet<[u8; 32]>, bytes_max: u64) -> io::Result<()> {
         let kept: BTreeSet<String> = keep.iter().map(name).collect();
         let mut files = self.list()?;

@@ -96,7 +96,8 @@ impl<'a> Downloads<'a> {
     /// Cancels the downloads that are no longer useful, and starts those that are due.
     pub(super) async fn start_due(&mut self, wanted_tracks: &[WantedTrack]) {
         if !self.handles.is_empty() {
-            self.meter.sample(&self.cache.fetcher, &self.cache.selector, false);
+            let is_done = false;
+            self.meter.sample(&self.cache.fetcher, &self.cache.selector, is_done);
         }
 
         self.cache.keep_only(wanted_tracks, &mut self.songs).await;
@@ -237,7 +238,8 @@ impl<'a> Downloads<'a> {
         // A cancelled download has left `handles` already.
         let Ok(result) = result else { return };
         self.handles.remove(&job);
-        self.meter.sample(&self.cache.fetcher, &self.cache.selector, true);
+        let is_done = true;
+        self.meter.sample(&self.cache.fetcher, &self.cache.selector, is_done);
 
         let pause = (began.elapsed() / 2).min(PAUSE_MAX);
         self.pause_until = Instant::now() + if pause < PAUSE_MIN { Duration::ZERO } else { pause };

@@ -318,6 +318,7 @@ impl Fetcher {
         }
     }
 
+    /// Classifies a node's error by whether the fetch is worth repeating.
     fn refused(&self, address: &Address, status: &tonic::Status) -> FetchError {
         let error = CallError::of(status);
         // A member's machine may run a cluster of its own by now, which says nothing about the

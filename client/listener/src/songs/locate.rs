@@ -51,6 +51,8 @@ struct Finder<'a> {
 }
 
 impl Finder<'_> {
+    /// Finds the file for a location in a playlist. It tries each spelling as it is, then with
+    /// folded names, and last by the end of its path.
     fn find(&mut self, location: &str) -> Found {
         if is_web_address(location) {
             return Found::Whole(location.into());

@@ -60,6 +60,8 @@ impl Sidecar {
     }
 }
 
+/// Reads and validates a lyrics file. For a `track` of a disc image, it returns only that track's
+/// lines.
 fn read(path: &Path, track: Option<&cue::Track>) -> Result<String, Box<dyn std::error::Error>> {
     let mut bytes = Vec::new();
     File::open(path)?.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;

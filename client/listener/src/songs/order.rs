@@ -30,12 +30,21 @@ pub struct Plan {
     pub titles: BTreeMap<usize, String>,
     /// The cue track to cut from each file that is a disc image, by the file's index.
     pub tracks: BTreeMap<usize, cue::Track>,
-    /// Cue sheets in a folder that can't be used, with the reason.
-    pub bad_sheets: Vec<(PathBuf, String)>,
+    /// Cue sheets in a folder that can't be used.
+    pub bad_sheets: Vec<BadSheet>,
     /// Files in a folder that are not songs.
     pub skipped: Vec<PathBuf>,
     /// The folders within a named one that can't be read.
     pub unread: Vec<Unread>,
+}
+
+/// A cue sheet that can't be used.
+#[derive(Debug)]
+pub struct BadSheet {
+    /// The cue sheet.
+    pub path: PathBuf,
+    /// The reason.
+    pub why: String,
 }
 
 /// A folder that can't be read.
@@ -72,6 +81,7 @@ impl Plan {
         Ok(plan)
     }
 
+    /// Adds what one argument names: a web address, a folder, a playlist, a cue sheet or a file.
     fn add_named(&mut self, path: &Path) -> Result<(), Failure> {
         if path.to_str().is_some_and(jam_files::location::is_web_address) {
             self.files.push(path.to_owned());
@@ -140,6 +150,8 @@ impl Plan {
         }
     }
 
+    /// Adds the songs in a folder and its subfolders, ordered by their tags. A disc image with a
+    /// cue sheet is added as its tracks.
     fn add_folder(&mut self, folder: &Path) -> io::Result<()> {
         let mut found = Vec::new();
         walk(folder, &mut found, &mut self.unread)?;
@@ -152,7 +164,7 @@ impl Plan {
                     Ok(files) => {
                         images.extend(files.into_iter().filter(|(_, file)| file.is_image()))
                     }
-                    Err(error) => self.bad_sheets.push((path, error.to_string())),
+                    Err(error) => self.bad_sheets.push(BadSheet { path, why: error.to_string() }),
                 }
             } else if let Some(tags) = tags_of(&path) {
                 songs.push(TaggedSong { path, tags });

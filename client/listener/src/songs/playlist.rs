@@ -84,7 +84,13 @@ pub fn title_without(artist: &str, listed: &str) -> String {
 }
 
 /// The title that a list gives a song, unless it only repeats the song's tags or file name.
-pub fn new_title(listed: &str, path: &Path, [title, artist, album]: [&str; 3]) -> Option<String> {
+pub fn new_title(
+    listed: &str,
+    path: &Path,
+    title: &str,
+    artist: &str,
+    album: &str,
+) -> Option<String> {
     let folded = fold(listed.as_ref());
     if [path.file_name(), path.file_stem()].into_iter().flatten().any(|name| fold(name) == folded) {
         return None;

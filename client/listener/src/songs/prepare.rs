@@ -87,6 +87,9 @@ impl Preparer {
         prepared
     }
 
+    /// Prepares a file for its upload. It converts the file if necessary, finds a cover and lyrics,
+    /// cuts out the `track` of a disc image, and hashes the result. It fails if the file changes
+    /// meanwhile.
     fn read(&mut self, original: &Path, track: Option<&cue::Track>) -> Result<Prepared, Failure> {
         let before = check_file(original, track.is_some())?;
         // The limits apply to the tracks of an image, not to the whole.
@@ -177,6 +180,8 @@ impl Preparer {
     }
 }
 
+/// Refuses anything but a regular file within the size limit for a song. A disc image may be
+/// larger.
 fn check_file(path: &Path, is_image: bool) -> Result<Steady, Failure> {
     if path.to_str().is_some_and(is_web_address) {
         let message = "Jam does not download songs here; give an http or https address to `jam add` itself, or save the song as a file";

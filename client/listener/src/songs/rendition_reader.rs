@@ -134,6 +134,8 @@ impl FrameReader {
 }
 
 impl Input for FrameReader {
+    /// Fills `out` with any pending silence and then with decoded samples, going on to the next
+    /// segment if that is loaded. The rest is silence.
     fn feed(&mut self, out: &mut [f32]) {
         let silence = (self.silence as usize * CHANNELS).min(out.len());
         let (silent, mut rest) = out.split_at_mut(silence);

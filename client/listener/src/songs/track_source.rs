@@ -54,7 +54,7 @@ const FADES_PER_SECOND: u32 = 100;
 /// Another quality is used only if it is cached for a second divided by this beyond the current
 /// segment.
 const SWITCH_AHEAD_DIVISOR: u32 = 2;
-/// This many frames may be missing before a ready segment without counting as a failure. They are
+/// A gap of up to this many frames is not a failure if a ready segment follows it. Such a gap is
 /// the preroll that a resampler needs before its first frame.
 const SMALL_GAP: u64 = 1024;
 
@@ -69,6 +69,8 @@ impl SegmentReader {
         self.read(rendition, index, DiskCache::verify)
     }
 
+    /// Returns a ready segment from memory, or else through `from_disk`. If that fails, it marks
+    /// the segment as not ready and notifies `lost`.
     fn read(
         &self,
         rendition: &LocalRendition,
@@ -143,12 +145,17 @@ impl TrackSource {
     fn decide(&mut self, end: u64, fade: u64) {
         let Some(current) = &mut self.current else { return };
         let far = (end + u64::from(self.song.rate / SWITCH_AHEAD_DIVISOR)).min(self.song.frames);
+        // The cross-fade reads from the current segment, so it must end there, with half a fade to
+        // spare.
+        let has_room_to_fade = self.at + fade + fade / 2 <= end;
+
+        // The renditions are sorted best first.
         for rendition in self.song.renditions().iter() {
             if Arc::ptr_eq(rendition, current.rendition()) {
                 if current.prepare(&self.segments) {
                     return;
                 }
-            } else if self.at + fade + fade / 2 <= end
+            } else if has_room_to_fade
                 && rendition.covers(self.at, far)
                 && let Some(reader) = RenditionReader::open(rendition, self.at, &self.segments)
             {
@@ -201,7 +208,9 @@ impl TrackSource {
         all.iter().find_map(|rendition| RenditionReader::open(rendition, self.at, &self.segments))
     }
 
-    /// Outputs silence for frames that are not cached, and returns their number.
+    /// Outputs silence for frames that are not cached, and returns their number. If a ready segment
+    /// begins within `SMALL_GAP` frames, the silence only bridges that gap. Otherwise this also
+    /// records a failure and counts the frames as missing.
     fn gap(&mut self, out: &mut [f32]) -> u64 {
         let wanted = (out.len() / CHANNELS) as u64;
         let all = self.song.renditions();

@@ -76,7 +76,8 @@ pub async fn have(
     cluster: &mut ClusterConnection,
     id: TrackId,
 ) -> Result<wire::HaveReply, Failure> {
-    have_as(cluster, id, false).await
+    let as_own = false;
+    have_as(cluster, id, as_own).await
 }
 
 fn request_as<T>(message: T, as_own: bool) -> tonic::Request<T> {

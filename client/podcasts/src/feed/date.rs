@@ -39,6 +39,7 @@ pub(crate) fn parse(text: &str) -> Option<DateTime<Utc>> {
     let mut hour = part();
     let minute = part();
     let second = part();
+    // The hour 24 and a leap second are accepted.
     if hour > 24 || minute > 59 || second > 60 {
         return None;
     }
@@ -55,6 +56,8 @@ pub(crate) fn parse(text: &str) -> Option<DateTime<Utc>> {
     Some(day.and_hms_opt(0, 0, 0)?.and_utc() + since_midnight)
 }
 
+/// Parses a date whose month is a name or a number. A date such as 03/04/2020, in which day and
+/// month could be swapped, is refused. With dots, the day comes first.
 fn day(text: &str) -> Option<NaiveDate> {
     let month_of = |word: &str| MONTHS.iter().zip(1..).find(|(name, _)| word.starts_with(**name));
     // The month is the last word, since a weekday comes first, and `mar` is Tuesday in several
@@ -73,6 +76,7 @@ fn day(text: &str) -> Option<NaiveDate> {
         _ => return None,
     };
 
+    // A year of two digits is between 1950 and 2049.
     let century = match year {
         0..50 => 2000,
         50..100 => 1900,

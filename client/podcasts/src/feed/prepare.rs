@@ -59,6 +59,8 @@ pub(super) fn prepare(source: String) -> Result<Prepared, Error> {
     }
 }
 
+/// Collects the extra fields of the channel and of each item, and copies the document. The copy of
+/// an RSS feed omits the namespaced elements that are not in `EXTENSIONS`.
 fn of_xml(source: &str) -> Result<Prepared, Error> {
     let mut out = Prepared::default();
     let mut content = String::new();

@@ -40,6 +40,8 @@ impl Notices {
         lines.into_iter().flatten().collect()
     }
 
+    /// The line for a change of the player's state or entry, unless that change needs no notice. It
+    /// remembers both for the next call.
     fn of_state(
         &mut self,
         status: &PlayerStatus,

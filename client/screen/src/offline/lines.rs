@@ -51,7 +51,9 @@ pub(crate) async fn run(
         // Until the first song begins, the room is paused, though nobody has paused it.
         let has_begun = snapshot.status.state != PlayerState::Paused || snapshot.status.frame > 0;
         if has_begun || snapshot.status.trouble.is_some() {
-            for line in notices.of_status(&snapshot.status, true, snapshot.room.as_deref()) {
+            let is_song_here = true;
+            for line in notices.of_status(&snapshot.status, is_song_here, snapshot.room.as_deref())
+            {
                 screen.print_line(line);
             }
         }

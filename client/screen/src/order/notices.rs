@@ -69,6 +69,8 @@ impl OrderNotices {
         notices
     }
 
+    /// Removes the waiting events that are due, in their order, and returns their notices. An added
+    /// song or a cleared queue is due once the order includes it, or after a timeout.
     fn take_events(&mut self, order: Option<&Arc<OrderWindow>>, now_ns: i64) -> Vec<DueNotice> {
         let is_due = |waiting: &&WaitingNotice| {
             let needs_order =

@@ -69,6 +69,7 @@ pub(super) fn draw(model: &Model, cells: &mut Buffer) -> Drawn {
     canvas.finish()
 }
 
+/// Draws a clickable tab for each view. A wide screen also shows their keys and the room's name.
 fn tabs(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     area.height = area.height.min(1);
     let is_wide = area.width >= ROOMY_WIDTH;

@@ -58,7 +58,8 @@ impl Edit {
 
     /// Adds a song in front of an entry. That takes a second command.
     pub fn add_before(song: &Arc<Song>, before: Option<EntryId>) -> Self {
-        Self { before, ..Self::add(song, false) }
+        let is_next = false;
+        Self { before, ..Self::add(song, is_next) }
     }
 
     pub fn undone_by(self, undo: Self) -> Self {

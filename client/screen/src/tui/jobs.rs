@@ -60,6 +60,8 @@ impl Jobs {
         }
     }
 
+    /// Runs a job on a blocking thread and captures its output. The job is cancelled when the
+    /// screen closes.
     pub fn start(&mut self, job: Job) {
         let purpose = match job.kind {
             JobKind::Invite => Purpose::Invite,

@@ -148,6 +148,8 @@ impl Item {
         Ok(items)
     }
 
+    /// The item for a folder or a music file. Hidden and unreadable entries, and other files, have
+    /// none.
     fn of_dir_entry(entry: &fs::DirEntry) -> Option<Self> {
         let path = entry.path();
         let name = text::clean(&entry.file_name().to_string_lossy());

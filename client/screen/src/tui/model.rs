@@ -350,6 +350,7 @@ impl Model {
         format!("{}{}jam", song.unwrap_or_default(), room.unwrap_or_default())
     }
 
+    /// Passes an event to the pending edits and the undo state, and queues its notice.
     fn handle_room_event(&mut self, event: &Event, room: Option<&Room>) {
         // Only the room before a removal has the name of the removed song.
         let is_removal = matches!(event.kind, EventKind::Removed { .. });

@@ -37,7 +37,8 @@ pub(crate) async fn run(
     let mut desktop = Desktop::new(!args.no_media_keys, args.notify);
     let mut screen = Screen::open_full(output);
     let mut is_fresh = true;
-    let mut events = keys::read(true, unless_hovering, || None);
+    let is_live = true;
+    let mut events = keys::read(is_live, unless_hovering, || None);
 
     loop {
         for problem in offline.step(model.volume)? {
@@ -64,6 +65,7 @@ pub(crate) async fn run(
         apply_edits(&mut model, offline);
         // No node can send a page, so a search filters the downloaded songs.
         if let Some(request) = model.library.wanted() {
+            // Pages can't be fetched offline.
             model.library.take_page(request.offset, None);
         }
 

@@ -22,6 +22,8 @@ pub(super) enum Recommended {
 }
 
 impl Recommended {
+    /// Fetches the lines of this list: similar songs and artists, the songs of one mix, or all
+    /// mixes.
     pub async fn lines(
         self,
         node: NodeClient,

@@ -125,6 +125,7 @@ impl ShelfReader {
         Err(why)
     }
 
+    /// Asks one node for a page of a shelf, without retrying.
     async fn fetch_once(
         &self,
         node: NodeClient,

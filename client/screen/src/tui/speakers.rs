@@ -1,6 +1,6 @@
 //! The speaker picker: the user's running players, and the keys that control the selected one.
 
-use jam_listener::listener::speaker::Speaker;
+use jam_listener::listener::speaker::{Level, Speaker};
 use jam_listener::print::{speakers, text};
 use jam_proto::wire::v1 as wire;
 
@@ -69,7 +69,7 @@ impl Speakers {
         self.house.clone_from(&speaker.list().house);
         self.own = speaker.id().to_owned();
         for row in &mut self.rows {
-            let (percent, is_muted) = speaker.level(&row.id);
+            let Level { volume: percent, is_muted } = speaker.level(&row.id);
             row.volume = percent.into();
             row.muted = is_muted;
         }
@@ -105,7 +105,7 @@ impl Speakers {
 }
 
 fn apply_action(speaker: &mut Speaker, action: Action, id: String, take_over: bool) {
-    let (percent, is_muted) = speaker.level(&id);
+    let Level { volume: percent, is_muted } = speaker.level(&id);
     let mut volume = Volume { percent, is_muted };
     match action {
         Action::Louder => volume.raise(),
@@ -114,5 +114,5 @@ fn apply_action(speaker: &mut Speaker, action: Action, id: String, take_over: bo
         Action::Remove => return speaker.stop(&id),
         _ => return speaker.send_or_take_over(&id, action == Action::Add, take_over),
     }
-    speaker.set_level(id, (volume.percent, volume.is_muted));
+    speaker.set_level(id, Level { volume: volume.percent, is_muted: volume.is_muted });
 }

@@ -93,6 +93,8 @@ impl Theme {
         }
     }
 
+    /// Overrides the theme's colours with the configured ones. An unknown part or colour is an
+    /// error.
     fn with(mut self, colours: &BTreeMap<String, String>) -> Result<Self, String> {
         for (part, colour) in colours {
             let style = match &**part {

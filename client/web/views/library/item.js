@@ -153,7 +153,7 @@ async function albumShelf(title, within, except, role) {
 }
 
 /**
- * A banner with the buttons that play or request its row.
+ * A `banner` to which the row's size and the buttons that play or request it are added.
  * @param {Row} row
  * @param {string} kind The label above the title.
  * @param {Child[]} details
@@ -170,10 +170,13 @@ export function hero(row, kind, details, actions, songs) {
   // In a jam, only a DJ starts a list. Everything else is a request.
   const plays = !visit.isJam || (row.type !== 'song' && visit.isDj);
   const main = plays ? playButtons(row, start, songs) : requestButtons(row, start);
+  // The radio button is the compact one, with only an icon.
   return banner(row, kind, [...details, ...size], [...main, radioButton(row, true), ...actions]);
 }
 
 /**
+ * The buttons that start a row. `whenListsPlay` gives the time at which it starts. `requesting` dims a button while
+ * requests are closed. The main button is not dimmed, and also pauses and resumes.
  * @param {Row} row
  * @param {Start} start
  * @param {ArrangedList} [songs]
@@ -225,7 +228,7 @@ function isPlayingFrom({ type, id, title, album }) {
 let drawPlayButton = () => {};
 watch(undefined, () => drawPlayButton());
 
-/** Whether a jam plays something else before its list. */
+/** Whether a jam plays something else before its list. This is also true if it plays and has no list. */
 const isListWaiting = () =>
   deck().isShared && deck().isPlaying && !visit.state?.list?.entries.includes(visit.current?.entry ?? 0);
 

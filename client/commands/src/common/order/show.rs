@@ -77,7 +77,8 @@ impl<'a> OrderPrinter<'a> {
             ];
             Line { section, cells }
         });
-        self.table(lines.collect(), false)
+        let is_partial = false;
+        self.table(lines.collect(), is_partial)
     }
 
     /// A table of these queue entries, which also says how many more songs each section has.
@@ -103,7 +104,8 @@ impl<'a> OrderPrinter<'a> {
             ];
             Line { section, cells }
         });
-        self.table(lines.collect(), true)
+        let is_partial = true;
+        self.table(lines.collect(), is_partial)
     }
 
     pub fn json(&self, row: &OrderRow, is_current: bool) -> Value {

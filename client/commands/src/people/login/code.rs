@@ -19,6 +19,8 @@ use crate::people::new_login::{end_previous_login, machine_name, save_login, sho
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const WAIT_MINUTES: u64 = 10;
 
+/// Logs in without a password. It waits until this device's request is approved, saves the new
+/// login, and ends the previous one.
 pub(crate) async fn run(typed: &Options, device: Option<String>) -> Result<(), Failure> {
     let options = &typed.for_password()?;
     let first = RefreshToken(rand::random());
@@ -39,7 +41,8 @@ pub(crate) async fn run(typed: &Options, device: Option<String>) -> Result<(), F
     });
     let reply = refreshing.await?;
 
-    let person = save_login(options, token, reply, false)?;
+    let as_guest = false;
+    let person = save_login(options, token, reply, as_guest)?;
     end_previous_login(options, &person, token).await?;
     show_login(options, &person);
     Ok(())

@@ -18,6 +18,8 @@ use crate::{playlists, plays, podcasts, radio};
 /// A part has up to 10,000 plays, and the tags of each may have 16 KiB.
 const PART_BYTES_MAX: usize = 256 << 20;
 
+/// Prints the export of the user's data as one JSON document. With `--json`, it takes a single
+/// line.
 pub(super) async fn run(options: &Options) -> Result<(), Failure> {
     let mut document = match read(options).await {
         Err(failure) if failure.code() == ErrorCode::Unimplemented => {
@@ -37,6 +39,7 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Reads the export part by part, and joins the parts. Each part has its own deadline.
 async fn read(options: &Options) -> Result<String, Failure> {
     let mut cluster = options.find().await?;
     let mut parts = Vec::new();
@@ -66,8 +69,9 @@ async fn read(options: &Options) -> Result<String, Failure> {
 /// Assembles the export here, for nodes without the `DataExport` service. New data belongs in that
 /// service, not here.
 async fn export_from_older_node(options: &Options) -> Result<(), Failure> {
+    let with_rooms = true;
     let MeReply { person, devices, roles, uploads, rooms, is_cut, play_queue } =
-        me(options, true).await?;
+        me(options, with_rooms).await?;
 
     let mut all = person_json(&person.unwrap_or_default());
     all["devices"] = devices.iter().map(device_json).collect();

@@ -122,6 +122,8 @@ fn read_password(args: &MoveInArgs, host: &str) -> Result<String, Failure> {
     line.map(str::to_owned).ok_or_else(|| Failure::Usage(missing.to_owned()))
 }
 
+/// Collects the likes, ratings and play counts of an iTunes library. An album is identified by its
+/// title and artist.
 fn of_itunes(library: itunes::Library) -> Export {
     let record = |opinion: Opinion| ImportedRecord {
         starred: opinion.is_loved,
@@ -159,6 +161,7 @@ fn of_itunes(library: itunes::Library) -> Export {
     export
 }
 
+/// Reads the user's likes, ratings and play counts from a Subsonic server.
 async fn of_subsonic(client: &Client) -> Result<Export, subsonic::Error> {
     client.ping().await?;
     let mut listing = Listing::default();

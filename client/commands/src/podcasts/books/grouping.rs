@@ -220,6 +220,7 @@ struct Evidence {
 }
 
 impl Evidence {
+    /// Compares the files of a book, of which there is at least one, with an existing show.
     fn of(
         book: &[BookFile],
         file_keys: &BTreeSet<String>,

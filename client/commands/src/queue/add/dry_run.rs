@@ -38,8 +38,9 @@ pub(super) async fn show(
             }
         };
         if let Some(listed) = plan.titles.get(&index) {
-            let tags = [&song.title, &song.artist, &song.album].map(String::as_str);
-            song.title = playlist::new_title(listed, path, tags).unwrap_or(song.title);
+            let listed_title =
+                playlist::new_title(listed, path, &song.title, &song.artist, &song.album);
+            song.title = listed_title.unwrap_or(song.title);
         }
 
         to_send += song.missing;

@@ -66,6 +66,8 @@ enum Song<'a> {
     Item(ItemId),
 }
 
+/// Uploads and queues the songs that `files` name. They may be files, folders, lists or web
+/// addresses. Running an interrupted command again queues nothing twice.
 pub(super) async fn add_files(
     options: &Options,
     mut target: Target,
@@ -148,6 +150,8 @@ struct Adding<'a> {
 }
 
 impl Adding<'_> {
+    /// Adds all songs of the plan, and finishes the session. The failure of an only song is
+    /// returned as it is, and those of several songs as a count.
     async fn run(mut self, plan: &Plan) -> Result<(), Failure> {
         let total = plan.files.len();
         let outcome = self.add_all(plan).await;
@@ -391,8 +395,9 @@ fn title_override(song: &Ready<'_>, hosted: Option<&wire::IdentifiedSong>) -> St
     };
 
     let track = &song.uploaded.track;
-    let tags = [own_title.as_ref().unwrap_or(&track.title), &track.artist, &track.album]
-        .map(String::as_str);
-    let listed_title = song.listed.and_then(|listed| playlist::new_title(listed, song.path, tags));
+    let current_title = own_title.as_ref().unwrap_or(&track.title);
+    let listed_title = song.listed.and_then(|listed| {
+        playlist::new_title(listed, song.path, current_title, &track.artist, &track.album)
+    });
     listed_title.or(own_title).filter(|title| *title != track.title).unwrap_or_default()
 }

@@ -56,6 +56,8 @@ pub(crate) fn choose(given: &BackupPlace, keys: &SecretKeys) -> Result<Choice, F
     Ok(Choice { place: given.clone(), warnings })
 }
 
+/// Chooses the newest readable backup in a folder. It warns of backups that are damaged, locked,
+/// unfinished or from another cluster.
 fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
     let mut candidates = Vec::new();
     let mut locked = Vec::new();
@@ -91,6 +93,8 @@ fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
     Ok(Choice { place: BackupPlace::Path(newest.file), warnings })
 }
 
+/// The error for a folder without a usable backup. It names a missing key if that is the cause, and
+/// includes the warnings.
 fn no_backup_in(folder: &Path, locked: Option<Locked>, mut warnings: Vec<String>) -> Failure {
     for subfolder in folders_in(folder) {
         if unfinished::evidence_in(&subfolder).is_some() {

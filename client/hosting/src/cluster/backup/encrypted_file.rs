@@ -18,6 +18,7 @@ use super::encryption::{PublicKey, STORE_REFUSAL, file_error};
 use super::expect_none_lacking;
 use crate::cluster::download;
 
+/// Fails unless `to` names a file that does not exist yet.
 pub(super) fn expect_new_file(to: &BackupPlace) -> Result<(), Failure> {
     let BackupPlace::Path(path) = to else { return Err(Failure::Usage(STORE_REFUSAL.to_owned())) };
     if path.is_dir() || path.to_string_lossy().ends_with(std::path::is_separator) {
@@ -36,6 +37,8 @@ pub(super) fn expect_new_file(to: &BackupPlace) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Writes an encrypted backup to a temporary file beside `path`, and renames it once it is complete
+/// and durable. It never replaces a file.
 pub(super) async fn write(
     options: &Options,
     cluster: &mut ClusterConnection,

@@ -67,6 +67,7 @@ impl PublicKey {
 }
 
 impl SecretKeys {
+    /// Reads the secret keys from an `age` identity file. Without a file, there are none.
     pub fn read(file: Option<&Path>) -> Result<Self, Failure> {
         let Some(file) = file else { return Ok(Self::default()) };
         if file.to_string_lossy().starts_with("AGE-SECRET-KEY-") {

@@ -130,6 +130,8 @@ impl Mirror {
         self.stored(self.to.join(SHARED_SONGS).join(song))
     }
 
+    /// Copies `source`, encrypted if there is a key. The copy gets the name `target` only once it
+    /// is complete and durable.
     fn copy(&self, source: File, target: &Path) -> io::Result<()> {
         self.make_folder(target.parent().unwrap_or(&self.to))?;
         let part = self.to.join(unfinished::PART);

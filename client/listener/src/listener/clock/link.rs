@@ -94,6 +94,8 @@ impl Link {
         }
     }
 
+    /// Connects to the node and opens a stream of time probes, unless its address no longer belongs
+    /// to a member.
     async fn open(&self) -> Result<Exchange, String> {
         // Another machine may have the address by now, and must not get the token.
         if !self.nodes.all().contains(&self.address) {

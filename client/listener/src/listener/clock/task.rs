@@ -135,6 +135,8 @@ impl ClockTask {
         }
     }
 
+    /// Handles the outcome of one burst of probes, and publishes the clock. An edge that does not
+    /// know the time counts as not answering.
     fn handle_result(&mut self, BurstResult { link, burst }: BurstResult) {
         let Some(address) = self.links.address(link).cloned() else { return };
         match burst {
@@ -174,6 +176,8 @@ impl ClockTask {
         }
     }
 
+    /// Passes a valid burst to the clock follower, and updates the list of members from its last
+    /// reply.
     fn handle_burst(&mut self, link: LinkId, address: &Address, mut burst: Burst) {
         self.check_responsiveness(link, address, &burst);
         let nodes = &self.config.nodes;

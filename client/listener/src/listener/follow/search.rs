@@ -133,6 +133,8 @@ impl Search {
         is_elsewhere && CallError::of(refusal).is_from_other_cluster()
     }
 
+    /// Opens a watch of the room at one node, and reads its greeting, which must come from the
+    /// room's cluster.
     async fn ask(&self, address: Address) -> Result<Watch, Ended> {
         let dialed = self.nodes.dialer().dial_stream(&address, HOME).await;
         let (connection, client) =

@@ -15,8 +15,14 @@ use jam_proto::wire::v1 as wire;
 const MARGIN_MS: u32 = 100;
 const LEAD_MS_MAX: u32 = 3_000;
 
-/// A volume from 0 to 100, and whether it is muted.
-pub type Level = (u8, bool);
+/// How loud a speaker plays.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Level {
+    /// From 0 to 100.
+    pub volume: u8,
+    /// Whether it is silent regardless of its volume.
+    pub is_muted: bool,
+}
 
 /// A call that is answered with the list.
 #[derive(Clone, Debug, PartialEq)]
@@ -105,7 +111,7 @@ impl Handoff {
         // The list has the level for the speaker's new room, which must not apply to the room that
         // it leaves.
         if id == self.own.speaker && self.departed().is_some() {
-            return (self.own.volume.min(100) as u8, self.own.muted);
+            return Level { volume: self.own.volume.min(100) as u8, is_muted: self.own.muted };
         }
 
         let listed = self.list.speakers.iter().find(|speaker| speaker.id == id);
@@ -114,7 +120,10 @@ impl Handoff {
             .map(|speaker| (speaker.volume, speaker.muted))
             .or(shared.map(|speaker| (speaker.volume, speaker.muted)));
         let (volume, muted) = known.unwrap_or((self.own.volume, self.own.muted));
-        self.levels.get(id).copied().unwrap_or((volume.min(100) as u8, muted))
+        self.levels
+            .get(id)
+            .copied()
+            .unwrap_or(Level { volume: volume.min(100) as u8, is_muted: muted })
     }
 
     /// Applies a received list. `now` is `None` while the time is unknown, when nothing sounds
@@ -177,11 +186,11 @@ impl Handoff {
             return Some(Request::Take(taking.clone()));
         }
 
-        let (speaker, &(volume, muted)) = self.levels.first_key_value()?;
+        let (speaker, &Level { volume, is_muted }) = self.levels.first_key_value()?;
         Some(Request::Adjust(wire::AdjustSpeakerRequest {
             speaker: speaker.clone(),
             volume: Some(volume.into()),
-            muted: Some(muted),
+            muted: Some(is_muted),
             ..Default::default()
         }))
     }
@@ -190,8 +199,8 @@ impl Handoff {
     pub fn settle(&mut self, request: &Request, is_refused: bool) {
         match request {
             Request::Take(_) if is_refused => self.taking = None,
-            Request::Adjust(sent) => self.levels.retain(|speaker, (volume, muted)| {
-                (speaker, Some(u32::from(*volume)), Some(*muted))
+            Request::Adjust(sent) => self.levels.retain(|speaker, level| {
+                (speaker, Some(u32::from(level.volume)), Some(level.is_muted))
                     != (&sent.speaker, sent.volume, sent.muted)
             }),
             _ => {}
@@ -285,7 +294,7 @@ mod tests {
         for row in [own, lent] {
             let list = wire::SpeakerList { speakers: vec![row], ..Default::default() };
             handoff.apply_list(list, None);
-            assert_eq!(handoff.level(""), (30, true));
+            assert_eq!(handoff.level(""), Level { volume: 30, is_muted: true });
         }
     }
 

@@ -59,7 +59,7 @@ impl Standby {
                 return Ok(assignment);
             }
 
-            on_level((row.volume.min(100) as u8, row.muted));
+            on_level(Level { volume: row.volume.min(100) as u8, is_muted: row.muted });
             let newer = self.watch(list.revision).await?;
             list = std::cmp::max_by_key(list, newer, |list| list.revision);
         }

@@ -65,6 +65,8 @@ impl Signed {
         }
     }
 
+    /// Sends a request with the token. The header may be indexed only after the node has confirmed
+    /// the token, and until a call fails.
     fn send(
         &mut self,
         mut request: Request<Body>,

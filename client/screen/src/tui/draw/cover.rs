@@ -16,6 +16,8 @@ const SHADES: [char; 5] = [' ', '░', '▒', '▓', '█'];
 /// The number of values of [`luma`].
 const LUMA_LEVELS: usize = 256;
 
+/// Scales the cover to `area`, with two pixels in each cell. A terminal with at most 16 colours
+/// gets shades instead.
 pub(super) fn draw(canvas: &mut Canvas, pixels: &[[u8; 3]], area: Rect) {
     // Each cell has an upper and a lower half.
     let width = usize::from(area.width);
@@ -60,6 +62,7 @@ fn mean(pixels: &[[u8; 3]], columns: Range<usize>, rows: Range<usize>) -> [u8; 3
 
 /// The nearest colour of xterm's cube, whose levels are 0, 95, 135, 175, 215 and 255.
 fn indexed(pixel: [u8; 3]) -> Color {
+    // Each bound is halfway between two levels. From the second level on, they are 40 apart.
     let [red, green, blue] = pixel.map(|channel| match channel {
         ..48 => 0,
         48..115 => 1,

@@ -39,6 +39,8 @@ struct Series {
     style: Style,
 }
 
+/// Draws the leader, the nodes, the state of synchronization and its log, and a plot if there is
+/// space.
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     let in_detail = area.height >= IN_DETAIL;
     let status = &model.snapshot.status;
@@ -75,6 +77,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     canvas.log(log, &model.health_log, model.snapshot.raw_ns);
 }
 
+/// Draws a row for each node, and takes those rows from `area`.
 fn nodes(canvas: &mut Canvas, model: &Model, area: &mut Rect, has_headings: bool) {
     let table = Table::new(NODES, area.width.min(NODES_WIDTH_MAX));
     if has_headings {

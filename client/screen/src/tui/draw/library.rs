@@ -23,6 +23,8 @@ const FILES: [Column; 4] = [
     Column::fixed("size", 8).right(),
 ];
 
+/// Draws the library's rows or a folder's files, under a line with their source and the cursor's
+/// position.
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     let library = &model.library;
     let picker = library.picker();

@@ -20,6 +20,8 @@ struct WrappedRow {
     text: String,
 }
 
+/// Draws the current song's lyrics, wrapped to the area, and highlights the lines that are being
+/// sung.
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     let theme = model.theme;
     let pane = &model.lyrics;

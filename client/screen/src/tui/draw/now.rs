@@ -38,6 +38,7 @@ const NEXT: [Column; 3] =
 const HERE: [Column; 3] =
     [Column::shares("", 1), Column::fixed("", 8), Column::fixed("", 11).right()];
 
+/// Draws the current song or live sound, and below it the lists and any lyrics.
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Rect) {
     let is_roomy = area.width >= ROOMY_WIDTH && area.height >= ROOMY_HEIGHT;
     let playing = model.playing();

@@ -18,6 +18,8 @@ use crate::tui::model::{Model, Target};
 use crate::tui::order::song_name;
 use crate::tui::rights;
 
+/// Draws a summary of the room's order, and the rows around the cursor under their section
+/// headings. A row that is not loaded yet shows an ellipsis.
 pub(super) fn draw(
     canvas: &mut Canvas,
     model: &Model,
@@ -113,6 +115,7 @@ fn columns(window: &OrderWindow) -> [Column; 9] {
     ]
 }
 
+/// The cells and the style of the row at position `at` of the order.
 fn cells(model: &Model, window: &OrderWindow, at: usize, row: &OrderRow) -> ([String; 9], Style) {
     let id = Some(row.row.as_str());
     let is_current = at < window.first_waiting();

@@ -18,6 +18,7 @@ const KEYS_WIDTH: usize = 15;
 /// The width of one column of the help: an action's keys and its description.
 const HELP_WIDTH: u16 = 39;
 
+/// Draws the overlay's page, with a hint on its keys in the last line.
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, overlay: &Overlay, area: Rect) {
     let margin = if area.width > 2 * HELP_WIDTH { 1 } else { 0 };
     let mut area = area.inner(Margin::new(margin, 0));

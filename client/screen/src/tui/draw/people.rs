@@ -29,6 +29,7 @@ const COLUMNS: [Column; 10] = [
     Column::fixed("in step", 11).right(),
 ];
 
+/// Draws the listeners and absent members, under a summary and the user's rights.
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Rect) {
     let people = model.people();
     let has_rights = area.height >= WITH_RIGHTS;

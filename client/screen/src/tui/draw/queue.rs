@@ -31,6 +31,8 @@ const COLUMNS: [Column; 8] = [
     Column::fixed("starts in", 10).right().from(76),
 ];
 
+/// Draws the queue under a summary. The second line shows the user's rights, or the selected
+/// entry's remarks if their column does not fit.
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Rect) {
     let queue = &model.queue;
     let sounding = model.sounding();

@@ -47,6 +47,8 @@ impl Column {
 pub(super) struct Table<const N: usize>([Column; N]);
 
 impl<const N: usize> Table<N> {
+    /// Fits the columns to `width`. It hides those that need a wider table, and divides the free
+    /// space among the others by their shares.
     pub fn new(mut columns: [Column; N], width: u16) -> Self {
         for column in columns.iter_mut().filter(|column| column.from > width) {
             column.width = 0;

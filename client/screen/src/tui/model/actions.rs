@@ -20,6 +20,8 @@ pub(super) const HIDDEN_NEIGHBOURS: &str =
     "a search hides the neighbours of this song; end it first";
 
 impl Model {
+    /// Performs an action in the current view. An action that needs library rows which are still
+    /// loading is kept until they arrive.
     pub(super) fn act(&mut self, action: Action) {
         let needs_rows = action.needs_rows() || action == Action::Undo;
         if self.view == View::Library
@@ -190,8 +192,10 @@ impl Model {
         self.submit(vec![jump.undone_by(Edit::new(undo))]);
     }
 
+    /// Performs an action on the library's selection, and drops any actions that were typed ahead.
     fn act_in_library(&mut self, action: Action) {
         self.typed_ahead.clear();
+        // The argument of `add` says whether the songs play next.
         match (action, self.library.picker().selected().cloned()) {
             (Action::Choose, Some(Content::Folder(folder))) => {
                 self.effects.push(Effect::ReadFolder(folder));

@@ -122,6 +122,8 @@ impl Model {
         }
     }
 
+    /// Stores the result of a background fetch. When a library page arrives, it performs the
+    /// actions that were typed ahead.
     pub fn handle_fetched(&mut self, fetched: Fetched) {
         match fetched {
             Fetched::Details(details) => self.details = Some(details),

@@ -103,6 +103,7 @@ impl Model {
         self.submit_with_undo(Command::Repeat { repeat }, Command::Repeat { repeat: before });
     }
 
+    /// Seeks within the current song. The undo returns to the current position.
     pub(super) fn seek(&mut self, to: SeekTo) {
         let playing = self.playing();
         let position = playing.queue.position;
@@ -138,6 +139,7 @@ impl Model {
         }
     }
 
+    /// Skips the current entry. A user who may only vote is told the key for that.
     fn skip(&mut self) {
         let Some(entry) = self.skip_target() else { return self.refuse_skip() };
         let skip = Command::Skip { entry };

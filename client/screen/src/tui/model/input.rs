@@ -29,6 +29,8 @@ impl Model {
         self.refresh_queue();
     }
 
+    /// Routes a key to an open overlay, or else to the prompt, or else to its action. Interrupting
+    /// always works, as do suspending and redrawing unless their key types text.
     fn press(&mut self, key: &KeyEvent) {
         self.end_drag();
         self.toasts.acknowledge();

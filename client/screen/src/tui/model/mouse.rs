@@ -47,6 +47,8 @@ impl Model {
         }
     }
 
+    /// Closes any prompt or overlay. Without an overlay, it also acts on the button, timeline or
+    /// row at this position.
     fn click(&mut self, at: Position) {
         self.end_drag();
         self.toasts.acknowledge();

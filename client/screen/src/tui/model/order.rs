@@ -61,6 +61,8 @@ impl Model {
         }
     }
 
+    /// Handles a change that the cluster has accepted: it records how to undo it, and shows its
+    /// message.
     fn confirm_change(&mut self, change: Change, outcome: Outcome) {
         let Outcome { revision, message } = outcome;
 
@@ -190,6 +192,8 @@ impl Model {
         self.waiting_keys.retain(|action| !action.needs_rows());
     }
 
+    /// Takes over a new window of the order, and switches between the order and the queue if
+    /// necessary. If the list has changed, keys and undo steps that refer to its rows are dropped.
     fn replace_window(&mut self, window: Option<&Arc<OrderWindow>>) {
         let was_shown = self.order.shown().is_some();
         let loses_list =

@@ -111,6 +111,8 @@ impl Model {
         (found == removed.len()).then_some(commands)
     }
 
+    /// Moves the selected entry of a playlist by running `jam playlist move`, and records the
+    /// command that undoes it.
     fn move_entry(&mut self, playlist: &str, shift: Shift) {
         let picker = self.library.picker();
         let at = picker.cursor.at();

@@ -163,6 +163,8 @@ impl Model {
         }
     }
 
+    /// Undoes the last edit, whether it changed the queue, the order or the library. It fails with
+    /// the reason if an edit is still pending or can't be undone.
     fn try_undo(&mut self) -> Result<(), String> {
         let is_typed = self.last_edit.typed.is_some();
         let is_running = if self.library.undo.is_empty() {

@@ -163,6 +163,8 @@ pub(in crate::tui) struct Sender {
 }
 
 impl Sender {
+    /// Sends a change of the order, and returns its revision and the message to show. A request
+    /// with a position takes two calls: one queues it, and one moves it.
     pub async fn send(mut self, change: Change) -> Result<Outcome, Failure> {
         self.cluster.allow_slow_answers();
         self.preparing.send_replace(None);

@@ -83,6 +83,7 @@ impl Downloads {
     }
 }
 
+/// Saves the song at `url` as `file`, within limits of size and time. A radio stream is refused.
 async fn download(fetcher: &Fetcher, url: Url, file: &Path, bytes_max: u64) -> Result<(), Failure> {
     let response = fetcher.send(Request::get(url)).await.and_then(Response::success);
     let mut response = response.map_err(failure)?;
@@ -111,6 +112,8 @@ async fn download(fetcher: &Fetcher, url: Url, file: &Path, bytes_max: u64) -> R
     })?
 }
 
+/// Writes the response's body to `file`. It fails if the first chunk is not sound, or if the body
+/// exceeds `bytes_max`.
 async fn copy(response: &mut Response, file: &Path, bytes_max: u64) -> Result<(), Failure> {
     tokio::fs::create_dir_all(file.parent().unwrap_or(file)).await.map_err(unwritable)?;
     let mut out = tokio::fs::File::create(file).await.map_err(unwritable)?;

@@ -64,6 +64,7 @@ impl DecadeSongs {
         Ok((first_page.total > 0).then_some(Self { within, title, filter, first_page }))
     }
 
+    /// Plays all songs of the decade, or queues those of the first page.
     pub async fn add(
         self,
         options: &Options,
@@ -95,6 +96,8 @@ impl DecadeSongs {
         Ok(())
     }
 
+    /// To play now, the request names a filtered list. To queue, it names the songs of the first
+    /// page.
     fn into_request(self, args: &AddItems) -> QueueRequest {
         let mut request = QueueRequest {
             shuffle: args.flags.shuffle,

@@ -97,6 +97,8 @@ impl LeaderSilence {
         Some(unheard)
     }
 
+    /// Says why no leader is heard: no node answers, the named leader does not answer, or there is
+    /// no leader.
     fn diagnose(&self, all: &[Address], now: Instant) -> Unheard {
         let is_answering = |address: &Address| {
             let at = self.answered.get(address);
