@@ -9,6 +9,8 @@ const JSON: &str =
     "#[cfg_attr(not(test), derive(serde::Serialize, serde::Deserialize), serde(default))]";
 const NOT_IN_UNIT_TESTS: &str = "#[cfg(not(test))]";
 
+/// Generates the Rust types of the files in `wire`, and their gRPC clients and servers if the
+/// feature `rpc` is on.
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=wire");
 

@@ -200,6 +200,7 @@ impl Library {
 
     /// Whether a playlist or somebody's likes refer to an item.
     pub fn is_held(&self, id: ItemId) -> bool {
+        // `None` sorts first, so the range starts at the item's first hold, if it has any.
         self.holds.range((id, None)..).next().is_some_and(|((held, _), _)| *held == id)
     }
 

@@ -48,6 +48,7 @@ impl Gain {
 
     /// The factor that samples are multiplied by.
     pub fn factor(self) -> f32 {
+        // The gain counts hundredths of a dB, and 20 dB are a factor of ten.
         10_f32.powf(self.0 as f32 / 2000.0)
     }
 }

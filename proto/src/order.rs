@@ -265,7 +265,8 @@ impl Order {
         self.picks.clear();
 
         self.detach_history();
-        self.set_history_aside(false);
+        let keeps_last = false;
+        self.set_history_aside(keeps_last);
         self.list = Some(list);
     }
 
@@ -298,7 +299,8 @@ impl Order {
         self.version += 1;
 
         if seed == 0 {
-            self.set_history_aside(false);
+            let keeps_last = false;
+            self.set_history_aside(keeps_last);
         }
     }
 

@@ -249,6 +249,8 @@ impl People {
         self.people.insert(person.id, person);
     }
 
+    /// Removes a person, together with their entries in the indexes of names and devices and in the
+    /// counts.
     fn take(&mut self, id: PersonId) -> Option<Person> {
         let person = self.people.remove(&id)?;
         for form in person.reserved_names() {
@@ -269,6 +271,8 @@ impl People {
 }
 
 impl Applying<'_> {
+    /// Applies a change for the actor, whose device must still be logged in. A retry gets its
+    /// outcome without being applied again.
     fn change(&mut self, change: Change) -> Result<(), Denial> {
         if let Actor::Device(device) = self.actor {
             self.state.of_device(device).ok_or(Denial::LoggedOut)?;

@@ -82,6 +82,7 @@ impl Plays {
     /// What a person has heard, room by room.
     pub fn of(&self, person: &Author) -> Vec<(&RoomCode, &History)> {
         let key = key_of(person);
+        // `None` sorts first, so the range starts at the person's first room.
         let own = self
             .by_person
             .range((key.clone(), None)..)
@@ -156,7 +157,8 @@ impl Plays {
         // An owner's id reveals nothing once its person is gone, but a name must be removed.
         if key.id().is_none() {
             for (code, room) in before.rooms().filter(|(_, room)| room.owner == key) {
-                self.describe(code, &room.name, Author::default(), false);
+                let is_personal = false;
+                self.describe(code, &room.name, Author::default(), is_personal);
             }
         }
     }

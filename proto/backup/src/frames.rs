@@ -98,6 +98,8 @@ impl<R: Read> Frames<R> {
         }
     }
 
+    /// Reads the next piece. A frame that the source ends within is torn, and one with a wrong
+    /// length, checksum or encoding is damaged.
     pub fn next(&mut self) -> Result<BackupPiece, Flaw> {
         let at = self.position.offset;
         let length = up_to(&mut self.source, LENGTH_BYTES)?;

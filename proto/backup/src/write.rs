@@ -41,7 +41,8 @@ impl Writer {
         if is_folder(path) {
             Self::in_folder(path, STATE_FILE)
         } else {
-            Self::at(path.to_owned(), None)
+            let folder = None;
+            Self::at(path.to_owned(), folder)
         }
     }
 
@@ -61,6 +62,8 @@ impl Writer {
         Self::at(folder.join(state_file), Some(folder.to_owned()))
     }
 
+    /// Opens and locks the unfinished file of the backup at `path`, and resumes what an earlier
+    /// attempt left in it. It refuses to replace a file that is not a backup.
     fn at(path: PathBuf, folder: Option<PathBuf>) -> Result<Self, BackupError> {
         let part = unfinished_name(&path);
         for name in [&path, &part] {

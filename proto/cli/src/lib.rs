@@ -122,6 +122,8 @@ pub fn with_rules(command: Command) -> Command {
     command.mut_args(with_rules_of_arg).mut_subcommands(with_rules)
 }
 
+/// Makes an argument expand paths, and lets the environment variable that is named after its long
+/// flag set it.
 fn with_rules_of_arg(arg: Arg) -> Arg {
     let arg = values::with_expanded_paths(arg);
     let Some(flag) = arg.get_long() else { return arg };

@@ -72,6 +72,8 @@ impl Fetcher {
         self.resolve(url).await.map(drop)
     }
 
+    /// Sends a request and follows its redirects. Returns the first response that leads nowhere
+    /// else.
     async fn follow(&self, mut request: Request) -> Result<Response, Error> {
         for _ in 0..=REDIRECTS_MAX {
             let response = self.hop(&request).await?;
@@ -116,6 +118,8 @@ impl Fetcher {
         Ok(Response { url: url.clone(), inner, _connection: task })
     }
 
+    /// Connects to the first address of the URL's host that accepts, and starts TLS unless the
+    /// scheme is `http`.
     async fn connect(&self, url: &Url) -> Result<Stream, Error> {
         let mut attempts = Vec::new();
         let addresses = self.resolve(url).await?;

@@ -65,6 +65,8 @@ impl Request {
         Ok(())
     }
 
+    /// Builds the HTTP request: a POST if it has a body, and a GET otherwise. The caller's headers
+    /// take precedence over the defaults, and over credentials in the URL.
     pub(crate) fn to_http(&self) -> Result<http::Request<Full<Bytes>>, Error> {
         let url = &self.url;
         let mut request = http::Request::builder()

@@ -200,6 +200,8 @@ impl Ffmpeg {
         Err(Refusal::Damaged(format!("ffmpeg can't convert this {} file ({reason})", name(format))))
     }
 
+    /// Builds the ffmpeg command that converts the first audio stream to FLAC, from `from_secs` on.
+    /// The demuxer is fixed and only local files may be opened. The caller adds the output.
     fn command(&self, path: &Path, format: Convertible, from_secs: u32) -> io::Result<Command> {
         let mut command = Command::new(&self.program);
         command.env_remove("FFREPORT").env("AV_LOG_FORCE_NOCOLOR", "1");

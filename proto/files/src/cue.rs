@@ -96,6 +96,8 @@ impl Track {
         Ok(Header { details, length_ms, fingerprint, codec: image.codec.clone(), ..*image })
     }
 
+    /// The track's details, with the gaps filled from the tags of the `image`, which is the file
+    /// that holds all tracks.
     fn merged(&self, image: &Details) -> Details {
         fn or<T: Clone + Default + PartialEq>(own: &T, other: &T) -> T {
             if *own == T::default() { other.clone() } else { own.clone() }
@@ -172,6 +174,8 @@ struct Position {
 }
 
 impl Parser {
+    /// Applies one line of the sheet. Of a track's indexes, only `INDEX 01` counts, which is where
+    /// the track starts.
     fn line(&mut self, line: &str) -> Result<(), &'static str> {
         if line.len() > LINE_BYTES_MAX {
             return Err("the line is longer than 4096 bytes");

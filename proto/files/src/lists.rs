@@ -139,6 +139,7 @@ pub fn parse(format: Format, text: &str) -> Result<List, ListError> {
     }
 }
 
+/// Parses an M3U playlist. An HLS playlist, which has `#EXT-X-` tags, is refused as a stream.
 fn m3u(text: &str) -> Result<List, ListError> {
     let mut list = List::default();
     // Collects the directives that precede a location.
@@ -178,6 +179,8 @@ fn extinf_title(info: &str) -> &str {
     parts.map_or("", |(_, title)| title)
 }
 
+/// Parses a PLS playlist. The number in a key, as in `File2`, says which entry it describes, and
+/// orders the entries.
 fn pls(text: &str) -> Result<List, ListError> {
     let mut title = String::new();
     let mut entries = BTreeMap::<u64, Entry>::new();
@@ -202,6 +205,7 @@ fn pls(text: &str) -> Result<List, ListError> {
     Ok(List { title, entries })
 }
 
+/// Turns a cue sheet into a list with one entry per track, which is titled after the album.
 fn of_sheet(sheet: cue::Sheet) -> List {
     let mut list = List::default();
     for file in sheet.files {

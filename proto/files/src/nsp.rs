@@ -98,6 +98,8 @@ pub fn parse(text: &str) -> Result<SmartList, NspError> {
 }
 
 impl Translator {
+    /// Translates the top-level object of a smart playlist, which must have exactly one group of
+    /// rules. Unsupported values and unknown keys are collected, and do not end the translation.
     fn list(&mut self, top: &Map<String, Value>) -> Result<SmartList, NspError> {
         let mut list = SmartList::default();
         let mut groups = Vec::new();
@@ -163,6 +165,8 @@ impl Translator {
         rules
     }
 
+    /// Translates a group of rules, or an operator with its fields, all of which must match.
+    /// Returns `None` if Jam has no such rule.
     fn rule(&mut self, operator: &str, operand: &Value) -> Option<Rule> {
         match (operator.trim().to_lowercase().as_str(), operand) {
             ("all", Value::Array(members)) if !members.is_empty() => {

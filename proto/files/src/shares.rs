@@ -175,6 +175,8 @@ fn check_sums(shares: &Shares, has_unit: bool) -> Result<(), SharesError> {
 }
 
 impl Columns {
+    /// Finds the columns by their headings, ignoring case and punctuation. Returns `None` if one is
+    /// missing.
     fn of(header: &StringRecord) -> Option<Self> {
         let plain = |cell: &str| match cell {
             "%" => cell.to_owned(),

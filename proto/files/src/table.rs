@@ -259,6 +259,7 @@ impl Columns {
             .count()
     }
 
+    /// Reads a row. Returns `None` if it is not a song, or has neither a title nor an ISRC.
     fn song(self, row: &StringRecord) -> Option<Song> {
         let cell = |column: Option<usize>| {
             column.and_then(|at| row.get(at)).map(text_of).unwrap_or_default()

@@ -95,6 +95,8 @@ impl Network {
         self.addresses.iter().filter(move |other| other.interface == address.interface)
     }
 
+    /// Ranks an address by how likely it is to be on the home network, judging by its interface and
+    /// that interface's routes. Returns `None` if the address has no usable class.
     fn rank(&self, address: &Address) -> Option<Rank> {
         let class = self.class(address)?;
         let routes: Vec<&Route> =

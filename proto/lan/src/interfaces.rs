@@ -29,6 +29,8 @@ impl Address {
         self.subnet.addr()
     }
 
+    /// Converts one address from the system's list of interfaces. Returns `None` if its prefix
+    /// length is invalid.
     fn of(interface: &Interface) -> Option<Self> {
         let bits = match &interface.addr {
             IfAddr::V4(address) => address.prefixlen,

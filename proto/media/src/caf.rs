@@ -114,6 +114,8 @@ pub(crate) fn open(mut source: Source, length: u64) -> io::Result<Caf> {
     })
 }
 
+/// Walks the file's chunks. It notes where the first `data` chunk is, and reads the others unless
+/// they are too large or cut off.
 fn read_chunks(source: &mut Source, length: u64) -> io::Result<Chunks> {
     let mut chunks = Chunks { head: FILE_HEADER.to_vec(), ..Chunks::default() };
     let mut offset = FILE_HEADER.len() as u64;

@@ -233,6 +233,8 @@ impl Demux {
         self.peeked = Some(first);
     }
 
+    /// Reads the track's next packet from the container, ignoring a peeked one. Returns `None` at
+    /// the end, and an error for a packet that exceeds the limits.
     fn read(&mut self) -> Result<Option<PositionedPacket>, Error> {
         let Some(reader) = self.reader.as_mut() else { return Ok(None) };
 
@@ -382,7 +384,8 @@ impl Demux {
 
     /// Opens the stream from [`Demux::take_stream`] again, and keeps the tags.
     pub(crate) fn reopen(self, stream: MediaSourceStream<'static>) -> Result<Self, Refusal> {
-        let reopened = Self::open_stream(stream, self.allowance, self.outer_tags, None)?;
+        let mp4_facts = None;
+        let reopened = Self::open_stream(stream, self.allowance, self.outer_tags, mp4_facts)?;
         Ok(Self { tags: self.tags, ..reopened })
     }
 }

@@ -48,6 +48,7 @@ pub(crate) fn by_signature(head: &[u8]) -> Option<&'static str> {
     let repeats = |step| head.chunks_exact(step).skip(1).any(|next| next[..2] == start[..2]);
 
     match start {
+        // The first packet follows the page's header of 27 bytes and one lacing byte.
         [b'O', b'g', b'g', b'S', ..] => (head.get(28..33)? == b"Speex").then_some("a Speex file"),
         // Whether a Matroska or CAF file is played depends on its codec.
         [0x1a, ..] | [b'c', ..] => None,

@@ -135,6 +135,8 @@ struct Walk<'a, F> {
 }
 
 impl<F: Read + Seek> Walk<'_, F> {
+    /// Counts the frames up to the end of the stream, skipping junk byte by byte, and notes whether
+    /// the last frame is cut off.
     fn read_frames(&mut self) -> Result<(), Refusal> {
         // The window holds the next bytes, which may be a header.
         let mut window = Vec::new();

@@ -67,7 +67,8 @@ const PACKETS_PER_FAILURE: u64 = 20;
 /// Decodes a whole song and returns its properties, or the reason why it is refused. An hour of
 /// music takes a few seconds.
 pub fn inspect(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
-    inspect_sampled(source, limits, None)
+    let sampling = None;
+    inspect_sampled(source, limits, sampling)
 }
 
 /// Like [`inspect`]. With `sampling`, all packets are counted, but only those in its excerpts are
@@ -82,6 +83,8 @@ pub(crate) fn inspect_sampled(
         .unwrap_or_else(|_| Err(Refusal::Damaged("its contents are invalid".to_owned())))
 }
 
+/// Reads and decodes a file to check that it is playable, and measures its length, loudness and
+/// waveform. Panics of the decoders are left to the caller.
 fn inspect_unguarded(
     source: Source,
     limits: Limits,

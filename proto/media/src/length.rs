@@ -20,6 +20,7 @@ pub(crate) fn opus(packet: &[u8]) -> u64 {
 
     // A packet holds one or more Opus frames of equal duration. Its first byte describes them.
     let Some(toc) = packet.first() else { return 0 };
+    // The three ranges are the modes SILK, hybrid and CELT.
     let duration = match toc >> 3 {
         config @ 0..12 => [480, 960, 1920, 2880][usize::from(config & 3)],
         config @ 12..16 => [480, 960][usize::from(config & 1)],

@@ -56,6 +56,8 @@ impl Preroll {
         }
     }
 
+    /// Whether decoding these packets, oldest first, prepares a decoder for the packet that follows
+    /// them.
     fn is_enough<'a>(
         self,
         packets: impl DoubleEndedIterator<Item = &'a PositionedPacket> + Clone,
@@ -86,6 +88,8 @@ struct Reservoir {
 }
 
 impl Reservoir {
+    /// Reads from an MP3 frame's header how far back its bit reservoir may reach, and how many
+    /// bytes it adds to the reservoir.
     fn of(positioned: &PositionedPacket) -> Self {
         let frame = &positioned.packet.data;
         let Some(&[_, version, _, mode]) = frame.first_chunk::<MP3_HEADER_BYTES>() else {

@@ -141,6 +141,8 @@ fn minimal_header(format: &[u8], data_bytes: u64) -> Vec<u8> {
     header
 }
 
+/// Walks the file's chunks. It notes where the first `data` chunk is, and reads the bodies of the
+/// others on demand, up to a limit.
 fn read_chunks(source: &mut Source, length: u64) -> io::Result<Chunks> {
     let mut chunks = Chunks::default();
     let mut offset = FILE_HEADER_BYTES;

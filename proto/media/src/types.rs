@@ -7,6 +7,7 @@ pub const HEAD_BYTES: usize = 64;
 /// [`SongInfo`](crate::SongInfo)). The codec is needed because MP3 and ADTS have no container, and
 /// because any file may start with a tag. An unknown format gives `application/octet-stream`.
 pub fn song_type(head: &[u8], codec: &str) -> &'static str {
+    // RIFF and IFF files name their form after the magic number and the size.
     let brand = head.get(8..12).unwrap_or_default();
     match (head, codec) {
         ([b'O', b'g', b'g', b'S', ..], "opus") => "audio/ogg; codecs=opus",

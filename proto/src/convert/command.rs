@@ -36,6 +36,7 @@ impl Command {
                 Self::Move { entry: required_id(moved.entry)?, before: optional_id(moved.before) }
             }
             Kind::Clear(wire::ClearQueue {}) => Self::Clear,
+
             Kind::Play(play) => Self::Play { entry: optional_id(play.entry) },
             Kind::Pause(pause) => Self::Pause { entry: optional_id(pause.entry) },
             Kind::Seek(seek) => {
@@ -43,6 +44,7 @@ impl Command {
             }
             Kind::Skip(skip) => Self::Skip { entry: required_id(skip.entry)? },
             Kind::Back(back) => Self::Back { entry: optional_id(back.entry) },
+
             Kind::Rename(rename) => {
                 check_room_name(&rename.name)?;
                 Self::Rename { name: rename.name.clone() }
@@ -135,6 +137,8 @@ impl RoomCommand {
         wire::SubmitRequest { session, number, room, command, deadline_ms }
     }
 
+    /// Validates the fields of a room command as they come from the wire. A session numbers its
+    /// commands from 1.
     fn parse(
         session: &[u8],
         number: u64,

@@ -103,6 +103,7 @@ impl Radio {
     /// Looks up one of a viewer's own mixes. A viewer without a login could claim any name, so they
     /// find the mixes of all people without a login.
     pub fn mix(&self, viewer: &Viewer, id: u64) -> Option<&StoredMix> {
+        // The empty name sorts first, so the range starts at the first profile with this id.
         let profiles = self.profiles.range(User::new(viewer.person(), "")..);
         let own = profiles.take_while(|(user, _)| user.id() == viewer.person());
         let sets = own.flat_map(|(_, profile)| &profile.sets);

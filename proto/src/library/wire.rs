@@ -33,6 +33,8 @@ impl Library {
         }
     }
 
+    /// Restores the library from a snapshot. Items are added one by one, which rebuilds the
+    /// indexes.
     pub(crate) fn from_wire(wire: &log::LibrarySnapshot) -> Result<Self, Malformed> {
         let mut library = Self {
             last_item: wire.last_item,

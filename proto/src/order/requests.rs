@@ -79,6 +79,7 @@ impl Order {
             if stays_in_list {
                 // *Previous* would take the list to the song's new position.
                 self.history.retain(|row| row.id != id);
+                // The key 0 stands for the end of the list.
                 return list.move_before(key, before.and_then(RowId::key).unwrap_or(0));
             }
 

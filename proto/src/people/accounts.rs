@@ -100,6 +100,8 @@ impl Applying<'_> {
         if holders.any(|holder| *holder != person) { Err(Denial::NameTaken) } else { Ok(()) }
     }
 
+    /// Adds a device to an account. `password` is the stored hash against which the node has
+    /// checked the login, so the login fails if the password has changed since.
     pub(super) fn log_in(
         &mut self,
         id: PersonId,
@@ -197,6 +199,8 @@ impl Applying<'_> {
         Ok(())
     }
 
+    /// Deletes a person with their uploads' records and an account's invites, and records that
+    /// their name must be erased everywhere else.
     pub(super) fn remove(&mut self, id: PersonId) {
         let Some(person) = self.state.take(id) else { return };
 

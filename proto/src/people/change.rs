@@ -213,6 +213,7 @@ impl Change {
         })
     }
 
+    /// Validates a new invite. Only invites to a room or for an account may have more than one use.
     fn invite(invite: &log::NewInvite) -> Result<Self, Malformed> {
         let secs =
             check_range("an invite's seconds", invite.lifetime_secs, limits::INVITE_SECS_MAX)?;

@@ -152,6 +152,8 @@ impl People {
         }
     }
 
+    /// Turns a login with an external identity into an ordinary change: a login to the linked
+    /// account, or else the registration of `new_account`.
     fn plan_login(
         &self,
         identity: &Identity,

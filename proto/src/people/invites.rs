@@ -97,6 +97,8 @@ impl People {
 }
 
 impl Applying<'_> {
+    /// Creates an invite, unless the same caller has created it before. A claim ends all earlier
+    /// claims, and a reset locks its account at once.
     pub(super) fn invite(
         &mut self,
         id: InviteId,
@@ -147,6 +149,7 @@ impl Applying<'_> {
         }
     }
 
+    /// Checks that the caller may create an invite with this purpose.
     fn expect_may_invite(&self, purpose: &Purpose) -> Result<(), Denial> {
         match purpose {
             Purpose::Room(code, role) if self.rooms.is_some() => {

@@ -50,6 +50,8 @@ impl People {
         }
     }
 
+    /// Restores the people from a snapshot, and rebuilds the indexes. A person, name or device that
+    /// occurs twice is refused.
     pub(crate) fn from_wire(wire: &log::People) -> Result<Self, Malformed> {
         let mut people = Self { forgotten: wire.forgotten, ..Self::default() };
 

@@ -136,6 +136,8 @@ impl Playlist {
         }
     }
 
+    /// Restores a playlist. Each entry needs a unique id that the playlist has assigned; in a list
+    /// of likes, that is the id of its item.
     fn from_wire(wire: &log::StoredPlaylist) -> Result<Self, Malformed> {
         let mut entries = Entries::default();
         for &log::StoredPlaylistEntry { id, item, length_ms, contributor, added_unix } in

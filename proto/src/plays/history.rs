@@ -162,6 +162,8 @@ impl History {
         self.months = Play::merged(self.months.iter().chain(&other.months).copied());
     }
 
+    /// The index of an entry's play, or else the index at which it belongs. `plays` is sorted by
+    /// entry.
     fn find(&self, entry: u64) -> Result<usize, usize> {
         self.plays.binary_search_by_key(&entry, |play| play.entry)
     }
@@ -180,6 +182,7 @@ impl History {
         self.covered.insert(index, merged);
 
         if self.covered.len() > COVERED_MAX {
+            // The two oldest spans are merged, so the gap between them counts as covered.
             let second_oldest = self.covered.remove(1);
             self.covered[0].end = second_oldest.end;
         }

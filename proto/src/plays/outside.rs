@@ -59,7 +59,8 @@ impl Plays {
             }
         });
 
-        self.describe(&RoomCode::OUTSIDE, "Downloads and apps", Author::default(), false);
+        let is_personal = false;
+        self.describe(&RoomCode::OUTSIDE, "Downloads and apps", Author::default(), is_personal);
         self.last_outside = entry;
         added
     }

@@ -71,6 +71,7 @@ impl Plays {
 
         // Above the cap on monthly counts, delete the oldest month of the largest histories.
         for keyed in histories_to_trim(&mut all, caps.months, |history| history.months.len()) {
+            // A history that needs trimming is not empty, and its months are sorted.
             let oldest_month = Month::of(keyed.history.months[0].at_unix.into());
             due.push(FoldPlays { first_month: oldest_month.0 + 1, ..keyed.empty_change() });
         }

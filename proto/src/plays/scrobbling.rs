@@ -283,6 +283,8 @@ impl Scrobbler {
         }
     }
 
+    /// Records the outcome of sending a listen. A sent or rejected listen stops waiting, and a
+    /// delayed one stays. A refusal drops the token.
     fn settle(&mut self, id: u64, outcome: &Outcome) {
         let stored = &mut self.stored;
         let Some(listen) = self.waiting.get(&id).cloned() else { return };

@@ -86,6 +86,8 @@ fn write_history(key: &Author, history: &History) -> log::StoredHistory {
     }
 }
 
+/// Restores one history. Its covered spans and its plays must be sorted, because they are searched
+/// by bisection.
 fn read_history(stored: &log::StoredHistory) -> Result<History, Malformed> {
     if !stored.covered_ms.is_sorted() || !stored.plays.is_sorted_by(|a, b| a.entry < b.entry) {
         return Err(Malformed::Contradiction("plays are out of order"));

@@ -55,6 +55,7 @@ impl Parts {
 impl Iterator for Parts {
     type Item = wire::RoomSnapshot;
 
+    /// Returns the next part: first the room without its lists, and then the items in batches.
     fn next(&mut self) -> Option<wire::RoomSnapshot> {
         // The first part holds everything other than the lists.
         let Some(from) = self.next else {

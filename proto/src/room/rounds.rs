@@ -86,7 +86,8 @@ impl Room {
 
         let next_round = if self.repeat == Repeat::All { self.round } else { None };
         if let Some(id) = next_round {
-            self.upcoming.insert(Entry { id, ..entry.clone() }, None);
+            let before = None;
+            self.upcoming.insert(Entry { id, ..entry.clone() }, before);
             turnover.added.push(entry.usage());
         }
 

@@ -198,6 +198,8 @@ impl Spans<'_> {
 impl Iterator for Spans<'_> {
     type Item = Span;
 
+    /// Returns the next span: the silence before the first piece, then the pieces, and then the
+    /// songs of the queue. A span without an end is the last.
     fn next(&mut self) -> Option<Span> {
         let span = match self.cursor {
             Cursor::Before => {
@@ -210,6 +212,7 @@ impl Iterator for Spans<'_> {
                     playing: false,
                 }
             }
+
             Cursor::Piece(index) => {
                 let piece = self.timeline.piece(index)?;
                 let until = match self.timeline.piece(index + 1) {
@@ -219,6 +222,7 @@ impl Iterator for Spans<'_> {
                 let Piece { from, position, playing, .. } = *piece;
                 Span { from, until, entry: piece.entry.clone(), position, playing }
             }
+
             Cursor::Queue { from, index } => {
                 let entry = self.following.get(index);
                 Span {

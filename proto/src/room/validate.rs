@@ -159,6 +159,8 @@ impl QueueView<'_> {
         self.index_of(entry).ok_or(Rejection::EntryUnknown(entry))
     }
 
+    /// Returns the event that queues a song, first if `next` is set and last otherwise. The queue
+    /// must have space, and the song must suit the repeat mode.
     fn validate_enqueue(
         &self,
         id: TrackId,
@@ -256,6 +258,8 @@ impl QueueView<'_> {
         Ok((settings != *self.room.settings()).then_some(EventKind::Configured(setting)))
     }
 
+    /// Returns the event that moves a waiting entry ahead of `before`, or to the end. Returns
+    /// `None` if it is there already. Nothing may move the current entry or pass it.
     fn validate_move(
         &self,
         entry: EntryId,

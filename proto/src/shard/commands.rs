@@ -116,7 +116,8 @@ impl Shard {
             Err(rejection) => return (self.unchanged(code, Some(rejection), times), Vec::new()),
         };
         let Some(last) = events.last() else {
-            return (self.unchanged(code, None, times), Vec::new());
+            let no_rejection = None;
+            return (self.unchanged(code, no_rejection, times), Vec::new());
         };
 
         let entry = match &last.kind {

@@ -58,6 +58,8 @@ fn needed_for_command(command: &log::RoomCommand) -> FeatureLevel {
     levels.into_iter().flatten().max().unwrap_or(FeatureLevel::FIRST)
 }
 
+/// The lowest level that understands both the kind of a change and all fields that it sets. The
+/// pattern names every field, so that a new one does not compile without a level.
 fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
     use log::people_change::Kind;
     let log::PeopleChange {

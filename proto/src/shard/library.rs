@@ -93,6 +93,8 @@ impl<'a> Catalog<'a> {
         Self { core, orders, evenings, guest_access, playlists, deferred, plays }
     }
 
+    /// Applies a change to the library. Changes that may alter the tags of songs also update the
+    /// rooms that have those songs.
     pub fn apply(
         &mut self,
         change: Change<'_>,

@@ -29,6 +29,8 @@ pub(super) struct Lifetimes {
 }
 
 impl Lifetimes {
+    /// Restores which rooms are closed, and when each open room was last used. `rooms_used` is
+    /// parallel to `rooms`.
     pub fn read(snapshot: &log::ShardSnapshot) -> Result<Self, Malformed> {
         if snapshot.rooms_used.len() != snapshot.rooms.len() {
             return Err(Malformed::Missing("when a room was last used"));

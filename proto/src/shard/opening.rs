@@ -9,6 +9,8 @@ use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
 impl Shard {
+    /// Opens a session, after expiring idle ones. From the level `GUARDED` on, the outcome says
+    /// whether it existed, and a full table evicts another session or refuses this one.
     pub(super) fn open_session(
         &mut self,
         open: &log::OpenSession,

@@ -110,6 +110,8 @@ impl Shard {
         (admission, sender)
     }
 
+    /// Applies a change to people. Idle guests that the entry names are evicted first if the change
+    /// needs their space. A success also records the date, and the machine that an invite is for.
     pub(super) fn change_people(
         &mut self,
         change: &log::PeopleChange,

@@ -20,16 +20,20 @@ impl Shard {
     /// # Errors
     /// If this state does not survive its own encoding, which is a bug.
     pub fn refounded(self) -> Result<Self, Malformed> {
-        self.refound(false)
+        let keeps_logins = false;
+        self.refound(keeps_logins)
     }
 
     /// Like [`Self::refounded`], but keeps guests, logins, invites and app passwords, even those
     /// that were revoked after this state was saved.
     #[doc(hidden)]
     pub fn refounded_with_logins(self) -> Result<Self, Malformed> {
-        self.refound(true)
+        let keeps_logins = true;
+        self.refound(keeps_logins)
     }
 
+    /// Builds the state of a new cluster: see [`Self::refounded`]. It edits a snapshot and reads
+    /// that back, which rebuilds all indexes.
     fn refound(mut self, keeps_logins: bool) -> Result<Self, Malformed> {
         // The backup may be from the moment in which a leader waited for listeners.
         if self.outage().is_some() {

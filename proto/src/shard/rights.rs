@@ -90,7 +90,9 @@ impl View<'_> {
         }
 
         let is_in_library = || {
-            let viewer = self.viewer(Some(person.id), false, None);
+            let operates = false;
+            let room = None;
+            let viewer = self.viewer(Some(person.id), operates, room);
             self.core.library.items_of(*track).any(|item| self.may_use(&viewer, item))
         };
         person.kind != Kind::Guest
@@ -101,7 +103,8 @@ impl View<'_> {
     /// this room as a song of the library. A guest hears such a song only once it is queued.
     pub(super) fn may_queue(self, person: PersonId, code: &RoomCode, track: &TrackId) -> bool {
         let is_offered = || {
-            let viewer = self.viewer(Some(person), false, Some(code));
+            let operates = false;
+            let viewer = self.viewer(Some(person), operates, Some(code));
             self.core.library.items_of(*track).any(|item| self.may_use(&viewer, item))
         };
         self.may_hear(person, track) || (self.core.level >= FeatureLevel::ALARMS && is_offered())

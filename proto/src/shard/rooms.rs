@@ -62,6 +62,8 @@ impl Rooms for RoomEditor<'_> {
         self.evenings
     }
 
+    /// Appends an event to a room, and lets the features follow it. An event that closes the room
+    /// also removes it.
     fn append(&mut self, code: &RoomCode, mut kind: EventKind, by: &Author, times: Times) -> Event {
         self.core.join_playing_album(code, &mut kind, times);
 
@@ -91,7 +93,8 @@ impl Rooms for RoomEditor<'_> {
         by: &Author,
         times: Times,
     ) -> Result<Vec<Event>, Rejection> {
-        self.edit_at_gain(code, command, None, by, times)
+        let album_gain = None;
+        self.edit_at_gain(code, command, album_gain, by, times)
     }
 
     fn mark_used(&mut self, code: &RoomCode, times: Times) {

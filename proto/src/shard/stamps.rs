@@ -50,19 +50,23 @@ impl Shard {
             && self.accepts_epoch(epoch, term)
         {
             let is_guarded = self.core.level >= FeatureLevel::GUARDED;
-            let mut floor = within_range(epoch.floor);
+            let mut epoch_floor = within_range(epoch.floor);
             if is_guarded {
-                floor = floor::cut(floor, before);
+                epoch_floor = floor::cut(epoch_floor, before);
             }
+
+            // The proposed stamp is capped only for a new epoch. In one that continues, the
+            // leader's clock has kept running, so its stamp may rightly be further ahead.
             begins_epoch = is_guarded && epoch.epoch > self.epoch.epoch;
             if begins_epoch {
                 proposed = floor::cut(proposed, before);
             }
-            self.core.last_stamp = before.max(floor);
+            self.core.last_stamp = before.max(epoch_floor);
         }
 
         let next = SharedTime(self.core.last_stamp.0.saturating_add(1));
         let stamp = proposed.max(next);
+        // The planted bug lets about one stamp in 64 go backwards.
         #[cfg(feature = "planted")]
         let stamp = match crate::planted::Bug::BackwardStamp.is_planted() {
             true if entry.proposed_stamp % 64 == 0 => SharedTime(self.core.last_stamp.0 - 1),

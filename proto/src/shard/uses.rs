@@ -80,6 +80,7 @@ impl Uses {
 
     /// The rooms in which an entry names a track.
     pub fn rooms_with(&self, id: TrackId) -> impl Iterator<Item = &RoomCode> {
+        // `None` sorts first, so the range starts at the track's first key.
         let from_track = self.entries.range((id, None)..);
         from_track
             .map_while(move |((track, room), _)| if *track == id { room.as_ref() } else { None })

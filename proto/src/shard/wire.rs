@@ -227,6 +227,8 @@ impl Shard {
 }
 
 impl Session {
+    /// Stores a session with its last command and reply, so that a retry gets the same answer after
+    /// a restore.
     fn to_wire(&self, id: SessionId) -> log::Session {
         let mut stored = log::Session {
             session: id.to_wire(),

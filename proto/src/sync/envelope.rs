@@ -139,6 +139,7 @@ impl Fit {
     /// One standard deviation of the offset at a later reading of the raw clock, ns.
     pub fn sigma_at(&self, raw_ns: i64) -> f64 {
         let secs = (raw_ns - self.map.raw_ns).max(0) as f64 * 1e-9;
+        // A random walk of the drift adds this variance to the offset, which is its integral.
         let walk = WALK_NS_PER_S.powi(2) * secs.powi(3) / 3.0;
         (self.sigma_ns.powi(2) + (self.drift_sigma * secs).powi(2) + walk).sqrt()
     }

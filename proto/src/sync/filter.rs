@@ -247,6 +247,8 @@ impl ClockFilter {
         let min = sorted[0];
         let tenth_percentile = sorted[sorted.len() / 10];
 
+        // While there are few probes, the minimum is unreliable. So up to a quarter of the round
+        // trip is added, which fades as the probes come in.
         let warm = (self.rtts_ns.len() as f64 / WARM_PROBES).min(1.0);
         NOISE_FLOOR_NS
             + EXCESS_SHARE * (rtt_ns - min) as f64

@@ -15,6 +15,8 @@ use crate::{Exporter, Step, Trace};
 /// The longest time for which an unreachable collector delays the exit of a process.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// Creates an exporter that sends spans in batches to an OTLP collector over HTTP.
+/// `OTEL_SERVICE_NAME` overrides `service`.
 pub(crate) fn exporter(
     endpoint: &str,
     service: &'static str,
@@ -60,8 +62,15 @@ impl Exporter for BatchSpanProcessor {
 
         let trace_id = TraceId::from_bytes(trace.hash(SharedId::Trace));
         let state = TraceState::NONE;
+        let is_remote = false;
         self.on_end(SpanData {
-            span_context: SpanContext::new(trace_id, outline.id, TraceFlags::SAMPLED, false, state),
+            span_context: SpanContext::new(
+                trace_id,
+                outline.id,
+                TraceFlags::SAMPLED,
+                is_remote,
+                state,
+            ),
             parent_span_id: outline.parent,
             parent_span_is_remote: false,
             span_kind: outline.kind,
@@ -92,6 +101,8 @@ struct Outline {
 }
 
 impl Outline {
+    /// Describes the span of a step. The ids that other spans refer to are hashed from the trace,
+    /// so that processes agree on them without exchanging them.
     fn of(trace: Trace, step: Step) -> Self {
         let shared = |id: SharedId| SpanId::from_bytes(trace.hash(id));
         // No other span refers to a leaf, so its id can be random.

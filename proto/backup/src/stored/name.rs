@@ -80,6 +80,7 @@ impl FromStr for BackupName {
     }
 }
 
+/// Parses `TIME_CLUSTER_INDEX_MAKER.jam`. Any text after `.jam` marks an unfinished backup.
 fn parse(text: &str) -> Option<BackupName> {
     let (stem, end) = text.split_once(".jam")?;
     let [time, cluster, index, maker] = stem.split('_').collect::<Vec<_>>().try_into().ok()?;

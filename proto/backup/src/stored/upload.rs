@@ -60,7 +60,8 @@ impl BackupStore {
 }
 
 impl Upload {
-    /// The songs that the store lacks. It reads no song: one of the right length counts as present.
+    /// The songs that the store lacks, with their lengths, sorted by hash. It reads no song: one of
+    /// the right length counts as present.
     ///
     /// # Errors
     /// If the store can't be used.
@@ -135,6 +136,7 @@ impl Upload {
         store.store.objects.rename(&from, &to).await.at(&store.url)?;
 
         let mut has = self.state.songs();
+        // `lacking` is sorted, because it keeps the order of the same map.
         has.retain(|id, bytes| lacking.binary_search(&(*id, *bytes)).is_err());
         Ok(has.into_keys().collect())
     }

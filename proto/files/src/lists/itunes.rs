@@ -205,6 +205,8 @@ impl Builder {
         check_count(self.tracks.len().max(self.lists.len()))
     }
 
+    /// Stores the track whose fields were just read, under `id`. A rating that iTunes has computed
+    /// is dropped, because the person did not give it.
     fn finish_track(&mut self, id: &str) {
         let mut track = take(&mut self.track);
         if take(&mut self.is_rating_computed) {
@@ -223,6 +225,8 @@ impl Builder {
         self.tracks.push(track);
     }
 
+    /// Sets a field of the track that is being read, by its key in the XML. Unknown keys are
+    /// ignored.
     fn set_field(&mut self, field: &str, value: &str) {
         let track = &mut self.track;
         let number = value.parse::<u32>().unwrap_or(0);

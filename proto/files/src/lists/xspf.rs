@@ -7,6 +7,7 @@ use quick_xml::events::Event;
 use super::xml::{DEPTH_MAX, append_text, syntax_error};
 use super::{Entry, List, ListError, check_count};
 
+/// Parses an XSPF playlist, up to the end of its root element.
 pub(super) fn parse(xml: &str) -> Result<List, ListError> {
     let mut reader = Reader::from_str(xml);
     reader.config_mut().allow_dangling_amp = true;

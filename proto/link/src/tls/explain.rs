@@ -22,6 +22,7 @@ fn cause(error: &io::Error) -> Option<&Error> {
     error.get_ref()?.downcast_ref()
 }
 
+/// Describes a TLS error in the user's terms, with the remedy where one is known.
 fn explain(error: &Error) -> String {
     use CertificateError::{
         Expired, ExpiredContext, NotValidForName, NotValidForNameContext, Other, UnknownIssuer,

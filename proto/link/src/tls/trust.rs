@@ -106,6 +106,8 @@ impl Rule for AnyCertificate {
 struct Pinned(Fingerprint);
 
 impl Rule for Pinned {
+    /// Accepts the certificate with the pinned fingerprint under any name, if it has not expired.
+    /// Any other must have the right name, and chain to the pinned one.
     fn verify(
         &self,
         certificate: &CertificateDer<'_>,

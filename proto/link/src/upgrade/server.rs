@@ -75,6 +75,8 @@ async fn next(incoming: &mut Incoming) -> Result<Bytes, Status> {
     }
 }
 
+/// Writes a gRPC response to the upgraded connection: its messages as they come, and then an end
+/// frame with the trailers. If the body fails, no end frame is sent.
 async fn answer(
     response: BoxFuture<'static, Response<Body>>,
     mut writer: WriteHalf<Stream>,

@@ -58,12 +58,14 @@ fn parse_nero_list(list: &[u8]) -> Option<Vec<Chapter>> {
 fn read_text_track(file: &mut Source, track: &Range<u64>) -> Option<Vec<Chapter>> {
     let media = find(file, track, &[b"mdia"])?;
     let handler = contents(file, &media, &[b"hdlr"])?;
+    // The handler's type follows the version, the flags and a reserved word.
     if handler.get(8..12)? != b"text" {
         return None;
     }
 
     let header = contents(file, &media, &[b"mdhd"])?;
     let version = *header.first()?;
+    // The timescale follows two dates, which have 64 bits each in version 1 and 32 bits otherwise.
     let timescale_field = if version == 1 { 20..24 } else { 12..16 };
     let ticks_per_sec = big_endian(header.get(timescale_field)?);
 

@@ -66,6 +66,8 @@ impl Wav {
         Ok(&block.bytes[(offset % block_bytes) as usize..])
     }
 
+    /// Decodes the excerpt's block number `index`, and returns its samples in the format of the WAV
+    /// file.
     fn decode_block(&mut self, index: u64) -> Result<Vec<u8>, Refusal> {
         let frame = self.first_frame + index * BLOCK_FRAMES;
         if self.decoder.position() != frame {

@@ -79,6 +79,8 @@ impl Resampler {
         }
     }
 
+    /// Fills `out` with the next resampled stereo frames, and decodes as much input as the filter
+    /// needs for them.
     fn read(&mut self, decoder: &mut Decoder, out: &mut [f32]) {
         let frames = out.len() as u64 / 2;
         let input_start = self.first_input_of(self.next_output);

@@ -74,7 +74,8 @@ impl Mp3 {
                 (frames + ENCODER_DELAY_FRAMES + DECODER_DELAY_FRAMES).div_ceil(PACKET_FRAMES);
 
             let kbps = BITRATES_KBPS[bitrate_index(kbps) - 1];
-            let tags = id3_tag(&Details::of(demux.tags, &demux.fields), "");
+            let unknown_number = "";
+            let tags = id3_tag(&Details::of(demux.tags, &demux.fields), unknown_number);
             let open_reader = || {
                 Decoder::open(file.open(), song_frames, rate)
                     .map(|decoder| At48k::of(decoder, rate))

@@ -36,6 +36,7 @@ pub(super) fn paged_bytes(packets: u64, packet_bytes: u64) -> u64 {
 
 /// The bytes that a packet's length takes in a page's segment table.
 fn lacing_bytes(packet_bytes: u64) -> u64 {
+    // A length is written as bytes of 255 and a last byte with the remainder, even if that is 0.
     packet_bytes / 255 + 1
 }
 

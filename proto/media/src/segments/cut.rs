@@ -108,6 +108,8 @@ impl Cutter {
         Manifest { segmenter: segmenter_of(&config), config, frames, segments: self.finished }
     }
 
+    /// Appends a packet to the open segment, or begins a segment if the packet has frames of the
+    /// song. It also keeps the packet as possible preroll for the next segment.
     fn add(&mut self, packet: SongPacket) -> Result<(), Refusal> {
         let frames = stored_frames(&packet.positioned);
         if frames == 0 && packet.data().is_empty() {
@@ -149,6 +151,7 @@ impl Cutter {
         Ok(Draft { writer, preroll_frames, frames: first.song_frames })
     }
 
+    /// Finishes a segment, and records it for the manifest directly after the previous one.
     fn close(&mut self, draft: Draft) -> Result<Segment, Refusal> {
         if self.finished.len() == SEGMENTS_MAX {
             return Err(Refusal::Unsegmentable(format!("it has more than {SEGMENTS_MAX} of them")));

@@ -80,6 +80,9 @@ impl<'a> Packets<'a> {
         }
     }
 
+    /// Reads the next packet. Its first number is its length in bytes, shifted left by one. The
+    /// lowest bit says that it has as many frames as the previous packet; otherwise that count
+    /// follows.
     pub(super) fn next(&mut self) -> Result<Option<Packet<'a>>, Fault> {
         if self.rest.is_empty() {
             return Ok(None);

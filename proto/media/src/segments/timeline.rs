@@ -79,6 +79,8 @@ impl PacketWalker {
         Self { demux, timeline, pending: None, silence_frames_max }
     }
 
+    /// Returns the next packet of a timeline without gaps. Silence fills any gap between packets,
+    /// and between the last packet and the song's end.
     pub(super) fn next(&mut self) -> Result<Option<SongPacket>, Refusal> {
         if self.timeline.is_complete() {
             return Ok(None);

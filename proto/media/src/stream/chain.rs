@@ -45,6 +45,8 @@ impl Chain {
         Ok(Self { reader, track: None, credit_packets: CREDIT_PACKETS_MAX })
     }
 
+    /// Returns the track's next packet, or the new format where the next link of the Ogg chain
+    /// begins.
     pub(super) fn read(&mut self) -> Result<Item, StreamError> {
         let Some(track) = self.track else { return self.start_link() };
 

@@ -76,6 +76,8 @@ impl Frames {
         Box::new(Cursor::new(rest).chain(self.bytes))
     }
 
+    /// Returns the next frame as a packet, after the format if a new run of frames has begun. Where
+    /// the bytes stop being frames, it searches for the next run.
     pub(super) fn read(&mut self) -> Result<Item, StreamError> {
         loop {
             let Some(header) = self.frame_at(0, self.run)? else {

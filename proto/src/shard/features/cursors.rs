@@ -238,13 +238,22 @@ pub(in crate::shard) fn refill(
     // Item 0 stands for a song that can't be played, and is passed over.
     let mut answer = Revised { revision: 0, value: None };
     if refill.item != 0 && !refill.ends {
-        let room =
-            expect_enqueue(cx.view(), cx.orders(), cx.evenings(), code, &cursor.by, false, times)?;
+        let plays_next = false;
+        let room = expect_enqueue(
+            cx.view(),
+            cx.orders(),
+            cx.evenings(),
+            code,
+            &cursor.by,
+            plays_next,
+            times,
+        )?;
         let at = times.effective_in(room);
         let position = refill_position(cx, &cursor, room, at);
         cursor.entries = cursor.queued(room, at).map(|(id, _)| id).collect();
 
-        let viewer = cx.view().viewer(cursor.by.id(), false, Some(code));
+        let operates = false;
+        let viewer = cx.view().viewer(cursor.by.id(), operates, Some(code));
         let song = cx.view().item_song(&viewer, ItemId(refill.item))?;
         let (entry, event) = cx.enqueue(code, song, position, &cursor.by, times)?;
         cx.mark_item_used(ItemId(refill.item), times.aged);

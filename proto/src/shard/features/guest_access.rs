@@ -53,6 +53,7 @@ impl Feature for GuestAccess {
     }
 
     fn write(&self, snapshot: &mut log::ShardSnapshot) {
+        // The wire format calls the record of a room's guests a party.
         snapshot.parties = self.to_wire();
     }
 
@@ -68,6 +69,8 @@ impl Feature for GuestAccess {
         self.0.remove(code);
     }
 
+    /// Exports nothing. Arrivals are not part of the export, and only decide which songs a room
+    /// hides.
     fn export(&self, _: &Core, _: &User) -> Vec<Field> {
         Vec::new()
     }
@@ -120,14 +123,17 @@ impl GuestAccess {
     }
 
     /// The song that an invite may reveal: the one that plays, unless it is from a source that is
-    /// not meant for guests.
+    /// not meant for guests. Below [`FeatureLevel::HOUSEHOLD`] the state does not record what
+    /// guests may see, and no song is revealed.
     pub fn song_for_invite(&self, core: &Core, code: &RoomCode, now: SharedTime) -> Option<Entry> {
         let sounding = core.room(code)?.at(now);
         if !sounding.playing || !core.has_household_rules() {
             return None;
         }
 
-        let scope = self.for_guests(core, core.own_scope(None, true), code);
+        // An operator's scope has all sources, which are then narrowed to those for guests.
+        let operates = true;
+        let scope = self.for_guests(core, core.own_scope(None, operates), code);
         sounding.entry.filter(|entry| !core.is_track_outside(&scope, entry.track))
     }
 

@@ -227,6 +227,8 @@ impl LiveRooms {
         Ok(kind)
     }
 
+    /// Starts live sound in a room, and records whether the queue resumes afterwards. The caller
+    /// has checked the rights. `device` is not stored for a station.
     fn start_live(
         &mut self,
         cx: &mut dyn Context,

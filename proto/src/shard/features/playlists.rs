@@ -94,6 +94,8 @@ impl Feature for Playlists {
 }
 
 impl Playlists {
+    /// Applies a change to playlists, likes, ratings or inboxes. A success raises the revision,
+    /// unless it only saves a play queue, and may trim the trash.
     pub(in crate::shard) fn apply(
         &mut self,
         cx: &mut dyn Context,
@@ -105,7 +107,8 @@ impl Playlists {
             Some(Kind::Mirror(_)) => mirrors::owner(),
             _ => expect_named(sender)?,
         };
-        let viewer = cx.view(self).viewer(sender.author.id(), sender.operates, None);
+        let room = None;
+        let viewer = cx.view(self).viewer(sender.author.id(), sender.operates, room);
         let edit =
             Edit { id: PlaylistId(change.playlist), user, viewer, now_unix: change.now_unix };
         let kind = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;
@@ -129,6 +132,7 @@ impl Playlists {
         Ok(answer)
     }
 
+    /// Passes a change to the method for its kind, and converts the result to a report.
     fn apply_kind(
         &mut self,
         cx: &mut dyn Context,

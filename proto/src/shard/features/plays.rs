@@ -132,6 +132,8 @@ impl Plays {
         if owns || operates { Ok(()) } else { Err(Denial::NeedsRole(Role::Owner)) }
     }
 
+    /// Updates those of the sender's privacy settings that the request gives. Once the table is
+    /// full, a sender without a login is refused.
     fn change_privacy(
         &mut self,
         change: &wire::PrivacyRequest,
@@ -231,7 +233,8 @@ impl Plays {
             return Ok(Count(0));
         }
 
-        let viewer = cx.view().viewer(sender.author.id(), sender.operates, None);
+        let room = None;
+        let viewer = cx.view().viewer(sender.author.id(), sender.operates, room);
         // A song that the sender may not use is ignored.
         let plays = report.plays.iter().filter_map(|claim| {
             let item = cx.view().item_for(&viewer, ItemId::parse(&claim.id)?).ok()?;

@@ -130,7 +130,8 @@ pub(in crate::shard) fn set_position(
     let item = match heard {
         Some(item) => item,
         None => {
-            let viewer = cx.view().viewer(person.id(), sender.operates, None);
+            let room = None;
+            let viewer = cx.view().viewer(person.id(), sender.operates, room);
             cx.view().item_for(&viewer, id)?
         }
     };
@@ -290,7 +291,9 @@ fn resume(
 
     // The room refuses the seek if the entry is no longer current, and then there is nothing to do.
     let seek = Command::Seek { entry, position };
-    let kind = room.judge(cx.level, &seek, &by, None, times.effective_in(room)).ok()??;
+    let song_to_enqueue = None;
+    let kind =
+        room.judge(cx.level, &seek, &by, song_to_enqueue, times.effective_in(room)).ok()??;
     let event = cx.append(&code, kind, &by, times);
     Some((code, event))
 }

@@ -181,6 +181,8 @@ impl Schedules {
         times.filter_map(|stored| stored.time.as_ref()).any(|time| !time.off)
     }
 
+    /// Applies a change to a room's schedule, and announces it with an event, unless it only plays
+    /// a clip. Returns the id of a time or clip that was saved.
     fn apply_kind(
         &mut self,
         cx: &mut dyn Context,

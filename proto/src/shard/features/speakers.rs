@@ -76,6 +76,7 @@ impl Feature for Speakers {
 }
 
 impl Speakers {
+    /// Passes a change to the method for its kind. Most kinds concern the sender's own account.
     pub(in crate::shard) fn apply(
         &mut self,
         cx: &mut dyn Context,
@@ -115,7 +116,8 @@ impl Speakers {
     /// An account's speakers, as its clients see them.
     #[doc(hidden)]
     pub fn speaker_list(&self, core: &Core, person: PersonId) -> wire::SpeakerList {
-        self.speaker_list_with(core, person, "")
+        let no_run = "";
+        self.speaker_list_with(core, person, no_run)
     }
 
     /// An account's list as the speaker `run` sees it. A bridge that plays its own room takes no
@@ -259,7 +261,8 @@ impl Speakers {
         self.cap = cap;
         for (person, _) in self.clone().accounts() {
             let mut account = self.speakers_of(person);
-            account.enforce(cap, "", edit.now_ms());
+            let none_spared = "";
+            account.enforce(cap, none_spared, edit.now_ms());
             self.put(person, account);
             self.release_unused(cx, person, edit);
         }

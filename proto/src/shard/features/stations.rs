@@ -143,6 +143,7 @@ fn add(list: &mut SavedStations, new: &[SavedStation], total: usize) -> Result<C
     Ok(Count::of(added))
 }
 
+/// Changes the given fields of a saved station. No two stations may have the same address.
 fn edit(list: &mut SavedStations, changes: &log::StationEdit) -> Result<(), Rejection> {
     let at = position(list, changes.id)?;
     let old = list.stations[at].clone();

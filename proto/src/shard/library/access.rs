@@ -41,6 +41,7 @@ impl<'a> View<'a> {
                 && self.core.may_enter(person, code).is_ok()
         };
 
+        // Below, only people's own accounts count, and not the caller's right to operate.
         let mut scope = Scope { limits, ..self.core.own_scope(person, false) };
         for code in guest.rooms.keys().filter(lets_guest_search) {
             let Some(owner) = self.core.room(code).and_then(|room| room.owner()) else { continue };
@@ -102,7 +103,8 @@ impl<'a> View<'a> {
         selection: Selection,
         is_ordered: bool,
     ) -> Vec<Member<'a>> {
-        self.members_with(viewer, selection, is_ordered, false)
+        let includes_unreachable = false;
+        self.members_with(viewer, selection, is_ordered, includes_unreachable)
     }
 
     /// Whether an item counts as a member of a selection, which a missing one does not. With
@@ -152,7 +154,8 @@ impl<'a> View<'a> {
         selection: Selection,
         is_shuffled: bool,
     ) -> Vec<Member<'a>> {
-        self.members_to_play_with(viewer, selection, is_shuffled, false)
+        let includes_unreachable = false;
+        self.members_to_play_with(viewer, selection, is_shuffled, includes_unreachable)
     }
 
     /// Like [`Self::members_to_play`], with the choice that [`Self::is_member`] describes.

@@ -38,7 +38,8 @@ impl View<'_> {
         viewer: &Viewer,
         selection: Selection,
     ) -> Option<Rejection> {
-        let members = self.members(&viewer.unlimited(), selection, false);
+        let is_ordered = false;
+        let members = self.members(&viewer.unlimited(), selection, is_ordered);
         members.iter().find_map(|member| self.item_for(viewer, member.item.id).err())
     }
 }
@@ -72,7 +73,8 @@ impl Core {
     /// only the room's own rules limit it.
     pub(in crate::shard) fn request_viewer(&self, code: &RoomCode) -> Viewer {
         let limits = self.room_limits(Some(code));
-        Viewer { person: None, scope: Scope { limits, ..self.own_scope(None, true) } }
+        let operates = true;
+        Viewer { person: None, scope: Scope { limits, ..self.own_scope(None, operates) } }
     }
 
     /// Returns the limits that the sources and a room impose on everybody.
@@ -102,7 +104,8 @@ impl Core {
         by: &Author,
         room: &RoomCode,
     ) -> Result<(), Rejection> {
-        let limits = self.limits(by.id(), false, Some(room));
+        let operates = false;
+        let limits = self.limits(by.id(), operates, Some(room));
         self.restriction_on(track, &limits).map_or(Ok(()), Err)
     }
 

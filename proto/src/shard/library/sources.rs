@@ -131,11 +131,13 @@ impl Catalog<'_> {
         }
 
         for merge in &batch.merges {
-            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), false);
+            let is_compared = false;
+            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), is_compared);
         }
         // In these pairs, the copy of `keep` was compared with the file of `drop`.
         for merge in &batch.doubles {
-            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), true);
+            let is_compared = true;
+            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), is_compared);
         }
     }
 
@@ -174,6 +176,7 @@ impl Catalog<'_> {
         }
     }
 
+    /// Applies an operator's change to one source, to the budget for copies, or to both.
     pub(super) fn configure_library(
         &mut self,
         change: &log::ConfigureLibrary,
@@ -194,6 +197,8 @@ impl Catalog<'_> {
         Ok(())
     }
 
+    /// Changes who may use a source and whether all its songs are copied. It also forgets an
+    /// offline source, or shows its hidden items again, if asked to.
     fn configure_source(&mut self, change: &log::ConfigureLibrary) -> Result<(), Rejection> {
         let (id, mut source) = self.core.expect_source(change.source)?;
         if change.forget && source.is_online {
@@ -226,9 +231,11 @@ impl Catalog<'_> {
         }
 
         self.core.put_source(id, source);
+        // The items are read from a copy, because the loops change the library.
         let before = self.core.library.clone();
         let items = before.items().filter(|item| item.source == Some(id));
         if change.forget {
+            // Below the level `HOUSEHOLD`, forgetting deletes the source with all its items.
             self.playlists.drop_mirrors(&mut CoreEditor(self.core), id);
             for item in items {
                 self.core.delete_item(item.id);

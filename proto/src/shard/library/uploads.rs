@@ -71,7 +71,8 @@ impl Catalog<'_> {
         remove: &log::RemoveItems,
         sender: &Sender,
     ) -> Result<Count, Rejection> {
-        let viewer = self.view().viewer(sender.author.id(), sender.operates, None).unlimited();
+        let room = None;
+        let viewer = self.view().viewer(sender.author.id(), sender.operates, room).unlimited();
         for id in remove.items.iter().copied().map(ItemId) {
             let item = self.core.library.item(id).filter(|item| viewer.sees(item));
             let item = item.ok_or_else(|| Rejection::item_unknown(&id))?;

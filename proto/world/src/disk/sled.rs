@@ -53,6 +53,7 @@ impl Drop for Released {
 }
 
 impl Sled {
+    /// Opens the database in `folder`, or creates it durably, and starts its writer.
     pub(super) fn open(folder: &Path, cache_bytes: u64) -> io::Result<Self> {
         #[cfg(windows)]
         system::finish_exchange(folder)?;

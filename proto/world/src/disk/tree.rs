@@ -65,6 +65,8 @@ pub(super) fn entries(folder: &Path) -> io::Result<Vec<(OsString, io::Result<Sta
     Ok(found)
 }
 
+/// Opens a regular file at a relative `path`. It fails if the path leads out of `root`, also by a
+/// link.
 pub(super) fn open_within(root: &Path, path: &Path) -> io::Result<(fs::File, Stat)> {
     expect_relative(path)?;
 

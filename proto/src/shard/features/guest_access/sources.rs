@@ -27,7 +27,8 @@ impl GuestAccess {
         person: Option<PersonId>,
         code: &RoomCode,
     ) -> Viewer {
-        let mut viewer = view.viewer(person, false, Some(code));
+        let operates = false;
+        let mut viewer = view.viewer(person, operates, Some(code));
         if self.has_guests(view.core, code) {
             viewer.scope = self.for_guests(view.core, viewer.scope, code);
         }
@@ -42,7 +43,8 @@ impl GuestAccess {
         person: Option<PersonId>,
         code: &RoomCode,
     ) -> Vec<(SourceId, &'a Source, bool)> {
-        let barred = view.viewer(person, false, Some(code)).scope.barred;
+        let operates = false;
+        let barred = view.viewer(person, operates, Some(code)).scope.barred;
         let own = view.core.library.all_sources().filter(|(id, source)| {
             view.core.has_household_rules() && source.accounts.is_some() && !barred.contains(id)
         });
@@ -82,7 +84,8 @@ impl GuestAccess {
         if !self.has_guests(core, code) {
             return None;
         }
-        let everything = core.own_scope(None, true);
+        let operates = true;
+        let everything = core.own_scope(None, operates);
         let scope = self.for_guests(core, everything.clone(), code);
         if scope == everything { None } else { Some(scope) }
     }

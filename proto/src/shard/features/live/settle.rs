@@ -128,6 +128,9 @@ impl LiveRooms {
         self.settle_room(cx, Happened::default(), act)
     }
 
+    /// Adjusts one room's live sound after an operation: it ends if it may not continue, and
+    /// otherwise reacts to what `happened`. A deferred song that is current again returns to its
+    /// position.
     fn settle_room(
         &mut self,
         cx: &mut dyn Context,

@@ -48,6 +48,8 @@ impl Encode for Report {
 type Changed = Result<(Vec<Event>, Report), Rejection>;
 
 impl RoomOrders {
+    /// Applies a change to a room's order, and returns the room's revision with the report. A
+    /// person must be a member of the room, and their change counts as a use of it.
     pub(in crate::shard) fn change_order(
         &mut self,
         cx: &mut dyn Context,
@@ -231,7 +233,8 @@ impl RoomOrders {
                 && entry == ANY_ENTRY
                 && matches!(id, RowId::List(_))
             {
-                let viewer = cx.view().viewer(act.by.id(), false, Some(act.code));
+                let operates = false;
+                let viewer = cx.view().viewer(act.by.id(), operates, Some(act.code));
                 cx.view().item_for(&viewer, item)?;
             }
         }

@@ -45,7 +45,8 @@ impl RoomOrders {
 
         let events = match (command, kind) {
             (Command::Enqueue { next, .. }, Some(EventKind::Enqueued { entry, .. })) => {
-                let (events, _) = self.request_song(cx, &entry.song, None, *next, act)?;
+                let item = None;
+                let (events, _) = self.request_song(cx, &entry.song, item, *next, act)?;
                 events
             }
 
@@ -64,7 +65,8 @@ impl RoomOrders {
             (&Command::Move { entry, before }, _) => {
                 let moved = row(entry)?;
                 let before = before.map(row).transpose()?;
-                self.move_row(cx, moved, before, false, order, act)?
+                let unpins = false;
+                self.move_row(cx, moved, before, unpins, order, act)?
             }
             (_, Some(EventKind::Jumped { entry })) => self.play_row(cx, row(entry)?, order, act)?,
             (Command::Back { .. }, _) => self.go_back(cx, order, act)?,
@@ -160,7 +162,8 @@ impl RoomOrders {
             && order.requests.iter().any(|request| Some(request.id) == before);
         if joins_requests {
             // The song of the list becomes the sender's request, so their rights and limits apply.
-            let viewer = cx.view().viewer(act.by.id(), false, Some(act.code));
+            let operates = false;
+            let viewer = cx.view().viewer(act.by.id(), operates, Some(act.code));
             if let Some(item) = order.expect_row(row)?.item {
                 cx.view().item_for(&viewer, item)?;
             }

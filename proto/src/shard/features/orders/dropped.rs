@@ -91,7 +91,8 @@ impl RoomOrders {
     fn remove_dropped_from_list(&self, view: View<'_>, code: &RoomCode, order: &mut Order) -> bool {
         let Some(list) = order.list() else { return true };
         let viewer = self.list_viewer(view, code, list);
-        let members = self.list_members(view, &viewer, list, false);
+        let is_ordered = false;
+        let members = self.list_members(view, &viewer, list, is_ordered);
         let (dropped, kept): (Vec<_>, Vec<_>) =
             members.into_iter().partition(|slot| is_dropped_item(view.core, slot.item));
 

@@ -34,11 +34,12 @@ impl RoomOrders {
         if let Some(viewer) = viewer_for_absent_author(view, &list.by, code) {
             return viewer;
         }
+        let operates = false;
         match view.may_enter(list.by.id(), code) {
             Ok(()) if list.is_automatic() => {
                 view.guest_access.automatic_viewer(view, list.by.id(), code)
             }
-            Ok(()) => view.viewer(list.by.id(), false, Some(code)),
+            Ok(()) => view.viewer(list.by.id(), operates, Some(code)),
             // The author may not enter the room, so their rights don't count.
             Err(_) => Viewer::default(),
         }
@@ -113,7 +114,8 @@ impl RoomOrders {
         let Some(list) = order.list() else { return };
         let viewer = self.list_viewer(view, code, list);
         let members = self.list_members(view, &viewer, list, list.seed == 0);
-        let whole = self.whole_list(view, list, &members, false);
+        let only_copied = false;
+        let whole = self.whole_list(view, list, &members, only_copied);
 
         let excerpt = order.excerpt(&whole, &[]);
         if let Some(list) = order.list_mut() {
@@ -145,7 +147,8 @@ fn viewer_for_absent_author(view: View<'_>, author: &Author, code: &RoomCode) ->
         return None;
     }
 
-    let mut viewer = view.viewer(room.owner().and_then(Author::id), false, Some(code));
+    let operates = false;
+    let mut viewer = view.viewer(room.owner().and_then(Author::id), operates, Some(code));
     viewer.scope = view.guest_access.for_guests(view.core, viewer.scope, code);
     Some(viewer)
 }
@@ -228,7 +231,8 @@ fn allows_item(view: View<'_>, row: &Row, item: &Item, room: &Room) -> bool {
     if let Some(viewer) = viewer_for_absent_author(view, &row.by, code) {
         return view.may_use(&viewer, item);
     }
-    let viewer = view.viewer(row.by.id(), false, Some(code));
+    let operates = false;
+    let viewer = view.viewer(row.by.id(), operates, Some(code));
     view.may_use(&viewer, item) && view.role(&row.by, room).is_ok()
 }
 

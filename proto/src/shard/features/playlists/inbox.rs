@@ -26,6 +26,8 @@ const RUNS_MAX: usize = 8;
 const RUN_BREAK_SECS: i64 = 3600;
 
 impl Playlists {
+    /// Applies a change that concerns inboxes, which needs a login. A read mark only moves forward,
+    /// and never beyond what exists.
     pub(super) fn change_social(
         &mut self,
         cx: &mut dyn Context,
@@ -149,6 +151,7 @@ impl Playlists {
         self.ensure_inbox(&edit.user);
     }
 
+    /// Hides an item of the inbox up to its serial. Only the most recent dismissals are kept.
     fn dismiss_in_inbox(
         &mut self,
         asked: &wire::InboxAnswerRequest,

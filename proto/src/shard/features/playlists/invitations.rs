@@ -38,6 +38,8 @@ enum Offer {
 }
 
 impl Offer {
+    /// Parses an invitation's target, which is a playlist or a room, and checks that its role suits
+    /// that target.
     fn of(invitation: &StoredInvitation) -> Result<Self, Rejection> {
         let role = invitation.role.as_str();
         if let Some(Selection::Playlist(id)) = Selection::parse(&invitation.target) {
@@ -132,6 +134,8 @@ impl Playlists {
         self.withdraw_invitations(|invitation| Selection::parse(&invitation.target) == target);
     }
 
+    /// Marks the selected invitations as withdrawn in all inboxes, and raises the revision once for
+    /// each inbox that changes.
     fn withdraw_invitations(&mut self, is_selected: impl Fn(&StoredInvitation) -> bool) {
         let is_open =
             |invitation: &StoredInvitation| is_selected(invitation) && !invitation.withdrawn;
@@ -151,6 +155,8 @@ impl Playlists {
         }
     }
 
+    /// Makes the person a member of the room, or an editor or follower of the playlist, that an
+    /// open invitation offers. The invitation then leaves their inbox.
     pub(super) fn accept_invitation(
         &mut self,
         cx: &mut dyn Context,

@@ -34,6 +34,8 @@ impl Playlists {
         }
     }
 
+    /// Adds songs to the front of the person's likes, and sets their marks on albums and follows.
+    /// Returns how many were new.
     fn like(
         &mut self,
         cx: &mut dyn Context,

@@ -79,5 +79,7 @@ impl Playlists {
 /// Whether a person may see the source of a mirror, which is restricted together with that source.
 /// This is true for any other playlist.
 pub(super) fn sees_origin(view: View<'_>, user: &User, list: &Playlist) -> bool {
-    list.source.is_none() || view.viewer(user.id(), false, None).sees_source(list.source)
+    let operates = false;
+    let room = None;
+    list.source.is_none() || view.viewer(user.id(), operates, room).sees_source(list.source)
 }

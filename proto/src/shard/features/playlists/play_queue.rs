@@ -17,6 +17,8 @@ impl Playlists {
         self.play_queues.get(user).map(AsRef::as_ref)
     }
 
+    /// Replaces the play queue that an app has saved for a person. Only its growth counts against
+    /// the cluster's limit.
     pub(super) fn save_play_queue(
         &mut self,
         queue: &SavedPlayQueue,

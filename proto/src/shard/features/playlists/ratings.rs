@@ -20,6 +20,7 @@ impl Playlists {
         ratings
     }
 
+    /// Sets the person's own rating of something that they can see. A rating of 0 clears it.
     pub(super) fn rate(
         &mut self,
         cx: &mut dyn Context,

@@ -20,6 +20,8 @@ use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
 impl Playlists {
+    /// Creates the playlist `edit.id` with its first songs. All limits are checked before anything
+    /// changes.
     pub(super) fn create_playlist(
         &mut self,
         cx: &mut dyn Context,
@@ -37,9 +39,12 @@ impl Playlists {
         self.expect_space_in(&list, songs.len())?;
 
         self.insert(list);
+        // No entry has the id 0, so the songs go to the end.
         self.insert_songs(cx, edit.id, &songs, 0, edit)
     }
 
+    /// Changes a playlist's settings and editors. A playlist that is private afterwards loses its
+    /// followers.
     pub(super) fn configure_playlist(
         &mut self,
         cx: &mut dyn Context,

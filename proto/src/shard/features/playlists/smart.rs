@@ -21,6 +21,8 @@ pub(super) const OWN_SMART_MAX: usize = 100;
 pub(super) const SMART_MAX: usize = 10_000;
 
 impl Playlists {
+    /// Creates a smart playlist, or replaces the settings and rules of one. An ordinary playlist
+    /// can't become smart.
     pub(super) fn save_smart_playlist(
         &mut self,
         cx: &mut dyn Context,

@@ -59,6 +59,7 @@ impl Playlists {
         self.trash.insert(Deleted { list, since: aged });
     }
 
+    /// Moves a playlist from the trash back to its owner. Invitations from before its deletion end.
     pub(super) fn restore_playlist(
         &mut self,
         cx: &mut dyn Holds,

@@ -182,7 +182,8 @@ fn settle_picks(cx: &mut dyn Context, code: &RoomCode, times: Times) -> Vec<Even
     };
     let at = times.effective_in(room);
     if !radio.is_active(room, at) {
-        return withdraw_picks(cx, code, None, times);
+        let kept_pick = None;
+        return withdraw_picks(cx, code, kept_pick, times);
     }
 
     // An order keeps its picks last by itself.
@@ -214,7 +215,8 @@ pub(in crate::shard) fn end_station(
     if cx.library.radio.station(code).is_none() {
         return Vec::new();
     }
-    let events = withdraw_picks(cx, code, None, times);
+    let kept_pick = None;
+    let events = withdraw_picks(cx, code, kept_pick, times);
     cx.radio_mut().stop_station(code);
     events
 }

@@ -212,7 +212,8 @@ impl Schedules {
         match Action::of(time)? {
             Action::Pause => pause(cx, Act { by: &Author::schedule(), ..act }, applied)?,
             Action::LastSong => {
-                cx.set_last_song(&party, true, by, times, applied)?;
+                let closes_requests = true;
+                cx.set_last_song(&party, closes_requests, by, times, applied)?;
 
                 // Nobody may be there to stop the sender at closing time.
                 let pipe = cx.rooms[code].live().filter(|live| live.kind != Kind::Station);
@@ -303,6 +304,7 @@ fn pause(cx: &mut dyn Context, act: Act<'_>, applied: &mut Applied) -> Result<()
     Ok(())
 }
 
+/// Starts a saved radio station as the room's live sound, with the default delay.
 fn start_station(
     cx: &mut dyn Context,
     station: SavedStation,

@@ -33,7 +33,8 @@ impl Schedules {
         let warning = |partly, text: &str| TimeWarning { time: time.id, partly, text: text.into() };
 
         let Ok(by) = self.scheduler_of(view.core, code, stored) else {
-            return vec![warning(false, FORMER_OWNER)];
+            let would_fire = false;
+            return vec![warning(would_fire, FORMER_OWNER)];
         };
         if Action::of(time).ok() != Some(Action::Start) {
             return Vec::new();
@@ -46,7 +47,8 @@ impl Schedules {
         if let Some(person) = by.id() {
             texts.extend(speaker_warnings(view.core, speakers, person, code, time));
         }
-        texts.iter().map(|text| warning(true, text)).collect()
+        let would_fire = true;
+        texts.iter().map(|text| warning(would_fire, text)).collect()
     }
 }
 
@@ -65,6 +67,8 @@ fn has_nothing_to_resume(
         && !may_bring_back
 }
 
+/// Warns of each speaker that a time names and that is absent. If it names none, it warns unless a
+/// speaker can be woken or is in the room already.
 fn speaker_warnings(
     core: &Core,
     speakers: &Speakers,

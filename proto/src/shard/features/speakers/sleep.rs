@@ -107,6 +107,8 @@ impl Speakers {
     }
 }
 
+/// Builds a sleep timer for a room that the person may enter. With 0 seconds it ends with the song.
+/// A timer that pauses the room needs the right to pause, and one that only mutes does not.
 fn new_sleep(
     view: View<'_>,
     orders: &RoomOrders,

@@ -44,6 +44,7 @@ impl Catalog<'_> {
         let is_listed = song.source.is_some() && !song.is_hidden && !song.is_missing;
         let has_copy = song.current_track().is_some_and(|track| !self.core.is_lost(&track));
 
+        // `None` sorts first, so the range starts at the upload's first hold.
         let holds = self.core.library.holds.range((upload.id, None)..).map(|(key, _)| *key);
         let mut holds = holds.take_while(|(item, _)| *item == upload.id);
         is_plain_upload
@@ -56,7 +57,9 @@ impl Catalog<'_> {
     /// always pass, because they get their access from rooms.
     fn keeps_access(&self, holder: Option<PersonId>, song: &Item) -> bool {
         let person = holder.and_then(|id| self.core.people.get(id));
+        let operates = false;
+        let room = None;
         person.is_some_and(|person| person.kind == Kind::Guest)
-            || self.view().viewer(holder, false, None).sees(song)
+            || self.view().viewer(holder, operates, room).sees(song)
     }
 }

@@ -38,7 +38,8 @@ impl Catalog<'_> {
         }
         let Some(regions) = common_regions(&absent.regions, &present.regions) else { return };
 
-        let mut new = Item { regions, ..self.with_file(&absent, &present, true) };
+        let has_moved = true;
+        let mut new = Item { regions, ..self.with_file(&absent, &present, has_moved) };
         if is_compared && new.track.is_some() && new.track != present.track {
             new.copy_state = CopyState::Unchecked;
         } else if present.track.is_some() {

@@ -21,6 +21,7 @@ use log::folder_change::Kind;
 const SPLIT_SONGS: usize = 100;
 
 impl Catalog<'_> {
+    /// Applies a change that concerns a source's folder or its copies, and encodes the answer.
     pub(in crate::shard::library) fn change_folder(
         &mut self,
         change: &log::FolderChange,

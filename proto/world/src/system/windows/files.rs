@@ -124,7 +124,8 @@ pub(crate) fn entry_metadata(entry: &DirEntry) -> io::Result<Metadata> {
     fs::symlink_metadata(entry.path()).or_else(|_| entry.metadata())
 }
 
-/// The standard library does not report a change time.
+/// The modification time, which Windows counts in ticks of 100 ns, and 0 for the change time, which
+/// the standard library does not report.
 pub(crate) fn file_times_ns(meta: &Metadata) -> (i64, i64) {
     (meta.last_write_time().wrapping_sub(UNIX_EPOCH_TICKS).wrapping_mul(100).cast_signed(), 0)
 }

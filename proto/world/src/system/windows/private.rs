@@ -45,7 +45,8 @@ fn create_private_file(path: &Path) -> io::Result<File> {
     let name = wide_path(path)?;
     let sharing = FILE_SHARE_READ | FILE_SHARE_WRITE | FILE_SHARE_DELETE;
 
-    with_private_acl("", |acl| {
+    let no_inheritance = "";
+    with_private_acl(no_inheritance, |acl| {
         // SAFETY: the name ends with a NUL, and the template is optional.
         let handle = unsafe {
             CreateFileW(name.as_ptr(), GENERIC_WRITE, sharing, acl, CREATE_NEW, 0, null_mut())
@@ -116,6 +117,7 @@ fn with_private_acl<T>(
     })
 }
 
+/// The security identifier of this process's user, as text such as `S-1-5-21-…`.
 fn user_sid() -> io::Result<String> {
     let mut token = null_mut();
     // SAFETY: `token` is valid for writing, and on success it is open and has no other owner.

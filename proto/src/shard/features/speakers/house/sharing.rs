@@ -119,6 +119,7 @@ impl Speakers {
         applied.events
     }
 
+    /// Shares a house speaker with an account, unless that may use it already. Guests are refused.
     fn add_speaker_user(
         &self,
         core: &Core,
@@ -143,6 +144,7 @@ impl Speakers {
     }
 }
 
+/// Attaches an open invite to a house speaker, to share it with those who register by that invite.
 fn add_speaker_invite(
     core: &Core,
     record: &mut StoredHouseSpeaker,

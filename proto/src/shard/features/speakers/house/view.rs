@@ -31,7 +31,8 @@ impl Speakers {
             return self.speaker_list_with(core, person, run);
         };
 
-        let whole = self.speaker_list_with(core, record.holder(), "");
+        let no_run = "";
+        let whole = self.speaker_list_with(core, record.holder(), no_run);
         let peers = whole
             .speakers
             .iter()
