@@ -54,6 +54,7 @@ impl Noise {
     /// The next value, uniformly distributed from -1 to 1.
     #[expect(clippy::should_implement_trait, reason = "an endless source, not a collection")]
     pub fn next(&mut self) -> f32 {
+        // This is Marsaglia's xorshift64. Its top 24 bits are scaled to the range.
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;

@@ -83,6 +83,7 @@ pub struct Heard {
     pub damage: Vec<Damage>,
     sample_rate: u32,
     pub(super) song_frames: Vec<f64>,
+    /// The runs, in the order in which they were heard.
     pub(super) runs: Vec<Run>,
     /// The gaps and the jumps, as sorted spans that do not overlap.
     breaks: Vec<Span>,
@@ -162,6 +163,7 @@ impl Heard {
         self.breaks.get(next).is_some_and(|span| span.from as f64 <= to)
     }
 
+    /// Computes `breaks` from the gaps and the jumps.
     fn note_breaks(&mut self) {
         let gaps = self.gaps.iter().map(|gap| Span { from: gap.frame, to: gap.frame + gap.frames });
         let jumps = self.jumps.iter().map(|jump| Span { from: jump.frame, to: jump.frame });

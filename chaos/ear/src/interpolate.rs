@@ -38,6 +38,7 @@ impl Sinc {
         }
     }
 
+    /// The signal's value at a fractional position. Samples beyond either end count as silence.
     fn at(&self, samples: &[f32], position: f64) -> f32 {
         let whole = position.floor();
         let row = &self.table[((position - whole) * STEPS as f64).round() as usize];

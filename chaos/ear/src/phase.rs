@@ -75,6 +75,8 @@ struct LinearFit {
 }
 
 impl LinearFit {
+    /// Fits a line through the phases by least squares. Returns `None` if there are too few
+    /// samples.
     fn through<'a>(samples: impl Iterator<Item = &'a Sample> + Clone) -> Option<Self> {
         let count = samples.clone().count() as f64;
         if count < SAMPLES_MIN as f64 {

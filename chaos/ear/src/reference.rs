@@ -334,6 +334,7 @@ impl Reference {
         lags: usize,
     ) -> Vec<Candidate> {
         let mut product: Vec<_> = block.iter().zip(wanted).map(|(b, w)| b * w.conj()).collect();
+        // The inverse transform requires the first and the last bin of a real signal to be real.
         product[0].im = 0.0;
         product[SEARCH_BLOCK / 2].im = 0.0;
         let mut correlation = self.backward.make_output_vec();

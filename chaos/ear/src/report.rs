@@ -99,6 +99,8 @@ pub fn report(listeners: &[Listener], change_ns: Option<i64>) -> Report {
 }
 
 impl Report {
+    /// Checks one listener's sound, its phase at the leader's loss (`change_ns`), and its trace,
+    /// and adds its row. What can't be checked is recorded as open.
     fn check_listener(&mut self, listener: &Listener, since_ns: i64, change_ns: Option<i64>) {
         let Listener { name, heard, trace, .. } = listener;
         if heard.span_ns().is_none() {
@@ -150,6 +152,8 @@ impl Report {
         });
     }
 
+    /// Checks the skew between two listeners, overall and just after the leader's loss
+    /// (`change_ns`), and adds their row.
     fn check_pair(&mut self, a: &Listener, b: &Listener, change_ns: Option<i64>) {
         let span = common_span(&[&a.heard, &b.heard]);
         // A listener that has not received a seek yet does not count as out of sync.

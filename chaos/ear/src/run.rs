@@ -39,6 +39,7 @@ impl Point {
 #[derive(Clone, Debug)]
 pub(super) struct Run {
     pub track: usize,
+    /// The measurements, sorted by frame. There is at least one.
     pub points: Vec<Point>,
     /// Output frames that it covers.
     pub from: usize,
@@ -168,6 +169,7 @@ impl Run {
         if b.frame - a.frame < 4.0 * CELL as f64 {
             return self.usual_rate;
         }
+        // No real clock is off by more than 1000 ppm.
         ((b.position - a.position) / (b.frame - a.frame)).clamp(0.999, 1.001)
     }
 }

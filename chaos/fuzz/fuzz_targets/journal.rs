@@ -71,6 +71,8 @@ fuzz_target!(|input: Input| {
     }
 });
 
+/// Changes one of the two journal files: it sets a byte, truncates the file, or copies a range
+/// within it.
 fn apply_damage(disk: &Memory, damage: &Damage) {
     let name = |file: bool| if file { "journal.1" } else { "journal.0" };
     match *damage {

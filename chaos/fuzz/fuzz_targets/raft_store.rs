@@ -55,6 +55,7 @@ fuzz_target!(|input: Input| {
     }
 });
 
+/// Turns the fuzzer's choice into a key and a value of the store, which may be invalid.
 fn encoded(pair: Pair) -> (Vec<u8>, Vec<u8>) {
     match pair {
         Pair::Entry { index, term, part, blank, cut } => {

@@ -198,6 +198,7 @@ fn entry(entry: u8) -> EntryId {
     EntryId(u64::from(entry) + 1)
 }
 
+/// Turns the fuzzer's choice into a room command.
 fn command(choice: &CommandKind) -> Command {
     match *choice {
         CommandKind::Create(ref name) => Command::Create { name: name.clone() },

@@ -27,6 +27,8 @@ pub(crate) struct Streams {
 }
 
 impl Streams {
+    /// Lets each client read the whole stream again and again until the time is up, and returns
+    /// their figures.
     pub async fn run(self) -> Result<Value> {
         let connections = self.call.connect_all(self.size.clients).await?;
         let window = self.size.start();
@@ -55,7 +57,8 @@ impl Streams {
 /// Reads a stream to its end, and returns the number of bytes.
 async fn read_stream(client: &mut Client, call: &Call) -> Result<usize, tonic::Status> {
     let request = Request::default().encode(&call.fields);
-    let mut stream = client.stream(&call.path, request, false).await?;
+    let stays_open = false;
+    let mut stream = client.stream(&call.path, request, stays_open).await?;
 
     let mut bytes = 0;
     while let Some(message) = stream.message().await? {
@@ -80,6 +83,8 @@ pub(crate) struct Ranges {
 }
 
 impl Ranges {
+    /// Lets each client request the same range again and again on one HTTP connection, and returns
+    /// their figures.
     pub async fn run(self) -> Result<Value> {
         let Self { addr, path, range, size } = self;
         let window = size.start();

@@ -69,6 +69,8 @@ pub(crate) struct Watchers {
 }
 
 impl Watchers {
+    /// Opens the watches, sends marked writes at the planned rate, and reports how they were
+    /// delivered.
     pub async fn run(self) -> Result<Value> {
         let deliveries = Arc::new(Deliveries::new(self.plan.subs, self.plan.total()));
         for client in 0..self.plan.subs {
@@ -92,6 +94,8 @@ impl Watchers {
         Ok(report)
     }
 
+    /// Opens one client's watch and waits for its first message. A background task then records all
+    /// deliveries.
     async fn watch(&self, client: usize, deliveries: Arc<Deliveries>) -> Result<()> {
         let request = Request { client, ..Request::default() }.encode(&self.stream_field);
         if self.upgrade {
@@ -133,6 +137,8 @@ pub(crate) struct Subscribers {
 }
 
 impl Subscribers {
+    /// Subscribes to a NATS subject, publishes marked messages at the planned rate, and reports how
+    /// they were delivered.
     pub async fn run(self) -> Result<Value> {
         let deliveries = Arc::new(Deliveries::new(self.plan.subs, self.plan.total()));
         for _ in 0..self.plan.subs {

@@ -14,6 +14,7 @@ const MARKER_BYTES: usize = 13;
 static NOISE: LazyLock<Vec<u8>> = LazyLock::new(|| {
     let mut state = 1_u64;
     let mut letter = || {
+        // A linear congruential generator, with the multiplier of Knuth's MMIX.
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         b'a' + ((state >> 33) % 26) as u8
     };
@@ -109,6 +110,7 @@ impl Request {
     }
 
     fn noise(self, length: usize) -> Vec<u8> {
+        // The primes spread the requests over the noise, so that their payloads differ.
         let from = (self.client * 7919 + self.number * 31) % (NOISE_BYTES - length);
         let mut noise = NOISE[from..from + length].to_vec();
         if self.is_marked {

@@ -19,6 +19,7 @@ pub(crate) struct Upgraded {
 }
 
 impl Upgraded {
+    /// Upgrades a new HTTP/1.1 connection to `jam-stream`, and sends the call's only request.
     pub async fn call(address: SocketAddr, path: &PathAndQuery, request: &[u8]) -> Result<Self> {
         let mut socket = BufReader::new(TcpStream::connect(address).await?);
         let head = format!(
@@ -26,6 +27,7 @@ impl Upgraded {
              connection: upgrade\r\nupgrade: jam-stream\r\n\r\n"
         );
         let length = u32::try_from(request.len())?.to_be_bytes();
+        // The message is framed as in gRPC: a zero for "not compressed", and its length.
         socket.write_all(&[head.as_bytes(), &[0], &length, request, &END].concat()).await?;
 
         let mut line = String::new();

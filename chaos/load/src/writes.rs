@@ -29,6 +29,8 @@ pub(crate) struct ClosedLoop {
 }
 
 impl ClosedLoop {
+    /// Lets each client write, one call at a time, until the time is up or `count` calls are sent.
+    /// Returns their figures.
     pub async fn run(self) -> anyhow::Result<Value> {
         let connections = self.call.connect_all(self.size.clients).await?;
         let window = self.size.start();
@@ -92,6 +94,8 @@ impl Retrying {
         json!({"acks": acks})
     }
 
+    /// Writes until the deadline, and moves to the next server after each failure. Returns the
+    /// start and the end of each acknowledged write, in monotonic ns.
     async fn write(self, writer: usize, until: Instant) -> Vec<(u64, u64)> {
         let limit = Duration::from_millis(self.timeout_ms);
         let mut servers: Vec<_> =

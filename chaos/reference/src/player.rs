@@ -103,6 +103,7 @@ impl Player {
         self.list().map(|list| list.seed)
     }
 
+    /// Applies a person's control to the model. Returns `None` if it is refused or does not apply.
     fn apply(&mut self, by: Person, control: &Control) -> Option<()> {
         match *control {
             Control::Start { source, ref songs, first, seed, now } => {
@@ -165,7 +166,8 @@ impl Player {
 
         let history = take(&mut self.history);
         self.history = history.into_iter().map(|row| self.detached(row)).collect();
-        self.set_history_aside(false);
+        let keeps_last = false;
+        self.set_history_aside(keeps_last);
 
         if plays_now && let Some(first) = list.first {
             let cuts_request = self.plays_request();
@@ -289,6 +291,8 @@ impl Player {
         self.begin(row);
     }
 
+    /// Adds as many of the songs to the requests as the person's limit allows. With `next`, they
+    /// are pinned at the front. Returns `None` if the limit is reached already.
     fn request(&mut self, by: Person, songs: &[Song], next: bool) -> Option<()> {
         let limit = match self.limit {
             Some(limit) if GUESTS.contains(&by) => usize::from(limit),
@@ -307,6 +311,8 @@ impl Player {
         (space > 0).then_some(())
     }
 
+    /// Moves a row ahead of `before`, or to the end. A song of the list stays in the list, unless
+    /// `before` is a request. Any other row becomes a pinned request.
     fn move_row(&mut self, by: Person, mut row: Row, before: Option<Row>) -> Option<()> {
         self.unqueue(&row);
         let before_id = before.as_ref().map(|row| row.id);
@@ -342,6 +348,8 @@ impl Player {
         }
     }
 
+    /// Shuffles the list with `seed`, or turns its shuffle off with 0. Without a running list, it
+    /// shuffles the requests once.
     fn shuffle(&mut self, seed: u64) {
         match self.queue.list.as_mut().filter(|list| !list.is_over) {
             Some(list)
@@ -349,7 +357,8 @@ impl Player {
             Some(list) => {
                 list.shuffle(seed);
                 if seed == 0 {
-                    self.set_history_aside(false);
+                    let keeps_last = false;
+                    self.set_history_aside(keeps_last);
                 }
             }
             None if seed == 0 => {}

@@ -63,6 +63,9 @@ struct Counters {
 }
 
 impl Crowd {
+    /// Raises the number of simulated listeners in steps, and prints the load of each step with
+    /// what two real listeners heard. With a plan in `generate`, this process only simulates
+    /// listeners.
     pub(super) fn run(&self, output: Output) -> anyhow::Result<()> {
         if let Some(plan) = &self.generate {
             return super::block_on(simulated::generate(serde_json::from_str(plan)?));
@@ -129,6 +132,7 @@ impl Crowd {
         measured
     }
 
+    /// Starts three voters and the edges, with enough connections for the largest step.
     fn cluster(&self, dir: &std::path::Path) -> anyhow::Result<LocalCluster> {
         let most = self.listeners.last().copied().unwrap_or(0);
         // Every listener has one connection to the leader, and a third of them have two more. A
@@ -148,6 +152,7 @@ impl Crowd {
         Ok(cluster)
     }
 
+    /// Lets the load settle, and measures the nodes' CPU time and memory and the rate of probes.
     fn measure(
         &self,
         cluster: &LocalCluster,

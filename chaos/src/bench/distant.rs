@@ -55,6 +55,8 @@ impl Distant {
         Ok(())
     }
 
+    /// Measures a command, a handover and a failover in a cluster whose three links have these
+    /// round trips, while a listener plays.
     fn measure(&self, rtt_ms: [u16; 3]) -> anyhow::Result<Value> {
         let dir = tempfile::tempdir()?;
         let runtime = Runtime::new()?;

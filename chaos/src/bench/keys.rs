@@ -184,6 +184,8 @@ fn hear(card: &Card, wav: &Path, songs: &[Song]) -> anyhow::Result<Heard> {
     Ok(listen(&Reference::new(songs.to_vec(), recording.sample_rate), recording))
 }
 
+/// Prints how long each kind of key took to be heard at both listeners, how far apart they heard
+/// it, and any wrong sound.
 fn print_table(pressed: &[Press], ann: &Heard, bob: &Heard, output: Output) {
     output.say("| what | median | lowest | highest |\n| --- | --- | --- | --- |");
     let heard = |heard: &Heard, index: usize| {

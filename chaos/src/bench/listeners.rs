@@ -48,6 +48,8 @@ impl Listen {
     }
 }
 
+/// Plays the songs in a new room, and prints what a listener costs, how fast one joins, and how
+/// well listeners play together.
 fn measure(
     cluster: &mut LocalCluster,
     songs: &[PathBuf],

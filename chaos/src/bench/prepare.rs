@@ -99,6 +99,8 @@ impl Nodes {
         Ok(())
     }
 
+    /// Creates a room with the first command of the session `key`. A room that exists already
+    /// counts as success.
     async fn create(&self, key: String, room: &RoomCode) -> anyhow::Result<()> {
         let create = Kind::Create(CreateRoom { name: "Bench".to_owned() });
         let request = SubmitRequest {

@@ -71,6 +71,8 @@ impl Writers {
         Ok(())
     }
 
+    /// Connects a writer, opens its session, and creates its rooms. It then writes to the last of
+    /// them.
     async fn writer(&self, id: u32) -> anyhow::Result<Writer> {
         let dialer = Dialer::new(World::real(), Bearer::new(None)?);
         let mut cluster = ClusterConnection::find(dialer, self.servers.0.clone(), DEADLINE).await?;
@@ -127,6 +129,8 @@ impl Writer {
         sent
     }
 
+    /// Submits the session's next command with the client's usual retries, and times it.
+    /// `with_name` builds the command around a name of fixed length.
     async fn send(&mut self, with_name: impl Fn(String) -> Kind) -> Sent {
         self.number += 1;
         let request = SubmitRequest {

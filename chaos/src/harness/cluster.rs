@@ -250,6 +250,7 @@ impl LocalCluster {
     pub fn wait_for_leader(&mut self) -> anyhow::Result<usize> {
         wait_until("a leader", || {
             self.check_running()?;
+            // No node has the id 0, so the wait continues while there is no leader.
             let leader = self.status()?["leader"].as_u64().unwrap_or(0) as usize;
             // Until a new one is elected, nodes still name the one that is gone.
             Ok(self.running().find(|node| *node == leader))
@@ -286,7 +287,8 @@ impl LocalCluster {
     pub fn listen(&self, user: &str, room: &str, drift_ppm: i32) -> anyhow::Result<JoinProcess> {
         let wav = self.dir.join(format!("{user}.wav"));
         let output = format!("virtual:drift={drift_ppm},wav={}", wav.display());
-        self.join(user, room, &output, true)
+        let is_traced = true;
+        self.join(user, room, &output, is_traced)
     }
 
     /// Like [`Self::listen`], with only one node in `--servers`.
@@ -307,7 +309,8 @@ impl LocalCluster {
 
     /// Starts a listener in `room` that writes neither a recording nor a trace.
     pub fn listen_unrecorded(&self, user: &str, room: &str) -> anyhow::Result<JoinProcess> {
-        self.join(user, room, "virtual", false)
+        let is_traced = false;
+        self.join(user, room, "virtual", is_traced)
     }
 
     fn join(

@@ -29,7 +29,8 @@ impl Tls {
 
         tls.write("ca.pem", &tls.certificates.ca)?;
         for node_id in 1..=nodes {
-            tls.certify(node_id, None)?;
+            let flaw = None;
+            tls.certify(node_id, flaw)?;
         }
         Ok(tls)
     }
@@ -73,7 +74,8 @@ impl Tls {
     pub fn connector(&self) -> anyhow::Result<Arc<Connector>> {
         let authorities = jam_certs::certificates(self.certificates.ca.as_bytes())?;
         let trusting = Trust::Authorities(authorities).config(World::real().clock)?;
-        Ok(Connector::new(trusting, false))
+        let allows_plaintext = false;
+        Ok(Connector::new(trusting, allows_plaintext))
     }
 
     fn path(&self, name: &str) -> String {

@@ -40,6 +40,8 @@ impl<R: BufRead> Reader<R> {
         Self { from, line: 0, text: String::new(), at_ns: i64::MIN }
     }
 
+    /// Reads the next record, skipping blank lines. Returns `None` at the end. The times of records
+    /// must not decrease.
     fn read(&mut self) -> Result<Option<Record>, HistoryError> {
         loop {
             self.text.clear();

@@ -66,7 +66,8 @@ impl Soak {
 
             let schedule = Schedule::of(scenario, seed);
             let again = format!("jam-chaos run {} --seed {seed}", scenario.name);
-            let (judgement, dir) = perform(&schedule, &again, &self.keep, false)?;
+            let prints_progress = false;
+            let (judgement, dir) = perform(&schedule, &again, &self.keep, prints_progress)?;
             totals.count(&schedule, &judgement);
             totals.write(&self.keep.join("totals.json"))?;
 
@@ -138,7 +139,9 @@ impl Shrink {
     /// Whether the schedule breaks a promise in any of the tries.
     fn breaks(&self, schedule: &Schedule) -> anyhow::Result<bool> {
         for _ in 0..self.tries {
-            let (judgement, dir) = perform(schedule, "", &self.keep, false)?;
+            let again = "";
+            let prints_progress = false;
+            let (judgement, dir) = perform(schedule, again, &self.keep, prints_progress)?;
             fs::remove_dir_all(&dir).with_context(|| format!("can't remove {}", dir.display()))?;
             if judgement.outcome == Outcome::Broken {
                 return Ok(true);

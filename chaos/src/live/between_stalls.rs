@@ -56,7 +56,8 @@ pub(super) fn compare_trace(
 
 /// The report on these listeners, with the skew of each pair measured between stalls.
 pub(super) fn compare_listeners(listeners: &[Listener], stalls: &Stalls) -> Report {
-    let mut report = report(listeners, None);
+    let leader_lost_ns = None;
+    let mut report = report(listeners, leader_lost_ns);
     let named = |name: &str| listeners.iter().find(|listener| listener.name == name);
 
     for pair in &mut report.skews {

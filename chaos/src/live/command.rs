@@ -82,6 +82,7 @@ pub fn list(output: Output) {
     for scenario in Scenario::all() {
         print(&scenario.name, &scenario.about, scenario.needs_volumes());
     }
+    // Of these two, only the second needs root.
     print(household::NAME, household::ABOUT, false);
     print(wifi::NAME, wifi::ABOUT, true);
 }

@@ -322,7 +322,8 @@ impl Director {
                 }
             }
             FaultKind::Certificate { flaw, .. } => {
-                self.tls.as_ref().context(NO_CERTIFICATES)?.certify(node_id, None)?;
+                let no_flaw = None;
+                self.tls.as_ref().context(NO_CERTIFICATES)?.certify(node_id, no_flaw)?;
                 // A node that loaded the short-lived certificate would take seconds to reread the
                 // file.
                 if *flaw == Flaw::EndsSoon {
@@ -334,7 +335,8 @@ impl Director {
             }
             FaultKind::Leave { .. } => {
                 self.leaving.remove(&number);
-                self.orders.want_out(node_id, false);
+                let is_out = false;
+                self.orders.want_out(node_id, is_out);
             }
             FaultKind::Drain { .. } => managed.kill(Stop::Crash)?,
             _ => {}

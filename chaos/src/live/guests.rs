@@ -55,7 +55,8 @@ pub(super) async fn party(
 ) -> anyhow::Result<Vec<Figure>> {
     jam_cluster::server::reserve_descriptors();
 
-    let mut host = Http::new(&World::real(), &nodes[0], "");
+    let no_token = "";
+    let mut host = Http::new(&World::real(), &nodes[0], no_token);
     let link = json!({"room": room, "role": "guest", "secret": SECRET, "uses": GUESTS, "lifetime_secs": 3600});
     // The room's host may not have created it yet.
     let inviting = async {
@@ -91,6 +92,7 @@ async fn page_files(http: &mut Http) -> anyhow::Result<Vec<String>> {
     Ok(files.map(|path| format!("/{path}")).collect())
 }
 
+/// The figures of the guests, each with its budget. `control` is the reference for their clocks.
 fn figures(guests: &[Observations], control: &Observations) -> Vec<Figure> {
     let failures = |name: &str, has_failed: fn(&Observations) -> bool| {
         let count = guests.iter().filter(|guest| has_failed(guest)).count();

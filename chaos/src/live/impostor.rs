@@ -45,7 +45,8 @@ impl Impostors {
 
     /// Keeps a copy of the folder of a node that is about to be replaced.
     pub fn bury(&mut self, managed: &ManagedNode) -> anyhow::Result<()> {
-        self.set_aside(managed, "the old folder of a replaced node", false)
+        let is_hidden = false;
+        self.set_aside(managed, "the old folder of a replaced node", is_hidden)
     }
 
     /// Starts the node's impostors that have not run yet.

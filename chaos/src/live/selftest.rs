@@ -86,7 +86,9 @@ impl Selftest {
             for seed in 1..=self.tries {
                 let schedule =
                     Schedule { planted: Some((*bug).to_owned()), ..Schedule::of(&scenario, seed) };
-                let (judgement, _) = perform(&schedule, "", &self.keep, false)?;
+                let again = "";
+                let prints_progress = false;
+                let (judgement, _) = perform(&schedule, again, &self.keep, prints_progress)?;
                 if judgement.judged.violates(checker) {
                     found = Some((seed, judgement.word()));
                     break;

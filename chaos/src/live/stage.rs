@@ -197,6 +197,8 @@ fn create_mesh(schedule: &Schedule) -> anyhow::Result<ProxyMesh> {
     Ok(ProxyMesh::new(schedule.seed, ports, peer_ports))
 }
 
+/// Starts all members of the scenario's cluster. Each reaches its peers through the proxies of
+/// `mesh`.
 async fn start_nodes(
     schedule: &Schedule,
     dir: &Path,
@@ -244,7 +246,8 @@ async fn start_clients(
     for number in 1..=load.clients {
         let name = format!("c{number}");
         let world = mesh.connect_here(&name).await?;
-        crowd.spawn(Client::new(&name, 1, &world, context.clone()).run());
+        let incarnation = 1;
+        crowd.spawn(Client::new(&name, incarnation, &world, context.clone()).run());
     }
 
     let world = mesh.connect_here("watch").await?;

@@ -125,6 +125,7 @@ fn write_songs(folder: &Path) -> Result<()> {
     for number in 0..SONGS {
         let mut file = hound::WavWriter::create(folder.join(format!("Song {number}.wav")), spec)?;
         for sample in &sound {
+            // Half of full scale, with noise in the lowest two bits.
             file.write_sample((sample * 16384.0 + noise.next() * 2.0) as i16)?;
         }
         file.finalize()?;

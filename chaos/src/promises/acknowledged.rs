@@ -47,6 +47,8 @@ struct Log<'a> {
 }
 
 impl<'a> Log<'a> {
+    /// Indexes the log: all entries of each command, and the first entry that opens each session or
+    /// registers each track.
     fn of(replay: &'a Replay<'a>) -> Self {
         let mut commands: BTreeMap<CommandKey, Vec<&'a Step>> = BTreeMap::new();
         let mut sessions = BTreeMap::new();

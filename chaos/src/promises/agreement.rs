@@ -22,6 +22,7 @@ pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
     findings.verdict("no node applied anything")
 }
 
+/// Reports each log index at which two different entries were applied.
 fn check_entries_unchanged(history: &History, replay: &Replay<'_>, findings: &mut Findings) {
     for changed in replay.changed() {
         let describe = |record: usize| match &history.records[record].what {

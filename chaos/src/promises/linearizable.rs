@@ -48,6 +48,7 @@ pub fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
     judge_within(STEPS_MAX, history, replay)
 }
 
+/// Searches each room's operations for a linearization, within a budget of `steps`.
 fn judge_within(steps: u64, history: &History, replay: &Replay<'_>) -> Verdict {
     let mut findings = Findings::default();
     // The operations in a hole of the log are unknown, so nothing after it can be explained.

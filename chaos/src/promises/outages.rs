@@ -28,6 +28,8 @@ pub(crate) struct Outage {
 }
 
 impl Outage {
+    /// Checks that no more music was skipped than a failover and an idle room explain, and that the
+    /// room did not go back too far.
     pub fn check(&self) -> Result<()> {
         let heard_until = self.stopped + self.heard.unwrap_or(0.0);
         let unheard = self.resumed - heard_until - self.heard_since;

@@ -123,6 +123,8 @@ struct Pending {
     sent_ns: i64,
 }
 
+/// Checks that the room matches the reference after each control, and that the last control does
+/// not stay pending once all is healed.
 fn check(
     steps: impl Iterator<Item = (usize, Step)>,
     had_outage: impl Fn(&str, Range<usize>) -> bool,

@@ -72,6 +72,8 @@ pub(crate) fn is_told(history: &History) -> bool {
     history.notes::<Step>(TOPIC).next().is_some()
 }
 
+/// Checks that no edit is refused, that each gets a revision above all that were acknowledged
+/// before it was sent, and that the reads agree with the edits.
 pub(crate) fn judge(history: &History) -> Verdict {
     let mut findings = Findings::default();
     let mut under_way = BTreeMap::new();

@@ -51,6 +51,8 @@ pub fn is_told(history: &History) -> bool {
     history.records.iter().any(|record| matches!(record.what, What::Tried(_)))
 }
 
+/// Checks that no entry has more votes than voters, and that votes skip no song while the leader
+/// does not know who listens.
 fn check_votes(replay: &Replay<'_>, room: &str, findings: &mut Findings) {
     let mut voters = BTreeMap::<u64, BTreeSet<&str>>::new();
     for (event, step) in replay.room(room).iter().flat_map(|room| room.events.values()) {

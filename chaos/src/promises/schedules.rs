@@ -27,6 +27,8 @@ pub(crate) struct Occurrence {
 }
 
 impl Occurrence {
+    /// Checks that the time fired once and punctually, or else that a long fault prevented it and
+    /// the miss was reported once.
     pub fn check(&self) -> Result<()> {
         ensure!(self.firings.len() <= 1, "it fired {} times: {self:?}", self.firings.len());
         let Some(&fired) = self.firings.first() else {

@@ -27,6 +27,7 @@ pub fn judge(history: &History) -> Verdict {
             }
             What::Started { node, .. } => {
                 findings.count_check();
+                // `None` means that the node is up.
                 down.insert(*node, None);
             }
             // A wiped node never returns, because a new node takes over its node id.

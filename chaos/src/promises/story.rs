@@ -162,6 +162,8 @@ impl Story {
         self.commit_at(self.shared(), ops)
     }
 
+    /// Applies the operations as one log entry, and records that entry and the events that each
+    /// watcher gets.
     fn commit_at(&mut self, stamp: i64, ops: Vec<Op>) -> Vec<Applied> {
         self.before = Some((self.shard.clone(), self.index));
         let entries: Vec<LogEntry> = ops

@@ -104,6 +104,8 @@ impl Stream<'_> {
         self.replay.open().is_none() || revision <= self.room.last()
     }
 
+    /// Checks that a snapshot is of the watched room, does not go back, and equals the replayed
+    /// room. The watcher then continues from its revision.
     fn check_snapshot(&mut self, bytes: &Hex, record: usize, findings: &mut Findings) {
         let Ok(snapshot) = RoomSnapshot::decode(bytes.0.as_slice()) else {
             return self.report("its snapshot can't be decoded", record, findings);
@@ -145,6 +147,8 @@ impl Stream<'_> {
         self.last = record;
     }
 
+    /// Checks one message of events. It must come after a snapshot, must not be empty, and must
+    /// hold all events of each log entry.
     fn check_events(&mut self, events: &[Hex], record: usize, findings: &mut Findings) {
         if self.received == 0 {
             self.report(
@@ -178,6 +182,8 @@ impl Stream<'_> {
         }
     }
 
+    /// Checks that an event directly follows the last revision received, and equals the one that
+    /// the log produced.
     fn check_event(&mut self, event: &Event, record: usize, findings: &mut Findings) {
         let received = self.received;
         let revision = event.revision;

@@ -140,6 +140,8 @@ struct ActiveFault<'a> {
 }
 
 impl<'a> Context<'a> {
+    /// Reconstructs the situation at the record `index`: the phase, the leader, the nodes that are
+    /// down, and the faults.
     fn at(history: &'a History, index: usize) -> Self {
         let mut context = Self {
             at_ns: history.records[index].at_ns,
@@ -180,6 +182,7 @@ impl<'a> Context<'a> {
         context
     }
 
+    /// Describes the situation in a few sentences.
     fn text(&self) -> String {
         let mut text = format!("It was evident {} into the run", moment(self.at_ns));
         match self.phase {

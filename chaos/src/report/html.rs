@@ -79,6 +79,7 @@ fn section(html: &mut String, title: &str, inside: &str) {
     ));
 }
 
+/// The top of the page: the verdict, its reasons, the command that repeats the run, and the tiles.
 fn head(facts: &Facts, judged: &Judged, outcome: Outcome, summary: &Summary) -> String {
     let mark = outcome.mark();
     let mut html = format!("<header class=\"{}\"><p class=\"scenario\">", outcome.name());

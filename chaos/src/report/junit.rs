@@ -47,6 +47,8 @@ pub fn junit(facts: &Facts, history: &History, judged: &Judged) -> anyhow::Resul
     report.to_string().context("can't write the JUnit report")
 }
 
+/// The JUnit status of a promise. A broken promise is a failure, and an inconclusive one is an
+/// error.
 fn promise(facts: &Facts, history: &History, judgement: &Judgement) -> TestCaseStatus {
     let (_, means) = words::promise(judgement.promise);
     match &judgement.verdict {

@@ -215,6 +215,8 @@ impl Picture {
         }
     }
 
+    /// Draws a lane's title, legend, note and rows at `y`, and moves `y` below them. The numbers
+    /// are pixels, and the widths of texts are estimated from their letters.
     fn lane(&mut self, lane: &Lane) {
         let baseline = self.y + 21.0;
         self.fixed.push_str(&format!(
@@ -244,6 +246,8 @@ impl Picture {
         self.y += 8.0;
     }
 
+    /// Draws a row's shapes, name, ticks and labels, and moves `y` below it. The shapes are in a
+    /// nested SVG whose horizontal unit is a millisecond.
     fn row(&mut self, row: &Row) {
         let y = self.y;
         let height = row.height;
@@ -279,6 +283,8 @@ impl Picture {
         self.y += height + BETWEEN_ROWS;
     }
 
+    /// Draws a label beside its time, in the row whose top is at `y`. It starts hidden if it is
+    /// wider than its span.
     fn label(&mut self, label: &Label, y: f64) {
         let px = self.axis.px(label.from_ns);
         let width = label.text.chars().count() as f64 * LETTER + 6.0;

@@ -65,6 +65,7 @@ pub fn result(facts: &Facts, history: &History, judged: &Judged) -> Value {
     })
 }
 
+/// The JSON record of a promise. It has the same keys for every verdict.
 fn promise(judgement: &Judgement) -> Value {
     let (findings, why, judged): (&[_], &[_], _) = match &judgement.verdict {
         Verdict::Held { judged } => (&[], &[], Some(judged)),

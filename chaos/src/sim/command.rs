@@ -206,7 +206,8 @@ impl Sim {
             while running.len() < self.jobs.max(1)
                 && let Some(plan) = waiting.next()
             {
-                running.push(Run::start(plan, &self.keep, "")?);
+                let no_suffix = "";
+                running.push(Run::start(plan, &self.keep, no_suffix)?);
             }
             if running.is_empty() {
                 return Ok(batch);
@@ -241,7 +242,8 @@ impl Sim {
         }
 
         output.say(&outcome.explained);
-        let path = plan_path(&self.keep, outcome.plan.seed, "");
+        let no_suffix = "";
+        let path = plan_path(&self.keep, outcome.plan.seed, no_suffix);
         output.say(format_args!("  again: jam-chaos sim --plan {}", path.display()));
 
         if self.shrink && !matches!(outcome.ending, Ending::Open(_)) {
@@ -409,6 +411,8 @@ struct Difference {
     other: String,
 }
 
+/// The first line in which two files differ. Lines beyond the end of the shorter file are not
+/// compared.
 fn first_difference(one_file: &Path, other_file: &Path) -> anyhow::Result<Option<Difference>> {
     let one_text = std::fs::read_to_string(one_file)?;
     let other_text = std::fs::read_to_string(other_file)?;

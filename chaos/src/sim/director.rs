@@ -142,6 +142,7 @@ impl Director {
         self.apply_fault(sim_hosts, fault_id, kind)
     }
 
+    /// Begins a fault, and records under `fault_id` what healing it must undo.
     fn apply_fault(
         &mut self,
         sim_hosts: &mut SimHosts,
@@ -215,7 +216,10 @@ impl Director {
                     self.start_node(sim_hosts, *node)?;
                 }
             }
-            FaultKind::Leave { node } => self.orders.want_out(*node, true),
+            FaultKind::Leave { node } => {
+                let is_out = true;
+                self.orders.want_out(*node, is_out)
+            }
             FaultKind::Upgrade { node } => {
                 self.kill(sim_hosts, fault_id, *node);
                 self.sim_nodes[node].upgrade();
@@ -269,6 +273,7 @@ impl Director {
                     self.disk(*node).set_capacity(None);
                 }
             }
+
             FaultKind::ClockFile { node, harm, all } => {
                 let restarted =
                     if *all { self.sim_nodes.keys().copied().collect() } else { vec![*node] };
@@ -277,6 +282,7 @@ impl Director {
                 }
                 self.damage_clock_files(fault_id, *node, *harm);
             }
+
             FaultKind::Certificate { node, flaw, .. } => {
                 self.sim_nodes[node].certify(None)?;
                 // A node that has accepted the short-lived certificate would need some seconds to
@@ -285,7 +291,10 @@ impl Director {
                     self.kill(sim_hosts, fault_id, *node);
                 }
             }
-            FaultKind::Leave { node } => self.orders.want_out(*node, false),
+            FaultKind::Leave { node } => {
+                let is_out = false;
+                self.orders.want_out(*node, is_out)
+            }
             FaultKind::Churn { client } => self.clients[client](sim_hosts)?,
             _ => {}
         }

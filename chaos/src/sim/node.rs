@@ -189,6 +189,7 @@ impl SimNode {
             observer.into_node_observer(),
             None,
             None,
+            // No shutdown signal ever comes.
             Box::pin(std::future::pending()),
         )
         .await;
@@ -299,6 +300,7 @@ pub(super) fn base_config(
     peers: BTreeMap<u64, String>,
     timing: Timing,
 ) -> Config {
+    let has_tls = false;
     Config {
         place: node_id,
         data,
@@ -308,7 +310,7 @@ pub(super) fn base_config(
         admin_listen: None,
         peer_advertise: peers[&node_id].clone(),
         peers,
-        access: access(false),
+        access: access(has_tls),
         timing,
         level_max: FeatureLevel::CURRENT,
         workers: 1,

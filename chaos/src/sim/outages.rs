@@ -278,7 +278,9 @@ impl Simulation {
         let mut sim_nodes = BTreeMap::new();
         for id in 1..=nodes {
             let machine = hosts.add_new(seed, &node_name(id));
-            let node = SimNode::new(id, machine, recorder.clone(), orders.clone(), &plan, None)?;
+            let certificates = None;
+            let node =
+                SimNode::new(id, machine, recorder.clone(), orders.clone(), &plan, certificates)?;
             sim_nodes.insert(id, node);
         }
         let office = hosts.add_new(seed, OFFICE);
@@ -286,7 +288,8 @@ impl Simulation {
         hosts.add_new(seed, &listener_name(2));
 
         let nodes = sim_nodes.values().cloned().collect();
-        let director = Director::new(&recorder, sim_nodes, orders, None);
+        let object_store = None;
+        let director = Director::new(&recorder, sim_nodes, orders, object_store);
         director.start_nodes(&mut hosts)?;
 
         let context = stage::workload_context(&plan, &recorder);

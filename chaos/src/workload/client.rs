@@ -28,6 +28,8 @@ const DEADLINE_MS: u32 = 2000;
 const CHUNK_BYTES: usize = 64 << 10;
 /// Commands refer to one of this many entries at the end of those that the client has seen.
 const RECENT_ENTRIES: usize = 6;
+/// The latest position to which a client seeks.
+const SEEK_NS_MAX: i64 = 900_000_000;
 
 /// A client with its own session.
 pub struct Client {
@@ -77,6 +79,7 @@ impl Client {
 
             // The last room belongs to the host.
             let room = self.random.below(self.context.rooms.len() as u64 - 1) as usize;
+            // A quarter of the turns read, one in 24 uploads, and the rest edit.
             match self.random.below(8) {
                 0 | 1 => {
                     self.read(room).await;
@@ -155,6 +158,8 @@ impl Client {
         let pick = newest + self.random.below((seen.len() - newest) as u64) as usize;
         let entry = seen.get(pick).copied();
 
+        // The width of each range is the command's weight. Without a known entry, the client
+        // creates or enqueues.
         match (self.random.below(14), entry) {
             (0, _) => Kind::Create(wire::CreateRoom { name: format!("by {}", self.name) }),
             (1..=3, _) | (_, None) => Kind::Enqueue(wire::Enqueue {
@@ -167,7 +172,7 @@ impl Client {
             (6, Some(entry)) => Kind::Pause(wire::Pause { entry }),
             (7 | 8, Some(entry)) => Kind::Play(wire::Play { entry }),
             (9, Some(entry)) => {
-                let position = Flicks::from_nanos(self.random.within(0..=900_000_000)).0;
+                let position = Flicks::from_nanos(self.random.within(0..=SEEK_NS_MAX)).0;
                 Kind::Seek(wire::Seek { entry, position })
             }
             (10, Some(entry)) => Kind::Skip(wire::Skip { entry }),
@@ -202,6 +207,8 @@ impl Client {
         self.opened
     }
 
+    /// Sends the session's current command once, to the current node, and records the request and
+    /// its answer in the history.
     async fn submit(&mut self, room: usize, command: &wire::Command) -> Outcome {
         let code = self.context.rooms[room].as_str().to_owned();
         let request = Request::Command {

@@ -182,6 +182,7 @@ impl Djs {
         let id = match source {
             Source::Library => "library".to_owned(),
             Source::Album => {
+                // The library is sorted by song.
                 let index = self.library.partition_point(|row| song(row) < songs[0]);
                 self.library[index].album_id.clone()
             }
@@ -196,6 +197,8 @@ impl Djs {
         QueueRequest { id, first: ItemId(songs[first]).to_string(), ..Default::default() }
     }
 
+    /// Sends a control as an edit of the order. The control's indexes refer to the rows of the page
+    /// that was read last.
     async fn edit(&mut self, by: Person, control: &Control) {
         let (action, row, before) = match *control {
             Control::Play(at) => ("play", Some(at), None),

@@ -103,6 +103,8 @@ impl Editor {
         Ok(playlist)
     }
 
+    /// Reads the playlist, pauses, and makes a random edit, for ever. Each edit and its outcome are
+    /// noted in the history.
     async fn keep_editing(mut self, playlist: String, song: String) {
         for number in 0u64.. {
             let seen = self.read(&playlist).await;
@@ -168,6 +170,7 @@ impl Editor {
         page.entries.iter().map(|row| row.entry).collect()
     }
 
+    /// Sends an edit until its outcome is final. Every attempt carries the same id `request`.
     async fn send(
         &mut self,
         edit: Edit,

@@ -35,6 +35,12 @@ const RETRY_AFTER: Duration = Duration::from_millis(300);
 /// have sent a request, and few have finished.
 const KILLED_ONE_IN: u64 = 8;
 const KILLED_WITHIN_MS: u64 = 60;
+/// The latest position to which the host seeks. The songs of the listeners' room are longer.
+const SEEK_NS_MAX: i64 = 2_500_000_000;
+/// Once the queue is filled, the host pauses for the minimum and a random part of the spread after
+/// each edit.
+const PAUSE_MS_MIN: u64 = 500;
+const PAUSE_MS_SPREAD: u64 = 5_000;
 
 /// The workload that edits the listeners' room.
 pub struct Host {
@@ -52,7 +58,8 @@ pub struct Host {
 impl Host {
     /// Creates the host of the context's last room.
     pub fn new(name: &str, world: &World, context: WorkloadContext) -> Self {
-        let client = Client::new(name, 1, world, context.clone());
+        let incarnation = 1;
+        let client = Client::new(name, incarnation, world, context.clone());
         let random = Stream::new(context.seed, name);
         let kills = Stream::new(context.seed, &format!("{name} is killed"));
         Self {
@@ -81,6 +88,8 @@ impl Host {
             let queue = self.client.read(self.context.rooms.len() - 1).await;
             let is_filled = queue.len() >= QUEUED_MIN;
 
+            // Of twelve draws, one each skips, pauses, seeks and goes back, four play, and four
+            // enqueue. While the queue is short, those that would skip or play enqueue too.
             let kind = match (queue.first().copied(), self.random.below(12)) {
                 (Some(entry), _) if is_filled && !has_begun => {
                     has_begun = true;
@@ -89,7 +98,7 @@ impl Host {
                 (Some(entry), 0) if is_filled => Kind::Skip(wire::Skip { entry }),
                 (Some(entry), 1) => Kind::Pause(wire::Pause { entry }),
                 (Some(entry), 2) => {
-                    let position = Flicks::from_nanos(self.random.within(0..=2_500_000_000)).0;
+                    let position = Flicks::from_nanos(self.random.within(0..=SEEK_NS_MAX)).0;
                     Kind::Seek(wire::Seek { entry, position })
                 }
                 (Some(entry), 3) => Kind::Back(wire::Back { entry }),
@@ -103,7 +112,8 @@ impl Host {
 
             self.edit(kind).await;
             if is_filled {
-                sleep(Duration::from_millis(self.random.below(5_000) + 500)).await;
+                let pause_ms = self.random.below(PAUSE_MS_SPREAD) + PAUSE_MS_MIN;
+                sleep(Duration::from_millis(pause_ms)).await;
             }
         }
     }
@@ -204,6 +214,8 @@ impl Host {
             Asked::Session(id) => {
                 let request = Request::Open { session: Hex(id.to_wire()), user: user.clone() };
                 let opening = recorder.invoked(&user, request);
+                // The session does not report this answer. The checkers only need to know that the
+                // session was requested, and for which user, so "unknown" is enough.
                 recorder.answered(opening, Answer::Unknown);
             }
             Asked::Command(id, number) => {

@@ -82,7 +82,9 @@ impl Account {
     async fn open_room(&self, random: &mut Stream) {
         let samples = position_coded(random.draw(), SONG_RATE, SONG_SECS);
         let song = Song::new(wav(&samples, 1, SONG_RATE), SONG_SECS);
-        let mut uploader = Client::new(NAME, 1, self.nodes.dialer().world(), self.context.clone());
+        let incarnation = 1;
+        let mut uploader =
+            Client::new(NAME, incarnation, self.nodes.dialer().world(), self.context.clone());
         while !uploader.upload(&song).await {
             sleep(PAUSE).await;
         }

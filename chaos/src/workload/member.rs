@@ -64,6 +64,8 @@ impl Member {
         let _ = timeout(time_left, self.cycle_logins()).await;
     }
 
+    /// Registers, and then repeats for ever: log in, rotate the tokens, end the login, and try its
+    /// tokens again. A login ends by the reuse of an old token, a logout, or a logout everywhere.
     async fn cycle_logins(&mut self) {
         let credentials = self.register().await;
         loop {
@@ -215,6 +217,8 @@ impl Member {
         }
     }
 
+    /// Retries a logout until the login has ended, and renews an expired access token if that is
+    /// needed.
     async fn log_out(&mut self, everywhere: bool) {
         loop {
             let channel = self.next_node().await;

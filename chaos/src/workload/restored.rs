@@ -36,6 +36,8 @@ pub async fn inspect(
     inspected.context("the new cluster does not answer")?
 }
 
+/// Reads the rooms of a restored cluster, and finds those of the `songs` that no node serves
+/// wrongly.
 async fn rooms_and_songs(
     world: &World,
     addresses: &[String],
@@ -61,6 +63,7 @@ async fn rooms_and_songs(
     Ok(Restored { rooms, songs: intact.into_iter().map(Hex).collect() })
 }
 
+/// Reads each room: its snapshot from every node, and the events that the first node still has.
 async fn rooms(world: &World, addresses: &[String]) -> anyhow::Result<Vec<RestoredRoom>> {
     let client = |at: &String| RoomsClient::new(reach::node(world, at, Options::default()));
     let mut nodes: Vec<_> = addresses.iter().map(client).collect();

@@ -122,6 +122,8 @@ impl Watcher {
         }
     }
 
+    /// Records the stream's messages in the history until it ends, falls silent, or it is time to
+    /// leave. Returns the reason.
     async fn follow(&mut self, mut stream: Streaming<wire::WatchMessage>) -> String {
         let should_stay = self.stay_condition();
         while should_stay() {

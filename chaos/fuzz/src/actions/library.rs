@@ -39,6 +39,7 @@ pub enum Edit {
 }
 
 impl LibraryAction {
+    /// Turns the fuzzer's choice into a change of the library for the log.
     pub(super) fn kind(&self) -> Kind {
         let code = |number| room(number).to_string();
         match *self {
@@ -103,6 +104,7 @@ impl LibraryAction {
     }
 }
 
+/// Turns the fuzzer's choice into a change of a room's order.
 fn change(edit: &Edit) -> Change {
     match *edit {
         Edit::Start { seed, first, now } => {

@@ -7,6 +7,8 @@ use crate::Repeat;
 use crate::list::List;
 
 impl Player {
+    /// Plays the previous song: the last of the history, or else the one before in the list, or
+    /// else the last of `earlier`. Returns `None` if there is none.
     pub(super) fn previous(&mut self) -> Option<()> {
         // The current song goes back to where it came from.
         match (self.current.take(), &mut self.queue.list) {

@@ -93,7 +93,8 @@ impl Plan {
     /// A connection for one stream.
     async fn dial_stream(&self, world: &World, node: usize) -> Result<Service> {
         if self.is_grpc {
-            return Ok(service(self.dial(world, node, None).await?));
+            let ping_ms = None;
+            return Ok(service(self.dial(world, node, ping_ms).await?));
         }
 
         let address = Address::parse(&self.nodes[node])?;
@@ -148,6 +149,8 @@ struct Simulated {
     _sound: Option<Channel>,
 }
 
+/// Opens the connections of one listener: it watches the room and its listeners, fetches one
+/// segment, and opens two streams of clock probes.
 async fn join(world: &World, plan: &Plan, number: usize) -> Result<Simulated> {
     let Targets { home, source, spare } = plan.targets(number);
     let ping_ms = if plan.is_grpc { 2_000 } else { 15_000 };
@@ -245,6 +248,7 @@ async fn probe(
     for _ in 0..200 + number % 16 {
         pause = prober.begin(policy, 0);
     }
+    // Multiples of the golden ratio spread evenly between 0 and 1.
     sleep(pause.mul_f64((number as f64 * 0.618_034).fract())).await;
 
     loop {

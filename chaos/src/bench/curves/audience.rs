@@ -109,6 +109,7 @@ impl Audience {
     }
 }
 
+/// Watches a room from its snapshot on, over a new connection.
 async fn watch(
     world: &World,
     token: &Bearer,

@@ -144,6 +144,8 @@ pub async fn run(growth: &Growth, output: Output) -> anyhow::Result<()> {
 }
 
 impl Growth {
+    /// Adds the points for a new cluster with `count` rooms: its memory at rest, the cost of
+    /// watchers, and the rate of commands.
     async fn measure_rooms(&self, count: usize, curves: &mut Curves) -> anyhow::Result<()> {
         let mut stage = Stage::start(&self.song, self.clients, &[]).await?;
         let rooms: Arc<[String]> = stage.make_rooms(count).await?.into();
@@ -176,6 +178,8 @@ impl Growth {
         Ok(())
     }
 
+    /// Adds the point for a new cluster with one queue of about `length` entries: the rates of
+    /// seeks and of edits.
     async fn measure_queue(&self, length: usize, curves: &mut Curves) -> anyhow::Result<()> {
         let mut stage = Stage::start(&self.song, self.clients, &[]).await?;
         let rooms: Arc<[String]> = stage.make_rooms(1).await?.into();

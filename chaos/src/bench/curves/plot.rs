@@ -65,6 +65,7 @@ impl Plot {
         area.present().map_err(|error| failed(error.to_string()))
     }
 
+    /// Draws the chart: its axes, marks and series, and a legend if there are several series.
     fn fill<B: DrawingBackend>(
         &self,
         area: &DrawingArea<B, Shift>,

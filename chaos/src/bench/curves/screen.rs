@@ -77,6 +77,8 @@ pub async fn run(args: &Screen, output: Output) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Measures the CPU use of a full-screen listener beside a headless one: paused, playing, and
+/// scrolling while busy loops compete with it.
 fn measure(args: &Screen, stage: &Stage, room: &str) -> anyhow::Result<Results> {
     let mut join = stage.cluster.command("ann");
     join.args(["join", room, "--output", "virtual"]);

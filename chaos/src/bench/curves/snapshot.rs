@@ -188,6 +188,7 @@ impl Snapshot {
 }
 
 impl Event {
+    /// Triggers the event: a snapshot on every node, or the deletion of a person's data.
     async fn cause(self, stage: &Stage) -> anyhow::Result<()> {
         match self {
             Self::Nothing => {}

@@ -146,6 +146,7 @@ impl Stage {
     /// Whether a node is up and has applied nearly all that the leader has.
     pub async fn has_caught_up(&self, node: usize) -> anyhow::Result<bool> {
         let on_node = self.applied(node).await?;
+        // If the leader does not say what it has applied, no node counts as caught up.
         let on_leader = self.applied(self.leader).await?.unwrap_or(u64::MAX);
         Ok(on_node.is_some_and(|applied| applied + CAUGHT_UP_ENTRIES >= on_leader))
     }

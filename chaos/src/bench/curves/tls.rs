@@ -94,6 +94,8 @@ pub async fn run(tls: &Tls, output: Output) -> anyhow::Result<()> {
 }
 
 impl Tls {
+    /// Measures a new cluster on these wires: idle, under commands, with watchers, sending a song,
+    /// under a flood of connections, and in failovers.
     async fn measure(&self, wires: Wires) -> anyhow::Result<Figures> {
         let most = CLIENTS[CLIENTS.len() - 1];
         let mut figures = Figures::default();

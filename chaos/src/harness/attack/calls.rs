@@ -236,6 +236,7 @@ pub async fn fetches(target: &Target) {
     };
 
     let held = join_all((0..FETCHES).map(fetch)).await;
+    // The downloads stay open and unread until the attack's timeout ends it.
     std::future::pending::<()>().await;
     drop(held);
 }
@@ -346,5 +347,6 @@ pub async fn transfers(target: &Target) {
             sleep(RETRY_AFTER).await;
         }
     }
+    // Only the timeout ends an attack.
     std::future::pending().await
 }

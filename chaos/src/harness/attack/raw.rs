@@ -160,6 +160,8 @@ pub async fn flood(servers: &[String]) {
     join_all(servers.iter().cloned().map(one)).await;
 }
 
+/// Sends `frames` again and again on one HTTP/2 connection, and discards the answers, until the
+/// connection ends.
 async fn flood_one(server: &str, frames: &[u8]) -> io::Result<()> {
     let (mut answers, mut stream) = connect(server).await?.into_split();
     stream.write_all(&[PREFACE, SETTINGS].concat()).await?;

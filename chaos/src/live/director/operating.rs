@@ -34,10 +34,12 @@ impl Director {
         node_id: u64,
     ) -> anyhow::Result<()> {
         let managed = self.managed_nodes.get_mut(&node_id).context("there is no such node")?;
+
         match kind {
             FaultKind::Leave { .. } => {
                 self.leaving.insert(number, node_id);
-                self.orders.want_out(node_id, true);
+                let is_out = true;
+                self.orders.want_out(node_id, is_out);
             }
             FaultKind::Drain { .. } => self.drain(node_id),
             FaultKind::Upgrade { .. } => {

@@ -100,7 +100,9 @@ impl Phone {
         let began = Instant::now();
         let party = &self.party;
 
-        let mut pool = [(); CONNECTIONS].map(|()| Http::new(&self.world, &party.nodes[0], ""));
+        let no_token = "";
+        let mut pool =
+            [(); CONNECTIONS].map(|()| Http::new(&self.world, &party.nodes[0], no_token));
         pool[0].get(&format!("/j/{}", party.room)).await?;
         let mut loads = Vec::new();
         for (first, http) in pool.iter_mut().enumerate() {

@@ -58,6 +58,8 @@ fn backup_files(host: &Laptop) -> Result<BackupFiles> {
     Ok(files)
 }
 
+/// Restores the host's backups on a spare laptop. Each restored playlist must be an earlier state
+/// of the real one and must play, and nothing from before the last quit may be missing.
 fn restore_and_play(host: &Laptop, party: &Party, music: &[&str], dir: &Path) -> Result<()> {
     let switch = Namespace::switch()?;
     let mut spare = Laptop::new(host.name, dir, &switch)?;

@@ -69,6 +69,7 @@ fn party_is_open(home: &mut Home) -> Result<Option<String>> {
     Ok(typed)
 }
 
+/// Plays a song, and checks that Ann and every friend who is present hear it.
 fn music_plays(home: &Home, Song { id, title }: &Song) -> Result<()> {
     // After a start, the folders are offline until they have been scanned.
     eventually(|| home.ann.jam(&["add", id, "--now"]))?;
@@ -101,6 +102,8 @@ fn nothing_is_lost(home: &Home) -> Result<()> {
     Ok(())
 }
 
+/// Joins as a new guest, and checks that the guest finds the shared songs, but can neither see nor
+/// queue anything private.
 fn a_guest_sees_nothing_private(home: &mut Home) -> Result<()> {
     let name = format!("guest{}", home.step());
     home.guest.home = home.dir.join(&name);

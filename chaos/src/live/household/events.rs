@@ -62,8 +62,14 @@ impl Event {
                 join(home, 1 - friend)?;
                 Ok("bob and cat are here".to_owned())
             }
-            Self::Quit => stop(home, machines, false),
-            Self::Crash => stop(home, machines, true),
+            Self::Quit => {
+                let is_crash = false;
+                stop(home, machines, is_crash)
+            }
+            Self::Crash => {
+                let is_crash = true;
+                stop(home, machines, is_crash)
+            }
             Self::Kick => {
                 join(home, friend)?;
                 let account = account_of(home, friend)?;
@@ -79,7 +85,8 @@ impl Event {
                 Ok("all addresses change during the party".to_owned())
             }
             Self::NewAddresses => {
-                while_off(home, true, Home::assign_addresses)?;
+                let is_crash = true;
+                while_off(home, is_crash, Home::assign_addresses)?;
                 Ok("all addresses change in a power cut".to_owned())
             }
             Self::Reset => {
@@ -98,7 +105,8 @@ impl Event {
             Self::ShortOutage => outage::with_listener(home, draws),
             Self::LongOutage => outage::without_listener(home, draws),
             Self::Months => {
-                while_off(home, false, |home| {
+                let is_crash = false;
+                while_off(home, is_crash, |home| {
                     for laptop in home.laptops() {
                         laptop.days_ahead += DAYS_AWAY;
                     }

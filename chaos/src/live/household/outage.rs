@@ -28,7 +28,8 @@ pub(super) fn with_listener(home: &mut Home, draws: &mut Stream) -> Result<Strin
         Ok(())
     })?;
 
-    let (outage, secs) = measure_outage(home, true, |_| {
+    let is_crash = true;
+    let (outage, secs) = measure_outage(home, is_crash, |_| {
         std::thread::sleep(span);
         Ok(())
     })?;

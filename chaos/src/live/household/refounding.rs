@@ -69,7 +69,8 @@ pub(super) fn restore(home: &mut Home, draws: &mut Stream) -> Result<String> {
     }
 
     home.host(&["--restore", &backup])?;
-    check_earlier_guest(home, false)?;
+    let keeps_logins = false;
+    check_earlier_guest(home, keeps_logins)?;
     let kind = if is_manual { "a manual backup" } else { "her folder of backups" };
     Ok(format!("ann restores {kind} on a new computer"))
 }

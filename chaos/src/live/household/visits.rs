@@ -59,7 +59,8 @@ pub(super) fn bob_at_dans(home: &mut Home) -> Result<String> {
     let bob = &mut home.friends[BOB];
     let neighbor = &mut home.neighbor;
     bob.quit()?;
-    arrive(bob, &neighbor.dan, &mut neighbor.party, None)?;
+    let no_gift = None;
+    arrive(bob, &neighbor.dan, &mut neighbor.party, no_gift)?;
     remove_machine(bob, &neighbor.dan, &mut neighbor.party)?;
     bob.quit()?;
 

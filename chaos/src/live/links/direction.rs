@@ -135,10 +135,12 @@ impl<'a> ProxyDirection<'a> {
                 let _ = source.ready(Interest::ERROR).await;
                 return self.end(context, Ending::Rst);
             }
+            // Nothing more will be read, so this never completes.
             Some(_) => return pending().await,
         }
 
         let capacity = self.delay_line.free_bytes().min(READ_BYTES);
+        // The delay line is full. The caller cancels this wait when the next delivery is due.
         if capacity == 0 {
             return pending().await;
         }

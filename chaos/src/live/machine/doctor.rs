@@ -182,6 +182,8 @@ impl Bench {
         Ok("bits flipped in files of nodes that are down".to_owned())
     }
 
+    /// Checks that libfaketime works, by moving a clock an hour ahead and asking `date` for the
+    /// time.
     fn wall_clock(&self) -> anyhow::Result<String> {
         let mut clock = WallClock::create(&self.folder.path().join("clock"), &self.journal)?;
         clock.jump(HOUR_S)?;

@@ -134,6 +134,7 @@ impl Tracer {
         self.tampered()
     }
 
+    /// Waits until strace traces every thread of the process. Fails if strace exits first.
     fn wait_until_attached(&mut self, stderr_path: &Path) -> anyhow::Result<()> {
         wait_until(&format!("strace to attach to process {}", self.process.pid), || {
             let stderr = fs::read_to_string(stderr_path)?;

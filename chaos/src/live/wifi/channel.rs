@@ -88,6 +88,7 @@ impl Channel {
             self.last_sender = from;
             self.free_ns += bytes.len() as u64 * BYTE_NS;
 
+            // The jitter is exponentially distributed, with the mean `JITTER_NS`.
             let uniform = (self.draws.below(1_000_000) + 1) as f64 / 1e6;
             let jitter_ns = (-uniform.ln() * JITTER_NS) as u64;
             let earliest_ns = self.last_arrival_ns[from][to] + 1;

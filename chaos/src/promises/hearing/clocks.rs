@@ -36,6 +36,8 @@ struct LeaderSample<'a> {
 }
 
 impl<'a> Leaders<'a> {
+    /// Collects the leaders' samples of shared time, each dated at the middle of its request, and
+    /// adds up the error bounds of each term's epochs.
     pub fn of(history: &'a History, replay: &Replay<'_>) -> Self {
         let records = history.records.iter().enumerate();
         let samples = records.filter_map(|(record, recorded)| match &recorded.what {

@@ -155,6 +155,8 @@ impl AnsweredCommand {
         levels.into_iter().find_map(|level| self.apply_at_level(level, room))
     }
 
+    /// Runs the command on the model at one feature level. Returns its effect if the model gives
+    /// exactly the reply that the client received, and the effective time does not go backwards.
     fn apply_at_level(&self, level: FeatureLevel, room: Option<&Room>) -> Option<Effect> {
         let effective_at = SharedTime(self.received.effective_at);
         let (effect, revision, entry, rejection) = match self.validate(level, room, effective_at) {

@@ -29,6 +29,8 @@ struct Span {
 }
 
 impl SmallHistory {
+    /// Draws a history whose requests and answers interleave at random, and whose reads return any
+    /// revision.
     fn random(seed: u64) -> Self {
         let mut random = Random(seed);
         let mut events: Vec<usize> = (0..ALL).chain(0..ALL).collect();
@@ -56,6 +58,8 @@ impl SmallHistory {
         self.search(&mut order, 1)
     }
 
+    /// Whether `order`, which leaves the room at `revision`, can be extended to a linearization. It
+    /// tries every operation that no remaining one must precede.
     fn search(&self, order: &mut Vec<usize>, revision: u64) -> bool {
         if order.len() == ALL {
             return true;
@@ -126,6 +130,7 @@ struct Random(u64);
 
 impl Random {
     fn below(&mut self, end: usize) -> usize {
+        // A linear congruential generator, with the constants of Knuth's MMIX.
         self.0 =
             self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         ((self.0 >> 33) % end as u64) as usize

@@ -65,6 +65,8 @@ impl Tenure {
 /// The samples of each leader, in the order in which they were recorded.
 type Tenures<'a> = BTreeMap<Tenure, Vec<Reading<'a>>>;
 
+/// Checks the leaders' clocks, each by itself and across leader changes, and then every other
+/// node's error bound against them.
 pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds, findings: &mut Findings) {
     let records = history.records.iter().enumerate();
     let readings: Vec<Reading<'_>> = records

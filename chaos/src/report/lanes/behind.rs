@@ -170,6 +170,7 @@ pub(super) fn watchers(history: &History, replay: &Replay<'_>, axis: Axis) -> Op
 /// For each room and revision, the earliest time at which anybody is known to have had it.
 type Committed = BTreeMap<String, BTreeMap<u64, i64>>;
 
+/// Finds when each revision was first seen: in the log, in a reply, or by a watcher.
 fn committed(history: &History, replay: &Replay<'_>) -> Committed {
     let mut committed = Committed::new();
     for (code, room) in replay.rooms() {

@@ -1,6 +1,7 @@
 //! What each listener heard.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use jam_proto::wire::log::v1::log_entry::Op;
 
@@ -16,6 +17,8 @@ const COLOURS: usize = 6;
 const CONTINUOUS_NS: i64 = 1_000_000;
 /// Anything between two songs that is no longer than this is just their boundary.
 const BOUNDARY_NS: i64 = 15_000_000;
+/// The vertical extent of a song's bar and of marks within a row, in pixels.
+const BAR_Y: Range<f64> = 1.0..21.0;
 
 /// A row for each listener, a bar for each song.
 pub(super) fn lane(history: &History, replay: &Replay<'_>, axis: Axis) -> Option<Lane> {
@@ -119,6 +122,8 @@ fn is_continuous(before: &Stretch, next: &Stretch) -> bool {
     }
 }
 
+/// Draws one stretch of what a listener heard: a labelled bar for a song, a plain one for other
+/// sound, and nothing for silence.
 fn bar(stretch: &Stretch, songs: &mut Songs, axis: Axis, row: &mut Row) {
     let from_ns = stretch.from_ns;
     let until_ns = stretch.until_ns;
@@ -131,7 +136,7 @@ fn bar(stretch: &Stretch, songs: &mut Songs, axis: Axis, row: &mut Row) {
         Sound::Silence => {
             if !is_seen(lasted_ns) {
                 let title = format!("silence {when}");
-                row.shapes.push_str(&axis.tick(from_ns, 1.0..21.0, "gap", &title));
+                row.shapes.push_str(&axis.tick(from_ns, BAR_Y, "gap", &title));
             }
             return;
         }
@@ -148,7 +153,7 @@ fn bar(stretch: &Stretch, songs: &mut Songs, axis: Axis, row: &mut Row) {
                 text: crate::report::explain::cut(&name, 32),
                 class: "on-song",
             });
-            (class, title, 1.0..21.0)
+            (class, title, BAR_Y)
         }
     };
 
@@ -156,10 +161,10 @@ fn bar(stretch: &Stretch, songs: &mut Songs, axis: Axis, row: &mut Row) {
     row.shapes.push_str(&axis.bar(from_ns, until_ns, y, &class, &title));
     if is_song {
         // Marks the boundary, since a song may follow itself in the same colour.
-        row.shapes.push_str(&axis.tick(from_ns, 1.0..21.0, "seam", &title));
+        row.shapes.push_str(&axis.tick(from_ns, BAR_Y, "seam", &title));
     }
     // Other sound that is too short to see gets a mark, unless it is only a song boundary.
     if !is_song && !is_seen(lasted_ns) {
-        row.shapes.push_str(&axis.tick(from_ns, 1.0..21.0, "gap", &title));
+        row.shapes.push_str(&axis.tick(from_ns, BAR_Y, "gap", &title));
     }
 }

@@ -10,6 +10,8 @@ use crate::report::text::{moment, span};
 const HEIGHT: f64 = 24.0;
 /// Samples of a leader that are closer than this are drawn as one lease.
 const SAMPLES_APART_NS: i64 = 600_000_000;
+/// The vertical extent of a bar within a row, in pixels.
+const BAR_Y: Range<f64> = 3.0..21.0;
 
 /// One row per node.
 pub(super) fn lane(history: &History, axis: Axis) -> Option<Lane> {
@@ -40,7 +42,7 @@ fn draw_runs(node: u64, runs: &[Run], axis: Axis, row: &mut Row) {
         let until_ns = run.ended.as_ref().map_or(axis.end_ns, |end| end.at_ns);
         let lasted = span(until_ns - run.from_ns);
         let title = format!("node {node} runs for {lasted} from {}", moment(run.from_ns));
-        row.shapes.push_str(&axis.bar(run.from_ns, until_ns, 3.0..21.0, "up", &title));
+        row.shapes.push_str(&axis.bar(run.from_ns, until_ns, BAR_Y, "up", &title));
 
         let Some(end) = &run.ended else { continue };
         let next_ns = runs.get(at + 1).map(|next| next.from_ns);
@@ -50,7 +52,7 @@ fn draw_runs(node: u64, runs: &[Run], axis: Axis, row: &mut Row) {
         let title = format!("node {node}: {title} at {}", moment(end.at_ns));
 
         if !is_gone {
-            row.shapes.push_str(&axis.bar(end.at_ns, down_until_ns, 3.0..21.0, "down", &title));
+            row.shapes.push_str(&axis.bar(end.at_ns, down_until_ns, BAR_Y, "down", &title));
         }
         row.shapes.push_str(&axis.tick(end.at_ns, 2.0..22.0, "ends", &title));
         row.labels.push(Label {
@@ -64,14 +66,15 @@ fn draw_runs(node: u64, runs: &[Run], axis: Axis, row: &mut Row) {
     }
 }
 
+/// Draws a labelled bar for a leader's term, and over it the spans in which its lease was live.
 fn draw_leadership(leadership: &Leadership, axis: Axis, row: &mut Row) {
     let Leadership { node, term, from_ns, until_ns, .. } = *leadership;
     let title = format!("node {node} leads in term {term} from {}", moment(from_ns));
-    row.shapes.push_str(&axis.bar(from_ns, until_ns, 3.0..21.0, "elected", &title));
+    row.shapes.push_str(&axis.bar(from_ns, until_ns, BAR_Y, "elected", &title));
 
     for lease in &leadership.leases_ns {
         let title = format!("{title}, with a live lease");
-        row.shapes.push_str(&axis.bar(lease.start, lease.end, 3.0..21.0, "leads", &title));
+        row.shapes.push_str(&axis.bar(lease.start, lease.end, BAR_Y, "leads", &title));
     }
 
     row.labels.push(Label {
@@ -100,6 +103,7 @@ struct End {
     how: Stop,
 }
 
+/// The start and the end of each process, by node.
 fn runs(history: &History) -> BTreeMap<u64, Vec<Run>> {
     let mut runs: BTreeMap<u64, Vec<Run>> = BTreeMap::new();
     for record in &history.records {
@@ -146,6 +150,8 @@ struct Leadership {
 
 const ONGOING: i64 = i64::MAX;
 
+/// Who led when. A leadership ends with a later term, the node's stop, or the history. Samples in
+/// close succession form one span of its lease.
 fn leaderships(history: &History, axis: Axis) -> Vec<Leadership> {
     let mut all: Vec<Leadership> = Vec::new();
     for record in &history.records {

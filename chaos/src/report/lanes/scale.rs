@@ -9,6 +9,8 @@ pub(super) fn times(end_ns: i64) -> Vec<i64> {
     (0..=end_ns / step_ns).map(|step| step * step_ns).collect()
 }
 
+/// The smallest round step that divides `end_ns` into fewer than `TIMES_MAX` parts: 1, 2 or 5 times
+/// a power of ten, from 1 µs on.
 fn step_ns(end_ns: i64) -> i64 {
     let mut unit: i64 = 1_000;
     loop {

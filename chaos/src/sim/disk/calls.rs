@@ -59,7 +59,8 @@ impl jam_world::Disk for Handle {
             }
             Open::Make => {
                 let inode = self.find_or_create_file(path)?;
-                Ok(self.open_file(inode, true))
+                let may_write = true;
+                Ok(self.open_file(inode, may_write))
             }
             Open::Anew | Open::Secret => {
                 let inode = self.find_or_create_file(path)?;
@@ -72,7 +73,8 @@ impl jam_world::Disk for Handle {
                         Ok(())
                     })?;
                 }
-                Ok(self.open_file(inode, true))
+                let may_write = true;
+                Ok(self.open_file(inode, may_write))
             }
         }
     }

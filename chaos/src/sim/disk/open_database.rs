@@ -68,6 +68,8 @@ struct RangeIter<'a> {
 }
 
 impl RangeIter<'_> {
+    /// Takes the next entry from one end of the range. After an error or the last entry, it returns
+    /// only `None`.
     fn next_from(&mut self, end: End) -> Option<io::Result<(Vec<u8>, Vec<u8>)>> {
         let cursor = self.cursor.as_mut()?;
         let mut state = self.database.handle.state();

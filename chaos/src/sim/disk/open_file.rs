@@ -72,6 +72,8 @@ impl File for OpenFile {
 }
 
 impl OpenFile {
+    /// Simulates a sync, in which `make_durable` persists the content. An I/O error is also passed
+    /// on to the content, as a failed sync.
     fn sync(&self, make_durable: impl FnOnce(&mut Content)) -> io::Result<()> {
         let mut state = self.handle.state();
         let result = state.sync(self.handle.incarnation(), |state| {

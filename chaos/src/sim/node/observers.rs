@@ -29,6 +29,8 @@ pub(super) struct ProcessObserver {
 }
 
 impl ProcessObserver {
+    /// Makes this the observer of the node's log, and spawns a probe of its leadership when the
+    /// node has started.
     pub fn into_node_observer(self) -> NodeObserver {
         let recorder = self.sim_node.recorder.clone();
         let incarnation = self.incarnation;
@@ -110,6 +112,8 @@ struct LeadershipProbe {
 }
 
 impl LeadershipProbe {
+    /// Until the node stops, records samples of its shared time, each term in which it leads, and
+    /// each end of a stall of its log.
     async fn run(mut self) {
         let mut was_stalled = false;
         while !self.group.is_stopped() {

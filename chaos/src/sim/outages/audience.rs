@@ -42,7 +42,8 @@ pub(super) fn long_songs() -> Vec<Song> {
 
 /// Creates the room, queues these songs and starts them.
 pub(super) async fn fill_room(world: World, context: WorkloadContext, songs: Vec<Song>) {
-    let mut client = Client::new("host", 1, &world, context.clone());
+    let incarnation = 1;
+    let mut client = Client::new("host", incarnation, &world, context.clone());
     let mut commands = vec![Kind::Create(wire::CreateRoom { name: "outage".into() })];
     for song in songs {
         while !client.upload(&song).await {
@@ -146,6 +147,8 @@ impl ListenerProbe {
         }
     }
 
+    /// Records the player's position in the queue, and adds the time since the last sample to the
+    /// total heard if it was playing then.
     fn sample(&self, status: &PlayerStatus) {
         let now_ns = self.time.now_ns();
         let mut heard = self.lock();

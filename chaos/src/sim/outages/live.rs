@@ -134,6 +134,8 @@ struct Sender {
 }
 
 impl Sender {
+    /// Starts live sound from a pipe in the first room, and notes the room's epoch and shared time
+    /// at that moment.
     async fn start(world: World, context: WorkloadContext) -> Result<Self> {
         let addresses = context.addresses.iter().map(|address| Address::parse(address));
         let addresses = addresses.collect::<Result<Vec<_>, _>>()?;

@@ -54,6 +54,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Simulates one seed, and returns a summary if all checks pass.
 pub(super) fn simulate(seed: u64) -> Result<String> {
+    // Every other dozen of seeds simulates a household's alarm instead.
     if seed / 12 % 2 == 1 {
         return household::simulate(seed);
     }
@@ -134,6 +135,7 @@ struct Run {
 }
 
 impl Run {
+    /// Sets the date to shortly before `due_unix`, and starts the owner's process.
     fn start(mut sim: Simulation, due_unix: u64) -> Result<Self> {
         let due_ns = set_date_before(&sim, due_unix, DUE_AFTER)?;
         let world = sim.hosts.machine(OFFICE).world();

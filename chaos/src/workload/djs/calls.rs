@@ -152,6 +152,8 @@ impl Calls {
         }
     }
 
+    /// Repeats a call at one node after another until it succeeds. Errors are noted in the history,
+    /// and each timeout makes the next one longer.
     async fn call<R: Clone, T, F>(&mut self, request: R, call: impl Fn(Channel, R) -> F) -> T
     where
         F: Future<Output = Result<Response<T>, Status>>,

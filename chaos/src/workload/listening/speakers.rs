@@ -144,7 +144,8 @@ impl Account {
         .expect("a player without an output always starts");
 
         let start = if number == 0 { Start::Sounding } else { Start::Silent };
-        let speaker = Speaker::new(&listener, number, "", FULL_VOLUME, start);
+        let default_name = "";
+        let speaker = Speaker::new(&listener, number, default_name, FULL_VOLUME, start);
         Device { listener, speaker }
     }
 }

@@ -107,6 +107,8 @@ pub async fn sample(
     Ok(samples)
 }
 
+/// Samples each node's memory and disk. It also resets the pause and the stall in `acks`, so that
+/// these cover the time since the last sample.
 fn take_sample(stage: &mut Stage, acks: &Acks) -> anyhow::Result<Sample> {
     stage.cluster.check_running()?;
     let nodes = 1..=stage.nodes();

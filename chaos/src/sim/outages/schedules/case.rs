@@ -40,6 +40,8 @@ pub(super) enum Loan {
 }
 
 impl Case {
+    /// Draws a case. The loan and the handover follow from the seed's remainder, so that a dozen
+    /// consecutive seeds cover them all.
     pub fn draw(seed: u64) -> Self {
         let mut draws = Stream::new(seed, "household");
         let nodes = if draws.one_in(2) { 3 } else { 1 };

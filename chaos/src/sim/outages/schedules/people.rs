@@ -92,7 +92,8 @@ async fn register(
     name: &str,
     draws: &mut Stream,
 ) -> String {
-    let anonymous = Person::new(world, context, None);
+    let no_token = None;
+    let anonymous = Person::new(world, context, no_token);
     let (invite, credentials) = invitation(name, &Purpose::Account, draws);
     let credentials = wire::Credentials { password: "chaos password".into(), ..credentials };
 
