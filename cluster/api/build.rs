@@ -21,6 +21,8 @@ struct Declaration {
     options: DynamicMessage,
 }
 
+/// Writes `services.rs`, the table of all calls, and `routes.rs`, the functions that add the
+/// services with JSON calls to a router.
 fn main() -> Outcome<()> {
     println!("cargo:rerun-if-changed={WIRE}");
 
@@ -29,6 +31,7 @@ fn main() -> Outcome<()> {
         compiler.open_file(entry?.path())?;
     }
     let mut services = Vec::from_iter(compiler.descriptor_pool().services());
+    // A node finds a service in the table by binary search.
     services.sort_by(|one, other| one.full_name().cmp(other.full_name()));
 
     let mut table = String::new();

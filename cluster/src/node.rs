@@ -61,7 +61,8 @@ pub fn run(
     lost_lines: Option<LostLines>,
     stop: BoxFuture<'static, ()>,
 ) -> BoxFuture<'static, anyhow::Result<()>> {
-    run_with_reload(config.into(), world, observer, lost_lines, None, stop)
+    let hangups = None;
+    run_with_reload(config.into(), world, observer, lost_lines, hangups, stop)
 }
 
 /// As [`run`], and reloads the certificates at each of the `hangups`.
@@ -115,6 +116,8 @@ fn label(node_id: u64, managed: Option<&ManagedNode>) -> String {
     }
 }
 
+/// Starts the node, serves until `stop` resolves or a part fails, and then shuts down in order.
+/// `hangups` triggers a reload of the certificates.
 async fn run_until(
     mut startup: Startup,
     world: World,
@@ -262,6 +265,7 @@ pub async fn terminated() {
         }
         (Err(error), _) | (_, Err(error)) => {
             tracing::error!(%error, "can't install signal handlers; only SIGKILL stops this node");
+            // Returning would stop the node.
             std::future::pending().await
         }
     }

@@ -18,6 +18,8 @@ const ASSET_EXTENSIONS: [&str; 4] = [".css", ".png", ".svg", ".webmanifest"];
 /// These are no modules, so they stay out of the bundles.
 const CLASSIC_SCRIPTS: [&str; 2] = ["boot.js", "offline/worker.js"];
 
+/// Writes the bundles and the other files of the app to `OUT_DIR`, with `web_files.rs`, which lists
+/// them.
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-changed={APP}");
     let mut files = BTreeMap::new();

@@ -130,6 +130,7 @@ impl Call {
 
     fn of_grpc(path: &str) -> Option<Self> {
         let (service, method) = path.strip_prefix('/')?.split_once('/')?;
+        // The build script sorts the services by name.
         let index = SERVICES.binary_search_by_key(&service, |known| known.name).ok()?;
         let calls = SERVICES[index].calls;
         if let Some(declared) = calls.iter().find(|declared| declared.method == method) {

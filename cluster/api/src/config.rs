@@ -269,6 +269,7 @@ impl Args {
         self.check_with(Waivers::default())
     }
 
+    /// Checks the flags against each other, and turns them into the node's configuration.
     fn check_with(self, waivers: Waivers) -> Result<Config, ConfigError> {
         let usage = |message: String| Err(ConfigError::Usage(message));
         let Some(own_address) = self.peers.0.get(&self.id) else {

@@ -25,6 +25,8 @@ const READ_TIMEOUT: Duration = Duration::from_millis(500);
 const REQUEST_BYTES_MAX: usize = 64;
 /// How much of a request's hash identifies it in the log.
 const REQUEST_HASH_BYTES: usize = 16;
+/// The caller of a change that a node makes by itself.
+pub(crate) const NO_CALLER: Option<Caller> = None;
 
 /// The replicated state, as the services of features use it. Cheap to clone.
 #[derive(Clone)]

@@ -16,7 +16,7 @@ use jam_proto::wire::log::v1::library_change::Kind;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::sleep;
 
-use crate::changes::operation;
+use crate::changes::{NO_CALLER, operation};
 use crate::library::queueing::{Queueing, is_temporary};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -94,6 +94,8 @@ impl Filling {
         }
     }
 
+    /// Queues the cursor's next songs, if any are due. If one fails, a song that is already copied
+    /// is queued instead, if there is one.
     async fn fill(&self) -> Result<(), ApiError> {
         let Some((state, cursor)) = self.due() else { return Ok(()) };
         let room = self.room.clone();
@@ -134,7 +136,7 @@ impl Filling {
             ..refill
         };
 
-        let trial = operation(None, Kind::Refill(refill.clone()));
+        let trial = operation(NO_CALLER, Kind::Refill(refill.clone()));
         if let Err(refusal) = changes.try_out(state, trial) {
             match refusal.code() {
                 ErrorCode::NotCopied => match sources.copy(ItemId(refill.item)).await {
@@ -154,15 +156,18 @@ impl Filling {
             }
         }
 
-        changes.commit(operation(None, Kind::Refill(refill))).await.map(drop)
+        changes.commit(operation(NO_CALLER, Kind::Refill(refill))).await.map(drop)
     }
 }
 
 impl Picks {
+    /// Chooses the next playable songs that the cursor has not taken, or ends the cursor if none is
+    /// left. Only a shuffle gets a copied song as a fallback.
     fn of(state: &Shard, room: &RoomCode, cursor: &Cursor) -> Self {
         let selection = Selection::parse(&cursor.plan.selection);
         let is_shuffled = cursor.plan.seed != 0;
-        let viewer = state.viewer(cursor.by.id(), false, Some(room));
+        let operates = false;
+        let viewer = state.viewer(cursor.by.id(), operates, Some(room));
         let members =
             selection.map(|selection| state.members_to_play(&viewer, selection, is_shuffled));
         let mut left = in_play_order(&cursor.plan, members.unwrap_or_default());

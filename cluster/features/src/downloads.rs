@@ -130,6 +130,8 @@ fn expect_member(who: &Requester) -> Result<(), ApiError> {
     if who.is_guest()? { Err(Denial::NeedsAccount.into()) } else { Ok(()) }
 }
 
+/// One page of a download's songs. Its revision is a hash of the ids of all songs, so it changes
+/// whenever the list does.
 fn page(
     smart: &SmartLists,
     state: &Shard,
@@ -221,7 +223,8 @@ fn group_contents<'a>(
     group: Group,
     id: &str,
 ) -> Result<Contents<'a>, Rejection> {
-    let present = state.members_to_play(viewer, Selection::Group(group), false);
+    let is_shuffled = false;
+    let present = state.members_to_play(viewer, Selection::Group(group), is_shuffled);
     let mut items: Vec<_> = present.into_iter().map(|member| member.item).collect();
     let seen = state.library().items_in(group).filter(|item| viewer.sees(item));
     items.extend(seen.filter(|item| state.state_of(item) == ItemState::Missing));

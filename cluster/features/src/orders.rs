@@ -94,9 +94,13 @@ impl Order for OrderService {
         }
         let caller = self.queueing.changes.caller(&who, &asked.user, &asked.request)?;
         let Queueing { changes, choices, waits, sources, .. } = &self.queueing;
+        let plays_now = true;
         // The choice measures how long a chosen song takes to start.
-        let choice =
-            if asked.action == "play" { Some(choices.begin(&caller.request, true)) } else { None };
+        let choice = if asked.action == "play" {
+            Some(choices.begin(&caller.request, plays_now))
+        } else {
+            None
+        };
         let mut wait = waits.resume(sources, &caller, asked.report_progress);
 
         for _ in 0..ATTEMPTS_MAX {
@@ -126,6 +130,8 @@ impl OrderService {
         Self { queueing, recent: Arc::default() }
     }
 
+    /// Returns a room's order as the caller sees it now. During an outage, that is the moment at
+    /// which rooms stopped.
     async fn view(
         &self,
         state: Shard,
@@ -247,12 +253,16 @@ fn row_id(view: &View, text: &str) -> Result<Option<RowId>, ApiError> {
     }
 }
 
+/// Translates a request's action into a change of the order. Each action either requires a row or
+/// forbids one.
 fn action(
     asked: &EditOrderRequest,
     row: Option<RowId>,
     before: Option<RowId>,
 ) -> Result<Kind, ApiError> {
     Ok(match (asked.action.as_str(), row.map(|row| row.to_string())) {
+        // The `true` of an action without a row is only a placeholder for the wire format, and a
+        // seed of 0 turns shuffling off.
         ("play", Some(row)) => Kind::Play(row),
         ("remove", Some(row)) => Kind::Remove(row),
         (action @ ("move" | "move_back"), Some(row)) => {

@@ -145,6 +145,7 @@ impl PartyService {
         if is_known { Ok(()) } else { Err(ApiError::RoomUnknown(code)) }
     }
 
+    /// Commits a change to a room's party features as the caller, and decodes the answer.
     async fn commit<T: Decode>(
         &self,
         who: &Requester,

@@ -234,6 +234,8 @@ impl wire::playlists_server::Playlists for PlaylistService {
         self.read(request.get_ref().user.clone(), request, Reader::list).await
     }
 
+    /// Long-polls: replies once the revision is above the one in the request, or when the wait is
+    /// over.
     async fn watch(
         &self,
         request: Request<wire::WatchPlaylistsRequest>,

@@ -25,7 +25,7 @@ use jam_songs::blobs::Blobs;
 use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
-use crate::changes::{Changes, author};
+use crate::changes::{Changes, NO_CALLER, author};
 use reader::Reader;
 use uploads::UploadTags;
 
@@ -98,7 +98,7 @@ impl PlaysService {
         for span in &spans {
             // Text that is not hex becomes an empty id, which is refused.
             let track = TrackId::from_wire(&hex::decode(&span.track).unwrap_or_default())?;
-            let commit = |tags| self.propose(operation(None, Kind::Describe(tags)));
+            let commit = |tags| self.propose(operation(NO_CALLER, Kind::Describe(tags)));
             if who.may_hear(track)
                 && let Err(error) = self.uploads.describe(changes, track, commit).await
             {

@@ -23,7 +23,7 @@ use jam_songs::blobs::Blobs;
 use tonic::{Request, Response, Status};
 
 use self::listing::Reader;
-use crate::changes::{Changes, author, operation, viewer};
+use crate::changes::{Changes, NO_CALLER, author, operation, viewer};
 use crate::library::details::albums::books;
 use crate::library::details::{self, spoken};
 use crate::library::queueing::parse_id;
@@ -66,6 +66,8 @@ impl Podcasts for PodcastsService {
         Ok(Response::new(list))
     }
 
+    /// Commits or clears the caller's position in an episode or a book, which is named by its item
+    /// or its track.
     async fn set_position(
         &self,
         request: Request<wire::SetPositionRequest>,
@@ -206,7 +208,9 @@ impl Job for ResumeEntries {
         let due =
             leader.group.read(|state| state.library().positions().due_resumes(state.core(), now));
         for resume in due {
-            if let Err(error) = self.0.propose(operation(None, Kind::ResumeEntry(resume))).await {
+            if let Err(error) =
+                self.0.propose(operation(NO_CALLER, Kind::ResumeEntry(resume))).await
+            {
                 tracing::debug!(%error, "could not resume an episode");
                 break;
             }

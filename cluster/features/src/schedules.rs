@@ -158,6 +158,7 @@ impl ScheduleService {
         Ok(())
     }
 
+    /// Commits a change of a room's schedule, and replies with the schedule as it is afterwards.
     async fn commit(&self, edit: Edit, kind: Kind) -> Reply<wire::ScheduleReply> {
         let changes = &self.queueing.changes;
         let change = ChangeSchedule {

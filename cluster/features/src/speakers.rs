@@ -241,7 +241,8 @@ impl Speakers for SpeakersService {
     async fn set_cap(&self, request: Request<wire::SpeakerCap>) -> Reply<wire::SpeakerCap> {
         let caller = self.changes.caller(&Requester::of(request.extensions()), "", "")?;
         let asked = request.into_inner();
-        self.changes.commit(operation(Some(caller), Kind::SetCap(asked.cap), false)).await?;
+        let is_bridged = false;
+        self.changes.commit(operation(Some(caller), Kind::SetCap(asked.cap), is_bridged)).await?;
         Ok(Response::new(asked))
     }
 }

@@ -42,6 +42,8 @@ impl Stations for StationService {
         Ok(Response::new(wire::StationList { stations }))
     }
 
+    /// Saves a station for the caller. With `check`, it is tried first, and its own name is used
+    /// unless the request gives one.
     async fn save(
         &self,
         request: Request<wire::SaveStationRequest>,

@@ -16,6 +16,7 @@ const RESPONSE_BYTES_MAX: usize = 256 << 10;
 pub(crate) struct Http(reqwest::Client);
 
 impl Http {
+    /// Creates a client that uses no proxy, and only HTTPS unless the issuer itself has plain HTTP.
     pub fn new(issuer: &Url) -> reqwest::Result<Self> {
         // This fails only if a crypto provider is installed already, and any will do.
         let _ = rustls::crypto::ring::default_provider().install_default();
@@ -33,6 +34,8 @@ impl Http {
         client.build().map(Self)
     }
 
+    /// Sends a request and reads the whole response, up to `RESPONSE_BYTES_MAX`. A URL without
+    /// protection is refused.
     async fn send(&self, request: HttpRequest) -> io::Result<HttpResponse> {
         let request = reqwest::Request::try_from(request).map_err(io::Error::other)?;
         if !is_protected(request.url()) {

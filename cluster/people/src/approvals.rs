@@ -73,6 +73,8 @@ impl Table {
         self.entries.retain(|_, entry| now < entry.expires);
     }
 
+    /// Opens an entry for `person` unless the key has one. At their limit, their oldest entry is
+    /// dropped.
     fn open(&mut self, key: &str, person: &str, now: Instant) {
         self.sweep(now);
         if self.entries.contains_key(key) {

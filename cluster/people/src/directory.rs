@@ -180,7 +180,7 @@ impl Directory {
             self.group.read(|shard| shard.people().allows(principal, need, node))
         };
 
-        // The quorum matters only to a token that has expired.
+        // The quorum matters only to a token that has expired, so the first check assumes one.
         match check(true) {
             Err(Denial::TokenExpired) if !self.group.contact().is_live() => match check(false) {
                 // Without a quorum the client can't get a new token, and one would not help.

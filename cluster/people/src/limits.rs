@@ -84,6 +84,8 @@ impl Default for Limits {
         );
         let count = |label: &str| limited.with_label_values(&[label]);
 
+        // The two numbers are the burst, and the milliseconds after which one more request is
+        // allowed.
         Self {
             address: Limit::new("logins from this address", count("address"), 100, 1000),
             app_logins: Limit::new("app logins from this address", count("app_logins"), 20, 2000),

@@ -257,6 +257,8 @@ impl Requester {
         }
     }
 
+    /// Checks that the requester may hear a track: as a borrowed speaker if it is one, and as a
+    /// person otherwise. Without a person, every track is allowed.
     fn check_track(
         &self,
         state: &Shard,
@@ -322,6 +324,8 @@ impl Requester {
 /// Checks a right of a person. `None` stands for a client that is not logged in.
 type Rule<'a> = &'a (dyn Fn(&Shard, Option<&Person>) -> Result<(), Denial> + Sync);
 
+/// Checks the sender's right to a command, that they may queue its song, and that the person whom
+/// it names is known.
 fn may_send(
     state: &Shard,
     sender: &Person,

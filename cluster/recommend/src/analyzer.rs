@@ -24,6 +24,12 @@ const RIPPLE: f32 = 4.0;
 const BPM_MIN: u8 = 60;
 const BPM_MAX: u8 = 200;
 const USUAL_BPM: f32 = 125.0;
+/// The window over which the mean of the flux is taken.
+const HALF_SECOND_HOPS: usize = RATE_HZ / 2 / HOP;
+/// The length of `BEATS` beats at the slowest tempo, in hops.
+const LAG_MAX: usize = BEATS * 60 * RATE_HZ / (BPM_MIN as usize * HOP);
+/// In thirds of a decibel. A share of 0 would otherwise be infinitely far below the whole.
+const BELOW_MAX: f32 = 150.0;
 
 /// Collects the start of a song, and measures its [`Sound`].
 #[derive(Debug)]
@@ -85,10 +91,12 @@ impl Analyzer {
         let total = audible.iter().sum::<f32>();
         let bins = audible.len() as f32;
         // How far a share of the power is below the whole, in thirds of a decibel.
-        let below = |share: f32| (-30.0 * share.log10()).min(150.0);
+        let below = |share: f32| (-30.0 * share.log10()).min(BELOW_MAX);
         let flatness = audible.iter().map(|power| below(power * bins / total)).sum::<f32>() / bins;
 
         let (bpm, strength) = tempo(&flux);
+        // The layout is that of `Sound`: tempo, strength in percent, flatness, and then the five
+        // bands.
         let mut bytes = [bpm, (strength * 100.0) as u8, flatness as u8, 0, 0, 0, 0, 0];
         for (byte, band) in bytes[3..].iter_mut().zip(BAND_EDGES.windows(2)) {
             *byte = below(spectrum[band[0]..band[1]].iter().sum::<f32>() / total) as u8;
@@ -105,6 +113,7 @@ fn spectrum_and_flux(mono: &[f32], gain: f32) -> (Vec<f32>, Vec<f32>) {
 
     let mut input = Vec::new();
     let mut spectrum = vec![0.0; BINS];
+    // Starting at the maximum makes the rise of the first frame zero.
     let mut levels = [f32::MAX; BINS];
     let mut flux = Vec::new();
     for frame in mono.windows(WINDOW).step_by(HOP) {
@@ -128,8 +137,11 @@ fn tempo(flux: &[f32]) -> (u8, f32) {
     // Smoothed, and without the mean of the surrounding half second, so that a crescendo is no
     // beat.
     let mean = |part: &[f32]| part.iter().sum::<f32>() / part.len() as f32;
-    let onsets: Vec<_> = flux.windows(43).map(|near| mean(&near[20..23]) - mean(near)).collect();
-    let lags = 0..BEATS * RATE_HZ / HOP + 2;
+    let middle = HALF_SECOND_HOPS / 2;
+    let onset = |near: &[f32]| mean(&near[middle - 1..=middle + 1]) - mean(near);
+    let onsets: Vec<_> = flux.windows(HALF_SECOND_HOPS).map(onset).collect();
+    // Interpolating at the longest lag also reads the one after it.
+    let lags = 0..=LAG_MAX + 1;
     let products: Vec<f32> =
         lags.map(|lag| onsets.iter().skip(lag).zip(&onsets).map(|(a, b)| a * b).sum()).collect();
 

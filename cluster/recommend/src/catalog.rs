@@ -54,6 +54,7 @@ impl Catalog {
     }
 
     pub(crate) fn index(&self, id: u32) -> Option<usize> {
+        // The ids are sorted.
         self.ids.binary_search(&id).ok()
     }
 }

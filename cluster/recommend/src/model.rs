@@ -120,6 +120,8 @@ impl Model {
         Self { priors: priors.collect(), base_affinity, catalog, songs, artists, listeners }
     }
 
+    /// Prepares the scoring of songs for a taste. `favoured` has the indexes of its songs, with
+    /// their weights.
     pub(crate) fn profile(&self, favoured: &[(usize, f32)]) -> Profile<'_> {
         let catalog = &self.catalog;
         let mut heaviest = favoured.to_vec();

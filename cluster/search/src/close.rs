@@ -116,7 +116,8 @@ impl CloseScore {
         }
         self.last = best;
         self.follows_gap = false;
-        self.score.end_word(false);
+        let is_optional = false;
+        self.score.end_word(is_optional);
     }
 
     /// The cost after the last word, or `None` if the document is not close enough. One that has

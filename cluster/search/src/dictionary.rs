@@ -178,6 +178,8 @@ impl Dictionary {
         &mut self.lists[*list as usize]
     }
 
+    /// Returns the child of `parent` for `byte`, and inserts it if there is none. Siblings stay
+    /// sorted by byte, and `ROOT` ends their list.
     fn child_or_insert(&mut self, parent: u32, byte: u8) -> u32 {
         let nodes = &mut self.nodes[..];
         let mut before = None;

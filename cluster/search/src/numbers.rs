@@ -52,6 +52,8 @@ pub fn decade(year: u32) -> String {
     format!("{first}s {tens:02}s {word}")
 }
 
+/// All ways to write a number: in digits, as an ordinal, in words, as a spoken year, and in Roman
+/// numerals.
 fn spellings(value: u32) -> Vec<String> {
     let ending = match (value % 100 / 10, value % 10) {
         (1, _) | (_, 0 | 4..) => "th",
@@ -89,6 +91,7 @@ fn in_words(value: u32, names: &str) -> String {
     let name = |at: u32| names.split(' ').nth(at as usize).unwrap_or_default().to_owned();
     match (value / 10, value % 10) {
         (0 | 1, _) => name(value),
+        // Twenty is at index 20, thirty at 21, and so on.
         (tens, 0) => name(18 + tens),
         (tens, units) => format!("{} {}", in_words(tens * 10, CARDINALS), name(units)),
     }

@@ -62,6 +62,8 @@ impl Query {
         Self::with_typos_from(text, 3)
     }
 
+    /// Splits a search into weighted words. A word may have one typo from `letters_min` letters on,
+    /// and two from twice as many.
     fn with_typos_from(text: &str, letters_min: usize) -> Self {
         let plain = plain(text);
         let Words { mut words, suffix, asides, .. } = Words::of(&plain);
@@ -175,6 +177,8 @@ fn phrase(dictionary: &Dictionary, words: &str) -> Vec<Posting> {
 }
 
 impl Word {
+    /// Returns the indexed words that this word may stand for, each with its cost: itself, its
+    /// completions, words within its typos, and two words that were typed as one.
     fn readings<'a>(&self, dictionary: &'a Dictionary, is_last: bool) -> Vec<Reading<'a>> {
         let text = &self.text;
         let mut all = vec![Reading::new(dictionary.exact(text), 0)];

@@ -65,6 +65,8 @@ pub(crate) fn everything(state: &Shard) -> Vec<Need> {
     soonest_first(state).into_iter().map(|track| Need { track, kbps_max: u32::MAX }).collect()
 }
 
+/// Lists the renditions that a room's current and next songs need, each with the time until it
+/// starts. `wanted_kbps` is `None` if no listener of the room fetches renditions.
 fn in_room(room: &Room, now: SharedTime, wanted_kbps: Option<u32>) -> Vec<Ranked> {
     let now = now.max(room.last_effective());
     let sounding = room.at(now);
@@ -83,6 +85,7 @@ fn in_room(room: &Room, now: SharedTime, wanted_kbps: Option<u32>) -> Vec<Ranked
             needs.push(Ranked { purpose, starts_in: delay + offset, need });
         };
 
+        // Encoding is assumed to run at eight times the speed of playback.
         let encoding_time = Flicks(length.0 / 8);
         let is_near = offset <= STANDBY_AHEAD + encoding_time;
         let is_one_skip_away = wanted_kbps.is_some() && index < IMMINENT_SONGS;

@@ -101,6 +101,8 @@ fn to_inspected(mut info: SongInfo, id: TrackId, bytes: u64, file_name: &str) ->
     Inspected { track: to_track(info, id, bytes, file_name), extracted }
 }
 
+/// Makes the track of an inspected song, as yet without derived files. A song without a title is
+/// named after its file.
 fn to_track(info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> Track {
     let title = info.tags.title.unwrap_or_else(|| title_from_file_name(file_name));
     Track {

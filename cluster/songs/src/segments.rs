@@ -113,6 +113,8 @@ impl Segments {
         }
     }
 
+    /// Opens a rendition's pack under its song's lock, so that concurrent requests open it only
+    /// once. If the disk is a cache, the file is fetched first.
     async fn open_under_lock(
         self: Arc<Self>,
         rendition: Rendition,
@@ -134,6 +136,8 @@ impl Segments {
         Ok(pack)
     }
 
+    /// Opens or makes a rendition's pack. An original that needs none on disk is cut into memory
+    /// instead.
     async fn open(
         &self,
         rendition: Rendition,
@@ -277,6 +281,7 @@ impl Segments {
     }
 
     async fn lock_song(&self, rendition: Rendition) -> tokio::sync::MutexGuard<'_, ()> {
+        // A track's id is a hash, so its first byte spreads songs evenly over the locks.
         let stripe = usize::from(rendition.track.0[0]) % SONG_LOCKS;
         self.song_locks[stripe].lock().await
     }

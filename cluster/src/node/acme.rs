@@ -78,6 +78,8 @@ pub(super) fn start(
     tasks
 }
 
+/// Obtains a certificate whenever one is due, and has it loaded. Failed attempts are retried with a
+/// growing pause.
 async fn keep_certified(world: World, domain: Domain, certificates: Arc<Certificates>) {
     let Some(acceptor) = certificates.for_clients() else { return };
     let mut retry = RETRY_FIRST;
@@ -109,6 +111,8 @@ async fn keep_certified(world: World, domain: Domain, certificates: Arc<Certific
     }
 }
 
+/// Orders a certificate, answers the CA's challenge through `acceptor`, and saves the chain with
+/// its key once they have been checked.
 async fn obtain(world: &World, domain: &Domain, acceptor: &Acceptor) -> anyhow::Result<()> {
     let mut order = new_order(world, domain).await?;
 
@@ -205,6 +209,8 @@ async fn create_account(world: &World, domain: &Domain) -> anyhow::Result<Accoun
     Ok(account)
 }
 
+/// The TLS configuration that answers a challenge, with a self-signed certificate that carries
+/// `digest`.
 fn challenge_config(name: &str, digest: &[u8]) -> anyhow::Result<ServerConfig> {
     let mut wanted = CertificateParams::new([name.to_owned()])?;
     let key = KeyPair::generate()?;

@@ -34,6 +34,8 @@ use super::Parts;
 use super::joined::Joined;
 
 impl Parts {
+    /// Creates every feature's services in the order of their dependencies, adds them to `routes`,
+    /// and spawns their background work in `tasks`.
     pub(super) fn open_features(
         &self,
         joined: &Joined,

@@ -110,6 +110,8 @@ pub(super) struct Parts {
 }
 
 impl Parts {
+    /// Creates the parts from the configuration. Settings that it does not have get defaults, which
+    /// the caller may replace before the start.
     pub(super) fn new(
         config: &Config,
         credential: Credential,
@@ -308,6 +310,8 @@ impl Parts {
         Leader { group: group.clone(), clock: self.clock.clone() }
     }
 
+    /// Creates the directory of people, and starts the tasks that keep the admin token and the
+    /// setup code and that erase forgotten data.
     fn open_people(
         &self,
         group: &Group,

@@ -78,7 +78,7 @@ impl Ports {
         ports.serving.spawn(serve(listener, serves, for_clients));
 
         if let Some(at) = config.admin_listen {
-            let listener = listen(world.clone(), at, false).await?;
+            let listener = listen(world.clone(), at, /* local_ipv6 */ false).await?;
             // A metrics scraper on this machine needs no certificate.
             let tls = if at.ip().is_loopback() { None } else { tls.for_clients() };
             let for_operators = rules(Proxies::default(), tls);

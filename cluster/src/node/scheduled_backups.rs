@@ -56,6 +56,7 @@ impl Job for MakeBackups {
 }
 
 impl ScheduledBackups {
+    /// Makes each backup when it is due. After a failure it retries with a pause that doubles.
     async fn lead(self: Arc<Self>) {
         let mut pause = POLL_INTERVAL;
         loop {
@@ -101,7 +102,8 @@ impl ScheduledBackups {
         let (head, shard) =
             on_runtime::run(&self.main, async move { source.current().await }).await?;
 
-        let mut upload = store.begin(State::of(head, shard), true, Maker::Scheduled).await?;
+        let with_songs = true;
+        let mut upload = store.begin(State::of(head, shard), with_songs, Maker::Scheduled).await?;
         let sent = self.send_songs(&mut upload).await;
         let (name, contents) = upload.finish(sent).await?;
 
@@ -111,6 +113,8 @@ impl ScheduledBackups {
         Ok(self.source.note_success().await?)
     }
 
+    /// Adds the songs that the backup store lacks to the upload. Songs that no node provides fail
+    /// the backup, but only after all others were sent.
     async fn send_songs(&self, upload: &mut Upload) -> anyhow::Result<()> {
         let mut missing = 0;
         for (id, _) in upload.lacking().await? {

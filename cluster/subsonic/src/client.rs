@@ -222,6 +222,8 @@ impl Client {
     }
 }
 
+/// Builds a client that uses no proxy, sends no referrer, and follows redirects only within the
+/// server's origin.
 fn http_client(account: &Account) -> reqwest::Result<reqwest::Client> {
     // This fails only if a crypto provider is installed already, and any will do.
     let _ = rustls::crypto::ring::default_provider().install_default();

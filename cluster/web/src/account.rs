@@ -42,6 +42,7 @@ enum Purpose {
     Reset(Hex),
 }
 
+/// Passes a page's action to the matching call of `Accounts`, and returns the reply as JSON.
 pub async fn account(
     State(web): State<Arc<Web>>,
     extensions: Extensions,

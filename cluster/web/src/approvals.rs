@@ -89,6 +89,8 @@ pub async fn wait(
     Ok(respond(&json!({"login": null, "code": pending.code, "approver": approver, "wall": wall})))
 }
 
+/// Opens, shows, approves or declines a waiting device. An approval needs the login's cookie, and
+/// must repeat the device's name and code. It logs the device in, or sends a wall its link.
 pub async fn approval(
     State(web): State<Arc<Web>>,
     extensions: Extensions,

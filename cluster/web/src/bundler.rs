@@ -43,6 +43,7 @@ struct Bundle {
 }
 
 impl App<'_> {
+    /// Assigns the modules to bundles, starting from `main.js` and following each `import(…)`.
     fn split(&mut self) -> Result<(), String> {
         let mut roots = vec![MAIN.to_owned()];
         let mut done = 0;
@@ -71,6 +72,8 @@ impl App<'_> {
         Ok(found)
     }
 
+    /// Adds a module to `found` after all that it imports. `importers` is the chain that led to it,
+    /// by which a cycle is detected.
     fn visit(&self, name: &str, importers: &[&str], found: &mut Vec<String>) -> Result<(), String> {
         if found.iter().any(|known| known == name) {
             return Ok(());
@@ -97,6 +100,8 @@ impl App<'_> {
         Ok(format!("{roots:?}"))
     }
 
+    /// Generates a bundle's code, with one function for each module. Only the main bundle starts
+    /// the loader; the others export their functions.
     fn bundle_code(&self, bundle: &Bundle) -> Result<String, String> {
         let mut definitions = String::new();
         for name in &bundle.modules {

@@ -135,6 +135,8 @@ impl Ask {
         self.submit(rooms, visitor).await.unwrap_or_else(failed)
     }
 
+    /// Opens a session or submits a command through the `Rooms` service. A rejection becomes an
+    /// error.
     async fn submit(self, rooms: &RoomsService, visitor: &Visitor) -> Result<Answer, HttpError> {
         let (session, number, command) = match self {
             Self::Command { session, number, command } => (session, number, command),
@@ -156,7 +158,8 @@ impl Ask {
             command: Some(wire::Command { kind: Some(command.into()) }),
             deadline_ms: DEADLINE_MS,
         };
-        let reply = rooms.apply(&visitor.admitted.who, request, false).await?;
+        let is_traced = false;
+        let reply = rooms.apply(&visitor.admitted.who, request, is_traced).await?;
         if let Some(wire::Rejection { code, message, .. }) = reply.rejection {
             return Err(HttpError { code: ErrorCode::from(code.as_str()), message, wait_ms: None });
         }

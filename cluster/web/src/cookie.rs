@@ -21,6 +21,8 @@ pub(super) struct Caller {
 }
 
 impl Caller {
+    /// Identifies the account that sent a request, from the current state and within its rate
+    /// limit. Guests are refused. It also notes whether the request has the login's current cookie.
     pub async fn of(
         web: &Web,
         extensions: &Extensions,

@@ -131,6 +131,8 @@ impl File {
         Self { name, bytes, prepared: OnceLock::new() }
     }
 
+    /// Answers with the file, compressed if the browser accepts that, or with 304 if the browser
+    /// has this version. The first request computes the ETag and the compressed form.
     fn respond(&'static self, asked: &HeaderMap, caching: &'static str) -> Response {
         let (tag, compressed) = self.prepared.get_or_init(|| self.prepare());
         let known = asked.get(header::IF_NONE_MATCH).and_then(|known| known.to_str().ok());

@@ -112,6 +112,7 @@ impl Web {
         })
     }
 
+    /// The routes of the page and its API, with the limits on their bodies.
     pub fn router(self: Arc<Self>) -> HttpRoutes<()> {
         HttpRoutes::default()
             .views(&get(files::page))

@@ -56,6 +56,8 @@ pub async fn preview(
     })))
 }
 
+/// Describes an invite for its preview. Returns `None` if it is unknown or void, or its room or
+/// person is gone.
 fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
     let invite = shard.people().invite(id)?;
     let mut found = json!({"purpose": invite.purpose.as_str(), "uses_left": invite.uses_left});

@@ -43,6 +43,7 @@ enum Action {
     Unlink,
 }
 
+/// Shows or changes how the caller logs in. Every change needs the login's cookie.
 pub async fn methods(
     State(web): State<Arc<Web>>,
     extensions: Extensions,

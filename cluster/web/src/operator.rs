@@ -44,6 +44,7 @@ struct Operator {
     downloads: Arc<Semaphore>,
 }
 
+/// The operator's routes. The description of the installation is built once, here.
 pub fn router(
     web: Arc<Web>,
     machines: EnrollmentService,
@@ -81,6 +82,7 @@ pub fn router(
         .with_state(Arc::new(Operator { web, machines, settings, downloads }))
 }
 
+/// Tells an operator with a login how this node is installed.
 async fn installation(
     State(operator): State<Arc<Operator>>,
     extensions: Extensions,
@@ -99,6 +101,7 @@ async fn installation(
     Ok(respond(&reply))
 }
 
+/// Creates a token with which another machine joins the cluster.
 async fn join_token(
     State(operator): State<Arc<Operator>>,
     extensions: Extensions,

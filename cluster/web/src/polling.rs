@@ -157,6 +157,7 @@ fn encode_batch(id: SocketId, batch: &Batch) -> Bytes {
 }
 
 impl Mailboxes {
+    /// Adds a socket under a random id, unless the node or the person is at their limit.
     fn register(self: &Arc<Self>, entry: Entry, limit: usize) -> Result<Registration, ApiError> {
         let mut entries = self.lock();
         if entries.len() >= limit {

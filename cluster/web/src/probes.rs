@@ -71,6 +71,7 @@ pub async fn connect(State(web): State<Arc<Web>>, request: Request) -> Response 
 pub struct Probes;
 
 impl Conversation for Probes {
+    /// Answers a page's clock probes and passes on its reports, until the socket ends.
     async fn hold(web: &Web, socket: &mut Socket, visitor: Visitor) -> Result<(), End> {
         let origin = origin::of_stream(&call(&visitor.extensions, ()), &web.rooms.cluster_id);
         let mut exchange = Exchange::new(web.time.clone(), visitor.admitted.who.clone(), origin);
@@ -88,7 +89,8 @@ impl Conversation for Probes {
                     socket.send(encode(&reply)).await?;
                 }
                 Sent::Report(report) => {
-                    exchange.admit_message(false, received_ns)?;
+                    let is_immediate = false;
+                    exchange.admit_message(is_immediate, received_ns)?;
                     // A page chooses this name itself, unlike that of a sound card.
                     if report.device.contains(char::is_control) {
                         let why = "a device name cannot contain control characters";
@@ -106,6 +108,7 @@ impl Conversation for Probes {
 }
 
 impl Report {
+    /// Completes a page's report with its room and its user.
     fn of(self, visitor: &Visitor) -> ListenerReport {
         ListenerReport {
             room: visitor.room.as_str().to_owned(),

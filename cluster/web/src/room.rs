@@ -46,6 +46,8 @@ pub struct SentState {
 }
 
 impl Conversation for SentState {
+    /// Serves a room's socket until it ends: sends changes within a budget of bytes, sends periodic
+    /// `alive` messages, and answers one command at a time.
     async fn hold(web: &Web, socket: &mut Socket, visitor: Visitor) -> Result<(), End> {
         let mut origins = visitor.origins.clone();
         let mut members = web.rooms.group.status_changes();

@@ -79,7 +79,8 @@ pub async fn create(
         deadline_ms: 0,
     };
 
-    match web.rooms.apply(&Requester::of(&extensions), request, false).await?.rejection {
+    let is_traced = false;
+    match web.rooms.apply(&Requester::of(&extensions), request, is_traced).await?.rejection {
         Some(wire::Rejection { code, message, .. }) => {
             Err(HttpError { code: ErrorCode::from(code.as_str()), message, wait_ms: None })
         }
@@ -151,6 +152,7 @@ pub async fn members(
     .await
 }
 
+/// Answers with what `read` makes of a room as the caller sees it. Fails unless they may enter it.
 async fn read(
     web: &Web,
     extensions: &Extensions,

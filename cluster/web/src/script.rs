@@ -75,6 +75,8 @@ impl Module {
         Some(code)
     }
 
+    /// Rewrites one line, and records its export and its lazy imports. Returns `None` for a form
+    /// that is not supported.
     fn rewrite_line(&mut self, name: &str, line: &str) -> Option<String> {
         if line.starts_with("import ") {
             return None;

@@ -74,6 +74,8 @@ struct NewPassword {
     attempt: [u8; 32],
 }
 
+/// Logs a page in by the method that it names, or renews its login. A new refresh token goes into
+/// the cookie.
 pub async fn session(
     State(web): State<Arc<Web>>,
     extensions: Extensions,

@@ -21,6 +21,8 @@ struct Wanted {
     song: String,
 }
 
+/// Issues a ticket for one song from the caller's access token. A caller without a login gets
+/// `null`.
 pub async fn issue(
     State(web): State<Arc<Web>>,
     extensions: Extensions,

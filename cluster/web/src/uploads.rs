@@ -51,6 +51,8 @@ impl Checks {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Starts validating and committing a complete upload in its own task, so that it outlives the
+    /// request. The outcome is kept for `OUTCOME_KEPT`.
     fn begin(
         self: &Arc<Self>,
         upload: TrackId,

@@ -361,6 +361,7 @@ impl<'a> Here<'a> {
 /// The next of 1, 2, 5, 10, 20 and so on, from 0.1 ms on. A bound that wavers must not send the
 /// list to every page each second.
 fn round_up(ns: i64) -> i64 {
+    // 10^5 ns is 0.1 ms, and the steps end before they would overflow.
     let mut steps = (5..18).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_i64.pow(power)));
     steps.find(|step| *step >= ns).unwrap_or(ns)
 }

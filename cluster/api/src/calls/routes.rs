@@ -88,6 +88,8 @@ impl Routes {
         self.add_handler(path, handler);
     }
 
+    /// Serves `handler` at `path` for `POST`, with a limit on the request's size. Replies are
+    /// compressed only for the paths in `COMPRESSED`.
     fn add_handler(&mut self, path: &str, handler: Handler) {
         let is_compressed = COMPRESSED.contains(&path);
         let route =

@@ -165,7 +165,8 @@ impl ClientPort {
         let (config, loaded) = files.name_in_error(parsed)?;
         files.set_loaded(loaded);
 
-        Ok(Self { files, acceptor: Arc::new(Acceptor::new(config, false)) })
+        let allows_plaintext = false;
+        Ok(Self { files, acceptor: Arc::new(Acceptor::new(config, allows_plaintext)) })
     }
 
     fn reload(&self, world: &World) {

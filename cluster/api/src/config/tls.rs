@@ -127,6 +127,8 @@ impl TlsFlags {
         Ok(Some(PairFiles { certificate: certificate.clone(), key: key.clone() }))
     }
 
+    /// Returns the files for TLS between nodes, or `None` if it is off. It needs all four of its
+    /// flags and a separate peer port.
     fn nodes(&self, peer_listen: Option<SocketAddr>) -> Result<Option<NodeTlsFiles>, ConfigError> {
         let settings =
             (&self.peer_cert, &self.peer_key, &self.peer_ca, &self.cluster_name, peer_listen);

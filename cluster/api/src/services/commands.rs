@@ -54,7 +54,8 @@ impl Commands for CommandsService {
             let who = who.clone();
             request::scope(request_id, async move {
                 let (request, _share) = request?;
-                let applied = rooms.apply(&who, request, false).await;
+                let is_traced = false;
+                let applied = rooms.apply(&who, request, is_traced).await;
                 Ok(answer(applied))
             })
         });

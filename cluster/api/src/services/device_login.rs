@@ -40,8 +40,9 @@ impl DeviceLogin for Service {
         let DeviceLoginRequest { refresh_token, device } = request.into_inner();
         let token = RefreshToken::from_wire(&refresh_token).map_err(ApiError::from)?;
 
-        let pending =
-            self.directory.poll_approval(token, device, false, String::new(), from).await?;
+        let is_wall = false;
+        let offer = String::new();
+        let pending = self.directory.poll_approval(token, device, is_wall, offer, from).await?;
         Ok(Response::new(DeviceLoginReply {
             is_approved: pending.is_none(),
             code: pending.unwrap_or_default().code,

@@ -60,6 +60,7 @@ pub struct EnrollmentService {
 
 #[tonic::async_trait]
 impl Machines for EnrollmentService {
+    /// Creates a join token on the founder. Any other node forwards the request there, once.
     async fn invite(
         &self,
         request: Request<InviteMachineRequest>,

@@ -77,7 +77,8 @@ impl ClusterService {
             )));
         }
 
-        let level = self.group.hold_level(true).await?;
+        let is_held = true;
+        let level = self.group.hold_level(is_held).await?;
         tracing::info!(%level, "an operator holds the feature level");
         Ok(HoldLevelReply { level: level.0 })
     }

@@ -80,6 +80,8 @@ impl Library for LibraryService {
         Ok(Response::new(self.room_library(&state, &who, &code)?))
     }
 
+    /// Commits the room's open sources, if the request has any, and then its other settings. These
+    /// are two operations, so the first may succeed alone.
     async fn change_room(
         &self,
         request: Request<ChangeRoomRequest>,
@@ -256,6 +258,7 @@ impl LibraryService {
         let file = self.blobs.file(&id.into()).await.ok_or_else(absent)?;
         let read_details = move || details::of_upload_at(file, &track, &folder, &path);
         let from_file = changes.compute(read_details).await?;
+        // The upload has no item yet.
         let details = Some(details::albums::for_log(&state, None, from_file));
 
         let keep =

@@ -59,6 +59,8 @@ impl SourcesService {
         HttpRoutes::default().route(paths::LYRICS, attach).with_state(self)
     }
 
+    /// Returns the lyrics of a library song that the caller may see, or of a track that they may
+    /// hear.
     async fn read_lyrics(
         &self,
         who: &Requester,
@@ -81,6 +83,8 @@ impl SourcesService {
         }
     }
 
+    /// Parses lyrics and stores them with a track. Only its uploader or an operator may change
+    /// them.
     async fn attach_lyrics(
         &self,
         who: &Requester,

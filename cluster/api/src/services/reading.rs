@@ -85,6 +85,8 @@ impl RoomsService {
         self.forwarder.at_leader(RequestKind::Read, deadline, attempt).await
     }
 
+    /// Asks the leader, which is another node, for its part of a room's status. After a timeout the
+    /// outcome is unknown.
     async fn status_there(
         &self,
         room: &RoomCode,
@@ -245,7 +247,9 @@ impl RoomsService {
         let ask = move || async move {
             service.barrier().await?;
             let now = service.time_here()?.shared;
-            service.encode_list(None, now, None).await
+            let person = None;
+            let stale_ms = None;
+            service.encode_list(person, now, stale_ms).await
         };
         self.queries.lists.ask(None, Handle::current(), ask).boxed()
     }

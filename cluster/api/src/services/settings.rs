@@ -33,6 +33,8 @@ impl ClusterSettings for ClusterService {
 }
 
 impl ClusterService {
+    /// Validates and commits a setting, and waits until this node has applied it. A change of the
+    /// songs' home first prepares that home, which also decides the stored value.
     async fn change_setting(&self, mut setting: ClusterSetting) -> Result<(), ApiError> {
         let after = self.check_change(&setting).await?;
         if setting.name == SONGS_HOME {
@@ -70,6 +72,7 @@ impl ClusterService {
     }
 }
 
+/// Lists every setting with its current value: the caps, and then the songs' home.
 fn describe(shard: &Shard) -> Vec<ClusterSettingState> {
     let settings = shard.settings();
     let caps = Cap::ALL.iter().map(|&cap| ClusterSettingState {

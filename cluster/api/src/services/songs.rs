@@ -76,6 +76,7 @@ impl Songs for Service {
         Ok(Response::new(reply))
     }
 
+    /// Receives a song, whose first message describes the file, and replies once it is committed.
     async fn upload(
         &self,
         request: Request<Streaming<UploadChunk>>,

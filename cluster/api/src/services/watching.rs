@@ -142,6 +142,7 @@ impl Source {
             return Ok(message_of(Kind::Hello(hello)));
         }
         if std::mem::take(&mut self.needs_snapshot) {
+            // Boxed, so that a stream that waits for events holds only a small future.
             return Box::pin(self.snapshot()).await;
         }
 

@@ -201,6 +201,8 @@ pub(super) fn albums(view: &View, keys: &[u64], style: Style) -> Vec<Element> {
         .collect()
 }
 
+/// An album as a directory or as a tagged album, by `style`, with the caller's rating, star and
+/// plays.
 pub(super) fn album(view: &View, album: &Album, style: Style) -> Element {
     let row = &album.row;
     let played = view.played(&album.songs());
@@ -247,6 +249,7 @@ pub(super) fn artists(view: &View, keys: &[u64], style: Style) -> Vec<Element> {
         .collect()
 }
 
+/// An artist with the caller's rating and star. Only `Style::Tags` includes the details.
 pub(super) fn artist(view: &View, artist: &Credited, style: Style) -> Element {
     let id = artist_id(artist.credit.key);
     let common = Element::new()

@@ -55,6 +55,8 @@ struct RequestedSong {
     entry: Option<Entry>,
 }
 
+/// Performs an action in the caller's current room, and answers with its status; `get` adds the
+/// list. The lock on the caller's remote makes their requests run one at a time.
 pub(super) async fn control(call: &Call) -> Reply {
     let action = call.parameters.required("action")?;
     let mut remote = call.shared.remotes.of(&call.requester).lock_owned().await;
@@ -121,6 +123,7 @@ impl Playback {
 }
 
 impl Jukebox<'_> {
+    /// Brings the app's numbered list up to date with the queue, and then carries out `action`.
     async fn perform(&mut self, action: &str) -> Result<(), Failure> {
         let playback = self.playback()?;
         self.remote.update_list(playback.queue.clone());
@@ -145,6 +148,8 @@ impl Jukebox<'_> {
         }
     }
 
+    /// The room's playback once all committed commands have taken effect. Live sound does not count
+    /// as a playing entry.
     fn playback(&self) -> Result<Playback, Failure> {
         let view = self.call.view();
         let room = rooms::find(&view, &self.code)?;
@@ -275,6 +280,8 @@ impl Jukebox<'_> {
         for entry in &self.remote.list {
             let Some(at) = waiting.iter().position(|id| *id == entry.id) else { continue };
             if at > 0 {
+                // The entries that are in order have been removed, so the first one left marks the
+                // target.
                 moves.push(Command::Move { entry: entry.id, before: Some(waiting[0]) });
             }
             waiting.remove(at);

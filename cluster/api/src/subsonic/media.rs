@@ -96,6 +96,7 @@ fn cover_of(view: &View) -> Result<String, Failure> {
     Ok(id.to_owned())
 }
 
+/// Answers with a song's structured lyrics: one version, or none if it has no lyrics.
 pub(super) async fn lyrics_by_id(call: &Call) -> Reply {
     let id = call.parameters.required("id")?;
     let SongLyrics { synced, lines } = lyrics(call, id).await?;

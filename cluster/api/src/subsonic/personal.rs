@@ -124,6 +124,8 @@ pub(super) async fn save_queue(call: &Call, is_by_index: bool) -> Reply {
     call.done()
 }
 
+/// Reads the play queue that an app wants to save, without the songs that the caller can't use. The
+/// current song is given by its index if `is_by_index`, and by its id otherwise.
 fn queue_to_save(view: &View, is_by_index: bool) -> Result<SavedPlayQueue, Failure> {
     let parameters = &view.parameters;
     let ids = parameters.all("id");

@@ -116,7 +116,7 @@ pub(super) async fn add(
         // proposes it under the same id.
         let view = call.view();
         let room = find(&view, code)?;
-        if new_songs(&view, room, vec![id.clone()], false)?.is_empty() {
+        if new_songs(&view, room, vec![id.clone()], /* is_rewrite */ false)?.is_empty() {
             continue;
         }
 

@@ -77,6 +77,7 @@ async fn read_parameters(
     Ok(())
 }
 
+/// Authenticates a request for `/rest/NAME` or `/rest/NAME.view`, and runs the method `NAME`.
 async fn answer(shared: Opaque<Shared>, head: &Parts, parameters: Parameters) -> Reply {
     let name = head.uri.path().strip_prefix("/rest").unwrap_or_default().trim_matches('/');
     let name = name.strip_suffix(".view").unwrap_or(name);
@@ -94,6 +95,8 @@ async fn answer(shared: Opaque<Shared>, head: &Parts, parameters: Parameters) ->
     running.await
 }
 
+/// Authenticates a request by an API key, an app password or a token made from one. A wrong secret
+/// gets the protocol's error code for that kind of login.
 async fn log_in(
     shared: &Shared,
     head: &Parts,

@@ -25,6 +25,7 @@ struct Similar {
     artist_keys: Vec<u64>,
 }
 
+/// Finds artists, albums and songs, each with its own page. An empty query lists them all.
 pub(super) async fn search(call: &Call, style: Style) -> Reply {
     let artists = range(call, "artist")?;
     let albums = range(call, "album")?;

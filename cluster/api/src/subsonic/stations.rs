@@ -23,6 +23,7 @@ pub(super) async fn list(call: &Call) -> Reply {
     call.answer(stations.named("internetRadioStations"))
 }
 
+/// Saves a station. Fails if its address is already saved under another name.
 pub(super) async fn create(call: &Call) -> Reply {
     let name = call.parameters.required("name")?.trim();
     let request = wire::SaveStationRequest {

@@ -70,6 +70,7 @@ impl View {
     ) -> Self {
         let user = User::new(requester.person(), "");
         let is_operator = requester.operates(&state);
+        // The view is not limited to one room.
         let viewer = state.viewer(requester.person(), is_operator, None);
 
         Self {

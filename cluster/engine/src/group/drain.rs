@@ -1,5 +1,6 @@
 //! Decides whether this node accepts clients. It refuses them while it is drained, is an outdated
-//! edge, or is stopping.
+//! edge, or is stopping. An edge is a node that serves clients without voting. It is outdated while
+//! it has no valid lease, which would confirm that its state is current.
 //!
 //! A drained node still votes, stores songs and answers clock probes. If it is elected, it hands
 //! leadership over again. While no other node can take over, it leads and accepts clients, because
@@ -56,14 +57,18 @@ pub async fn follow(
         () = follow_drain(&group, &intake) => {}
     }
     intake.send_replace(Intake::Stopping);
+    // The node stops if one of its tasks ends, so this one must not.
     std::future::pending().await
 }
 
+/// Closes the intake while this node is drained and does not lead, or is an outdated edge, and
+/// opens it otherwise. A drained leader keeps trying to hand leadership over.
 async fn follow_drain(group: &Group, intake: &watch::Sender<Intake>) {
     let mut drained = group.drained().subscribe();
     let mut statuses = group.status_changes();
     let mut leases = group.edge_lease().subscribe();
     loop {
+        // Only a change of the status from here on is a reason for another round.
         statuses.mark_unchanged();
         let is_drained = *drained.borrow_and_update();
         if is_drained {
@@ -73,6 +78,10 @@ async fn follow_drain(group: &Group, intake: &watch::Sender<Intake>) {
         let is_closed = (is_drained && !leads) || group.is_outdated();
         let now = if is_closed { Intake::Drained } else { Intake::Open };
         intake.send_if_modified(|before| std::mem::replace(before, now) != now);
+
+        // A drained node also waits for a change of leader and for its next attempt to step aside.
+        // An edge also waits for a renewal of its lease, and polls for the expiry, which sends no
+        // signal.
         tokio::select! {
             Ok(()) = drained.changed() => {}
             Ok(()) = statuses.changed(), if is_drained => {}

@@ -294,6 +294,8 @@ impl Forwarder {
         }
     }
 
+    /// Returns where to send a request: to this node, or to the leader over a channel. Fails if no
+    /// leader is known.
     fn leader(&self, status: &GroupStatus) -> Result<Leader, ApiError> {
         // A stalled node without contact learns of no elections, so the leader that it knows may be
         // stale.

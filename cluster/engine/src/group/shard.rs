@@ -208,12 +208,14 @@ impl Group {
     /// this term is applied (until then it answers `NotLeader { leader: None }`, as in an
     /// election).
     pub async fn propose(&self, op: Op, timeout: Duration) -> Result<Outcome, ProposeError> {
-        self.inner.proposals.submit(op, timeout, false, self.status_changes()).await
+        let opening = false;
+        self.inner.proposals.submit(op, timeout, opening, self.status_changes()).await
     }
 
     /// As `propose`, for the `ClockEpoch` that opens a leadership.
     pub async fn propose_epoch(&self, op: Op, timeout: Duration) -> Result<Outcome, ProposeError> {
-        self.inner.proposals.submit(op, timeout, true, self.status_changes()).await
+        let opening = true;
+        self.inner.proposals.submit(op, timeout, opening, self.status_changes()).await
     }
 
     /// Runs `look` on the replicated state. Keep it short, because it blocks applying.

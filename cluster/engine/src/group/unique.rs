@@ -83,6 +83,9 @@ impl Unique {
         self.answer_with(request, raft, reply);
     }
 
+    /// Adds this process's id to `reply`. If Raft is running, it also records the caller and
+    /// reports on its data folder: for a member's folder, whether another process uses it; for any
+    /// other, who votes under its node id, or that it was removed.
     pub(super) fn answer_with(
         &self,
         request: &HelloRequest,
@@ -189,6 +192,8 @@ impl Asker {
         self.keep_asking_with(raft).await;
     }
 
+    /// Announces this process to its peers in rounds, until Raft has stopped. If their replies show
+    /// that this node must not run, it stops the node.
     pub(super) async fn keep_asking_with(self, raft: Weak<Handle<impl TypeConfig>>) {
         let mut pause = FIRST_ROUND_AFTER;
         loop {

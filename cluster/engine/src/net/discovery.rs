@@ -27,6 +27,8 @@ pub struct Discovery {
 }
 
 impl Discovery {
+    /// Announces `own` and starts browsing, on the interface of `own` only. The names of a
+    /// cluster's nodes share a prefix that is derived from its CA.
     pub fn start(
         ca_fingerprint: &str,
         own: SocketAddr,

@@ -190,13 +190,15 @@ impl Line {
     /// Hands a piece to the connection. The returned bytes hold `share` until the connection drops
     /// them.
     pub fn give(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
-        self.track(bytes, share, false)
+        let may_stall = false;
+        self.track(bytes, share, may_stall)
     }
 
     /// Like [`Self::give`], but for audio, which a client may leave unread for long. A paused
     /// player does so.
     pub fn give_sound(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
-        self.track(bytes, share, true)
+        let may_stall = true;
+        self.track(bytes, share, may_stall)
     }
 
     /// Wraps a stream of audio chunks of at most `most` bytes each. A chunk is read only once there
@@ -281,6 +283,7 @@ impl AsRef<[u8]> for Piece {
 impl Drop for Piece {
     fn drop(&mut self) {
         let mut unsent = lock(&self.connection.unsent);
+        // Pieces are numbered in the order in which they were added.
         if let Ok(at) = unsent.binary_search_by_key(&self.number, |piece| piece.number) {
             unsent.remove(at);
         }

@@ -42,6 +42,8 @@ struct Sighting {
 }
 
 impl Sightings {
+    /// Records a machine if its cluster has the same ancestry as this one but was founded at
+    /// another time. Returns whether it did.
     pub fn add(
         &mut self,
         own: &LineageClaim,
@@ -65,6 +67,8 @@ impl Sightings {
         self.older.0.remove(host);
     }
 
+    /// Returns the warning for operators, which is empty if no copy was met lately. A newer copy
+    /// takes precedence, since it means that this cluster was replaced.
     pub fn warning(&self, is_service: bool, now: Instant) -> Warning {
         let join = match is_service {
             true => "`jam host --join TOKEN`, or `jamd --join TOKEN` with an empty data folder",

@@ -101,7 +101,8 @@ impl Bounds {
         &self,
         request: &VoteRequest<C>,
     ) -> Result<(), OutOfBounds> {
-        self.vote(&request.vote, false)?;
+        let leads = false;
+        self.vote(&request.vote, leads)?;
         request.last_log_id.map_or(Ok(()), |last| self.log_id(last, &request.vote))
     }
 
@@ -110,11 +111,14 @@ impl Bounds {
         self.check_append(request)
     }
 
+    /// Checks a leader's vote and all log ids of its request. The entries must have consecutive
+    /// indexes, and terms that do not decrease.
     pub(super) fn check_append<C: TypeConfig>(
         &self,
         request: &AppendEntriesRequest<C>,
     ) -> Result<(), OutOfBounds> {
-        self.vote(&request.vote, true)?;
+        let leads = true;
+        self.vote(&request.vote, leads)?;
         let ids = request.entries.iter().map(|entry| entry.log_id);
         for id in request.prev_log_id.into_iter().chain(ids.clone()) {
             self.log_id(id, &request.vote)?;
@@ -135,7 +139,8 @@ impl Bounds {
 
     /// Checks the metadata of a leader's snapshot.
     pub fn snapshot(&self, vote: &Vote, meta: &SnapshotMeta) -> Result<(), OutOfBounds> {
-        self.vote(vote, true)?;
+        let leads = true;
+        self.vote(vote, leads)?;
         let Some(last) = meta.last_log_id else {
             return Err(self.contradiction("a snapshot of no log entry"));
         };
@@ -159,7 +164,8 @@ impl Bounds {
         &self,
         request: &TransferLeaderRequest<C>,
     ) -> Result<(), OutOfBounds> {
-        self.vote(request.from_leader(), true)?;
+        let leads = true;
+        self.vote(request.from_leader(), leads)?;
         request.last_log_id().map_or(Ok(()), |last| self.log_id(*last, request.from_leader()))
     }
 

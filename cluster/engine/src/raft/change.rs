@@ -38,6 +38,8 @@ impl<C: TypeConfig> Handle<C> {
         self.change(change).await.map(|()| true)
     }
 
+    /// Changes the membership, and waits for the commit. After a timeout the change goes on, and
+    /// may still succeed.
     pub(super) async fn change(
         self: &Arc<Self>,
         change: ChangeMembers<u64, PeerNode>,

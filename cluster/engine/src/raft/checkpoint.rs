@@ -140,6 +140,8 @@ impl Checkpointer {
         self.vote_file.save(promise)
     }
 
+    /// Writes the journal's changes to sled in one batch, records how far sled holds the log, and
+    /// then removes purged entries.
     fn log(&mut self, changes: Vec<Change>) -> io::Result<()> {
         let mut batch = Pending::default();
         let mut written = None;

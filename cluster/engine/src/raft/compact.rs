@@ -27,6 +27,8 @@ pub fn compact(world: &World, folder: &Path, place: u64) -> Result<Option<u64>, 
         .map_err(|source| StoreError::Io { folder: folder.to_owned(), source })
 }
 
+/// Copies the live data into a new database, exchanges the two, and deletes the old one. Returns
+/// the index of the last purged entry.
 fn rewrite(world: &World, folder: &Path, opened: Opened) -> io::Result<Option<u64>> {
     let Opened { db, journal, memory, .. } = opened;
     journal.erase_earlier_generations()?;
@@ -57,6 +59,8 @@ fn covered(db: &dyn Database) -> io::Result<Option<LogId>> {
     Ok(there.map(|(entry, _)| entry.log_id).filter(|id| *id == last))
 }
 
+/// Copies all keys except purged log entries and the chunks of replaced snapshots, records the
+/// purge, and syncs the copy.
 fn copy_live(from: &dyn Database, to: &dyn Database, purged: Option<LogId>) -> io::Result<()> {
     let snapshot = generation_in(from)?;
     let mut batch = Vec::new();

@@ -86,6 +86,7 @@ impl Timing {
         self.heartbeat_ms.max(self.election_ms_min * 7 / 8)
     }
 
+    /// Translates this timing into openraft's configuration, and validates it.
     fn config(&self, own: &Identity) -> Result<Config, String> {
         let config = Config {
             cluster_name: own.cluster.map(String::from).unwrap_or_default(),
@@ -207,6 +208,7 @@ impl PacedHandle {
 }
 
 impl<C: TypeConfig> Handle<C> {
+    /// Starts openraft on the store and the state machine. `adapt` may wrap the network first.
     #[expect(clippy::too_many_arguments, reason = "each is a separate part of a node")]
     async fn launch<N: RaftNetworkFactory<C, Network = Peer<C>>>(
         own: Identity,

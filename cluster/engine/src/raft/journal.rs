@@ -261,9 +261,13 @@ impl Journal {
         Ok(())
     }
 
+    /// Fills in the header of the buffered record, writes the record at the current offset, and
+    /// syncs it. `number` is its position in the generation.
     fn write(&mut self, number: u64) -> io::Result<()> {
         let length = (self.record.len() - HEAD_BYTES) as u32;
         let head = &mut self.record[..HEAD_BYTES];
+        // The fields are in the order that `HEAD_BYTES` lists. The checksum covers the later ones,
+        // so it is filled in last.
         head[..4].copy_from_slice(&MAGIC);
         head[8..12].copy_from_slice(&length.to_le_bytes());
         head[12..20].copy_from_slice(&number.to_le_bytes());
@@ -364,6 +368,8 @@ struct Record<'a> {
 fn record(bytes: &[u8], at: usize, generation: u64) -> Option<Record<'_>> {
     let bytes = bytes.get(at..)?;
     let head = bytes.first_chunk::<HEAD_BYTES>()?;
+    // The header has the magic at offset 0, the checksum at 4, the body's length at 8, the number
+    // at 12 and the generation at 20.
     if head[..4] != MAGIC || head[20..28] != generation.to_le_bytes() {
         return None;
     }

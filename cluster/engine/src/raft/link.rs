@@ -191,6 +191,7 @@ impl Link {
 pub fn header(own: &Identity, target: u64, node: &PeerNode) -> MetadataValue<Binary> {
     let header = PeerHeader {
         cluster: own.cluster.map_or_else(Default::default, |id| id.0.to_vec().into()),
+        // The Raft id 0 stands for none.
         from: own.node.unwrap_or(0),
         from_incarnation: own.incarnation.0.to_vec().into(),
         to: target,

@@ -178,6 +178,9 @@ impl<C: TypeConfig> Log<C> {
         self.shared.files.fault.persevere(|| self.read_once(first, last, budget)).await
     }
 
+    /// Reads the entries from `first` to `last` that the log has: the older ones from sled, and the
+    /// rest from memory. It returns fewer if those from sled use up `budget`, and fails if one is
+    /// missing.
     async fn read_once(&self, first: u64, last: u64, budget: usize) -> io::Result<Vec<Entry>> {
         let (first, disk_last, tail) = {
             let memory = self.memory();

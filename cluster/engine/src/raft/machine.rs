@@ -137,6 +137,8 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
         Ok((state.applied, state.membership.clone()))
     }
 
+    /// Applies committed entries in order. For each one, the proposer and the observer are notified
+    /// while the state is still locked.
     async fn apply<S>(&mut self, mut entries: S) -> Result<(), io::Error>
     where
         S: Stream<Item = Result<EntryResponder<C>, io::Error>> + Unpin + OptionalSend,
@@ -199,6 +201,8 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
         Builder { state, snapshots: self.snapshots.clone(), config: PhantomData }
     }
 
+    /// Decodes and saves a leader's snapshot, and then replaces the state with it. The old state is
+    /// dropped on a blocking thread, outside the lock.
     async fn install_snapshot(
         &mut self,
         meta: &SnapshotMeta,

@@ -322,6 +322,7 @@ impl<C: TypeConfig> Handle<C> {
         }
     }
 
+    /// Adds the joining node as a learner, after removing earlier learners with the same node id.
     async fn add_learner(
         self: &Arc<Self>,
         request: &JoinRequest,

@@ -96,6 +96,7 @@ impl Memory {
 
 /// Returns the approximate size of an entry in bytes.
 pub fn size(entry: &Entry) -> usize {
+    // The fixed sizes are rough allowances for an entry's id, and for a membership.
     match &entry.payload {
         openraft::EntryPayload::Normal(proposal) => 64 + proposal.encoded_len(),
         _ => 256,

@@ -124,6 +124,8 @@ impl<C: TypeConfig> Peer<C> {
         }
     }
 
+    /// Sends the requests of `input` over one stream, and returns the stream of their responses,
+    /// which ends after its first error. `setup` is the timeout for opening it.
     async fn open_stream<S>(
         &self,
         mut input: S,
@@ -160,6 +162,7 @@ impl<C: TypeConfig> Peer<C> {
         let reach = self.reach.clone();
         let lease = self.lease.clone();
         let peer = Self { link, own_term, reach, lease, heartbeats: None, ..*self };
+        // The state becomes `None` after an error, which ends the stream.
         let state = Some((answers, in_flight, peer, owner));
         let answers = futures_util::stream::unfold(state, |state| async move {
             let (mut answers, in_flight, peer, owner) = state?;
@@ -237,6 +240,8 @@ impl<C: TypeConfig> Peer<C> {
         Ok(HeartbeatStream { requests, answers: opening.await?.into_inner(), unanswered: 0 })
     }
 
+    /// Streams a snapshot to the peer: its head first, and then its body in chunks. `progress` is
+    /// notified for each chunk.
     async fn send_snapshot(
         &self,
         vote: Vote,

@@ -95,6 +95,8 @@ impl Files {
         }
     }
 
+    /// Rewrites the store's files, opens them and restarts the checkpointer. Fails if the store has
+    /// lost a vote or an entry that this node has `acknowledged`.
     async fn open_again(&self, acknowledged: &Promise) -> Result<(Journal, Promise), StoreError> {
         let io = |source| StoreError::Io { folder: self.folder.clone(), source };
         rewrite(&self.world, &self.folder).await?;

@@ -38,6 +38,7 @@ impl<C: TypeConfig> Handle<C> {
             true => EDGE_ROUND_TRIP,
             false => self.pace().round_trip_to(node, Instant::now()),
         };
+        // One round trip each for TCP, for TLS and for the call.
         near + round_trip * 3
     }
 
@@ -68,6 +69,9 @@ impl<C: TypeConfig> Handle<C> {
         }
     }
 
+    /// Keeps measuring the round trip to `node`. It probes again at once if a result needs
+    /// confirming, and at the shorter interval while timeouts are stretched or the node does not
+    /// answer.
     async fn measure(&self, node: u64) {
         let pace = self.pace();
         loop {

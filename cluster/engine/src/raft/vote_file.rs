@@ -113,6 +113,7 @@ impl VoteFile {
         self.file.sync_data()
     }
 
+    /// Writes `promise` into the older of the two slots, without syncing it.
     fn write(&mut self, promise: Promise) -> io::Result<()> {
         let sequence = self.sequence.checked_add(1);
         let sequence = sequence
@@ -120,6 +121,7 @@ impl VoteFile {
         let slot = Slot { sequence, promise };
         let body = postcard::to_stdvec(&slot).map_err(io::Error::other)?;
         let mut bytes = vec![0; SLOT_BYTES];
+        // The header has the magic, the body's checksum and the body's length, in four bytes each.
         bytes[..4].copy_from_slice(&MAGIC);
         bytes[4..8].copy_from_slice(&crc32fast::hash(&body).to_le_bytes());
         bytes[8..12].copy_from_slice(&(body.len() as u32).to_le_bytes());

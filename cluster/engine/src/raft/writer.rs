@@ -77,6 +77,8 @@ struct Batch {
 }
 
 impl Batch {
+    /// Adds an operation's changes to the next journal record, and keeps its callback until that
+    /// record is durable.
     fn add(&mut self, op: Op) -> io::Result<()> {
         match op {
             Op::Append { entries, done } => {

@@ -47,6 +47,9 @@ impl ListenerFeeds {
         feeds.keys().cloned().collect()
     }
 
+    /// Sends a room's listeners to its streams if they have changed, or if the last message is
+    /// `REFRESH` old. A room with more devices than the message names gets only that periodic
+    /// refresh.
     pub fn publish(&self, room: &RoomCode, new: &RoomListeners) {
         let mut feeds = self.lock();
         let Some(feed) = feeds.get_mut(room) else { return };

@@ -218,6 +218,9 @@ impl WatchHub {
 }
 
 impl Inner {
+    /// Encodes a room's new events once, adds them to its history and wakes its watchers. The
+    /// oldest batches are dropped to keep within the limits. A change of an author discards the
+    /// history instead.
     fn publish(
         &mut self,
         index: u64,
@@ -327,6 +330,7 @@ impl Subscription {
         if cursor > feed.head {
             return Next::Ahead;
         }
+        // The history is in the order of revisions.
         let from = feed.history.partition_point(|batch| batch.after < cursor);
         match feed.history.get(from) {
             Some(batch) if cursor >= feed.base && batch.after == cursor => {

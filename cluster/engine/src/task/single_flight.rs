@@ -68,6 +68,8 @@ impl<K: Ord, T: Clone + Send + Sync + 'static> SingleFlight<K, T> {
         let before = inner.latest.get(&key).and_then(|query| {
             Some((query.answer.upgrade()?, query.has_started.load(Ordering::Acquire)))
         });
+        // A query that has not started yet is shared. One that has started is too old for this
+        // caller.
         let before = match before {
             Some((next, false)) => return next,
             Some((in_flight, true)) => Some(in_flight),

@@ -56,6 +56,8 @@ impl Follower {
         }
     }
 
+    /// Probes the leader's clock in bursts, and adjusts this node's clock after each. Returns only
+    /// when the connection fails.
     async fn follow(&self, leader: &Member, known: &mut LeaderClock) -> Result<(), Status> {
         let mut client = TimeClient::new(self.links.for_probes(&leader.addresses.peers)?);
         let opened = ProbeStream::open(self.clock.machine(), |probes| {

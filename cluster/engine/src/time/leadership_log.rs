@@ -102,6 +102,7 @@ impl Changes {
         }
     }
 
+    /// Notes a change of the leader or the term, and adds up the leaders and the time without one.
     fn observe(&mut self, status: &GroupStatus, now: Instant) {
         if (status.leader, status.term) == (self.leader, self.term) {
             return;

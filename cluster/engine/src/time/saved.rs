@@ -266,6 +266,8 @@ impl Files {
         Ok(self.read(disk)?.map(|contents| contents.clock))
     }
 
+    /// Reads both files, and returns the usable one with the later shared time. A file without a
+    /// header is accepted only if there is no synced file, as in a folder of the first release.
     pub(super) fn read(&self, disk: &dyn Disk) -> io::Result<Option<Contents>> {
         let last = read(disk, &self.last)?;
         let synced = read(disk, &self.synced)?;

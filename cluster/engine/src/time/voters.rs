@@ -71,6 +71,8 @@ impl Voters {
         }
     }
 
+    /// Reads a voter's clock `READINGS` times, or until the deadline, and returns the reading with
+    /// the smallest error bound.
     async fn read_one(&self, voter: &Member, deadline: Instant) -> Option<Reading> {
         let mut quickest: Option<Reading> = None;
         let read_all = async {
@@ -111,6 +113,8 @@ impl Voters {
         }
     }
 
+    /// Reads a voter's clock once, between two readings of this machine's raw clock. Fails if this
+    /// machine was suspended in between.
     async fn exchange(
         &self,
         node: u64,

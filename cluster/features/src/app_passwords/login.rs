@@ -67,6 +67,8 @@ impl AppPasswords {
         admitted.inspect_err(|error| people.count(error))
     }
 
+    /// Finds the app password that matches the credentials, within the rate limits, and returns its
+    /// account. If this node lacks the key for the check, it first gets the keys from other nodes.
     async fn log_in(
         &self,
         given: &Credentials,

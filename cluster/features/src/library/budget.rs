@@ -27,7 +27,7 @@ use tokio::time::{Instant, sleep};
 
 use self::defer::DeferCopies;
 use super::queueing::{Queueing, is_temporary};
-use crate::changes::operation;
+use crate::changes::{NO_CALLER, operation};
 
 const GIB: u64 = 1 << 30;
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
@@ -147,7 +147,7 @@ impl Copies {
     /// The budget is in the log, so that no node copies what the leader would evict.
     async fn set_budget(&self, bytes: u64) -> Result<(), ApiError> {
         let change = FolderChange { kind: Some(folder_change::Kind::DefaultBudget(bytes)) };
-        self.queueing.changes.propose(operation(None, Kind::Folder(change))).await?;
+        self.queueing.changes.propose(operation(NO_CALLER, Kind::Folder(change))).await?;
         tracing::info!(bytes, "lowered the budget for copies to fit this disk");
         Ok(())
     }
@@ -155,9 +155,12 @@ impl Copies {
     /// Evicts copies once other files have taken half of the reserve.
     async fn restore_reserve(&self) -> Result<(), ApiError> {
         self.blobs.remove_released().await;
+        let needs_all = false;
         match self.blobs.space().await.map(|space| space.short_of(space.reserve / 2)) {
             // A cache has a limit of its own.
-            Some(bytes @ 1..) if !self.blobs.fetches_on_demand() => self.free(bytes, false).await,
+            Some(bytes @ 1..) if !self.blobs.fetches_on_demand() => {
+                self.free(bytes, needs_all).await
+            }
             _ => Ok(()),
         }
     }
@@ -167,7 +170,8 @@ impl Copies {
         let mut shortages = self.blobs.shortages();
         // Dropping `_done` tells the waiting writer that the eviction has ended.
         while let Some((bytes, _done)) = shortages.recv().await {
-            if let Err(error) = self.free(bytes, true).await {
+            let needs_all = true;
+            if let Err(error) = self.free(bytes, needs_all).await {
                 tracing::warn!(%error, "could not evict copies to free disk space");
             }
         }
@@ -197,7 +201,7 @@ impl Copies {
             let present = self.queueing.sources.verify(batch).await;
             if !present.is_empty() {
                 let items = present.iter().map(|id| id.0).collect();
-                let evict = operation(None, Kind::EvictCopies(EvictCopies { items }));
+                let evict = operation(NO_CALLER, Kind::EvictCopies(EvictCopies { items }));
                 let Count(songs) = self.queueing.changes.propose(evict).await?.decode();
                 tracing::info!(songs, "evicted copies {why}");
             }

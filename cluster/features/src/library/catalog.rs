@@ -148,6 +148,7 @@ impl CatalogService {
 
 #[tonic::async_trait]
 impl Catalog for CatalogService {
+    /// Searches what the caller may see, and returns one page of the results.
     async fn search(&self, request: Request<SearchRequest>) -> Result<Response<Listing>, Status> {
         let requester = Requester::of(request.extensions());
         let is_json = request.extensions().get::<JsonCall>().is_some();
@@ -194,6 +195,8 @@ impl Catalog for CatalogService {
         Ok(Response::new(Listing { rows, total: found.total }))
     }
 
+    /// Returns the rows of the given ids. Those that are unknown or hidden from the caller are left
+    /// out.
     async fn get(&self, request: Request<GetRequest>) -> Result<Response<Listing>, Status> {
         let requester = Requester::of(request.extensions());
         let request = request.into_inner();

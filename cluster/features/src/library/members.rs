@@ -59,7 +59,8 @@ impl Members {
     pub fn whole(&self, state: &Shard, room: &RoomCode, list: &List) -> List {
         let is_ordered = list.seed == 0;
         let members = self.of(state, room, list, is_ordered);
-        state.orders().whole_list(state.view(), list, &members, false)
+        let only_copied = false;
+        state.orders().whole_list(state.view(), list, &members, only_copied)
     }
 
     /// All songs of a room's list, in list order if `is_ordered`.

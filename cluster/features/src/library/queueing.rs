@@ -445,6 +445,8 @@ fn expect_first_playable(state: &Shard, first: &Item, count: usize) -> Result<()
     }
 }
 
+/// Fails with the reason and with advice if an item can't be played. `subject` names it in the
+/// message.
 fn explain_unplayable(state: &Shard, item: &Item, subject: &str) -> Result<(), Rejection> {
     let why = match state.state_of(item) {
         ItemState::Copied | ItemState::Indexed => return Ok(()),

@@ -107,6 +107,7 @@ impl Sources {
 
     async fn run_folder(self: &Arc<Self>, folder: &Folder) {
         if let Some(server) = &folder.server {
+            // Boxed, so that the future of a local folder stays small.
             return Box::pin(self.run_remote(folder, server)).await;
         }
 

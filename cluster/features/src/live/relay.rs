@@ -27,7 +27,7 @@ use tokio::time::{Instant, sleep};
 
 use self::buffer::{Buffer, POLL_HOLD};
 pub use self::buffer::{BufferedChunk, Fetched, SenderActivity};
-use crate::changes::{Changes, operation};
+use crate::changes::{Changes, NO_CALLER, operation};
 
 /// Chunks are kept for this long after they were due, as preroll and for outputs whose clock is
 /// behind.
@@ -186,7 +186,7 @@ impl Relay {
     /// change causes it again.
     pub(super) async fn propose(&self, room: &RoomCode, stream: EntryId, kind: Change) {
         let change = ChangeLive { room: room.to_string(), stream: stream.0, kind: Some(kind) };
-        let op = operation(None, library_change::Kind::ChangeLive(change));
+        let op = operation(NO_CALLER, library_change::Kind::ChangeLive(change));
         if let Err(error) = self.changes.propose(op).await {
             tracing::debug!(%error, "could not change a room's live sound");
         }

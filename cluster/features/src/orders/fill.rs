@@ -17,7 +17,7 @@ use jam_proto::wire::log::v1::{ChangeOrder, Excerpt, FillOrder, change_order, li
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::changes::operation;
+use crate::changes::{NO_CALLER, operation};
 use crate::library::members::playlist_revision;
 use crate::library::queueing::{Queueing, is_temporary};
 
@@ -89,6 +89,8 @@ impl Job for FillOrders {
         }
     }
 
+    /// Starts a filling task for each room with an order whose revision, current song or list of
+    /// songs has changed since its last task began. A room has one task at a time.
     async fn run(&mut self, leader: &Leader) {
         let state = leader.group.read(Shard::clone);
         let now = leader.clock.now();
@@ -280,9 +282,10 @@ impl Filling {
         if let Some(list) = list.filter(|list| list.seed != 0)
             && members.generation(state.library()) == generation
         {
+            let is_ordered = true;
             // Only the effect on the cache matters, so nothing waits for the result.
             tokio::spawn(async move {
-                changes.compute(move || members.of(&state, &room, &list, true)).await
+                changes.compute(move || members.of(&state, &room, &list, is_ordered)).await
             });
         }
     }
@@ -302,7 +305,7 @@ impl Filling {
     async fn propose(&self, excerpt: Option<Excerpt>, unplayable: u32) -> Result<(), ApiError> {
         let kind = Some(change_order::Kind::Fill(FillOrder { unplayable }));
         let change = ChangeOrder { room: self.room.to_string(), excerpt, undoes: 0, kind };
-        let op = operation(None, library_change::Kind::ChangeOrder(change));
+        let op = operation(NO_CALLER, library_change::Kind::ChangeOrder(change));
         self.queueing.changes.propose(op).await.map(drop)
     }
 }

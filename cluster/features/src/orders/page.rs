@@ -40,6 +40,8 @@ pub(super) struct View {
 }
 
 impl View {
+    /// Captures a room's order at `now`, with its current entry and the queue entry of each waiting
+    /// row.
     pub fn of(
         state: Shard,
         code: &RoomCode,
@@ -180,6 +182,7 @@ impl View {
         song
     }
 
+    /// Describes a row for the caller. `entry` is its queue entry, if it has one yet.
     fn row(&self, row: &Row, entry: Option<&Entry>) -> OrderRow {
         let section = match row.id.key() {
             Some(_) => "list",

@@ -59,7 +59,8 @@ impl Recent {
         let cached =
             cached.filter(|rest| Arc::ptr_eq(&rest.members, &members) && rest.inputs == inputs);
         let rest = cached.unwrap_or_else(|| {
-            let whole = state.orders().whole_list(state.view(), list, &members, false);
+            let only_copied = false;
+            let whole = state.orders().whole_list(state.view(), list, &members, only_copied);
             Rest { slots: order.next_in(&whole), whole, room: code.clone(), inputs, members }
         });
 

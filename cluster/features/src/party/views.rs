@@ -15,6 +15,8 @@ use crate::library::rows;
 
 const MOST_UPVOTED: usize = 5;
 
+/// Returns a room's recap with the songs that the caller may see, or `None` if there is no recap
+/// for them.
 pub(super) fn recap(
     state: &Shard,
     viewer: &Viewer,

@@ -179,7 +179,8 @@ pub(super) fn songs(reader: &Reader, ids: &[String]) -> Result<log::SongList, Ap
                 songs.tracks.push(track.to_wire());
             }
             Some(many) => {
-                let members = reader.state.members(&reader.viewer, many, true);
+                let is_ordered = true;
+                let members = reader.state.members(&reader.viewer, many, is_ordered);
                 if members.is_empty() {
                     return Err(Rejection::item_unknown(&many).into());
                 }

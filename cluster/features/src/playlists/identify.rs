@@ -46,6 +46,8 @@ pub(super) fn identify(
     Ok(IdentifyReply { ids: asked.songs.iter().map(id).collect() })
 }
 
+/// Returns the usable item that fits the clues best. A tie between different songs gives `None`,
+/// unless the fit is strong enough to name the song.
 fn best_item(reader: &Reader, index: &KeyIndex, clues: &Clues) -> Option<ItemId> {
     let Reader { state, viewer, .. } = reader;
     let mut candidates: BTreeSet<ItemId> =

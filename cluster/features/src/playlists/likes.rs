@@ -54,6 +54,7 @@ impl Change for wire::LikeRequest {
                 None => set.marks.push(mark.to_string()),
             }
         }
+        // The id is used only if this change creates the caller's list of likes.
         Ok((PlaylistId(rand::random()), log::playlist_change::Kind::Like(set)))
     }
 }
@@ -99,6 +100,7 @@ pub(super) fn list(reader: &Reader, asked: wire::LikesRequest) -> Result<wire::L
         }
         kind @ ("album" | "artist" | "playlist" | "person") => {
             let all = marks(reader).into_iter().filter(|(mark, _)| mark.kind() == kind);
+            // Of several marks that were merged, the one that is stored first gives the date.
             let mut all: Vec<_> = all.map(|(mark, stored)| (mark, stored[0].marked)).collect();
             all.sort_by_key(|(_, marked)| Reverse(marked.revision));
             let page = all.iter().skip(offset).take(limit);
@@ -150,6 +152,8 @@ fn current(reader: &Reader, mark: Mark) -> Mark {
     }
 }
 
+/// Parses an id into a mark under its current id. A person is looked up only if the caller does not
+/// follow them yet, so that somebody who is gone can still be unfollowed.
 fn parse_mark(reader: &Reader, id: &str) -> Result<Mark, ApiError> {
     match Mark::parse(id) {
         Some(mark @ Mark::Person(_)) if !reader.state.playlists().has_mark(&reader.user, &mark) => {

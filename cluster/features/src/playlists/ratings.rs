@@ -36,10 +36,12 @@ impl Change for wire::ImportRatingsRequest {
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
         expect_level(reader, "import")?;
         let batch = Self { user: String::new(), ..*self };
+        // The id is used only if this change creates the caller's list of likes.
         Ok((PlaylistId(rand::random()), Kind::ImportRatings(batch)))
     }
 }
 
+/// A page of the caller's ratings: all of them, or those of the requested ids.
 pub(super) fn list(
     reader: &Reader,
     asked: wire::ListRatingsRequest,
@@ -61,6 +63,7 @@ pub(super) fn list(
     Ok(wire::RatingListing { rows, total: all.len() as u32 })
 }
 
+/// Describes a rated song or group, with what an import has recorded about it.
 fn row(reader: &Reader, ratings: &Ratings, subject: Subject) -> wire::RatedRow {
     let row = match subject {
         Subject::Song(id) => Some(reader.song(id)),

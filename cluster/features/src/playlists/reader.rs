@@ -98,6 +98,7 @@ impl Reader {
         }
     }
 
+    /// A page of the public playlists or of those that are shown to the caller, sorted by name.
     pub(super) fn list(
         &self,
         asked: wire::ListPlaylistsRequest,
@@ -125,6 +126,8 @@ impl Reader {
         self.describe_filled(&self.filled(list))
     }
 
+    /// Describes a playlist with the caller's role in it. A smart playlist must have been evaluated
+    /// already.
     pub(super) fn describe_filled(&self, list: &Playlist) -> wire::Playlist {
         let link =
             |user: &User| Link { id: user.to_string(), name: self.state.name_of(user).to_owned() };

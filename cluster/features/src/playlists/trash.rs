@@ -39,6 +39,8 @@ impl Change for TrashChange {
 }
 
 impl PlaylistService {
+    /// Deletes a playlist. The reply says whether it can be restored, and how many weekly times
+    /// name it.
     pub(super) async fn delete_playlist(
         &self,
         request: Request<wire::DeletePlaylistRequest>,
@@ -86,6 +88,7 @@ impl wire::trash_server::Trash for PlaylistService {
     }
 }
 
+/// A page of the caller's deleted playlists, each with the time at which it expires.
 fn list_deleted(
     reader: &Reader,
     people: &Directory,

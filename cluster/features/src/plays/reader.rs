@@ -39,6 +39,8 @@ pub(super) struct Reader {
 }
 
 impl Reader {
+    /// A page of the plays of a room, or of the caller if no room is named, newest first. Plays
+    /// that do not count, or that were turned into monthly counts, are left out.
     pub fn recent(&self, asked: &wire::RecentPlaysRequest) -> Result<wire::PlayList, ApiError> {
         let code = if asked.room.is_empty() { None } else { Some(RoomCode::parse(&asked.room)?) };
         let mut heard: Vec<Heard<'_>> = match &code {

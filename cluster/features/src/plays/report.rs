@@ -19,6 +19,8 @@ const LINES_MAX: usize = 100_000;
 const EXPORT_PAGE: usize = 10_000;
 
 impl Reader {
+    /// Reports the plays of a period in one of three forms: counts by the given rules, shares of a
+    /// pool of money, or one line for each play. Private episodes are left out.
     pub fn report(&self, asked: &wire::PlayReportRequest) -> Result<PlayReport, ApiError> {
         let period = period(asked.from_unix, asked.to_unix)?;
         let codes = self.reported(&asked.room)?;

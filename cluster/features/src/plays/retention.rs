@@ -18,7 +18,7 @@ use jam_world::{Disk, Open};
 use serde::{Deserialize, Serialize};
 
 use super::operation;
-use crate::changes::Changes;
+use crate::changes::{Changes, NO_CALLER};
 
 const IDLE_INTERVAL: Duration = Duration::from_secs(30);
 const BUSY_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,6 +44,8 @@ impl FoldOldPlays {
         Self { changes, is_idle: false }
     }
 
+    /// Commits the monthly counts of the plays that are due, and saves the start of the wait when
+    /// it changes.
     async fn fold(&mut self, leader: &Leader) -> Result<(), ApiError> {
         let people = &self.changes.people;
         let (plays, aged) = leader.group.read(|state| (state.plays().clone(), people.now(state)));
@@ -60,7 +62,7 @@ impl FoldOldPlays {
 
         self.is_idle = due.is_empty();
         for fold in due {
-            leader.group.propose(operation(None, Kind::Fold(fold)), COMMIT_TIMEOUT).await?;
+            leader.group.propose(operation(NO_CALLER, Kind::Fold(fold)), COMMIT_TIMEOUT).await?;
         }
         Ok(())
     }

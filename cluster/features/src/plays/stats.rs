@@ -18,6 +18,7 @@ struct Sum {
 }
 
 impl Reader {
+    /// Sums the caller's plays of a period by song, artist and genre.
     pub fn stats(&self, asked: &wire::PlayStatsRequest) -> Result<wire::PlayStats, ApiError> {
         let period = period(asked.from_unix, asked.to_unix)?;
         let heard: Vec<_> =

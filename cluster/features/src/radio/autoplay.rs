@@ -22,6 +22,7 @@ use super::picking::{Criteria, recent_entries};
 use super::reasons::Basis;
 use super::similar::seeds;
 use super::{Recommender, tastes};
+use crate::changes::NO_CALLER;
 use crate::library::catalog::SmartLists;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -125,7 +126,7 @@ impl Picker {
         let wanted =
             changes.compute(move || criteria(&smart, &state, &room, &present, now)).await?;
         let Some(criteria) = wanted else { return Ok(false) };
-        let queued = self.recommender.queue_pick(None, criteria).await?;
+        let queued = self.recommender.queue_pick(NO_CALLER, criteria).await?;
         Ok(queued.is_some())
     }
 

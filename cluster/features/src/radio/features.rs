@@ -21,7 +21,7 @@ use jam_recommend::{Analyzer, Sound};
 use jam_songs::blobs::Blobs;
 use jam_world::{Cursor, File};
 
-use crate::changes::{Changes, operation};
+use crate::changes::{Changes, NO_CALLER, operation};
 
 /// The pause between two songs.
 const SONG_INTERVAL: Duration = Duration::from_secs(1);
@@ -72,7 +72,7 @@ impl AnalyzeSongs {
 
         let features = sound.map(|sound| u64::from_le_bytes(sound.to_bytes()));
         let set = Kind::SetFeatures(SetFeatures { track: id.to_wire(), features });
-        self.changes.propose(operation(None, set)).await?;
+        self.changes.propose(operation(NO_CALLER, set)).await?;
         tracing::debug!(song = %id, tempo_bpm = ?sound.and_then(Sound::tempo_bpm), "analyzed a song");
         Ok(())
     }

@@ -109,7 +109,8 @@ impl Recommender {
             return Ok(set.mixes.first().cloned());
         }
 
-        let viewer = state.viewer(person.id(), false, None);
+        let operates = false;
+        let viewer = state.viewer(person.id(), operates, None);
         let until_unix = period_end(kind, now_unix);
         let spec = MixSpec { person: person.clone(), viewer, kind, until_unix };
         let set = self.with_model(move |model, state| spec.make(model, state)).await?;
@@ -125,6 +126,8 @@ impl Recommender {
 }
 
 impl MixSpec {
+    /// Makes a person's mixes of one kind. The random draws depend only on the person, the kind and
+    /// the period. A set without mixes expires at once.
     fn make(&self, model: &Model, state: &Shard) -> MixSet {
         let user = User::of(&self.person);
         let taste = tastes::of_person(state, &self.person);

@@ -47,6 +47,8 @@ pub(super) fn recent_entries(room: &Room, now: SharedTime) -> Vec<Entry> {
 }
 
 impl Criteria {
+    /// Collects the criteria for a room's next pick. The room's skips count against the taste, and
+    /// its recent songs are noted so that they are not repeated.
     pub fn new(
         state: &Shard,
         room: &Room,

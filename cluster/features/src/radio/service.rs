@@ -74,6 +74,8 @@ impl Radio for Recommender {
 }
 
 impl Recommender {
+    /// Starts a radio, and queues its first song. A repeated request gets the first answer, and
+    /// picks nothing.
     async fn start_radio(
         &self,
         who: &Requester,
@@ -140,7 +142,8 @@ fn first_pick(
         .guest_access()
         .room_seen_by(state.core(), person.id(), &code)
         .ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
-    let viewer = state.viewer(person.id(), false, Some(&code));
+    let operates = false;
+    let viewer = state.viewer(person.id(), operates, Some(&code));
     let at = now.max(room.last_effective());
 
     // Without an id, the seed is the room's current or last song if that is in the library, or else
@@ -156,6 +159,7 @@ fn first_pick(
     };
 
     let mut items = seeds(smart, state, &viewer, seed)?;
+    // `seeds` returns at least one song.
     let (seed, title) = match seed {
         // The copy of a song may be evicted while its radio runs.
         Selection::Song(_) | Selection::Track(_) => {

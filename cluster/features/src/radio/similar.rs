@@ -45,13 +45,14 @@ pub(super) fn seeds(
     viewer: &Viewer,
     seed: Selection,
 ) -> Result<Vec<Arc<Item>>, ApiError> {
+    let is_ordered = false;
     let mut items: Vec<&Arc<Item>> = match seed {
         Selection::Song(id) => vec![state.item_for(viewer, id)?],
         Selection::Track(track) => {
             state.library().items_of(track).filter(|item| state.may_use(viewer, item)).collect()
         }
         _ => smart
-            .members(state, viewer, seed, false)
+            .members(state, viewer, seed, is_ordered)
             .into_iter()
             .map(|member| member.item)
             .collect(),
@@ -78,6 +79,8 @@ pub(super) fn seeds(
     Ok(items.into_iter().step_by(step).cloned().collect())
 }
 
+/// Returns up to `count` songs like the seed, each with its reason, and up to `count` similar
+/// artists.
 fn find(
     model: &Model,
     smart: &SmartLists,

@@ -36,6 +36,7 @@ pub(super) fn is_known(state: &Shard, person: &Author) -> bool {
         || state.plays().of(person).into_iter().any(|(_, history)| has_plays(history))
 }
 
+/// Builds a person's taste from their plays, playlists, likes, saved albums and artists, and skips.
 pub(super) fn of_person(state: &Shard, person: &Author) -> Taste {
     let user = User::of(person);
     let playlists = state.playlists();

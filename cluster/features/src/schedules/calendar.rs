@@ -67,6 +67,7 @@ fn on(date: Date, time: &WeeklyTime, zone: &TimeZone) -> Option<Occurrence> {
     // As in RFC 5545, a time that a clock change skips moves on by the length of the gap, and a
     // time that occurs twice counts the first time.
     let due = zone.to_timestamp(date.to_datetime(clock)).ok()?;
+    // The date as the number YYYYMMDD.
     let date =
         i32::from(date.year()) * 10_000 + i32::from(date.month()) * 100 + i32::from(date.day());
     Some(Occurrence { date, due_unix: due.as_second() })

@@ -22,7 +22,9 @@ impl ScheduledMusic {
         by: &Author,
         time: &WeeklyTime,
     ) -> Result<String, ApiError> {
-        let start = self.plan_list(code, by, time, None, String::new()).await?;
+        let mix = None;
+        let seed = String::new();
+        let start = self.plan_list(code, by, time, mix, seed).await?;
         let title = cut_tag(start.reply.title);
         Ok(if title.trim().is_empty() { time.list.clone() } else { title })
     }
@@ -39,7 +41,12 @@ impl ScheduledMusic {
         op: impl Fn(Option<ChangeOrder>) -> Op + Send + Sync,
     ) -> Result<(), ApiError> {
         let start = self.plan_list(code, by, time, mix, seed).await?;
-        let wait = self.queueing.waits.resume(&self.queueing.sources, &Caller::default(), false);
+        let reports_progress = false;
+        let wait = self.queueing.waits.resume(
+            &self.queueing.sources,
+            &Caller::default(),
+            reports_progress,
+        );
         let wrapped = move |kind: &Kind| match kind {
             Kind::ChangeOrder(list) => op(Some(list.clone())),
             _ => op(None),
@@ -57,7 +64,8 @@ impl ScheduledMusic {
         seed: String,
     ) -> Result<Start, ApiError> {
         let state = self.queueing.changes.group.read(Shard::clone);
-        let viewer = state.viewer(by.id(), false, Some(code));
+        let operates = false;
+        let viewer = state.viewer(by.id(), operates, Some(code));
         let mut request = QueueRequest {
             room: code.to_string(),
             when: "now".to_owned(),

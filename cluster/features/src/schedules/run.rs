@@ -24,7 +24,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::calendar::{self, Occurrence};
 use super::follow::open_start_steps;
 use super::music::ScheduledMusic;
-use crate::changes::{Changes, operation};
+use crate::changes::{Changes, NO_CALLER, operation};
 use crate::library::queueing::{Queueing, is_temporary};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -99,6 +99,8 @@ impl Job for RunSchedules {
         self.running.retain(|_, task| !task.is_finished());
     }
 
+    /// Starts a task for each room with a due time, which is checked once in each minute and term.
+    /// Then proposes the next steps of scheduled starts, and the announcements that are due.
     async fn run(&mut self, leader: &Leader) {
         let term = leader.group.status().term;
         let leading_since = self.note_leadership(term);
@@ -172,6 +174,7 @@ impl Firing {
             .collect()
     }
 
+    /// Returns the firing of a room's earliest time, if that is due.
     fn earliest(
         music: &ScheduledMusic,
         presence: &Arc<Presence>,
@@ -282,6 +285,7 @@ impl Firing {
         self.music.start(&self.room, &by, &self.time, seed, op).await
     }
 
+    /// Commits that the time has failed and why, and logs a warning if that counts as a miss.
     async fn give_up(&self, failure: String) {
         let outcome = self.queueing.changes.commit(self.op(None, failure)).await;
         let room = ShortHash::of_room(self.room.as_str());
@@ -330,5 +334,5 @@ async fn has_majority(leader: &Leader) -> bool {
 fn change(changes: &Changes, room: &RoomCode, kind: Kind) -> Op {
     let now_unix = changes.people.now_unix();
     let change = ChangeSchedule { room: room.to_string(), now_unix, kind: Some(kind) };
-    operation(None, library_change::Kind::ChangeSchedule(change))
+    operation(NO_CALLER, library_change::Kind::ChangeSchedule(change))
 }

@@ -12,6 +12,8 @@ use super::{ScheduleService, calendar};
 use crate::library::queueing::is_temporary;
 
 impl ScheduleService {
+    /// Describes a room's schedule, with warnings about the times that would not fire. Fails unless
+    /// `reader` may change it.
     pub(super) async fn view(
         &self,
         state: &Shard,

@@ -114,6 +114,8 @@ impl LastFm {
     }
 }
 
+/// The parameters that describe a listen. Unknown values are left out, and so is an album artist
+/// who is the song's artist.
 fn parameters_of(listen: &Listen) -> Parameters {
     let positive = |number: i64| if number > 0 { number.to_string() } else { String::new() };
     let mut parameters = Parameters::from([

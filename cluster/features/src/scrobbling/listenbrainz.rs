@@ -46,6 +46,7 @@ async fn call(fetcher: &Fetcher, request: Request, token: &str) -> Result<Answer
     Answer::fetch(fetcher, request.header("authorization", format!("Token {token}")), token).await
 }
 
+/// The JSON that submits a listen. One without a time is sent as "playing now".
 fn submission(listen: &Listen) -> Value {
     let mut more =
         json!({"submission_client": "Jam", "submission_client_version": env!("CARGO_PKG_VERSION")});

@@ -133,6 +133,8 @@ fn heard_by(state: &Shard, person: PersonId, now: SharedTime) -> Option<(RoomCod
     playing.is_playing.then_some((code, entry))
 }
 
+/// Describes an entry's song by its library item, preferably one that is not hidden, or else by its
+/// track's tags.
 fn listen_of_entry(state: &Shard, entry: &Entry) -> Option<Listen> {
     if let Some(item) = state.library().items_of(entry.track).min_by_key(|item| item.is_hidden) {
         return state.scrobbling().listen_of(state.core(), item.id);

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use super::answer::Failure;
 use super::client::{ScrobbleClient, change};
 use super::pace::Pace;
-use crate::changes::operation;
+use crate::changes::{NO_CALLER, operation};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const REQUESTS_MAX: usize = 32;
@@ -133,7 +133,7 @@ impl Attempt {
             listen: self.listen.id,
             kind: Some(outcome),
         });
-        if let Err(error) = client.changes.propose(operation(None, change(settle))).await {
+        if let Err(error) = client.changes.propose(operation(NO_CALLER, change(settle))).await {
             tracing::debug!(%error, "could not store the answer to a listen; it will be sent again");
             return Err(Failure::Unavailable(error.to_string()));
         }

@@ -23,6 +23,7 @@ use tokio::time::{Instant, timeout};
 use tonic::{Request, Response, Status};
 
 use crate::bridges::BridgesService;
+use crate::changes::NO_CALLER;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// A speaker is dead after this many rounds of the leader without a heartbeat. A leader that stalls
@@ -191,7 +192,7 @@ impl Job for DropDeadSpeakers {
         let bridges = &*self.bridges;
         let propose = move |(person, kind): (PersonId, Kind)| async move {
             let is_bridged = bridges.plays_personal_room(person).await;
-            leader.group.propose(operation(None, kind, is_bridged), INTERVAL).await
+            leader.group.propose(operation(NO_CALLER, kind, is_bridged), INTERVAL).await
         };
         let results = join_all(due.into_iter().map(propose)).await;
         if let Some(error) = results.into_iter().find_map(Result::err) {

@@ -11,6 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::heartbeats::operation;
+use crate::changes::NO_CALLER;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// This is more than an interval and the lead together, or the end of a song could pass unseen. A
@@ -60,7 +61,8 @@ async fn end(leader: Leader, person: PersonId, at: SharedTime) {
     if !leader.group.read(has_timer) {
         return;
     }
-    let op = operation(None, Kind::EndSleep(person.to_wire()), false);
+    let is_bridged = false;
+    let op = operation(NO_CALLER, Kind::EndSleep(person.to_wire()), is_bridged);
     if let Err(error) = leader.group.propose(op, INTERVAL).await {
         tracing::debug!(%error, "could not end a sleep timer");
     }

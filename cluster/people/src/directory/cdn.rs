@@ -38,6 +38,7 @@ impl Directory {
     /// URLs.
     pub async fn keep_key_published(self: Arc<Self>) {
         loop {
+            // Asking for the signer commits the key to the log if it is not there yet.
             let published = self.signer().await.map(drop);
             if let Err(error) = &published {
                 tracing::debug!(%error, "CDN URLs can't be signed yet");

@@ -102,6 +102,7 @@ pub fn scramble(number: u64) -> u64 {
     (0..3).fold(number, |bits, _| bits.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(32))
 }
 
+/// Reads a table of two ids and a value in each line, after one line of headings.
 fn rows<T: std::str::FromStr>(path: &Path) -> Result<Vec<Row<T>>, String> {
     let name = path.display();
     let text =

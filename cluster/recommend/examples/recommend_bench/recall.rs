@@ -11,6 +11,7 @@ use crate::data::Data;
 const GROUP_SIZES: [usize; 4] = [usize::MAX, 100, 20, 5];
 const CUTOFFS: [usize; 2] = [10, 20];
 
+/// Prints a Markdown table of each method's recall, for each size of group.
 pub fn report(data: &Data) {
     let song = |(id, genre): (u32, &u64)| Song {
         id,

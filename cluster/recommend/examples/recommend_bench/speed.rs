@@ -12,6 +12,7 @@ const PEOPLE: u64 = 100;
 const PLAYS_EACH: u64 = 3000;
 const PICKS: usize = 200;
 
+/// Prints a Markdown table of the time to build a model, and to pick a song from it.
 pub fn report() {
     let songs = (0..SONGS).map(song).collect();
     let tastes: Vec<_> = (0..PEOPLE).map(taste).collect();

@@ -110,7 +110,8 @@ impl<'a> Search<'a> {
         let leading_count = self.score_full(&leading);
 
         let rest = full.clone().without(&leading);
-        let rest_count = if self.may_take(false, cost::PARTIAL_TITLE + cost::LATE_IN_TITLE) {
+        let is_close = false;
+        let rest_count = if self.may_take(is_close, cost::PARTIAL_TITLE + cost::LATE_IN_TITLE) {
             self.score_full(&rest)
         } else {
             rest.number(|slot| self.options.rule(&entries[slot]).is_some()).count()
@@ -118,6 +119,9 @@ impl<'a> Search<'a> {
         leading_count + rest_count
     }
 
+    /// Scores the documents in `slots` that the options allow, offers them as hits, and returns
+    /// their number. Coincidences are set aside for the close matches, unless only full matches are
+    /// wanted.
     fn score_full(&mut self, slots: &Slots) -> usize {
         let entries = &self.index.entries[..];
         let mut scores = Vec::new();
@@ -141,7 +145,8 @@ impl<'a> Search<'a> {
             if score.is_coincidence() && self.options.closeness != Closeness::Full {
                 self.coincidences.insert(score.slot as usize);
             } else {
-                self.offer(score, false, score.total());
+                let is_close = false;
+                self.offer(score, is_close, score.total());
                 count += 1;
             }
         }
@@ -186,7 +191,8 @@ impl<'a> Search<'a> {
         for close in &scores {
             let is_coincidence = self.coincidences.contains(close.score.slot as usize);
             if let Some(cost) = close.total(self.options.closeness, is_coincidence) {
-                self.offer(&close.score, true, cost);
+                let is_close = true;
+                self.offer(&close.score, is_close, cost);
                 count += 1;
             }
         }
@@ -229,6 +235,7 @@ impl<'a> Search<'a> {
                 .is_some_and(|worst| (is_close, cost) <= (worst.is_close, worst.cost))
     }
 
+    /// Keeps a hit if it is among the best so far. At the limit, it replaces the worst one.
     #[inline]
     fn offer(&mut self, score: &Score, is_close: bool, cost: u16) {
         if !self.may_take(is_close, cost) {

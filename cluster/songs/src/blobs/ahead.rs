@@ -163,6 +163,7 @@ impl Blobs {
             if let Err(error) = copy.await {
                 tracing::debug!(song = %id, %error, "could not send an early copy of a song");
             }
+            // The end of the copy must not end the wait below.
             pending::<()>().await;
         };
         let is_wanted = tokio::select! {

@@ -255,6 +255,8 @@ impl Blobs {
         Ok(())
     }
 
+    /// Removes a committed file from the disk, if under its lock the disk is still a cache and the
+    /// file may still be evicted.
     async fn evict(&self, id: ContentHash) -> Result<(), SongError> {
         let song_lock = self.store.lock_blob(id, LockKind::Song).await;
         let Some(bytes) = self.cluster.blob(&id) else { return Ok(()) };

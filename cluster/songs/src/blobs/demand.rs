@@ -67,7 +67,8 @@ impl Blobs {
             self.cache.count_miss();
         }
 
-        self.wanted().entry(id).or_insert(Want::new(bytes, false));
+        let damaged = false;
+        self.wanted().entry(id).or_insert(Want::new(bytes, damaged));
         let is_fetched = self.fetch(id, Urgency::Now).await;
         if !is_fetched {
             self.wake.notify_one();
@@ -77,7 +78,8 @@ impl Blobs {
     /// Has a committed file fetched in the background, even if the disk is a cache.
     pub(super) fn prefetch(&self, id: ContentHash) {
         let Some(bytes) = self.cluster.blob(&id) else { return };
-        self.wanted().entry(id).or_insert(Want::new(bytes, false));
+        let damaged = false;
+        self.wanted().entry(id).or_insert(Want::new(bytes, damaged));
         self.wake.notify_one();
     }
 

@@ -166,7 +166,8 @@ impl Blobs {
             if want.damaged {
                 self.free_quarantined_space(id, want.bytes).await;
             }
-            self.note_gone(&id, false);
+            let all_lack_it = false;
+            self.note_gone(&id, all_lack_it);
             return false;
         }
 

@@ -35,7 +35,10 @@ impl Blobs {
         self.wanted().retain(|id, _| has(id));
     }
 
+    /// Removes expired uploads and uncommitted songs every `SWEEP_INTERVAL`. In between, it checks
+    /// the songs that the log has just forgotten.
     pub(super) async fn collect_garbage(&self) {
+        let skips_grace = false;
         loop {
             // The wait comes first, because a file's age is measured by the wall clock, and a start
             // with a wrong date must delete nothing.
@@ -46,7 +49,7 @@ impl Blobs {
                     () = &mut next_sweep => break,
                     () = self.wake_gc.notified() => {
                         let forgotten = std::mem::take(&mut *self.forgotten());
-                        self.drop_uncommitted(forgotten.into_iter().collect(), false).await;
+                        self.drop_uncommitted(forgotten.into_iter().collect(), skips_grace).await;
                     }
                 }
             }
@@ -55,7 +58,7 @@ impl Blobs {
                 tracing::error!(%error, "could not look for uploads that have expired");
             }
             self.cache.expire_deletions();
-            self.drop_uncommitted(self.store.all_held(), false).await;
+            self.drop_uncommitted(self.store.all_held(), skips_grace).await;
         }
     }
 

@@ -89,6 +89,8 @@ impl Blobs {
         Ok(reply.map_err(|_| Status::deadline_exceeded("the node does not answer"))??.into_inner())
     }
 
+    /// Returns a page of the files that were added since the caller's position, and those of its
+    /// `check` list that this node lacks. A position from another process starts over.
     fn list_held(&self, request: &ListHeldRequest) -> ListHeldReply {
         let after = if request.process == self.process { request.after } else { 0 };
         let (numbers, added): (Vec<_>, Vec<_>) =

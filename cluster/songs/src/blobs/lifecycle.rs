@@ -178,7 +178,8 @@ impl Store {
         now: SystemTime,
         is_committed: impl Fn() -> bool + Send + 'static,
     ) -> io::Result<bool> {
-        self.remove_uncommitted(id, now, false, is_committed).await
+        let skips_grace = false;
+        self.remove_uncommitted(id, now, skips_grace, is_committed).await
     }
 
     /// As [`Store::remove_left`]. With `skips_grace`, it does not wait a day, but only for a

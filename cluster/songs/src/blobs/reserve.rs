@@ -104,6 +104,7 @@ impl Blobs {
     #[doc(hidden)]
     pub async fn remove_released(&self) {
         let released = lock(&self.released).iter().copied().collect();
-        self.drop_uncommitted(released, true).await;
+        let skips_grace = true;
+        self.drop_uncommitted(released, skips_grace).await;
     }
 }

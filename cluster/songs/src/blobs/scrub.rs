@@ -233,7 +233,8 @@ impl Blobs {
         }
 
         if let Some(bytes) = self.cluster.blob(&id) {
-            self.wanted().insert(id, Want::new(bytes, true));
+            let damaged = true;
+            self.wanted().insert(id, Want::new(bytes, damaged));
             self.wake.notify_one();
         }
     }

@@ -222,6 +222,8 @@ impl Blobs {
         self.open_song(id).await
     }
 
+    /// Opens this node's copy of a song, and marks it as used. A damaged copy is set aside and
+    /// fetched again, and gives `None` as an absent one does.
     async fn open_song(self: &Arc<Self>, id: &ContentHash) -> Option<(Song, Arc<dyn File>)> {
         let lease = self.lease(*id);
         let id = *id;
@@ -288,6 +290,8 @@ impl Song {
         }))
     }
 
+    /// Reads a chunk, unless the copy has been replaced or removed. A failed read has the copy
+    /// checked.
     async fn read(&self, offset: u64, size: u64) -> io::Result<Bytes> {
         if self.blobs.store.copy(&self.id) != Some(self.copy) {
             return Err(io::Error::other("this copy of the song is not used any more; ask again"));

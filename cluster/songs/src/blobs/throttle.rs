@@ -125,6 +125,7 @@ impl Link {
         answered: Instant,
         ended: Instant,
     ) {
+        // `minima` has the shortest round trips of the current period and of the previous one.
         if ended - self.period_began > MINIMUM_PERIOD {
             self.minima = [Duration::MAX, self.minima[0]];
             self.period_began = ended;

@@ -80,6 +80,7 @@ impl Blobs {
     ) -> Result<Added, SongError> {
         let (bytes, file_name) = file;
         let start =
+// The hash is not known yet, so a random id stands in for it.
             Received { id: TrackId(rand::random()), bytes, offset: bytes, file_name, origin };
         start.check()?;
 
@@ -105,6 +106,8 @@ impl Blobs {
         Ok(Piece::Last(Box::new(WholeFile { blobs: self.clone(), lock, start })))
     }
 
+    /// Appends a piece to an unfinished upload, and returns the upload's lock. A piece that does
+    /// not begin at the end of the file is discarded.
     async fn receive_piece<E>(
         &self,
         start: &Received,

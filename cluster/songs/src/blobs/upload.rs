@@ -184,6 +184,9 @@ impl Blobs {
         uploaded
     }
 
+    /// Receives a song unless this node holds it, stores the files that are extracted from it, and
+    /// commits its track. A copy that is made ahead is committed as deferred. A song that is
+    /// available already is not received again.
     async fn receive_and_commit(
         self: &Arc<Self>,
         purpose: Purpose,

@@ -164,6 +164,8 @@ impl Blobs {
         }
     }
 
+    /// Inspects a song that this node holds, once a permit is free. Its properties are estimated if
+    /// possible, and it is decoded whole otherwise. Returns `None` if the file is not here.
     async fn inspect_with_permit(
         self: Arc<Self>,
         start: Received,

@@ -67,6 +67,8 @@ impl PackStore {
         Ok(Arc::new(Self { loose_bytes_max: LOOSE_BYTES_MAX, ..store }))
     }
 
+    /// Opens the folder of packs and deletes unfinished ones. The others enter the cache in the
+    /// order of their modification times.
     fn load(world: &World, data: &Path, bytes_max: u64, room: DiskRoom) -> io::Result<Self> {
         let folder = data.join("packs");
         world.disk.make_folder(&folder)?;

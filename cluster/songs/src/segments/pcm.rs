@@ -85,6 +85,8 @@ impl Segments {
         in_own_task(self.clone().decode_under_lock(rendition, index, hash, bytes)).await
     }
 
+    /// Decodes a segment and caches its samples, unless another request has done so during the wait
+    /// for the lock. Segments share `DECODED_AT_ONCE` locks, which also bounds the parallel work.
     async fn decode_under_lock(
         self: Arc<Self>,
         rendition: Rendition,

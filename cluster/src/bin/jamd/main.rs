@@ -69,6 +69,7 @@ fn main() -> ExitCode {
     system::run_main(start)
 }
 
+/// Prepares the process, and runs either a tool such as `jamd claim` or the node.
 fn start() -> ExitCode {
     server::reserve_descriptors();
     // The store holds hashes of passwords.
@@ -163,6 +164,8 @@ fn page_url(config: &jam_cluster::config::Config) -> String {
     }
 }
 
+/// Builds the node's observer. It prints the setup code with the page's `url`, notifies systemd,
+/// and writes a recording if `--record` is given.
 fn observer(world: &World, record: Option<&Path>, url: String) -> anyhow::Result<NodeObserver> {
     let mut observer = match record {
         None => NodeObserver::default(),

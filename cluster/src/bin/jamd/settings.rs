@@ -35,7 +35,9 @@ pub fn read(program: &Program) -> Result<CommandLine, ExitCode> {
     let lenient = program.prepare(CommandLine::command());
     let lenient = lenient.mut_args(|arg| arg.required(false).requires(Resettable::Reset));
     let Ok(given) = lenient.clone().try_get_matches_from(&typed) else { return program.read() };
-    let usage_error = |message: String| program.fail(false, "usage", &message, program.usage_code);
+    let is_json = false;
+    let usage_error =
+        |message: String| program.fail(is_json, "usage", &message, program.usage_code);
 
     let path = given.get_one::<PathBuf>("config");
     let mut line = typed;

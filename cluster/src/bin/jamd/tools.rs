@@ -55,9 +55,10 @@ pub fn run(program: &Program) -> ExitCode {
         Err(code) => return code,
     };
 
+    let is_json = false;
     match done {
         Ok(()) => ExitCode::SUCCESS,
-        Err(error) => program.fail(false, "local", &format!("{error:#}"), crate::FAILURE),
+        Err(error) => program.fail(is_json, "local", &format!("{error:#}"), crate::FAILURE),
     }
 }
 
@@ -77,6 +78,8 @@ fn expect_own(world: &World, data: &Path) -> anyhow::Result<u64> {
     Ok(node_id)
 }
 
+/// Has the node in `data` commit a new setup code, and prints it. Fails if the cluster has an
+/// operator already.
 fn make_claim(world: &World, data: &Path) -> anyhow::Result<()> {
     expect_own(world, data)?;
     let disk = world.disk.as_ref();

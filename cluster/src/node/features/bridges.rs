@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 use crate::node::Parts;
 
 impl Parts {
+    /// Serves bridges to clients and to other nodes, and starts the task that expires silent ones.
     pub(super) fn open_bridges(
         &self,
         changes: &Changes,

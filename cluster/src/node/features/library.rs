@@ -35,6 +35,8 @@ pub(super) fn open_catalog(
 }
 
 impl Parts {
+    /// Starts reading this node's music folders and the leader's jobs for sources, and serves
+    /// sources, lyrics, regions and covers.
     pub(super) fn open_sources(
         &self,
         changes: &Changes,
@@ -68,11 +70,12 @@ impl Parts {
         routes: &mut Routes,
         tasks: &mut JoinSet<()>,
     ) -> Arc<RelayService> {
-        tasks.spawn(sources.clone().close_idle_sounds());
+        tasks.spawn(sources.clone().close_idle_songs());
 
         let relay = Arc::new(RelayService {
             changes: changes.clone(),
             sources: sources.clone(),
+            // The send budgets of the node's connections.
             lines: self.lines.clone(),
         });
         routes.add_http(relay.clone().route());

@@ -16,6 +16,8 @@ use tokio::task::JoinSet;
 use crate::node::Parts;
 
 impl Parts {
+    /// Serves live sound and its chunks, starts the leader's watchdog, and returns the relay of
+    /// chunks.
     pub(super) fn open_live(
         &self,
         changes: &Changes,

@@ -14,6 +14,8 @@ use tokio::task::JoinSet;
 use crate::node::Parts;
 
 impl Parts {
+    /// Serves scrobbling, and starts the leader's jobs that send listens. Returns the handle for
+    /// "now playing" messages.
     pub(super) fn open_scrobbling(
         &self,
         changes: &Changes,

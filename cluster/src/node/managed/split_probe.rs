@@ -65,6 +65,8 @@ async fn probe(world: &World, group: &Group, address: String, name: Option<Strin
     }
 }
 
+/// Exchanges lineages with the machine at `address`, and notes it if it runs a copy of this
+/// cluster. Its certificate is not verified.
 async fn compare(
     world: &World,
     group: &Group,

@@ -11,6 +11,8 @@ pub(super) fn document(name: &str, root: &Element) -> String {
     out
 }
 
+/// Writes an element. Its plain values become attributes, and its text, children and lists become
+/// its content.
 fn write_element(out: &mut String, name: &str, element: &Element) {
     let is_attribute = |(name, value): &&(&str, Value)| {
         *name != CONTENT && !matches!(value, Value::Prose(_) | Value::Child(_) | Value::List(_))

@@ -92,6 +92,7 @@ impl Listing {
         &self.personal_albums
     }
 
+    /// Reads the next page of albums. A page without a new album ends this phase.
     async fn list_albums(&mut self, client: &Client) -> Result<(), Error> {
         let offset = self.offset.to_string();
         let query = [("type", "alphabeticalByName"), ("size", PAGE_SIZE), ("offset", &offset)];
@@ -118,6 +119,8 @@ impl Listing {
         Ok(())
     }
 
+    /// Reads the next page of the empty search, and returns its new songs. A page without any ends
+    /// this phase, and leaves only the incomplete albums to read.
     async fn search(&mut self, client: &Client) -> Result<Vec<Song>, Error> {
         let offset = self.offset.to_string();
         let query = [

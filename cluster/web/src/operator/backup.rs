@@ -48,6 +48,7 @@ pub(super) async fn prepare(
     Ok(([(header::SET_COOKIE, cookie)], respond(&contents)).into_response())
 }
 
+/// Streams a backup of the current state, with the songs if the query is `?songs`.
 pub(super) async fn download(
     State(operator): State<Arc<Operator>>,
     uri: Uri,
@@ -111,6 +112,8 @@ struct Transfer {
 }
 
 impl Transfer {
+    /// Returns the next frame, as long as the operator is still logged in. With the last one, it
+    /// records the time of the download.
     async fn advance(mut self) -> io::Result<Option<(Bytes, Self)>> {
         self.who.expect_logged_in().map_err(io::Error::other)?;
         let Some(frame) = self.frames.try_next().await.map_err(io::Error::other)? else {

@@ -117,6 +117,8 @@ impl Mailbox {
 }
 
 impl Queues {
+    /// Takes a page's batch: queues the messages that are new, and drops those of the outbox that
+    /// it acknowledges. An invalid batch changes nothing.
     fn accept(&mut self, batch: Batch) -> Result<(), ApiError> {
         let sent = self.acknowledged + self.outbox.len() as u64;
         if batch.first > self.received || batch.received > sent {

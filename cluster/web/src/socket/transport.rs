@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 
+use crate::MESSAGE_BYTES_MAX;
+
 /// A page from which nothing comes for so long, not even a pong or a poll, is gone.
 pub const SILENCE_TIMEOUT: Duration = Duration::from_secs(30);
 /// What a socket may hold for its page outside the send budgets.
@@ -23,6 +25,8 @@ impl<E: Into<ApiError>> From<E> for End {
     }
 }
 
+/// The error of both transports for a page's message above `MESSAGE_BYTES_MAX`.
 pub fn message_too_long() -> ApiError {
-    ApiError::Invalid("a message must be at most 4 KiB".to_owned())
+    let kib = MESSAGE_BYTES_MAX / 1024;
+    ApiError::Invalid(format!("a message must be at most {kib} KiB"))
 }

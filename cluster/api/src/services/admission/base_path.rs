@@ -16,6 +16,8 @@ pub(super) fn strip(request: &mut Request, origins: &WebOrigins) -> Option<Respo
     redirect
 }
 
+/// Removes the longest matching base path from the request's URI. A request for the base path
+/// without its final slash gets a redirect, which is returned.
 fn strip_base(request: &mut Request, origins: &WebOrigins) -> Option<Response> {
     let requested = request.uri().path_and_query()?.as_str();
     let matches =

@@ -165,6 +165,7 @@ impl Credential {
         }
 
         if need == Need::Operate {
+            // Boxed, so that the futures of all other calls stay small.
             return Box::pin(operate(people, principal, who, call, request, next)).await;
         }
         if let Some(track) = track_of(&request) {

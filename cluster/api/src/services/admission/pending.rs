@@ -58,6 +58,9 @@ impl PendingAdmission {
         Ok(())
     }
 
+    /// Checks a token as if it had come with a request for `EQUIVALENT_ROUTE`, and counts the
+    /// connection towards its sender's limits. The right to read is required, while a missing right
+    /// to write is only recorded.
     fn authorize(&self, people: &Arc<Directory>, token: &str) -> Result<Admitted, ApiError> {
         let mut request = Request::get(EQUIVALENT_ROUTE.path());
         if let Some(proxied) = self.proxied {

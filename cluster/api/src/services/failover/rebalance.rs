@@ -177,6 +177,7 @@ impl Rebalancer {
         self.members().iter().map(|member| self.candidate(member)).collect()
     }
 
+    /// Describes a member for the planner, from the replicated state alone. It has no report yet.
     fn candidate(&self, member: &Member) -> Candidate {
         self.group.read(|shard| {
             let record = shard.machine(member.id).cloned().unwrap_or_default();
@@ -212,11 +213,13 @@ impl Rebalancer {
         timeout(limit, self.ask(member, applied_min)).await.ok()?
     }
 
+    /// Asks a member whether it is ready to vote. Returns `None` on any failure.
     async fn ask(&self, member: &Member, applied_min: u64) -> Option<ReadinessReply> {
         let links = self.forwarder.links();
+        let has_voter_timeouts = false;
         // The channel has the longer timeouts of a learner, since a slow answer must not be taken
         // for a lost machine.
-        let channel = links.to_member(&self.group.peer_address(member), false).ok()?;
+        let channel = links.to_member(&self.group.peer_address(member), has_voter_timeouts).ok()?;
         let mut request = links.request(ReadinessRequest { applied_min });
         self.group.sign(member.id, request.metadata_mut()).ok()?;
 

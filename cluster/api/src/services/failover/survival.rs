@@ -5,9 +5,12 @@ use jam_proto::wire::v1::{MachineStatus, ShowFailoverReply};
 
 use super::plan::{Candidate, Survey};
 
+/// Says whether the party would survive the loss of this machine, and of each other one. Without a
+/// quorum, both texts say only that.
 pub(super) fn describe(survey: &Survey) -> ShowFailoverReply {
     let machines: Vec<MachineStatus> =
         survey.machines.iter().map(|machine| machine_status(survey, machine)).collect();
+    // With `None`, no machine is assumed to be lost.
     let has_quorum = has_majority(survey, None);
     let awaited = waits_for(survey, survey.own);
 
@@ -124,7 +127,8 @@ fn overview(survey: &Survey, machines: &[MachineStatus]) -> Vec<String> {
 
     let describe = |alike: &[&MachineStatus]| {
         let names: Vec<&str> = alike.iter().map(|machine| machine.name.as_str()).collect();
-        sentence(&names.join(" or "), Some(&alike[0].waits_for), false)
+        let mentions_music = false;
+        sentence(&names.join(" or "), Some(&alike[0].waits_for), mentions_music)
     };
     needed.chunk_by(|a, b| a.waits_for == b.waits_for).map(describe).collect()
 }

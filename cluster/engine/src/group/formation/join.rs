@@ -53,7 +53,8 @@ impl Local {
     /// that another folder has taken, and a folder that recorded such an id could never vote.
     pub(super) async fn request_admission(&self, cluster: Id, node: u64) -> Admission {
         let own = Identity { cluster: Some(cluster), node: Some(node), ..self.folder.identity() };
-        let request = request(&self.config, &own, None);
+        let holds_songs_at = None;
+        let request = request(&self.config, &own, holds_songs_at);
 
         let mut addresses: Vec<String> =
             self.others().map(|(_, address)| address.to_owned()).collect();
@@ -190,6 +191,7 @@ fn votes(status: &GroupStatus) -> bool {
 fn request(config: &GroupConfig, own: &Identity, holds_songs_at: Option<u64>) -> JoinRequest {
     JoinRequest {
         cluster: own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default(),
+        // The Raft id 0 stands for none.
         node: own.node.unwrap_or(0),
         place: own.place,
         incarnation: own.incarnation.0.to_vec().into(),

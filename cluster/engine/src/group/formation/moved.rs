@@ -55,6 +55,8 @@ struct AddressReporter {
 }
 
 impl AddressReporter {
+    /// Compares the advertised addresses with the membership until Raft has stopped, and reports
+    /// any difference. A failure is logged only if its reason is new.
     async fn run(mut self, raft: Weak<PacedHandle>, advertised: watch::Receiver<Addresses>) {
         let mut last_logged = String::new();
         let began = Instant::now();

@@ -81,11 +81,15 @@ impl Local {
         let read = move || {
             let file = BufReader::new(Cursor::new(disk.open(&path, Open::Read)?));
             let mut state = read_state(file, &path).map_err(io::Error::other)?;
+            // The lineage lets the new cluster recognize machines on which the old one still runs.
             state.shard.descend_from(&state.head.cluster_id, now_unix);
             let from = hex::encode(&state.head.cluster_id);
             let index = state.head.index;
             tracing::info!(from, index, "bootstrapping a new cluster from a backup");
 
+            // Refounding keeps rooms, tracks and accounts. It drops what only the old cluster could
+            // vouch for, such as sessions, signing keys and Raft ids, and by default logins and
+            // invites.
             let refounded = match state.head.keeps_logins {
                 true => state.shard.refounded_with_logins(),
                 false => state.shard.refounded(),

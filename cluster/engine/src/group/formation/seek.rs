@@ -58,6 +58,8 @@ impl Seeker {
         }
     }
 
+    /// Returns the other members that may be at a new address, and consumes the addresses that they
+    /// have claimed. The address in `--peers` is tried only while this node hears no leader.
     fn candidates(&self, handle: &PacedHandle) -> Vec<AddressCandidate> {
         let claims = std::mem::take(&mut handle.address_hints.lock().claims);
         // Hearing a majority is not enough: it may consist of a node that has found this one, and

@@ -77,6 +77,7 @@ impl Peer for PeerService {
             place: own.place,
             incarnation: own.incarnation.0.to_vec().into(),
             cluster: own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default(),
+            // The Raft id 0 stands for none.
             node: own.node.unwrap_or(0),
             address: self.addresses.peers.clone(),
             client_address: self.addresses.clients.clone(),
@@ -107,6 +108,8 @@ impl Peer for PeerService {
         Ok(Response::new(reply))
     }
 
+    /// Lets the founder take this node's empty data folder into its new cluster. Repeating the call
+    /// succeeds, but a folder of another cluster is refused.
     async fn adopt(&self, request: Request<AdoptRequest>) -> Result<Response<AdoptReply>, Status> {
         let AdoptRequest { cluster, place, founder } = request.into_inner();
         let cluster =

@@ -33,6 +33,8 @@ pub fn check(op: &Op, in_force: FeatureLevel) -> Result<(), ApiError> {
     Ok(parse(op)?)
 }
 
+/// Checks that the fields of an operation can be parsed, and discards the result. Kinds that are
+/// not listed here pass.
 fn parse(op: &Op) -> Result<(), Malformed> {
     match op {
         Op::OpenSession(OpenSession { session, user, person, .. }) => {

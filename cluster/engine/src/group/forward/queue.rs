@@ -74,6 +74,8 @@ impl ForwardQueues {
         }
     }
 
+    /// Returns the queue for a leader and a flow, and starts its batching task if there is none.
+    /// The table holds only weak senders, so it keeps no unused queue alive.
     fn queue(&self, endpoint: LeaderEndpoint, flow: Flow) -> mpsc::UnboundedSender<Queued> {
         let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
         let key = (endpoint.address, flow);

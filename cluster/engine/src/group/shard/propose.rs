@@ -230,6 +230,8 @@ impl BatchSink for Proposer {
 
     /// Stamps a batch and hands it to Raft.
     async fn submit(&mut self, batch: Vec<Waiting>) -> BoxFuture<'static, ()> {
+        // The argument is `opening`: such proposals are accepted before the term's `ClockEpoch` is
+        // applied.
         let term = self.leading.term(false);
         let opening_term = self.leading.term(true);
         let mut entries = Vec::with_capacity(batch.len());
@@ -328,6 +330,9 @@ impl Proposer {
         !self.stamper.is_current() || is_pending && !renews_login
     }
 
+    /// Makes the log entry for `op`, with its timestamp and the time at which it takes effect. It
+    /// also fills in what only the leader knows: how many people are present for a vote, and which
+    /// guests are idle.
     fn stamp(&self, mut op: Op, opening: bool) -> LogEntry {
         let room = match &op {
             Op::Command(command) => RoomCode::parse(&command.room).ok(),

@@ -61,7 +61,7 @@ impl Group {
         if !is_held {
             return Ok(self.raise_to(level).await?);
         }
-        self.hold_level(false).await?;
+        self.hold_level(/* is_held */ false).await?;
         // The hold has ended, so the level will rise. No error may say that it won't.
         Ok(self.raise_to(level).await.map_err(|_| ProposeError::Unknown)?)
     }
@@ -73,7 +73,8 @@ impl Group {
 
     /// Raises the level ahead of this leader's `ClockEpoch`, if all members allow that now.
     pub(crate) async fn raise_level_before_epoch(&self) -> Result<(), RaiseError> {
-        let level = self.allowed_level(false).await?;
+        let force = false;
+        let level = self.allowed_level(force).await?;
         self.propose_epoch(Op::RaiseLevel(RaiseLevel { level: level.0 }), PROPOSE_TIMEOUT).await?;
         Ok(())
     }
@@ -109,7 +110,8 @@ pub async fn raise_when_allowed(group: Group) {
         if !may_rise || !group.status().leads_with_lease {
             continue;
         }
-        let raised = async { Ok(group.raise_to(group.allowed_level(false).await?).await?) };
+        let force = false;
+        let raised = async { Ok(group.raise_to(group.allowed_level(force).await?).await?) };
         match raised.await {
             Ok(level) => tracing::info!(%level, "the cluster's feature level rises"),
             Err(RaiseError::Held(held)) if last_logged.as_ref() != Some(&held) => {

@@ -48,6 +48,8 @@ impl Group {
 }
 
 impl Leading {
+    /// Has a majority confirm that this node leads, and then waits until it has applied all that
+    /// was committed at that moment.
     async fn confirm(&self) -> Result<(), ProposeError> {
         let deadline = Instant::now() + TIMEOUT_MAX;
         let raft = &self.handle.raft;

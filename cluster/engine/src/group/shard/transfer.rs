@@ -137,6 +137,8 @@ impl Group {
         self.hand_over_to(|candidate| !candidate.is_drained).await;
     }
 
+    /// Hands leadership to the first live voter that `may_lead` accepts and that answers. It does
+    /// nothing unless this node leads, and gives up after a transfer has failed.
     async fn hand_over_to(&self, may_lead: fn(&Heir) -> bool) {
         if !self.status().leads_with_lease {
             return;

@@ -79,6 +79,9 @@ impl Callers {
 }
 
 impl Caller {
+    /// Decides what to tell this process about the `others` that use its data folder: that it must
+    /// end, that it stays and a later one must end, that an earlier one has yet to confirm that it
+    /// is alive, or that there is nothing to settle.
     fn verdict(&self, others: &[Self]) -> Word {
         // Once the other process has acknowledged that it stays, that is final, whatever is learned
         // about their ages later.

@@ -68,6 +68,7 @@ impl RaftNetworkFactory<PacedTypes> for PacedNetwork {
 impl Network {
     fn peer<C>(&self, target: u64, node: &PeerNode, lane: Traffic) -> Peer<C> {
         let link = Link::new(self.links.clone(), &self.own, target, node);
+        // The Raft id 0 stands for none.
         let id = self.own.node.unwrap_or(0);
         let own_term = self.own_term.clone();
         let reach = self.reach.clone();

@@ -120,6 +120,8 @@ impl Outbox {
     }
 }
 
+/// Summarizes a room's listeners for the leader, with a bounded sample of their delays and a
+/// bounded list of names. Each round trip includes the one from this edge to the leader.
 fn summarize(code: &RoomCode, in_room: &RoomPresence, leader_rtt: Duration) -> PresenceSummary {
     let mut sites = Party::of_streams(in_room.streams());
     sites.sort_unstable_by_key(|it| (it.need, it.rtt_ns));

@@ -15,7 +15,7 @@ use jam_proto::wire::log::v1::SetDeferred;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_songs::blobs::{Blobs, Inventory, Neighbour};
 
-use crate::changes::operation;
+use crate::changes::{NO_CALLER, operation};
 use crate::library::queueing::Queueing;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -63,6 +63,8 @@ impl DeferCopies {
         Self { queueing, blobs, nodes: Vec::new() }
     }
 
+    /// Updates what each node holds, and commits which copies are deferred and which are confirmed.
+    /// It asks no node while all of them vote and no copy is deferred or lost.
     async fn round(&mut self, leader: &Leader) -> Result<(), ApiError> {
         let state = leader.group.read(Shard::clone);
         if !state.defers_copies() || state.library().copies().next().is_none() {
@@ -186,6 +188,7 @@ impl Plan {
                     plan.confirm.entry(holders).or_default().push(track);
                 }
             } else {
+                // `Blobs::lost` returns the hashes in order.
                 let is_lost = lost.binary_search(&track.into()).is_ok();
                 if (delays_vote || is_lost)
                     && state.deferred_tracks().may_defer(state.core(), track, now)
@@ -216,7 +219,7 @@ fn to_wire(tracks: &[TrackId]) -> Vec<Vec<u8>> {
 
 async fn propose(leader: &Leader, set: SetDeferred) -> Result<(), ApiError> {
     if !set.defer.is_empty() || !set.confirm.is_empty() {
-        leader.group.propose(operation(None, Kind::SetDeferred(set)), PROPOSE_TIMEOUT).await?;
+        leader.group.propose(operation(NO_CALLER, Kind::SetDeferred(set)), PROPOSE_TIMEOUT).await?;
     }
     Ok(())
 }

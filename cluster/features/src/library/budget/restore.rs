@@ -25,6 +25,8 @@ struct LostSong {
 }
 
 impl Copies {
+    /// Copies lost songs from their sources, one at a time, for as long as the node runs. A song is
+    /// tried at most once in `RETRY_AFTER`.
     pub(super) async fn restore_lost(&self) {
         let mut tried = BTreeMap::<TrackId, Instant>::new();
         loop {

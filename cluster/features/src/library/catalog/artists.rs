@@ -26,7 +26,8 @@ pub fn sort_key(name: &str, sort_name: &str) -> String {
 /// The keys of the artists who have an album of their own, or a song that is on no album. Decodes
 /// every song.
 pub fn main_artists(state: &Shard, viewer: &Viewer) -> BTreeSet<u64> {
-    let members = state.members(viewer, Selection::Library, false);
+    let is_ordered = false;
+    let members = state.members(viewer, Selection::Library, is_ordered);
     main_artists_of(members.iter().map(|member| &**member.item))
 }
 
@@ -50,6 +51,7 @@ pub(super) fn main_artists_of<'a>(items: impl Iterator<Item = &'a Item>) -> BTre
 
 /// Whether an album is an artist's own, rather than one that they appear on.
 pub(super) fn is_album_of(state: &Shard, viewer: &Viewer, album: Group, artist: Group) -> bool {
-    let members = state.members(viewer, Selection::Group(album), false);
+    let is_ordered = false;
+    let members = state.members(viewer, Selection::Group(album), is_ordered);
     main_artists_of(members.iter().map(|member| &**member.item)).contains(&artist.key)
 }

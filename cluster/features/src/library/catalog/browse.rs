@@ -117,6 +117,8 @@ fn readable_id(state: &Shard, user: &User, id: &str) -> Result<Option<String>, A
     Ok(Some(id.to_owned()))
 }
 
+/// Describes the file of a song. The sample rate, the channels and the loudness are known only if
+/// the song has a copy.
 fn song_file(state: &Shard, viewer: &Viewer, item: &Item) -> SongFile {
     let details = item.details();
     let file = details.file;
@@ -178,7 +180,8 @@ fn duplicates(
                 songs.push(Addition { id, is_duplicate: is_present(item.id) });
             }
             many => {
-                let members = smart.members(state, viewer, many, true);
+                let is_ordered = true;
+                let members = smart.members(state, viewer, many, is_ordered);
                 if members.is_empty() {
                     return Err(Rejection::item_unknown(&format!("songs in `{many}`")).into());
                 }

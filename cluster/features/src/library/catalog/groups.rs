@@ -23,6 +23,8 @@ pub(super) const VARIOUS_ARTISTS: &str = "Various Artists";
 pub(super) struct GroupRows(Mutex<BTreeMap<(Group, Scope), Row>>);
 
 impl GroupRows {
+    /// Returns a group's row. Rows of large groups are cached for each scope of access, and a full
+    /// cache is emptied.
     pub fn row(&self, state: &Shard, viewer: &Viewer, group: Group) -> Option<Row> {
         let key = (group, viewer.scope().clone());
         let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);

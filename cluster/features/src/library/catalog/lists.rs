@@ -144,7 +144,8 @@ impl Lists {
     pub fn songs(&self, state: &Shard, viewer: &Viewer, list: &List) -> Option<Vec<Slot>> {
         // An invalid plan is refused when its list is queued.
         let query = Query::of_plan(&list.plan).ok()??;
-        let sorted = self.sorted(state, viewer, &list.by, &query, true);
+        let is_first_page = true;
+        let sorted = self.sorted(state, viewer, &list.by, &query, is_first_page);
         let slots =
             sorted.rows.iter().map(|listed| Slot::new(listed.key, ItemId(listed.id as u32)));
 

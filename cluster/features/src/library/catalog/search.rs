@@ -149,7 +149,8 @@ impl Searcher {
         self.plays.follow(state, now);
         let preferences = self.plays.of(state, &Author::new(viewer.person(), name));
 
-        let members = state.members(viewer, Selection::Group(group), false).into_iter();
+        let is_ordered = false;
+        let members = state.members(viewer, Selection::Group(group), is_ordered).into_iter();
         let songs = members.map(|member| PopularSong {
             item: member.item,
             plays: preferences.plays_of(member.item.id),
@@ -197,6 +198,7 @@ impl Searcher {
                 options.filter = &is_best_encoding;
                 let in_catalog = self.index.search_with(query, options);
                 options.rules = &extra_rules;
+                // `index_extras` has put this request's index first.
                 let in_extras = self.extras[0].index.search_with(query, options);
 
                 let mut hits = [in_extras.hits, in_catalog.hits].concat();

@@ -36,6 +36,8 @@ pub(crate) struct AlbumCredit {
 }
 
 impl AlbumCredit {
+    /// Counts a song's artists, without guests. The first album artist tag decides the credit, and
+    /// later songs are then ignored.
     pub fn add(&mut self, song: &ItemDetails) {
         if self.tagged.is_some() {
             return;

@@ -31,7 +31,7 @@ use self::song::Song;
 use self::survey::Survey;
 use super::album_credit::AlbumCredit;
 use super::hash;
-use crate::changes::{Changes, operation};
+use crate::changes::{Changes, NO_CALLER, operation};
 
 /// Leaves space for the other fields of an operation.
 const BATCH_BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;
@@ -222,7 +222,7 @@ async fn commit(changes: &Changes, items: Vec<RegroupedItem>) -> Result<(), ApiE
             items.push(item);
         }
 
-        changes.propose(operation(None, Kind::RegroupItems(RegroupItems { items }))).await?;
+        changes.propose(operation(NO_CALLER, Kind::RegroupItems(RegroupItems { items }))).await?;
     }
     Ok(())
 }

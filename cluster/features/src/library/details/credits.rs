@@ -106,6 +106,7 @@ fn may_split(name: &str) -> bool {
     }
 }
 
+/// Splits a credit into one for each artist that it names. A single name is returned unchanged.
 fn split_artist(whole: Credit) -> Vec<Credit> {
     let parts = names(&whole.name);
     if parts.is_empty() || parts == [whole.name.as_str()] {

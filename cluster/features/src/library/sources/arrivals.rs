@@ -57,6 +57,9 @@ impl Arrivals {
         sources.changes.compute(move || Self::among(&library, to, &absent, &nearby)).await
     }
 
+    /// The computation of [`Self::find`]. `nearby` has the sources that this node reads from local
+    /// folders. Items are matched by sound, or by all rules if `to` has succeeded their absent
+    /// source.
     fn among(
         library: &Library,
         to: SourceId,
@@ -152,6 +155,7 @@ impl Arrivals {
 pub(super) struct Subfolders(BTreeMap<PathBuf, Vec<SourceId>>);
 
 impl Subfolders {
+    /// Finds, for each subfolder, the restrictions that all present songs below it have in common.
     pub fn of(library: &Library, source: SourceId) -> Self {
         let is_here = |item: &Item| item.source == Some(source) && !item.is_missing;
         let items = || library.items().filter(|item| is_here(item));

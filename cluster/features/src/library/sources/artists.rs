@@ -48,7 +48,8 @@ impl Sources {
         let mut profile =
             ArtistProfile { genres: survey.genres, followers, ..ArtistProfile::default() };
         for sample in survey.samples {
-            let files = self.artist_files(sample, None).await.unwrap_or_else(|error| {
+            let picture_size = None;
+            let files = self.artist_files(sample, picture_size).await.unwrap_or_else(|error| {
                 tracing::debug!(%artist, %error, "leaving out a source of an artist's profile");
                 ArtistFiles::default()
             });
@@ -67,6 +68,8 @@ impl Sources {
         Ok(profile)
     }
 
+    /// Returns the picture from the first source that has one. If none has, a source's failure is
+    /// reported in preference to "no picture".
     pub async fn artist_picture(
         &self,
         state: Shard,
@@ -103,6 +106,8 @@ impl Sources {
         answer(sample.node, TIMEOUT, client.read_artist(request)).await
     }
 
+    /// Looks up an artist in a source that this node reads. The reply has the picture if the
+    /// request gives a size, and the biography otherwise.
     pub(super) async fn artist_files_here(
         &self,
         asked: ArtistFilesRequest,

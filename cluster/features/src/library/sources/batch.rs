@@ -14,7 +14,7 @@ use jam_proto::wire::log::v1::{
 use prost::Message;
 use tokio::time::Instant;
 
-use crate::changes::{Changes, operation};
+use crate::changes::{Changes, NO_CALLER, operation};
 use crate::library::details::albums;
 
 const BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;
@@ -150,7 +150,7 @@ impl Batch {
         self.open.restricted_by.clone_from(&batch.restricted_by);
 
         batch.now_unix = self.changes.world.clock.unix_secs();
-        let answer = self.changes.propose(operation(None, Kind::IndexFiles(batch))).await?;
+        let answer = self.changes.propose(operation(NO_CALLER, Kind::IndexFiles(batch))).await?;
         self.bytes = 0;
         self.committed_at = Some(Instant::now());
 

@@ -22,7 +22,7 @@ use super::batch::folder_change;
 use super::folder::Folder;
 use super::overlap::{Overlap, measure, predecessor};
 use super::root::Lane;
-use crate::changes::operation;
+use crate::changes::{NO_CALLER, operation};
 
 /// The overlap from which two folders count as the same. A mirror may lag a little.
 const SAME_PERCENT: usize = 90;
@@ -125,7 +125,7 @@ impl Claim {
             };
             let set = Some(SetSource { name, node, online: is_readable, if_node: Some(reader) });
             let source = ClaimSource { set, location: folder.location, predecessor };
-            claim = folder_change(None, folder_change::Kind::Claim(source));
+            claim = folder_change(NO_CALLER, folder_change::Kind::Claim(source));
         }
 
         let answer = changes.propose(claim).await?;
@@ -150,6 +150,9 @@ impl Claim {
             .filter(|(_, source)| !source.is_forgotten)
     }
 
+    /// Decides whether a folder holds the songs of an existing source. A partial overlap means a
+    /// different folder only when it is measured twice alike. In between, an online source is asked
+    /// to scan, in case its catalog lags.
     async fn compare(
         &mut self,
         sources: &Sources,
@@ -238,7 +241,7 @@ fn settled(id: SourceId, source: &Source, node: u64, is_readable: bool) -> Optio
 /// applies only while no source has this name.
 pub(super) fn set_source(name: &str, reader: u64, node: u64, online: bool) -> Op {
     let set = SetSource { name: name.to_owned(), node, online, if_node: Some(reader) };
-    operation(None, Kind::SetSource(set))
+    operation(NO_CALLER, Kind::SetSource(set))
 }
 
 /// The first unused name among `NAME`, `NAME@2` and so on. Two nodes that need one at once pick the

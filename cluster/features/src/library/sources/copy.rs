@@ -35,7 +35,7 @@ use super::peers::{REPLY_MARGIN, answer};
 use super::prepare::{Failure, Prepared, prepare};
 use super::root::{Lane, not_responding};
 use super::{Sources, lock, stamp, walk};
-use crate::changes::operation;
+use crate::changes::{NO_CALLER, operation};
 use crate::library::details::path_of;
 
 /// A caller waits this long. The copy goes on, and the next call joins it.
@@ -187,9 +187,9 @@ impl Sources {
             SetCopy { item: item.0, track: track.to_wire(), fingerprint: song.fingerprint() };
         let change = if is_versioned {
             let copy = VerifiedCopy { copy: Some(copy), file_version: song.file_version() };
-            folder_change(None, folder_change::Kind::VerifyCopy(copy))
+            folder_change(NO_CALLER, folder_change::Kind::VerifyCopy(copy))
         } else {
-            operation(None, Kind::SetCopy(copy))
+            operation(NO_CALLER, Kind::SetCopy(copy))
         };
         self.changes.propose(change).await.map_err(unavailable)?;
 
@@ -236,6 +236,7 @@ impl Sources {
         Ok(())
     }
 
+    /// Copies a song into the cluster, and retries an unreadable file for `READ_RETRY_TIME`.
     async fn ingest_retrying(
         &self,
         purpose: Purpose,
@@ -254,6 +255,7 @@ impl Sources {
         }
     }
 
+    /// Gets the bytes, the hash and the cover of a song's copy, from its server or its folder.
     pub(super) async fn prepare_copy(
         &self,
         folder: &Folder,
@@ -261,6 +263,7 @@ impl Sources {
         progress: Arc<Progress>,
     ) -> Result<Prepared, Failure> {
         if let Some(server) = &folder.server {
+            // Boxed, so that the future for a local file stays small.
             let mut prepared = Box::pin(self.download(folder, server, &song)).await?;
             prepared.cover = self.remote_cover(server, &song.file.unwrap_or_default()).await;
             return Ok(prepared);
@@ -349,6 +352,8 @@ impl Sources {
         answer(node, VERIFY_TIMEOUT, client.verify_items(request)).await
     }
 
+    /// Returns those of the items that this node could copy again now: their file is unchanged, or
+    /// their server still serves them.
     pub(super) async fn verify_here(&self, asked: SourceItems) -> Result<SourceItems, ApiError> {
         let state = self.changes.current().await?;
         let mut items = Vec::new();

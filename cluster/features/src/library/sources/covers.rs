@@ -61,6 +61,8 @@ impl Default for Thumbnails {
 }
 
 impl Thumbnails {
+    /// Returns the cached cover, or runs `make` with a timeout and caches its result. The least
+    /// recently used covers are dropped beyond `CACHE_BYTES`.
     async fn cached(
         &self,
         key: Key,
@@ -102,6 +104,7 @@ impl Sources {
         }
     }
 
+    /// Returns the cover that is stored with a track, scaled for `size`.
     pub async fn cover_of_track(
         &self,
         state: &Shard,
@@ -131,6 +134,7 @@ impl Sources {
         self.thumbnails.cached(key, make).await
     }
 
+    /// Gets an item's cover from the node that reads its source, which may be this one.
     async fn cover_from_source(
         &self,
         state: &Shard,
@@ -175,6 +179,8 @@ impl Sources {
         self.thumbnails.cached(key, make).await
     }
 
+    /// Reads a cover from the folder or its server, and scales it. Returns `None` if there is none
+    /// that can be read.
     async fn read_scaled(
         &self,
         folder: &Folder,

@@ -14,6 +14,7 @@ use super::Sources;
 use super::batch::{Batch, folder_change};
 use super::folder::Folder;
 use super::identity::{Candidates, Keys};
+use crate::changes::NO_CALLER;
 
 impl Sources {
     /// Merges the duplicates whose file is in `folder`, and forgets the sources that have nothing
@@ -39,7 +40,7 @@ impl Sources {
 
             let library = self.changes.group.read(|state| state.library().clone());
             if self.changes.compute(move || library.is_vacated(from)).await? {
-                self.changes.propose(folder_change(None, Kind::Retire(from.0))).await?;
+                self.changes.propose(folder_change(NO_CALLER, Kind::Retire(from.0))).await?;
             }
         }
         Ok(())

@@ -18,6 +18,7 @@ use super::batch::folder_change;
 use super::claim::set_source;
 use super::folder::Folder;
 use super::monitor::{INTERVAL, RETRY_FIRST};
+use crate::changes::NO_CALLER;
 
 /// An upgraded cluster raises its feature level within a second or two, unless a member holds it
 /// back.
@@ -93,17 +94,18 @@ impl Sources {
 
         let unread =
             sources().filter(|source| source.node == node && self.reader_of(source).is_none());
+        let online = false;
         let drop = |source: &Source| {
             let name = source.name.clone();
             if state.level() < FeatureLevel::HOUSEHOLD {
-                source.is_online.then(|| set_source(&name, node, node, false))
+                source.is_online.then(|| set_source(&name, node, node, online))
             } else if source.is_dropped || source.is_restored && self.folders.is_empty() {
                 None
             } else if source.is_restored && had_other_id {
-                Some(set_source(&name, node, 0, false))
+                Some(set_source(&name, node, 0, online))
             } else {
-                let set = SetSource { name, node, online: false, if_node: Some(node) };
-                Some(folder_change(None, Kind::Drop(set)))
+                let set = SetSource { name, node, online, if_node: Some(node) };
+                Some(folder_change(NO_CALLER, Kind::Drop(set)))
             }
         };
 
@@ -112,7 +114,7 @@ impl Sources {
         let is_read_here = |source: &Source| self.folders.iter().any(|folder| folder.reads(source));
         let orphans =
             sources().filter(|source| is_orphan(source, &node_ids) && !is_read_here(source));
-        let release = |source: &Source| set_source(&source.name, source.node, 0, false);
+        let release = |source: &Source| set_source(&source.name, source.node, 0, online);
 
         unread.filter_map(drop).chain(orphans.map(release)).collect()
     }

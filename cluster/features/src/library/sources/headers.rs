@@ -137,6 +137,9 @@ fn header_and_more(
     })
 }
 
+/// Makes the entry of a file, or one entry for each of its `tracks` if it has a cue sheet. An
+/// embedded cover is preferred to a picture in the folder, and a disc's folder may use the picture
+/// above it.
 fn entries(
     root: &Root,
     source: &str,
@@ -181,6 +184,7 @@ fn entries(
             .map(|track| Ok(entry(track.header(&whole)?, track.start, track.end)))
             .collect(),
         None => {
+            // A whole file has no cue start or end.
             let song = entry(whole, 0, 0);
             let open = || root.media(&file.path).ok();
             let read = root.guarded(&file.path, || Ok(details::spoken::with_chapters(song, open)));

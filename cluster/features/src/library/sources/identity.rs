@@ -38,6 +38,7 @@ pub(super) struct Keys {
 }
 
 impl Keys {
+    /// Computes a song's hash for each rule, from the strongest rule to the weakest.
     pub fn new(source: SourceId, song: &ItemDetails) -> Self {
         let none = ItemFile::default();
         let file = song.file.as_ref().unwrap_or(&none);
@@ -85,6 +86,7 @@ impl Keys {
     pub fn of_double(song: &ItemDetails) -> Self {
         let mut keys = Self::new(SourceId(0), song).by_sound();
         let [sound, version] = [song.fingerprint(), song.file_version()].map(u64::to_le_bytes);
+        // Replaces the strongest rule.
         keys.by_rule[0] = hash(&[b"file", &sound, &version]);
         keys
     }

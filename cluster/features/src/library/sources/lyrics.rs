@@ -29,7 +29,7 @@ use super::folder::Folder;
 use super::peers::answer;
 use super::root::{Lane, Root, not_responding};
 use super::{Sources, stamp};
-use crate::changes::operation;
+use crate::changes::{NO_CALLER, operation};
 use crate::library::encodings;
 
 /// A disk that spins up answers within this.
@@ -126,7 +126,7 @@ impl Sources {
             self.blobs.keep_on_majority(name, bytes).await.map_err(unavailable)?;
         }
 
-        let set = operation(None, Kind::SetLyrics(set));
+        let set = operation(NO_CALLER, Kind::SetLyrics(set));
         match self.changes.forwarder.propose(set, STORE_TIMEOUT).await? {
             Outcome::Track(_) => Ok(()),
             _ => Err(unavailable("the song is gone, or has too many renditions")),
@@ -149,6 +149,8 @@ impl Sources {
         Ok(lyrics)
     }
 
+    /// Gets an item's lyrics from the node that reads its source, which may be this one. `within`
+    /// is the timeout.
     async fn lyrics_from_source(
         self: &Arc<Self>,
         state: &Shard,
@@ -181,6 +183,8 @@ impl Sources {
         Ok(better(stored, to_wire(tagged)))
     }
 
+    /// Reads the lyrics that are stored with a track under `name`, from any node. They are empty if
+    /// there are none. A wrong hash has this node's copy checked.
     async fn stored_lyrics(&self, track: &Track, name: &str) -> Result<SongLyrics, ApiError> {
         let Some(blob) = track.derived.iter().find(|made| made.name == name) else {
             return Ok(SongLyrics::default());

@@ -27,6 +27,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 const SILENT_ROUNDS: u32 = 3;
 
 impl Sources {
+    /// Probes a folder periodically and on request, updates this node's claim on its source, and
+    /// publishes the result. It requests a full scan if the folder may have been remounted.
     pub(super) async fn monitor(&self, folder: &Folder) {
         let mut claim = Claim::default();
         // An entry that the last probe found in the folder.
@@ -76,6 +78,7 @@ impl Sources {
             let due = if pause < INTERVAL { sleep(pause) } else { poll::pause(INTERVAL) };
             // A timeout and a request both lead to the next probe.
             let _ = timeout_at(due.deadline(), folder.probe_now.notified()).await;
+            // The pause starts short, and grows by a quarter each time.
             pause = (pause * 5 / 4).min(INTERVAL);
         }
     }
@@ -161,5 +164,6 @@ fn online(group: &Group) -> Vec<Source> {
 }
 
 fn set_offline(source: &Source) -> Op {
-    set_source(&source.name, source.node, source.node, false)
+    let online = false;
+    set_source(&source.name, source.node, source.node, online)
 }

@@ -89,6 +89,7 @@ impl Notifications {
         loop {
             sleep(QUIET).await;
             let reported: Option<Scope> = match &self.backend {
+                // Without a backend, no change is ever reported.
                 Backend::None => std::future::pending().await,
                 Backend::EachFolder(watches) => self.take_reports(watches),
                 Backend::WholeTree { has_changed, .. } => {

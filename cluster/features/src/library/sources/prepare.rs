@@ -153,6 +153,8 @@ fn part_to_convert(file: &ItemFile) -> (u32, Option<u32>) {
     (from_secs, end_secs.map(|end_secs| end_secs.saturating_sub(from_secs)))
 }
 
+/// Extracts and hashes the bytes of a song's copy, and reads its cover if those bytes would lack
+/// it. Fails if the file has changed since it was indexed.
 pub(super) fn prepare(
     root: &Root,
     blobs: &Blobs,

@@ -27,6 +27,8 @@ impl Sources {
         tokio::join!(self.monitor_remote(folder, server), scans, folder.schedule());
     }
 
+    /// Pings a server periodically and on request, updates this node's claim on its source, and
+    /// publishes the result. A server that answers but has lost its disk counts as unavailable.
     async fn monitor_remote(&self, folder: &Folder, server: &Client) {
         let mut claim = Claim::default();
         let mut pause = RETRY_FIRST;
@@ -58,6 +60,8 @@ impl Sources {
                     }
                 }
 
+                // The claim is updated more often than the server is pinged. The pause grows by a
+                // quarter each time.
                 pause = (pause * 5 / 4).min(INTERVAL);
                 if timeout(pause, folder.probe_now.notified()).await.is_ok() {
                     break;

@@ -176,6 +176,9 @@ struct Scan<'a> {
 }
 
 impl<'a> Scan<'a> {
+    /// Begins a scan from the current state. It first drops this node's unconfigured sources and
+    /// resumes an unfinished regrouping, and it brings `known` up to date. The last scan's `layout`
+    /// is discarded if the feature level has changed.
     async fn new(
         sources: &'a Sources,
         folder: &'a Folder,
@@ -250,6 +253,7 @@ impl<'a> Scan<'a> {
         let advance = move |root: &Root| walk.advance(root, entries).map(|()| walk);
         self.walk = self.folder.root.clone().run(Lane::Scan, advance).await?.map_err(unlistable)?;
 
+        // Steps start small and grow quickly.
         self.entries_per_step = (entries * 4).min(ENTRIES_PER_STEP_MAX);
         self.folder.state.send_modify(|state| state.files_seen = self.walk.files);
         Ok(())
@@ -387,6 +391,7 @@ impl<'a> Scan<'a> {
         layout
     }
 
+    /// Logs the end of the scan, and stores its results in the folder's state.
     fn publish(self, took: Duration) {
         let source = &self.folder.settings.name;
         let limit = self.folder.settings.items_max;

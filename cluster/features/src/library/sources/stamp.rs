@@ -11,6 +11,7 @@ use jam_world::{Stat, system};
 
 use crate::library::details::hash;
 
+/// The stamp of a file. `companions` is the hash of the cover and the cue sheets beside it.
 pub(super) fn of(stat: &Stat, companions: u32) -> u64 {
     u64::from(companions) << 32 | u64::from(with_path(Path::new(""), stat) as u32)
 }
@@ -36,6 +37,7 @@ fn hash_metadata(path: &Path, bytes: u64, times_ns: [i64; 2]) -> u64 {
     hash(&[path.as_os_str().as_encoded_bytes(), &bytes.to_le_bytes(), &modified, &changed])
 }
 
+/// The high half of a file's stamp.
 pub(super) fn companions(file: &ItemFile) -> u32 {
     (file.stamp >> 32) as u32
 }

@@ -59,6 +59,8 @@ impl Sources {
         Ok(answer(node, TIMEOUT, client.report_scans(request)).await?.sources)
     }
 
+    /// Reports on each folder of this node, and requests a scan of those that the request names. An
+    /// empty name stands for all.
     pub(super) fn reports_here(&self, request: &ScanReportRequest) -> Vec<SourceStatus> {
         let library = self.changes.group.read(|state| state.library().clone());
         let node = self.changes.group.place();
@@ -208,6 +210,8 @@ fn find_report(source: &Source, reports: &Reports) -> Result<SourceStatus, Strin
     }
 }
 
+/// Combines a source's replicated state with its node's report. The accounts that may use it are
+/// shown only to operators.
 fn describe(state: &Shard, source: &Source, operates: bool, reports: &Reports) -> SourceStatus {
     let node = source.node;
     let report = find_report(source, reports);

@@ -22,6 +22,7 @@ use super::folder::{Folder, HeldFile};
 use super::monitor::INTERVAL;
 use super::obstacle::{Obstacle, Retry};
 use super::root::Lane;
+use crate::changes::NO_CALLER;
 use crate::library::details::path_of;
 
 /// A missing file may be on a disk that was unplugged, or be about to be replaced. The first scan
@@ -85,7 +86,8 @@ impl Sources {
         held.insert(item, HeldFile { path: path.to_owned(), obstacle });
         let items: Vec<_> = held.keys().copied().collect();
         folder.state.send_modify(|state| state.held.extend(held));
-        self.set_unreachable(source, items, true).await?;
+        let unreachable = true;
+        self.set_unreachable(source, items, unreachable).await?;
 
         // Whole folders may have the same problem.
         folder.request_scan();
@@ -108,7 +110,7 @@ impl Sources {
         for chunk in items.chunks(ITEMS_PER_OPERATION) {
             let items = chunk.iter().map(|id| id.0).collect();
             let set = SetUnreachable { source: source.0, items, unreachable };
-            let change = folder_change(None, folder_change::Kind::SetUnreachable(set));
+            let change = folder_change(NO_CALLER, folder_change::Kind::SetUnreachable(set));
             self.changes.propose(change).await?;
         }
         Ok(())
@@ -136,7 +138,8 @@ impl Sources {
             let others = marked.filter(|item| item.source == Some(source) && !keeps_mark(item));
             items.extend(others.map(|item| item.id));
         });
-        self.set_unreachable(source, items, false).await
+        let unreachable = false;
+        self.set_unreachable(source, items, unreachable).await
     }
 }
 

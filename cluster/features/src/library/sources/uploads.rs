@@ -25,6 +25,7 @@ use super::Sources;
 use super::batch::folder_change;
 use super::folder::Folder;
 use super::monitor::INTERVAL;
+use crate::changes::NO_CALLER;
 use crate::library::rows;
 
 /// A scan takes the length from a header, which may only estimate it.
@@ -117,6 +118,8 @@ impl Sources {
         }
     }
 
+    /// Merges an upload into the song that it duplicates, if there is one. A song without a copy
+    /// first gets the upload's track as its copy.
     async fn merge_upload(&self, folder: &Folder, upload: &Upload) -> Result<(), ApiError> {
         let Some(song) = self.original_of(folder, upload).await else { return Ok(()) };
         let file_version = song.details().file_version();
@@ -129,16 +132,17 @@ impl Sources {
             let fingerprint = song.details().fingerprint();
             let copy = Some(SetCopy { item: song.id.0, track: track.to_wire(), fingerprint });
             let verified = Kind::VerifyCopy(VerifiedCopy { copy, file_version });
-            self.changes.commit(folder_change(None, verified)).await?;
+            self.changes.commit(folder_change(NO_CALLER, verified)).await?;
         }
 
         if let Some(item) = upload.id.item {
             let merge = MergeUpload { upload: item.0, song: song.id.0, file_version };
-            self.changes.commit(folder_change(None, Kind::MergeUpload(merge))).await?;
+            self.changes.commit(folder_change(NO_CALLER, Kind::MergeUpload(merge))).await?;
         }
         Ok(())
     }
 
+    /// Returns the first candidate that has the upload's track, or whose file sounds like it.
     async fn original_of<'a>(&self, folder: &Folder, upload: &'a Upload) -> Option<&'a Item> {
         let Some(track) = upload.id.track else {
             // No sound is left to compare or to lose, so tags that name one song are enough.
@@ -163,6 +167,8 @@ impl Sources {
 }
 
 impl Upload {
+    /// Describes an upload by its track, or by its item if the track is gone. Returns `None` if
+    /// both are gone.
     fn new(state: &Shard, id: UploadId) -> Option<Self> {
         let track = id.track.and_then(|track| Some((track, state.track(&track)?)));
         let row = match track {
@@ -225,6 +231,7 @@ fn unaffected(state: &Shard, earlier: &Library, ids: BTreeSet<UploadId>) -> BTre
     uploads.iter().filter(|upload| upload.candidates.is_empty()).map(|upload| upload.id).collect()
 }
 
+/// Gives each upload its best candidates among the `songs` that have its title or its size.
 fn add_candidates<'a>(uploads: &mut [Upload], songs: impl Iterator<Item = &'a Arc<Item>>) {
     if uploads.is_empty() {
         return;
@@ -278,5 +285,6 @@ fn unshared(state: &Shard) -> Vec<UploadId> {
 /// Somebody who may not see the song keeps their upload as it is.
 fn is_seen_by_uploaders(state: &Shard, track: TrackId, song: &Item) -> bool {
     let mut uploaders = state.people().iter().filter(|person| person.uploads.contains(&track));
-    uploaders.all(|person| state.viewer(Some(person.id), false, None).sees(song))
+    let operates = false;
+    uploaders.all(|person| state.viewer(Some(person.id), operates, None).sees(song))
 }

@@ -186,6 +186,8 @@ impl Walk {
         true
     }
 
+    /// Processes one folder's listing: queues its subfolders, and compares its files with the
+    /// catalog. The folder enters the layout only if notifications would report every change in it.
     fn visit(&mut self, root: &Root, folder: Pending, mut listed: Entries, is_watched: bool) {
         listed.retain(|(name, _)| !names::is_litter(name));
         listed.sort_by(|(one, _), (other, _)| names::natural_order(one, other));

@@ -32,13 +32,14 @@ pub fn write(fetched: &Fetched) -> Vec<u8> {
 fn decode(previous: Option<&LiveChunk>, chunk: &LiveChunk) -> Result<Vec<u8>, ErrorCode> {
     let mut decoder = Decoder::new(Channels::Stereo, SampleRate::Hz48000)?;
     let mut samples = [0; 2 * PACKET_FRAMES];
+    let uses_fec = false;
     for packet in previous.iter().flat_map(|chunk| &chunk.packets).skip(PACKETS - PREROLL_PACKETS) {
-        decoder.decode_to_slice(packet, &mut samples, false)?;
+        decoder.decode_to_slice(packet, &mut samples, uses_fec)?;
     }
 
     let mut pcm = Vec::with_capacity(FRAMES * FRAME_BYTES);
     for packet in &chunk.packets {
-        decoder.decode_to_slice(packet, &mut samples, false)?;
+        decoder.decode_to_slice(packet, &mut samples, uses_fec)?;
         pcm.extend(samples.iter().copied().flat_map(u16::to_le_bytes));
     }
     Ok(pcm)

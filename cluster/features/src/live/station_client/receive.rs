@@ -22,6 +22,8 @@ pub(crate) async fn receive(stream: Stream, sender: &Sender) -> Problem {
     }
 }
 
+/// Decodes a station's stream until it ends, and returns why it ended. A response with a length is
+/// a file, whose end is no temporary failure.
 async fn decode(Stream { mut response, start, .. }: Stream, sender: &Sender) -> Problem {
     let title_interval = numeric_header(&response, "icy-metaint").and_then(NonZeroUsize::new);
     let is_file = numeric_header(&response, "content-length").is_some();

@@ -91,6 +91,8 @@ impl Fit {
 }
 
 impl Clues {
+    /// Normalizes a listed song, and collects the ways to read its artist and title. Missing tags
+    /// are guessed from its path.
     pub fn new(song: &ListedSong) -> Self {
         let location = song.path.replace('\\', "/");
         let path = components(&location);
@@ -142,6 +144,7 @@ impl Clues {
         let mut credited = Artists::of(&item.artist);
         credited.all.extend(item.artists.iter().map(|credit| artist_key(&credit.name)));
         let own: Vec<_> = readings(&item.title, credited.clone()).collect();
+        // The first reading is always the title as it is.
         let whole_title = &own[0];
         let pairs =
             self.readings.iter().flat_map(|listed| own.iter().map(move |own| (listed, own)));

@@ -14,6 +14,8 @@ use super::index::KeyIndex;
 use crate::library::sources::has_size_and_times;
 use crate::playlists::reader::{Reader, expect_one_page};
 
+/// Returns the library's songs for each file, in the order of the request. For a guest, all results
+/// are empty.
 pub fn identify_files(
     reader: &Reader,
     index: &mut KeyIndex,
@@ -32,6 +34,8 @@ pub fn identify_files(
     Ok(IdentifyFilesReply { files: files.collect() })
 }
 
+/// Finds the playable songs whose file has this name, size and times. A whole file matches all
+/// tracks of its cue sheet.
 fn identify_file(reader: &Reader, index: &KeyIndex, local: &LocalFile) -> IdentifiedFile {
     let locations = [format!("{}/{}", local.folder, local.name), local.name.clone()];
     let candidates: BTreeSet<ItemId> =

@@ -168,6 +168,7 @@ pub(super) struct Artists {
 }
 
 impl Artists {
+    /// Splits a credit into normalized names: the main artists, and all artists including guests.
     pub fn of(credit: &str) -> Self {
         // Exportify escapes a comma within a name, and YouTube names its channels after the artist.
         let credit = credit.trim_end_matches(" - Topic").trim_end_matches("VEVO").to_lowercase();

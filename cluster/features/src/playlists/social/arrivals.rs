@@ -21,6 +21,8 @@ struct Arrival<'a> {
     artist: Link,
 }
 
+/// Makes one inbox item for each day with new songs of followed artists. Songs from before the
+/// caller followed, and dismissed ones, are left out.
 pub(super) fn items(reader: &Reader, inbox: &StoredInbox, now_unix: i64) -> Vec<InboxItem> {
     let mut days = BTreeMap::<i64, BTreeMap<ItemId, Arrival<'_>>>::new();
     for (mark, marked) in reader.state.playlists().marks_of(&reader.user) {

@@ -21,6 +21,8 @@ struct Found {
     user: User,
 }
 
+/// A page of the listed accounts whose name contains the words, with followed ones first. Each card
+/// says whether the caller's invitation to the request's target is still open.
 pub(super) fn find(
     reader: &Reader,
     asked: wire::FindPeopleRequest,
@@ -58,6 +60,7 @@ pub(super) fn find(
     Ok(wire::PersonCards { people: people.collect(), total: found.len() as u32 })
 }
 
+/// An account's card, its counts of follows, and its public playlists, last changed first.
 pub(super) fn profile(reader: &Reader, person: &str) -> Result<wire::PersonProfile, ApiError> {
     let state = &reader.state;
     let user = account(reader, person)?;

@@ -23,6 +23,7 @@ struct Tally {
     plays: u64,
 }
 
+/// Ranks the songs of the last `PERIOD_SECS`, and the albums of the top songs.
 pub(super) fn rank(reader: &Reader, limit: u32, now_unix: i64) -> wire::PopularMusic {
     let state = &reader.state;
     let limit = page_size(limit);

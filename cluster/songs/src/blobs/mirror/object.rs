@@ -1,5 +1,7 @@
 //! A mirror in an object store. Each song is the object `songs/ab/<hash>`, and the object `cluster`
-//! holds the id of the cluster that owns them.
+//! holds the id of the cluster that owns them. If the store is the home of songs, it also has the
+//! *home marker* `homes/<id>`. That id is in the cluster's settings, so each node can check that it
+//! reaches the right store.
 
 use std::io;
 use std::sync::Arc;
@@ -35,7 +37,7 @@ impl ObjectMirror {
         self.base.clone().join("songs")
     }
 
-    fn marker(&self, id: u64) -> Path {
+    fn home_marker(&self, id: u64) -> Path {
         self.base.clone().join("homes").join(id.to_string().as_str())
     }
 
@@ -44,7 +46,7 @@ impl ObjectMirror {
         self.songs().join(&name[..2]).join(name.as_str())
     }
 
-    /// Whether the marker object exists. It is an error if it names another cluster.
+    /// Whether the owner object `mark` exists. It is an error if it names another cluster.
     async fn is_marked_for(&self, mark: &Path, cluster: &str) -> Result<bool, MirrorError> {
         let text = match self.store.get(mark).await {
             Err(object_store::Error::NotFound { .. }) => return Ok(false),
@@ -73,6 +75,7 @@ impl ObjectMirror {
 
 #[tonic::async_trait]
 impl MirrorStore for ObjectMirror {
+    /// Records `cluster` as the owner of the store, unless another cluster owns it.
     async fn claim(&self, cluster: &str) -> Result<(), MirrorError> {
         let mark = self.base.clone().join("cluster");
         let text = || PutPayload::from(format!("{cluster}\n"));
@@ -85,7 +88,7 @@ impl MirrorStore for ObjectMirror {
 
         // A plain put shows that this node may write. It also serves stores without conditional
         // puts or hard links, which have no common error for that. Reading back detects a cluster
-        // that has overwritten the marker meanwhile.
+        // that has overwritten the owner meanwhile.
         match self.store.put(&mark, text()).await {
             Ok(_) => self.is_marked_for(&mark, cluster).await.map(drop),
             // The bucket does not exist.
@@ -136,13 +139,15 @@ impl MirrorStore for ObjectMirror {
         Ok(songs)
     }
 
+    /// Writes the home marker.
     async fn put_marker(&self, id: u64) -> Result<(), MirrorError> {
-        self.store.put(&self.marker(id), PutPayload::from(format!("{id}\n"))).await?;
+        self.store.put(&self.home_marker(id), PutPayload::from(format!("{id}\n"))).await?;
         Ok(())
     }
 
+    /// Fails unless the home marker exists.
     async fn find_marker(&self, id: u64) -> Result<(), MirrorError> {
-        self.store.head(&self.marker(id)).await?;
+        self.store.head(&self.home_marker(id)).await?;
         Ok(())
     }
 

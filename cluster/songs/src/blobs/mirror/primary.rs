@@ -196,6 +196,8 @@ let count = missing.len();
         })
     }
 
+    /// Makes sure that the store has an intact object for a file, and writes it from this node's
+    /// copy otherwise.
     async fn verify_or_put(
         self: &Arc<Self>,
         mirror: &Mirror,

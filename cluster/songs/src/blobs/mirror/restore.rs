@@ -47,6 +47,9 @@ impl Blobs {
         restored
     }
 
+    /// Downloads a file from the song store, and schedules a repair if its object is corrupt. The
+    /// result is `Missing` only without a store, or if a store that this cluster has claimed lacks
+    /// the object.
     async fn restore(&self, id: ContentHash, bytes: u64) -> Restored {
         let Some(mirror) = &self.mirror else { return Restored::Missing };
         let mut from_start = false;

@@ -80,6 +80,8 @@ impl Blobs {
         }
     }
 
+    /// Runs one round: puts the songs that this node owes to the store. The leader also compares
+    /// the store with the log when that is due, and removes forgotten songs.
     async fn sync_once(
         self: &Arc<Self>,
         mirror: &Mirror,

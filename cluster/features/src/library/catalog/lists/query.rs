@@ -93,6 +93,8 @@ pub(super) struct Filter {
 }
 
 impl Query {
+    /// Parses a request for a list, and refuses parts that do not go together. Songs within a group
+    /// or a playlist keep their own order by default.
     pub fn parse(
         kind: &str,
         within: &str,
@@ -233,6 +235,7 @@ impl Order {
 }
 
 impl Filter {
+    /// Parses and validates the filter of a list: its words, rating, genre and years.
     fn parse(arrangement: &Arrangement) -> Result<Self, ApiError> {
         let too_long = || {
             invalid(&format!(

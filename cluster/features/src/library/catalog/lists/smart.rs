@@ -119,7 +119,8 @@ impl Lists {
         list: &Arc<Playlist>,
         moment: Moment,
     ) -> Arc<Playlist> {
-        self.find_or_evaluate(state, viewer, list, moment, None)
+        let listed_unix = None;
+        self.find_or_evaluate(state, viewer, list, moment, listed_unix)
     }
 
     /// Returns the cached result if it is still valid, and evaluates the rules otherwise.
@@ -145,9 +146,10 @@ impl Lists {
         let key = Key { playlist: list.id, reader_scope: viewer.scope().clone(), moment };
         let owner = owner_of(state, list);
         let revision_for_owner = || state.playlists().revision_for(&list.owner);
+        let operates = false;
         let inputs = Inputs {
             revision: list.revision,
-            owner_scope: state.viewer(owner.id(), false, None).scope().clone(),
+            owner_scope: state.viewer(owner.id(), operates, None).scope().clone(),
             personal_revision: criteria.is_personal().then(revision_for_owner),
         };
 
@@ -192,7 +194,8 @@ impl Lists {
         moment: Moment,
     ) -> Playlist {
         let owner = owner_of(state, list);
-        let owner_viewer = state.viewer(owner.id(), false, None);
+        let operates = false;
+        let owner_viewer = state.viewer(owner.id(), operates, None);
         let library = state.library();
         let selector = Selector {
             library,

@@ -91,6 +91,8 @@ impl<'a> Sorter<'a> {
         Self { table, query, personal, word_masks, passed: Vec::new(), ranks: Vec::new() }
     }
 
+    /// Filters and sorts the visible songs or their groups, and records where each initial letter
+    /// begins.
     pub fn sort(mut self, visible: &Visible) -> Sorted {
         match self.query.contents.kind {
             None => self.add_songs(visible),
@@ -114,6 +116,7 @@ impl<'a> Sorter<'a> {
         sorted
     }
 
+    /// Offers each visible song to the filter, with a key for the order in which it was added.
     fn add_songs(&mut self, visible: &Visible) {
         let table = self.table;
         for (position, slot) in (0_i64..).zip(&visible.slots) {
@@ -136,6 +139,8 @@ impl<'a> Sorter<'a> {
         }
     }
 
+    /// Collects the visible songs into their groups of one kind, and offers each group to the
+    /// filter.
     fn add_groups(&mut self, kind: GroupKind, visible: &Visible) {
         let table = self.table;
         // A name with a sort tag is preferred, and then the first in alphabetical order.
@@ -165,6 +170,7 @@ impl<'a> Sorter<'a> {
                 name,
                 artist: if kind == GroupKind::Album { album_artist(table, &songs) } else { name },
                 album: name,
+                // A group exists only once it has a song.
                 added: songs[0].id.0.into(),
                 songs: &songs,
             });
@@ -270,6 +276,7 @@ impl<'a> Sorter<'a> {
         let rank = |id: TextId| u64::from(self.table.rank(id));
         match self.query.order {
             Order::Artist | Order::Album if self.query.contents.kind.is_none() => {
+                // In a list of songs, each row has exactly one.
                 let song = row.songs[0];
                 // The low bits come from the album's key, which keeps albums of one name apart.
                 let album = (rank(song.album.sort) << 32) | (song.album_key >> 32);

@@ -159,6 +159,8 @@ struct RecentName {
 }
 
 impl Writer {
+    /// Makes a song's row, and interns its texts. Consecutive songs with the same groups share one
+    /// list of them.
     fn song(&mut self, id: ItemId, details: &ItemDetails) -> Song {
         let album = self.name(&details.album, &details.sort_album);
         let mut groups = details.groups();
@@ -204,6 +206,8 @@ impl Writer {
         Name { text: self.name(credited, sort_name).text, ..main }
     }
 
+    /// Interns a name's folded text and its sort key. Recent names are remembered, so that they are
+    /// not folded again.
     fn name(&mut self, tag: &str, sort_tag: &str) -> Name {
         let mut recent_names = self.recent_names.iter();
         if let Some(recent) =

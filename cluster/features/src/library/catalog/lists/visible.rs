@@ -27,6 +27,8 @@ impl Visible {
         Self { slots, main: BTreeSet::new(), is_likes: false }
     }
 
+    /// Collects the songs of `contents` that the viewer sees. If the list is filtered by role, it
+    /// also finds the main artists, or an artist's own albums.
     pub fn new(state: &Shard, viewer: &Viewer, contents: Contents) -> Self {
         let mut members = state.members(viewer, contents.within, contents.is_ordered);
         let playlist = match contents.within {

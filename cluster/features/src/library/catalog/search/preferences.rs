@@ -82,6 +82,8 @@ impl PlayCounts {
         self.valid_until = Some(now + LAG_PER_PLAY * lagging_plays);
     }
 
+    /// Returns a person's preferences. Their play counts are computed on first use, and cached for
+    /// a bounded number of people.
     pub fn of<'a>(&'a mut self, state: &'a Shard, person: &Author) -> Preferences<'a> {
         let user = User::of(person);
         if self.people.len() >= PEOPLE_CACHED_MAX && !self.people.contains_key(&user) {
@@ -101,6 +103,7 @@ impl PlayCounts {
 }
 
 impl PersonCounts {
+    /// Counts a person's own plays, and those in the shared rooms that are shown to them.
     fn new(state: &Shard, person: &Author) -> Self {
         let plays = state.plays();
         let mut counts = Self::default();

@@ -114,7 +114,8 @@ impl RegroupAlbums {
         let found = file.zip(state.track(&id).cloned());
         let read = move || found.map(|(file, track)| details::of_upload(file, &track, ""));
         let entry = self.changes.compute(read).await?;
-        Ok(entry.map(|new| for_log(state, None, new)))
+        let item_id = None;
+        Ok(entry.map(|new| for_log(state, item_id, new)))
     }
 }
 

@@ -163,6 +163,8 @@ fn root(joined: &[usize], mut part: usize) -> usize {
 }
 
 impl<'a> Album<'a> {
+    /// Makes an album of one part. It is a compilation if no artist leads more than half of its
+    /// songs, or if that artist is not the tagged album artist. The key 0 stands for no artist.
     fn new(Part { songs, location, album_artist }: Part<'a>) -> Self {
         let mut artists: Vec<_> = songs.iter().map(Song::lead_artist).collect();
         artists.sort_unstable();
@@ -176,6 +178,7 @@ impl<'a> Album<'a> {
         let mut album = Self {
             artist: album_artist.or(majority_artist).unwrap_or(0),
             is_compilation,
+            // A part is never empty.
             release: songs[0].tags.release_mbid.to_lowercase(),
             location,
             album_artist,

@@ -28,6 +28,8 @@ pub(super) struct Survey {
 }
 
 impl Survey {
+    /// Examines the items that have changed since `earlier`, and the album titles that they have or
+    /// had.
     pub fn new(state: &Shard, earlier: &Library) -> Self {
         let library = state.library();
         let mut survey = Self { library: library.clone(), ..Self::default() };

@@ -113,7 +113,7 @@ impl OpenSounds {
 
 impl Sources {
     /// Closes the songs that are no longer read, for as long as it is polled.
-    pub async fn close_idle_sounds(self: Arc<Self>) {
+    pub async fn close_idle_songs(self: Arc<Self>) {
         loop {
             sleep(KEPT_OPEN_AFTER_END).await;
             self.close_unused();
@@ -142,6 +142,8 @@ impl Sources {
         ended.map_err(|error| ApiError::Unavailable(error.to_string()))?
     }
 
+    /// Reads a chunk from a song's copy if the request names a track, and from its source
+    /// otherwise. A source with too many reads in progress refuses at once.
     async fn locate_and_read(&self, request: SoundRequest) -> Result<SoundChunk, ApiError> {
         let item = ItemId(request.item);
         let source = self.changes.group.read(|state| state.library().item(item)?.source);
@@ -166,6 +168,8 @@ impl Sources {
         Err(changing())
     }
 
+    /// Reads a chunk, and opens the song first unless it is still open. It then stays open, for a
+    /// shorter time once its end was read.
     async fn read_chunk(
         &self,
         origin: Origin<'_>,
@@ -193,6 +197,7 @@ impl Sources {
         Ok(SoundChunk { tag: self.sound_tag(key, request), ..chunk })
     }
 
+    /// Opens a song's copy or its file. A song on a server is downloaded whole first.
     async fn open_file(&self, origin: Origin<'_>) -> Result<Opened, Failure> {
         let opened = match origin {
             Origin::Copy(track) => {
@@ -227,6 +232,8 @@ impl Sources {
         opened.map_err(temporary)?
     }
 
+    /// Reads from an open song on a blocking thread, and hands the song back. Fails if its file in
+    /// a source has changed meanwhile.
     async fn read_opened(
         &self,
         origin: Origin<'_>,

@@ -10,6 +10,8 @@ use jam_subsonic::client::Song;
 
 use crate::library::details::{hash, of_header, replay_gain, set_album_key};
 
+/// Makes the catalog entry of a server's song. Its album follows the server's album id, and its
+/// fingerprint is a hash of its path, size and length.
 pub(super) fn of(source: SourceId, song: Song) -> ItemDetails {
     let artist = |name: String| Artist { name, ..Artist::default() };
     let details = Details {

@@ -12,6 +12,8 @@ use crate::library::sources::root::Lane;
 use crate::library::sources::walk::Changed;
 
 impl Scan<'_> {
+    /// Records why a file is not indexed. If the cause may be temporary, its items are noted as
+    /// unreachable instead of missing.
     pub(super) fn skip(&mut self, file: Changed, why: Skip) {
         let unindexed = match why {
             Skip::Refused(unindexed) => unindexed,
@@ -37,6 +39,8 @@ impl Scan<'_> {
         self.walk.unindexed.insert(file.path, unindexed);
     }
 
+    /// Commits as missing the items whose files the scan has not found, unless the whole folder has
+    /// become unavailable.
     pub(super) async fn mark_missing(&mut self) -> Result<(), ApiError> {
         let was_present = |id: &ItemId| self.library.item(*id).is_some_and(|item| !item.is_missing);
         let gone: Vec<_> = self.candidates.remaining().filter(was_present).collect();
@@ -47,10 +51,11 @@ impl Scan<'_> {
             self.folder.state.send_modify(|state| state.missing_since = Some(Instant::now()));
         }
 
+        let is_unreachable = true;
         // The songs are marked as unreachable first, since a play order drops a missing song
         // without that mark.
         let expected = self.walk.unreachable.iter().chain(&gone).copied().collect();
-        self.sources.set_unreachable(self.source, expected, true).await?;
+        self.sources.set_unreachable(self.source, expected, is_unreachable).await?;
         for id in gone {
             self.batch.mark_missing(id).await?;
         }

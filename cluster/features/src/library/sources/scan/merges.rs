@@ -18,6 +18,8 @@ pub(super) struct MergeSearch {
 }
 
 impl Scan<'_> {
+    /// Commits the merges of moved songs. `last` records the previous search, so that none is made
+    /// while this source and the set of absent ones are unchanged.
     pub(super) async fn merge(&mut self, last: &mut Option<MergeSearch>) -> Result<(), ApiError> {
         let state = self.changes.group.read(Shard::clone);
         let absent_sources = self.sources.absent_sources(&state);

@@ -252,6 +252,8 @@ fn condition(field: Field, operator: &str, value: &str) -> Result<Rule, &'static
     }
 }
 
+/// Parses a condition on a text field. The value is folded, as the texts that it is compared with
+/// are.
 fn text_condition(field: Field, operator: &str, value: &str) -> Result<Rule, &'static str> {
     let folded = fold(value);
     if folded.is_empty() || value.contains(char::is_control) {
@@ -278,6 +280,7 @@ fn text_condition(field: Field, operator: &str, value: &str) -> Result<Rule, &'s
     Ok(if matches!(operator, "is-not" | "does-not-contain") { rule.negated() } else { rule })
 }
 
+/// Parses a condition on a numeric field into a range of values.
 fn number_condition(field: Field, operator: &str, value: &str) -> Result<Rule, &'static str> {
     let number = i64::from(value.parse::<i32>().map_err(|_| "the value must be a whole number")?);
     if field == Field::Rating && number > i64::from(STARS_MAX) && operator != "under" {

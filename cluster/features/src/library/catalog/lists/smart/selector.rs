@@ -64,6 +64,8 @@ impl<'a> Selector<'a> {
         }
     }
 
+    /// Whether a song's field matches the pattern. An artist matches by the whole credit or by any
+    /// one of its names.
     fn has_text(&self, field: Field, pattern: &Pattern, song: &Song) -> bool {
         let fits = |name: Name| pattern.matches(&self.table.texts()[name.text.index()]);
         let in_groups = |kind: GroupKind| {
