@@ -39,13 +39,15 @@ pub struct Cut {
     _folder: TempDir,
 }
 
-/// Parts that cover a book. Each ends at a chapter if its second half has one.
+/// Parts that cover a book. Each ends at the last chapter start that leaves it between half and all
+/// of [`PART_MS_MAX`] long. Without such a chapter, the rest is divided evenly.
 pub fn plan(length_ms: u32, chapters: &[Chapter]) -> Vec<Part> {
     let mut parts = Vec::new();
     let mut start = 0;
     while start < length_ms {
         let left = length_ms - start;
-        let mut end = start + left / left.div_ceil(PART_MS_MAX);
+        let parts_left = left.div_ceil(PART_MS_MAX);
+        let mut end = start + left / parts_left;
         if left > PART_MS_MAX {
             let late =
                 start + PART_MS_MAX / 2..=(start + PART_MS_MAX).min(length_ms - LAST_PART_MS_MIN);
@@ -81,10 +83,13 @@ pub fn cut(book: &Path, part: &Part, is_last: bool) -> Result<Cut, Error> {
     let mut command = Command::new("ffmpeg");
     command.args(["-nostdin", "-v", "error", "-y", "-protocol_whitelist", "file", "-f", format]);
     command.args(["-ss", &format!("{}ms", part.span_ms.start), "-i"]).arg(file_url(book));
+    // The last part runs to the end of the file, even if the stated length is too short.
     if !is_last {
         command.args(["-t", &format!("{}ms", part.span_ms.len())]);
     }
     command.args(["-map", "0:a:0", "-map_chapters", "-1", "-c:a", codec]);
+    // `bitexact` leaves out ffmpeg's version and random ids, so that a part has the same bytes each
+    // time.
     command.args(["-fflags", "+bitexact", "-f", format]).arg(file_url(&output.path));
 
     let ran = match command.stdout(Stdio::null()).stderr(Stdio::piped()).output() {

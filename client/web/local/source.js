@@ -24,6 +24,7 @@ const SAVER_KBPS = 24;
  */
 export async function openSource({ song, isEpisode = false }, isConverted = false) {
   const file = downloadOf(song.id);
+  // An item may not know yet that it is an episode, so the node is asked about every stream.
   // A download must also play without a node, so it does not depend on this lookup.
   const episode = file ? isEpisode && (await loadEpisode(song.id).catch(() => null)) : await loadEpisode(song.id);
   const about = { isEpisode: isEpisode || !!episode, startMs: episode && !episode.finished ? episode.position_ms : 0 };

@@ -36,7 +36,10 @@ export class PositionSaver {
     this.flush();
   }
 
-  /** A position is saved once, so an idle page never overwrites what another device saved since. */
+  /**
+   * A position is saved once, so an idle page never overwrites what another device saved since.
+   * A page that is closing passes its own `save`.
+   */
   flush(save = this.#save) {
     if (this.#unsaved) save(this.#unsaved);
     this.#unsaved = null;

@@ -179,8 +179,8 @@ impl Server {
             server.serve_until_closed(connection_tasks, connection, visit, stop).await;
         };
 
-        // Closing waits for the address's CPU share too. A flood that exceeds it would pile up
-        // descriptors that hold no slot.
+        // `work` runs only within the address's CPU share, even to close. So an evicted connection
+        // is aborted from outside it, or a flood would pile up descriptors that hold no slot.
         tokio::select! {
             biased;
             () = tasks.task(work) => {}
@@ -224,8 +224,9 @@ impl Server {
         // Boxed, so that an upgraded connection does not keep the memory for HTTP's state.
         Box::pin(self.serve_http(tasks, connection, &visit, &budget, stop)).await;
 
-        // The connection is closed by now unless it was upgraded. The task that owns an upgraded
-        // connection learns of a shutdown in the same way as a response stream does.
+        // The connection is closed by now unless it was upgraded, and for a closed one the wait
+        // below ends at once. The task that owns an upgraded connection learns of a shutdown in the
+        // same way as a response stream does.
         visit.upgrade();
         let closing = budget.closing();
         tokio::select! {

@@ -88,6 +88,7 @@ impl Play {
 
     fn add(&mut self, other: Self) {
         self.at_unix = self.at_unix.min(other.at_unix);
+        // 0 means on time, so a sum is late only if all its plays were.
         self.reported_unix = self.reported_unix.min(other.reported_unix);
         self.listeners = self.listeners.saturating_add(other.listeners);
         self.longest_ms = self.longest_ms.max(other.longest_ms);
@@ -156,7 +157,8 @@ impl History {
         self.plays.shrink_to_fit();
     }
 
-    /// Adds the plays and counts of another history to this one.
+    /// Adds a forgotten person's history to the anonymous one. Plays that do not count are dropped.
+    /// So are `covered` and `batches`, which only deduplicate that person's reports.
     pub(super) fn absorb(&mut self, other: &Self) {
         self.plays = Play::merged(self.plays.iter().chain(&other.plays).copied());
         self.months = Play::merged(self.months.iter().chain(&other.months).copied());

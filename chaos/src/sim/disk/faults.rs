@@ -15,6 +15,7 @@ pub(super) struct Faults {
 }
 
 impl Faults {
+    /// Capacity and pace stay, because they are properties of the disk.
     pub(super) fn heal(&mut self) {
         self.operations_until_io_error = None;
         self.writes_until_power_cut = None;

@@ -127,7 +127,8 @@ pub(super) async fn make_with(
     };
     let mut cluster = options.find_for_operator().await?;
     let call = async |node: NodeClient, _| node.accounts().invite(request.clone()).await;
-    let reply = cluster.edit("the invite", &mut false, call).await?;
+    let mut maybe_applied = false;
+    let reply = cluster.edit("the invite", &mut maybe_applied, call).await?;
     if is_shared {
         secret = shared_secret(&reply)?;
     }

@@ -53,6 +53,7 @@ impl Run for VoteArgs {
     }
 
     fn room_hint(&self) -> Option<RoomHint> {
+        // The hint suggests `jam upvote`, which does not withdraw anything.
         if self.undo {
             return None;
         }
@@ -70,7 +71,9 @@ async fn withdraw(editor: &mut OrderEditor<'_>) -> Result<(), Failure> {
         _ => "you have no vote to skip the current song".to_owned(),
     };
 
-    let reply = editor.edit("withdraw_vote", "").await?;
+    // The view only chooses the message. The edit is sent in either case, and names no row.
+    let row = "";
+    let reply = editor.edit("withdraw_vote", row).await?;
     editor.show(&reply, json!({}), done);
     Ok(())
 }

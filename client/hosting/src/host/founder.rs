@@ -24,7 +24,9 @@ pub(super) async fn appoint(
     let mut names: Vec<_> = others.map(|(person, _)| text::clean(&person.name.shown)).collect();
     names.sort();
 
-    if shard.set_founders(host.as_slice()) {
+    // The other accounts are locked later, by `Shard::refounded`.
+    let has_changed = shard.set_founders(host.as_slice());
+    if has_changed {
         let staged = swap::begin(folder)?;
         jam_backup::seed_writer(&staged)?.finish(State::of(head, shard))?;
         swap::rename(&staged.join(SEED), &folder.node().join(SEED))

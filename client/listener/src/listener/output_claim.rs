@@ -186,6 +186,8 @@ impl Claimant {
             // A player that could not write its claim plays all the same.
             (Some(_), None) => (false, !self.demand.has_sound),
             (Some(rival), Some(own)) if *rival > own.file.name => (true, true),
+            // This player has the output. If it is silent, it stays so until the rival has faded
+            // out.
             (Some(_), Some(own)) => {
                 (false, now < own.made_at + SETTLE && self.is_yielding.load(Ordering::Relaxed))
             }

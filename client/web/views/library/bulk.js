@@ -50,6 +50,7 @@ export async function queueSongs(songs, when, name = 'Selected songs') {
   const singles = rows.filter(({ id }) => !ids.includes(id));
   for (const [index, row] of singles.entries()) {
     const isFirst = index === 0 && ids.length === 0;
+    // A single song can't become the room's list, and only the first song can play now.
     const goesToEnd = when === 'list' || (when === 'now' && !isFirst);
     await add(row, { when: goesToEnd ? 'end' : when });
   }

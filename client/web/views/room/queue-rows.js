@@ -47,6 +47,7 @@ export function waitingRow(list, item, index, isWhole) {
   const mayRemove = item.announcement ? visit.isDj : visit.may('remove') || (own && visit.may('edit_own'));
   const mayMove = visit.may('move') && !item.announcement;
 
+  // An undo puts the song back before the one that followed it.
   const follower = () => songAt(list, index + 1);
   const removeSong = () => attempt(async () => remove(item, await follower()));
   const playNow = () => {
@@ -158,7 +159,8 @@ async function moveTarget(list, item, index) {
   if (!before || before.at >= sectionEnd) return { row: '', at: sectionEnd, section: item.section };
   if ('row' in before) return before;
 
-  // The song was dropped before a heading.
+  // The song was dropped before a heading above it. Only a row can name a place in the section that ends there,
+  // so the song goes before that section's last one.
   const songAbove = await songAt(list, index - 1);
   return songAbove ?? item;
 }

@@ -16,7 +16,7 @@ use crate::server::Tasks;
 
 /// Answers with the upgrade, and then has `services` serve the call on its connection.
 pub fn accept(services: Router, mut request: Request) -> Response {
-    // Some proxies drop what a client sends before the 101.
+    // The client sends its first messages without waiting for the 101, and some proxies drop those.
     if has_forwarding_header(request.headers()) {
         let sentence = "through a proxy, this gRPC service requires HTTP/2\n";
         return (StatusCode::UNSUPPORTED_MEDIA_TYPE, sentence).into_response();

@@ -49,7 +49,8 @@ pub(super) async fn follow(admin: &Options) -> zbus::Result<()> {
             has_left = true;
             // logind waits only a few seconds. The call is awaited even so, or it could reach the
             // node after the one that undoes it.
-            let reply = quit::request_leave(admin, open.clone(), false).await;
+            let ends_party = false;
+            let reply = quit::request_leave(admin, open.clone(), ends_party).await;
             quit::report_votes(admin, &reply).await;
             drop(lock.take());
         } else if lock.is_none() {

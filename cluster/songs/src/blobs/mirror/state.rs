@@ -106,6 +106,7 @@ impl Mirror {
     }
 
     /// Schedules a missing or corrupt object to be replaced by this node, even if it does not lead.
+    /// It does not wake the sync loop, which finds it in its next pass.
     pub(super) fn schedule_repair(&self, id: ContentHash) {
         self.tasks().owed.insert(id, PutReason::Corrupt);
     }

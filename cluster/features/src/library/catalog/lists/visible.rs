@@ -52,6 +52,8 @@ impl Visible {
             _ => main_artists_of(items),
         };
 
+        // A member's key identifies its row, since a playlist may have one song twice. Song keys
+        // and the ids of playlist entries have 32 bits.
         let slots =
             members.iter().map(|member| Slot::new(member.key as u32, member.item.id)).collect();
         Self { slots, main, is_likes: playlist.is_some_and(|list| list.is_likes) }

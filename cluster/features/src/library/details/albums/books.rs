@@ -56,6 +56,7 @@ pub(crate) async fn adopt(
         return Ok(new);
     }
 
+    // This release gives a book an empty grouping. An older entry has none, or `REPAIRED`.
     new.grouping = Some(Grouping::default());
     let key = |details: &ItemDetails| details.spoken.as_ref().map(|spoken| spoken.key);
     let old = state.library().items_of(track).find(|item| {
@@ -107,11 +108,14 @@ fn continues_book(book: &[&File], run: &[File]) -> bool {
     }
 
     let same_author = book.iter().any(|file| file.entry.artist == new.entry.artist);
+    // Under another key, only a further disc of the same title and author continues the book.
     if book.iter().all(|file| file.entry.album_key != new.entry.album_key) {
         let is_new_disc = new.disc() > 0 && book.iter().all(|file| file.disc() != new.disc());
         return book[0].title() == new.title() && same_author && is_new_disc;
     }
 
+    // The key came from the title alone. Another author with a number that is taken means another
+    // book of that title.
     let repeats_number =
         book.iter().any(|file| file.disc() == new.disc() && file.tags.number == new.tags.number);
     same_author || !repeats_number
@@ -167,6 +171,8 @@ impl File<'_> {
             return title_and_disc;
         }
 
+        // Without an album tag, the title is the folder's name. One word and a number name a part,
+        // not a book.
         match layout::split_number(title) {
             Some((stem, number)) if self.tags.album.is_empty() && !stem.contains(' ') => {
                 ("", number)

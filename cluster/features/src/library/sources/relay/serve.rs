@@ -123,6 +123,7 @@ impl Sources {
     fn close_unused(&self) {
         let unused = self.sounds.take_unused();
         let world = self.changes.world.clone();
+        // Dropping a song closes its file and removes its scratch file, which may block.
         if !unused.is_empty() {
             tokio::spawn(async move { world.blocking(move || drop(unused)).await });
         }
