@@ -82,8 +82,11 @@ impl FeatureLevel {
     pub const ALARMS: Self = Self(19);
     /// A deleted playlist is kept for 30 days.
     pub const TRASH: Self = Self(19);
+    /// Links to rooms have labels, guests who share a name are numbered, and all requests of one
+    /// person can be removed at once.
+    pub const PARTY: Self = Self(20);
     /// The highest level that this build knows.
-    pub const CURRENT: Self = Self(19);
+    pub const CURRENT: Self = Self(20);
 }
 
 impl fmt::Display for FeatureLevel {

@@ -14,6 +14,8 @@ mod invite_table;
 mod invites;
 mod joined_hosts;
 mod joining;
+mod labels;
+mod namesakes;
 mod person;
 pub mod rights;
 pub mod secrets;
@@ -32,6 +34,7 @@ use crate::room::Room;
 pub use crate::rules::Role;
 use crate::settings::{Cap, Settings};
 use crate::time::SharedTime;
+use crate::wire::log::v1::InviteLabel;
 pub use app_passwords::AppPassword;
 pub(crate) use app_passwords::AppPasswords;
 pub use change::{Actor, Change, NewDevice, Purpose, Request};
@@ -47,6 +50,8 @@ pub struct People {
     invites: invite_table::InviteTable,
     /// Only for invites whose terms differ from the default.
     terms: OrdMap<InviteId, invites::Terms>,
+    /// Only for links that have one.
+    labels: OrdMap<InviteId, InviteLabel>,
     /// The key that each node signs tokens with.
     keys: OrdMap<u64, PublicKey>,
     forgotten: u64,

@@ -38,7 +38,7 @@ pub fn invitation(
 
     let purpose = Some(purpose.to_wire());
     let lifetime_secs = LIFETIME.as_secs() as u32;
-    (InviteRequest { secret, purpose, lifetime_secs, uses: 1 }, credentials)
+    (InviteRequest { secret, purpose, lifetime_secs, uses: 1, ..Default::default() }, credentials)
 }
 
 /// Returns a dialer that is logged in as a guest of `room`. The login is saved in `home`, and later

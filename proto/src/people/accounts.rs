@@ -32,11 +32,12 @@ impl Applying<'_> {
         }
 
         let Some(guest) = self.state.of_device(device.id).map(|guest| guest.id) else {
-            return self.add(Person::new(id, name, kind, password), invite, device);
+            self.add(Person::new(id, name.clone(), kind, password), invite, device)?;
+            return self.number_namesakes_of(&name);
         };
 
         // The id stays, and with it the guest's rooms, songs, invites and bans.
-        self.set_name(guest, name)?;
+        self.set_name(guest, name.clone())?;
         self.state.guest_dates.remove(&guest);
         self.state.edit(guest, |person| {
             person.kind = kind;
@@ -47,7 +48,7 @@ impl Applying<'_> {
         if let Some(invite) = invite {
             self.use_invite(invite);
         }
-        Ok(())
+        self.number_namesakes_of(&name)
     }
 
     /// Creates a guest, who enters a room by an invite.
@@ -63,6 +64,7 @@ impl Applying<'_> {
         };
         self.expect_within(Cap::Guests, self.state.guests + 1)?;
 
+        let name = self.distinct_name(name, id, std::slice::from_ref(&room));
         let mut guest = Person::new(id, name, Kind::Guest, String::new());
         let joined = self.validate_joining(&guest, invite, &room, role)?;
         guest.rooms.insert(room, Membership { role, invite });
@@ -153,10 +155,18 @@ impl Applying<'_> {
     }
 
     pub(super) fn rename(&mut self, name: Name) -> Result<(), Denial> {
-        self.set_name(self.caller()?.id, name)
+        let caller = self.caller()?;
+        let id = caller.id;
+        if caller.kind == Kind::Guest {
+            let name = self.distinct_name(name, id, &caller.room_codes());
+            return self.set_name(id, name);
+        }
+
+        self.set_name(id, name.clone())?;
+        self.number_namesakes_of(&name)
     }
 
-    fn set_name(&mut self, id: PersonId, name: Name) -> Result<(), Denial> {
+    pub(super) fn set_name(&mut self, id: PersonId, name: Name) -> Result<(), Denial> {
         let caller = self.state.get(id).ok_or(Denial::LoggedOut)?;
         let author = Author::new(Some(id), &name.shown);
         self.expect_name_free(&name, id)?;

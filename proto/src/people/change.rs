@@ -1,5 +1,6 @@
 //! The requests that change the people of a cluster, and how they are parsed from the log.
 
+use super::labels::check_label;
 use super::person::Name;
 use crate::author::Author;
 use crate::convert::{Malformed, check_count};
@@ -215,6 +216,10 @@ impl Change {
 
     /// Validates a new invite. Only invites to a room or for an account may have more than one use.
     fn invite(invite: &log::NewInvite) -> Result<Self, Malformed> {
+        if let Some(label) = &invite.label {
+            check_label(label)?;
+        }
+
         let secs =
             check_range("an invite's seconds", invite.lifetime_secs, limits::INVITE_SECS_MAX)?;
         let purpose = Purpose::from_wire(invite.purpose.as_ref())?;

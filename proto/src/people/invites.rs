@@ -191,6 +191,7 @@ impl Applying<'_> {
             }
             self.state.invites.remove(id);
             self.state.terms.remove(&id);
+            self.state.labels.remove(&id);
         }
     }
 
@@ -215,7 +216,7 @@ impl Applying<'_> {
 
     pub(super) fn withdraw(&mut self, id: InviteId) -> Result<(), Denial> {
         let is_own = self.state.invites_of(self.actor).any(|(own, _)| *own == id);
-        if !is_own {
+        if !is_own && !self.is_standing_link_of_caller(id) {
             return Err(Denial::InviteVoid);
         }
         self.state.invites.end(id, self.now);

@@ -2,7 +2,7 @@
 
 use super::change::{Actor, Purpose};
 use super::person::{Kind, Membership, Person};
-use super::{Applying, NewMember};
+use super::{Applying, NewMember, People};
 use crate::author::Author;
 use crate::denial::Denial;
 use crate::ids::{InviteId, RoomCode};
@@ -10,6 +10,19 @@ use crate::limits;
 use crate::room::Room;
 use crate::rules::Role;
 use crate::settings::Cap;
+
+impl People {
+    /// An invite counts only for as long as the person who made it could make it again.
+    pub(crate) fn may_maker_invite(&self, invite: InviteId, room: &Room, role: Role) -> bool {
+        if self.terms(invite).by_unverified {
+            return may_invite(None, room, role).is_ok();
+        }
+
+        // An invite that a node has made has no maker.
+        let Some(maker) = self.invite(invite).and_then(|invite| invite.by) else { return true };
+        self.get(maker).is_some_and(|maker| may_invite(Some(maker), room, role).is_ok())
+    }
+}
 
 impl Applying<'_> {
     pub(super) fn expect_may_invite_to(&self, code: &RoomCode, role: Role) -> Result<(), Denial> {
@@ -66,9 +79,14 @@ impl Applying<'_> {
             return Err(Denial::Full("rooms of one account", limits::ACCOUNT_ROOMS_MAX));
         }
 
-        self.state.edit(caller.id, |person| person.rooms = rooms);
+        let id = caller.id;
+        self.state.edit(id, |person| person.rooms = rooms);
         self.use_invite(invite);
-        self.effects.joined = joined;
+
+        // The room learns of a guest under the name that they have after numbering.
+        self.number_guest(id)?;
+        let person = self.caller()?.author.clone();
+        self.effects.joined = joined.map(|member| NewMember { person, ..member });
         Ok(())
     }
 
@@ -83,16 +101,7 @@ impl Applying<'_> {
     ) -> Result<Option<NewMember>, Denial> {
         let Some(room) = self.room(code) else { return Ok(None) };
 
-        // An invite is valid only as long as its maker could still make it.
-        if let Some(maker) = self.state.invite(invite).and_then(|invite| invite.by)
-            && self
-                .state
-                .get(maker)
-                .is_none_or(|maker| may_invite(Some(maker), room, role).is_err())
-        {
-            return Err(Denial::InviteVoid);
-        }
-        if self.state.terms(invite).by_unverified && may_invite(None, room, role).is_err() {
+        if !self.state.may_maker_invite(invite, room, role) {
             return Err(Denial::InviteVoid);
         }
 
@@ -115,7 +124,7 @@ impl Applying<'_> {
         }
     }
 
-    fn room(&self, code: &RoomCode) -> Option<&Room> {
+    pub(super) fn room(&self, code: &RoomCode) -> Option<&Room> {
         self.rooms?.get(code).map(AsRef::as_ref)
     }
 }

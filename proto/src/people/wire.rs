@@ -26,6 +26,7 @@ impl People {
             by_unverified: self.terms(*id).by_unverified,
             node: self.terms(*id).node,
             uses_at_ban: self.terms(*id).uses_at_ban,
+            label: self.invite_label(*id).cloned(),
         });
         let keys = self.keys.iter().map(|(&node, key)| log::NodeKey { node, key: key.to_wire() });
         let dates = self
@@ -79,6 +80,9 @@ impl People {
             let log::Invite { expires_unix, by_unverified, node, uses_at_ban, .. } = *invite;
             people.invites.insert(id, parsed);
             people.set_terms(id, Terms { expires_unix, by_unverified, node, uses_at_ban });
+            if let Some(label) = &invite.label {
+                people.labels.insert(id, label.clone());
+            }
         }
 
         for log::NodeKey { node, key } in &wire.keys {

@@ -73,6 +73,7 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
     } = change;
 
     let by_kind = match kind {
+        Some(Kind::Invite(invite)) if invite.label.is_some() => FeatureLevel::PARTY,
         None
         | Some(
             Kind::Register(_)

@@ -82,6 +82,15 @@ impl Shard {
             && self.core.people.invite_expires_unix(id).is_none_or(|end| now_unix < end)
     }
 
+    /// Whether an invite leads to a room, to which the person who made it may still invite.
+    #[doc(hidden)]
+    pub fn is_invite_backed(&self, id: InviteId) -> bool {
+        let people = &self.core.people;
+        let purpose = people.invite(id).map(|invite| &invite.purpose);
+        let Some(Purpose::Room(code, role)) = purpose else { return false };
+        self.room(code).is_some_and(|room| people.may_maker_invite(id, room, *role))
+    }
+
     /// Whether a command was already applied or refused, so that the log would only repeat its
     /// reply.
     pub fn is_settled(&self, request: &RoomCommand) -> bool {
@@ -138,6 +147,11 @@ impl Shard {
                 // Without a valid id of a host, only the machine is recorded.
                 let host = PersonId::from_wire(&hosting.host).ok();
                 self.core.people.record_invite_of(hosting.node, *id, host);
+            }
+            if let Some(log::people_change::Kind::Invite(invite)) = &change.kind
+                && let Some(label) = &invite.label
+            {
+                self.core.people.set_label(InviteId::from_wire(&invite.id)?, label);
             }
             self.core.people.record_registration(&request.change);
             if change.now_unix != 0 {

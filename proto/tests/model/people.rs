@@ -4,6 +4,7 @@ mod guests;
 mod identities;
 mod library;
 mod members;
+mod namesakes;
 mod playlists;
 mod plays;
 mod scrobbling;

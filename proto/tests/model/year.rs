@@ -115,8 +115,13 @@ impl Simulation {
     /// A host invites new guests, who bring new songs, and all of these are played.
     fn party(&mut self, host: &mut Client, room: &RoomCode) {
         let (invite, purpose) = (self.id(), Some(Purpose::Room(room.clone(), Role::Dj).to_wire()));
-        let link =
-            log::NewInvite { id: invite.into(), purpose, lifetime_secs: DAY as u32, uses: 10 };
+        let link = log::NewInvite {
+            id: invite.into(),
+            purpose,
+            lifetime_secs: DAY as u32,
+            uses: 10,
+            label: None,
+        };
         self.change(Actor::Device(DeviceId(host.device)), Kind::Invite(link));
         for _ in 0..GUESTS_A_PARTY {
             let person = self.id();

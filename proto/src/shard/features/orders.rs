@@ -326,6 +326,7 @@ pub(in crate::shard) fn level(change: &log::ChangeOrder) -> FeatureLevel {
             if is_arranged { FeatureLevel::DAILY } else { FeatureLevel::LISTS }
         }
         Some(Kind::UndoList(_)) => FeatureLevel::CONTROLS,
+        Some(Kind::RemoveRequests(_)) => FeatureLevel::PARTY,
         None
         | Some(
             Kind::RequestSongs(_)

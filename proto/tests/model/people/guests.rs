@@ -57,6 +57,7 @@ impl Cluster {
             purpose: Some(purpose.to_wire()),
             lifetime_secs: 600,
             uses: 1000,
+            label: None,
         };
         self.grant(Admin, Kind::Invite(link));
         let person = numbered(number).to_wire();

@@ -51,7 +51,13 @@ impl Cluster {
         let purpose = Some(Purpose::Room(room(), Role::Guest).to_wire());
         self.grant(
             by(inviter),
-            Kind::Invite(NewInvite { id: id(9), purpose, lifetime_secs: 600, uses: 9 }),
+            Kind::Invite(NewInvite {
+                id: id(9),
+                purpose,
+                lifetime_secs: 600,
+                uses: 9,
+                label: None,
+            }),
         );
     }
 

@@ -50,7 +50,13 @@ pub fn admit(person: u8, device: u8, called: &str, invite: u8) -> log::Admit {
 /// An invite for one use within a day.
 pub fn invite(number: u8, purpose: &Purpose) -> Kind {
     let purpose = Some(purpose.to_wire());
-    Kind::Invite(log::NewInvite { id: id(number), purpose, lifetime_secs: DAY as u32, uses: 1 })
+    Kind::Invite(log::NewInvite {
+        id: id(number),
+        purpose,
+        lifetime_secs: DAY as u32,
+        uses: 1,
+        label: None,
+    })
 }
 
 pub fn refresh(device: u8, old: u8, next: u8) -> Kind {

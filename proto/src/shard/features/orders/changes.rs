@@ -173,6 +173,7 @@ impl RoomOrders {
             Kind::Upvote(row) => self.upvote(cx, parse_row(row)?, true, act),
             Kind::WithdrawUpvote(row) => self.upvote(cx, parse_row(row)?, false, act),
             Kind::RemoveGroup(row) => self.remove_group(cx, parse_row(row)?, excerpt, act),
+            Kind::RemoveRequests(row) => self.remove_requests(cx, parse_row(row)?, act),
             Kind::Play(row)
             | Kind::Remove(row)
             | Kind::Next(row)
@@ -324,7 +325,7 @@ impl RoomOrders {
         excerpt: Option<&log::Excerpt>,
         act: Act<'_>,
     ) -> Changed {
-        let mut order = self.order_for(cx.view(), act)?;
+        let order = self.order_for(cx.view(), act)?;
         let row = order.current.clone().filter(|row| row.id == id).or_else(|| order.row(id));
         let Some(row) = row.filter(|row| row.group != 0 || uploaded_album(cx, row).is_some())
         else {
@@ -333,12 +334,37 @@ impl RoomOrders {
         };
         self.expect_remove(cx.view(), &row, act)?;
 
-        let is_in_group = |other: &mut Row| match row.group {
+        let is_in_group = |other: &&Row| match row.group {
             0 => other.by == row.by && uploaded_album(cx, other) == uploaded_album(cx, &row),
             group => other.group == group,
         };
-        let removed: BTreeSet<_> =
-            order.requests.extract_if(.., is_in_group).map(|other| other.id).collect();
+        let removed = order.requests.iter().filter(is_in_group).map(|other| other.id).collect();
+        self.remove_all(cx, order, &removed, act)
+    }
+
+    /// Removes the waiting requests of the person who asked for this row.
+    fn remove_requests(&mut self, cx: &mut dyn Context, id: RowId, act: Act<'_>) -> Changed {
+        let order = self.order_for(cx.view(), act)?;
+        let row = match &order.current {
+            Some(current) if current.id == id => current.clone(),
+            _ => order.expect_row(id)?,
+        };
+        self.expect_remove(cx.view(), &row, act)?;
+
+        let theirs = order.requests.iter().filter(|request| request.by == row.by);
+        let removed = theirs.map(|request| request.id).collect();
+        self.remove_all(cx, order, &removed, act)
+    }
+
+    /// Removes these requests, and reports how many they are.
+    fn remove_all(
+        &mut self,
+        cx: &mut dyn Context,
+        mut order: Order,
+        removed: &BTreeSet<RowId>,
+        act: Act<'_>,
+    ) -> Changed {
+        order.requests.retain(|request| !removed.contains(&request.id));
         let report = Report::Count(Count::of(removed.len()));
         if !self.has_plain_queue(cx, act) {
             return Ok((self.store_edit(cx, order, None, act), report));

@@ -1,0 +1,69 @@
+//! The labels of links to rooms: a link's name, its kind, and its encrypted secret.
+//!
+//! The key of the secret is outside the log, so a node can show a link again although the log,
+//! snapshots and backups hold none in readable form.
+
+use super::change::Purpose;
+use super::{Applying, People};
+use crate::convert::{Malformed, check_count};
+use crate::ids::{InviteId, RoomCode, check_text};
+use crate::limits::USER_NAME_BYTES_MAX;
+use crate::wire::log::v1::InviteLabel;
+use crate::wire::v1::LinkKind;
+
+/// A secret in hex, with a nonce and a tag, takes half of this.
+const SEALED_BYTES_MAX: usize = 128;
+
+pub(super) fn check_label(label: &InviteLabel) -> Result<(), Malformed> {
+    if !label.name.is_empty() {
+        check_text("a link's name", USER_NAME_BYTES_MAX, &label.name)?;
+    }
+    let sealed_bytes = label.secret.as_ref().map_or(0, |secret| secret.sealed.len());
+    check_count("the length of a link's secret", sealed_bytes, SEALED_BYTES_MAX)
+}
+
+impl People {
+    /// The label of a link to a room, if it has one.
+    #[doc(hidden)]
+    pub fn invite_label(&self, id: InviteId) -> Option<&InviteLabel> {
+        self.labels.get(&id)
+    }
+
+    /// The links of one kind to a room, including those that have ended recently.
+    #[doc(hidden)]
+    pub fn links_of_kind(&self, room: &RoomCode, kind: LinkKind) -> Vec<InviteId> {
+        let mut links = self.invites_to(room);
+        links.retain(|id| self.has_kind(*id, kind));
+        links
+    }
+
+    /// Labels a link. A room has one standing link, so an earlier one becomes an ordinary link.
+    pub(crate) fn set_label(&mut self, id: InviteId, label: &InviteLabel) {
+        let purpose = self.invite(id).map(|invite| &invite.purpose);
+        let Some(Purpose::Room(room, _)) = purpose else { return };
+
+        if label.kind() == LinkKind::Standing {
+            for earlier in self.links_of_kind(room, LinkKind::Standing) {
+                self.labels[&earlier].set_kind(LinkKind::Ordinary);
+            }
+        }
+        self.labels.insert(id, label.clone());
+    }
+
+    fn has_kind(&self, id: InviteId, kind: LinkKind) -> bool {
+        self.invite_label(id).is_some_and(|label| label.kind() == kind)
+    }
+}
+
+impl Applying<'_> {
+    /// Whether this is the standing link of a room that the caller owns. They may withdraw it,
+    /// whoever made it.
+    pub(super) fn is_standing_link_of_caller(&self, id: InviteId) -> bool {
+        let purpose = self.state.invite(id).map(|invite| &invite.purpose);
+        let Some(Purpose::Room(code, _)) = purpose else { return false };
+        let Ok(caller) = self.caller() else { return false };
+
+        let owner = self.room(code).and_then(|room| room.owner());
+        owner == Some(&caller.author) && self.state.has_kind(id, LinkKind::Standing)
+    }
+}
