@@ -171,7 +171,10 @@ fn a_guest_listens_by_a_link_and_a_forgotten_name_leaves_the_disk() -> Result<()
     let link = invite["link"].as_str().context("a link")?;
     let mut guest = site.cluster.listen("Sam", link, 0)?;
     guest.play_on(0.2)?;
-    assert_eq!(site.refusal("OLGA", &["join", link])?, "name_taken");
+    let mut namesake = site.cluster.listen("OLGA", link, 0)?;
+    namesake.play_on(0.2)?;
+    assert_eq!(site.jam("OLGA", &["whoami"])?["name"], "OLGA 2");
+    assert!(namesake.leave()?.success());
     site.jam("Quentin", &["invites", "withdraw", invite["invite"].as_str().context("an id")?])?;
     assert_eq!(site.refusal("Late", &["join", link])?, "invite_void");
     assert_eq!(site.refusal("Sam", &["pause"])?, "not_allowed");

@@ -22,7 +22,7 @@ use jam_proto::wire::log::v1::{Caller, StoredAppPassword};
 use jam_proto::wire::v1::{self as wire, AppPasswordsReply, AppPasswordsRequest};
 use tonic::{Request, Response, Status};
 
-use self::keys::Keys;
+pub use self::keys::Keys;
 pub use self::login::Credentials;
 use crate::changes::{Changes, operation};
 
@@ -46,8 +46,7 @@ impl wire::app_passwords_server::AppPasswords for AppPasswords {
 }
 
 impl AppPasswords {
-    pub fn new(changes: &Changes) -> Arc<Self> {
-        let keys = Arc::new(Keys::new(changes.clone()));
+    pub fn new(changes: &Changes, keys: Arc<Keys>) -> Arc<Self> {
         Arc::new(Self {
             changes: changes.clone(),
             keys,

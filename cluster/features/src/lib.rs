@@ -15,6 +15,7 @@
 //! | `stations` | Saved radio stations, and the fetching of those that rooms play |
 //! | `live` | Live sound, and the relay of its chunks |
 //! | `scrobbling` | Sends plays to ListenBrainz and Last.fm |
+//! | `links` | Links to rooms, and the short codes on walls |
 //! | `app_passwords` | The logins of Subsonic apps, and the keys that are kept outside the log |
 //! | `speakers` | The speakers of accounts and of the house, and sleep timers |
 //! | `bridges` | Connects bridges with those who control their devices |
@@ -39,6 +40,7 @@ pub mod cursors;
 pub mod downloads;
 mod fetching;
 pub mod library;
+pub mod links;
 pub mod live;
 pub mod orders;
 pub mod party;

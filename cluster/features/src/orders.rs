@@ -273,6 +273,7 @@ fn action(
         ("upvote", Some(row)) => Kind::Upvote(row),
         ("withdraw_upvote", Some(row)) => Kind::WithdrawUpvote(row),
         ("remove_group", Some(row)) => Kind::RemoveGroup(row),
+        ("remove_requests", Some(row)) => Kind::RemoveRequests(row),
         ("restore", Some(row)) => Kind::Restore(row),
         ("end_list", None) => Kind::EndList(true),
         ("shuffle_on", None) => Kind::Shuffle(seed(&asked.request)),
@@ -281,7 +282,7 @@ fn action(
         ("undo_list", None) => Kind::UndoList(true),
         ("withdraw_vote", None) => Kind::WithdrawVote(true),
         _ => {
-            let message = "the action must be play, remove, move, move_back, next, upvote, withdraw_upvote, remove_group or restore with a row, \
+            let message = "the action must be play, remove, move, move_back, next, upvote, withdraw_upvote, remove_group, remove_requests or restore with a row, \
                            or shuffle_on, shuffle_off, end_list, undo_clear, undo_list or withdraw_vote without one";
             return Err(ApiError::Invalid(message.to_owned()));
         }

@@ -126,13 +126,17 @@ impl Table {
         let mut hasher = blake3::Hasher::new_keyed(self.code_key.get_or_insert_with(rand::random));
         hasher.update(&applicant.refresh).update(&[u8::from(applicant.is_wall)]);
         let hash = hasher.update(applicant.name.as_bytes()).finalize();
-
-        let letters = hash.as_bytes().chunks(2).take(CODE_LETTERS).map(|pair| {
-            let number = usize::from(u16::from_le_bytes([pair[0], pair[1]]));
-            char::from(ALPHABET[number % ALPHABET.len()])
-        });
-        with_hyphen(letters.collect())
+        code_from_hash(&hash)
     }
+}
+
+/// A code that is easy to read and type, such as `BCDF-GHJK`.
+pub fn code_from_hash(hash: &blake3::Hash) -> String {
+    let letters = hash.as_bytes().chunks(2).take(CODE_LETTERS).map(|pair| {
+        let number = usize::from(u16::from_le_bytes([pair[0], pair[1]]));
+        char::from(ALPHABET[number % ALPHABET.len()])
+    });
+    with_hyphen(letters.collect())
 }
 
 fn is_offer(key: &str) -> bool {

@@ -4,7 +4,6 @@
 mod approving;
 mod cdn;
 mod identities;
-mod shared_links;
 
 use std::io;
 use std::net::IpAddr;
@@ -80,7 +79,6 @@ pub struct Directory {
     key: OnceCell<SigningKey>,
     admin_token: OnceLock<blake3::Hash>,
     approvals: Mutex<approvals::Table>,
-    shared_links: shared_links::Table,
     failures: IntCounterVec,
 }
 
@@ -110,7 +108,6 @@ impl Directory {
             key: OnceCell::new(),
             admin_token: OnceLock::new(),
             approvals: Mutex::default(),
-            shared_links: shared_links::Table::default(),
             failures: counters(
                 "jam_auth_failures_total",
                 "Tokens, passwords and invites that were refused, by the error's code.",

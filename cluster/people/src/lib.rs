@@ -25,7 +25,7 @@ mod song_tickets;
 pub mod ticket;
 pub mod tokens;
 
-pub use approvals::parse_code;
+pub use approvals::{code_from_hash, parse_code};
 pub use directory::Directory;
 pub use directory::Settings;
 pub use erasure::Erasure;

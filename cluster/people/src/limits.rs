@@ -50,6 +50,10 @@ pub struct Limits {
     pub(crate) polls: Limit<Address>,
     /// Codes that an account enters, and QR codes that it shows.
     pub codes: Limit<PersonId>,
+    /// Codes of walls that one address tries.
+    wall_codes: Limit<Address>,
+    /// Codes of walls that all addresses try together.
+    all_wall_codes: Limit<()>,
     /// Token refreshes.
     pub device: Limit<DeviceId>,
     /// Calls about accounts and invites. All unverified people count as one.
@@ -92,6 +96,8 @@ impl Default for Limits {
             invite: Limit::new("guests by this link", count("invite"), 500, 100),
             polls: Limit::new("waiting devices at this address", count("address"), 100, 50),
             codes: Limit::new("device codes", count("account"), 10, 30_000),
+            wall_codes: Limit::new("wall codes from this address", count("address"), 20, 10_000),
+            all_wall_codes: Limit::new("wall codes at this node", count("address"), 60, 2000),
             device: Limit::new("new tokens for this device", count("device"), 20, 1000),
             account: Limit::new("account requests", count("account"), 60, 500),
             commands: Limit::new("commands of one person", count("commands"), 2000, 1),
@@ -121,6 +127,13 @@ impl Limits {
 
         // Both limits are used up. This counts the refusal, and returns the invite's wait.
         self.invite.take(invite)
+    }
+
+    /// Counts an attempt to join by the code on a wall, before the code is checked. One address
+    /// cannot use up the limit of all, and many addresses cannot guess faster than that allows.
+    pub fn take_wall_code(&self, from: Address) -> Result<(), ApiError> {
+        self.wall_codes.take(from)?;
+        self.all_wall_codes.take(())
     }
 
     /// Whether an address has recently sent a wrong password, or disconnected before the answer.
@@ -165,6 +178,7 @@ impl Limits {
         self.invite.limiter.retain_recent();
         self.polls.limiter.retain_recent();
         self.codes.limiter.retain_recent();
+        self.wall_codes.limiter.retain_recent();
         self.device.limiter.retain_recent();
         self.account.limiter.retain_recent();
         self.commands.limiter.retain_recent();
@@ -309,6 +323,16 @@ mod tests {
     /// Tries a wrong password. Returns the wait if it was refused unchecked, and otherwise 0.
     fn guess(limits: &Limits, last: u8) -> u64 {
         wait_ms(limits.try_password("ann", from(last)).map(Attempt::was_wrong))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn wall_codes_are_limited_across_addresses() {
+        let limits = Limits::default();
+
+        let tried = (1..=200).filter(|last| limits.take_wall_code(from(*last)).is_ok());
+
+        assert_eq!(tried.count(), 60);
+        assert_eq!(wait_ms(limits.take_wall_code(from(201))), 2000);
     }
 
     #[tokio::test(start_paused = true)]

@@ -23,6 +23,7 @@ use jam_api::services::export::ExportService;
 use jam_api::services::rooms::RoomsService;
 use jam_api::services::sources::SourcesService;
 use jam_api::subsonic;
+use jam_features::app_passwords::Keys;
 use jam_features::changes::Changes;
 use jam_features::downloads::OfflineService;
 use jam_features::podcasts::PodcastsService;
@@ -40,6 +41,8 @@ impl Parts {
         &self,
         joined: &Joined,
         rooms: RoomsService,
+        accounts: AccountsService,
+        keys: Arc<Keys>,
         routes: &mut Routes,
         tasks: &mut JoinSet<()>,
     ) {
@@ -57,7 +60,7 @@ impl Parts {
         self.open_podcasts(&changes, blobs, routes, tasks);
         self.open_speakers(&changes, bridges, routes, tasks);
         let plays = self.open_plays(&changes, blobs, routes, tasks);
-        let app_passwords = app_passwords::open(&changes, routes, tasks);
+        let app_passwords = app_passwords::open(&changes, keys, routes, tasks);
         let relay = self.open_song_relay(&changes, &sources, routes, tasks);
         let stations = self.open_stations(&changes, live_relay, routes, tasks);
         let now_playing = self.open_scrobbling(&changes, &app_passwords, routes, tasks);
@@ -73,10 +76,7 @@ impl Parts {
         // The services that combine features.
         let export = Arc::new(ExportService {
             changes: changes.clone(),
-            accounts: AccountsService {
-                directory: joined.people.clone(),
-                encoder: rooms.encoder.clone(),
-            },
+            accounts,
             app_passwords: app_passwords.clone(),
             playlists: playlists.clone(),
             plays,
@@ -99,7 +99,7 @@ impl Parts {
         }));
     }
 
-    fn changes(&self, joined: &Joined) -> Changes {
+    pub(super) fn changes(&self, joined: &Joined) -> Changes {
         Changes {
             world: self.world.clone(),
             group: joined.group.clone(),

@@ -22,6 +22,8 @@ use jam_api::services::songs;
 use jam_api::services::time::TimeService;
 use jam_engine::group::{drain, edge};
 use jam_engine::net::responses;
+use jam_features::app_passwords::Keys;
+use jam_features::links::Links;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::clocks_server::ClocksServer;
 use jam_proto::wire::peer::v1::enrollment_server::EnrollmentServer;
@@ -88,14 +90,20 @@ impl Parts {
 
         let machines = self.enrollment(&cluster);
         let enrollment = EnrollmentServer::new(machines.clone());
-        let accounts =
-            AccountsService { directory: people.clone(), encoder: rooms.encoder.clone() };
+
+        let changes = self.changes(joined);
+        let keys = Arc::new(Keys::new(changes.clone()));
+        let accounts = AccountsService {
+            directory: people.clone(),
+            encoder: rooms.encoder.clone(),
+            links: Arc::new(Links::new(&changes, keys.clone())),
+        };
         let auth = AuthServer::new(AuthService { directory: people.clone() });
         let limit = REQUEST_BYTES_MAX;
         let time = self.time(joined, receipts);
 
         let settings = self.web_settings();
-        let web = Web::new(settings, rooms.clone(), time.clone(), people.clone(), blobs.clone());
+        let web = Web::new(settings, rooms.clone(), time.clone(), accounts.clone(), blobs.clone());
         tasks.spawn(web.clone().relay());
         let operator = jam_web::operator::router(
             web.clone(),
@@ -107,7 +115,7 @@ impl Parts {
         let time = TimeServer::new(time).max_decoding_message_size(limit);
 
         let mut routes = Routes::default();
-        self.open_features(joined, rooms.clone(), &mut routes, tasks);
+        self.open_features(joined, rooms.clone(), accounts.clone(), keys, &mut routes, tasks);
         let listeners = ListenersServer::new(rooms.clone()).max_decoding_message_size(limit);
         let rooms = RoomsServer::new(rooms).max_decoding_message_size(limit);
         let pages = Arc::new(self.pages(joined, reporter, receipt.clone()));

@@ -83,8 +83,13 @@ impl Site {
     /// The secret of a new invite by the operator.
     pub async fn new_invite(&self, purpose: &Purpose, uses: u32) -> Vec<u8> {
         let secret = rand::random::<[u8; 16]>().to_vec();
-        let invite =
-            InviteRequest { secret, purpose: Some(purpose.to_wire()), lifetime_secs: 600, uses };
+        let invite = InviteRequest {
+            secret,
+            purpose: Some(purpose.to_wire()),
+            lifetime_secs: 600,
+            uses,
+            ..Default::default()
+        };
         let node = AccountsClient::new(self.at(1, &self.operator));
         settled(async || node.clone().invite(invite.clone()).await).await.expect("an invite");
         invite.secret

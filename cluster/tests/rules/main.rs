@@ -17,9 +17,11 @@ mod disk;
 mod disk_calls;
 mod jam;
 mod jamd;
+mod links;
 mod listeners;
 mod machine;
 mod managed;
+mod moderation;
 #[path = "../common/mp3.rs"]
 mod mp3;
 #[path = "../common/music.rs"]

@@ -84,7 +84,13 @@ pub async fn account(
         }
         Action::Invite { purpose, secret, lifetime_secs } => {
             let purpose = Some(wire::Purpose { kind: Some(purpose.into()) });
-            let request = wire::InviteRequest { secret: secret.0, purpose, lifetime_secs, uses: 1 };
+            let request = wire::InviteRequest {
+                secret: secret.0,
+                purpose,
+                lifetime_secs,
+                uses: 1,
+                ..Default::default()
+            };
             let reply = accounts.invite(call(from, request)).await?;
             json!({"invite": reply.get_ref().invite.as_ref().map(invite)})
         }
@@ -147,8 +153,16 @@ fn invite(invite: &wire::Invite) -> Value {
         _ => None,
     };
     let purpose = jam_proto::people::Purpose::from_wire(invite.purpose.as_ref()).ok();
+    let kind = match invite.kind() {
+        wire::LinkKind::Ordinary => "ordinary",
+        wire::LinkKind::Standing => "standing",
+        wire::LinkKind::Wall => "wall",
+    };
     json!({
         "id": hex::encode(&invite.id),
+        "name": invite.name,
+        "kind": kind,
+        "secret": hex::encode(&invite.secret),
         "purpose": purpose.map(|purpose| purpose.as_str()),
         "room": room.map(|it| &it.room),
         "role": room.map(|it| &it.role),

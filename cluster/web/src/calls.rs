@@ -11,7 +11,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_people::Requester;
 use jam_proto::wire::v1::accounts_server::Accounts;
-use jam_proto::wire::v1::{AcceptRequest, InviteRequest, Purpose, RoomRole, purpose};
+use jam_proto::wire::v1::{AcceptRequest, InviteRequest, LinkKind, Purpose, RoomRole, purpose};
 use qrcode::{Color, QrCode};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -29,6 +29,10 @@ struct NewInvite {
     secret: Vec<u8>,
     lifetime_secs: u32,
     uses: u32,
+    #[serde(default)]
+    name: String,
+    #[serde(default)]
+    is_wall: bool,
 }
 
 #[derive(Deserialize)]
@@ -43,19 +47,25 @@ struct Qr {
 }
 
 /// Makes an invite to a room, with a secret that the page has drawn. An empty one asks for the
-/// room's shared guest link.
+/// room's standing guest link.
 pub async fn invite(
     State(web): State<Arc<Web>>,
     extensions: Extensions,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let NewInvite { room, role, secret, lifetime_secs, uses } = parse(&body)?;
+    let NewInvite { room, role, secret, lifetime_secs, uses, name, is_wall } = parse(&body)?;
     let purpose = Some(Purpose { kind: Some(purpose::Kind::Room(RoomRole { room, role })) });
-    let request = InviteRequest { secret, purpose, lifetime_secs, uses };
+    let kind = if is_wall { LinkKind::Wall } else { LinkKind::Ordinary };
+    let request = InviteRequest { secret, purpose, lifetime_secs, uses, name, kind: kind.into() };
     let reply = web.accounts.invite(call(&extensions, request)).await?.into_inner();
     let public_url = Some(reply.public_url).filter(|url| !url.is_empty());
-    let expires_unix = reply.invite.map(|invite| invite.expires_unix);
-    let mut answer = json!({"public_url": public_url, "expires_unix": expires_unix});
+    let invite = reply.invite.as_ref();
+    let mut answer = json!({
+        "public_url": public_url,
+        "id": invite.map(|invite| hex::encode(&invite.id)),
+        "uses_left": invite.map(|invite| invite.uses_left),
+        "expires_unix": invite.map(|invite| invite.expires_unix),
+    });
     if !reply.secret.is_empty() {
         answer["secret"] = hex::encode(reply.secret).into();
     }

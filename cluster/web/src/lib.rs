@@ -53,7 +53,6 @@ use jam_api::services::accounts::AccountsService;
 use jam_api::services::rooms::RoomsService;
 use jam_api::services::time::TimeService;
 use jam_engine::net::credential::LogLimit;
-use jam_people::Directory;
 use jam_songs::blobs::Blobs;
 
 use self::feeds::Feeds;
@@ -93,10 +92,9 @@ impl Web {
         settings: Settings,
         rooms: RoomsService,
         time: TimeService,
-        directory: Arc<Directory>,
+        accounts: AccountsService,
         blobs: Arc<Blobs>,
     ) -> Arc<Self> {
-        let accounts = AccountsService { directory, encoder: rooms.encoder.clone() };
         let feeds = Arc::new(Feeds::new(rooms.clone()));
         Arc::new(Self {
             settings,

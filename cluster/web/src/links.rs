@@ -10,14 +10,11 @@ use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
-use jam_people::names;
-use jam_proto::ids::{InviteId, PersonId};
-use jam_proto::people::secrets::{InviteSecret, RefreshToken};
-use jam_proto::people::{Actor, Denial, Purpose, Request};
+use jam_proto::ids::InviteId;
+use jam_proto::people::Purpose;
+use jam_proto::people::secrets::InviteSecret;
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
-use jam_proto::wire::log::v1::Admit;
-use jam_proto::wire::log::v1::people_change::Kind;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -27,6 +24,8 @@ use super::Web;
 struct Preview {
     #[serde(default, with = "hex")]
     invite: Vec<u8>,
+    /// The short code on a wall, in place of `invite`.
+    code: Option<String>,
 }
 
 /// Needs no login and uses no invite up. Only a valid secret reveals names.
@@ -35,12 +34,22 @@ pub async fn preview(
     extensions: Extensions,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let (Preview { invite }, directory) = (parse(&body)?, &web.accounts.directory);
+    let Preview { mut invite, code } = parse(&body)?;
+    let directory = &web.accounts.directory;
+    let from = origin::address_prefix(&call(&extensions, ()));
+
+    let mut redeemed = None;
+    if let Some(code) = code {
+        let secret = web.accounts.links.redeem(&code, from).await?;
+        invite = secret.0.to_vec();
+        redeemed = Some(secret.reveal());
+    }
+
     let mut found = None;
     if !invite.is_empty() {
         let id = InviteSecret::from_wire(&invite).map_err(ApiError::from)?.id();
         if !directory.is_invite_open(id) {
-            directory.limits.address.take(origin::address_prefix(&call(&extensions, ())))?;
+            directory.limits.address.take(from)?;
             // Another node may have made it a moment ago.
             directory.catch_up().await?;
         }
@@ -50,6 +59,7 @@ pub async fn preview(
     }
     Ok(respond(&json!({
         "invite": found,
+        "secret": redeemed,
         "needs_setup": !directory.group.read(|shard| shard.people().has_operator()),
         "open_registration": directory.settings.open_registration,
         "provider": web.settings.oidc.as_ref().map(|oidc| &oidc.name),
@@ -64,7 +74,7 @@ fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
     found["expires_unix"] = json!(shard.people().invite_expires_unix(id));
     match &invite.purpose {
         Purpose::Room(code, role) => {
-            if !admits_guests(shard, id) {
+            if !shard.is_invite_backed(id) {
                 return None;
             }
             let room = shard.room(code)?;
@@ -83,23 +93,6 @@ fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
         Purpose::Account | Purpose::Operator | Purpose::Claim => {}
     }
     Some(found)
-}
-
-/// An open invite is void once its creator may no longer invite. A dry run leaves that rule to the
-/// state machine.
-pub(super) fn admits_guests(shard: &Shard, id: InviteId) -> bool {
-    let token = RefreshToken([0; 48]);
-    let enter = Kind::Enter(Admit {
-        person: PersonId(rand::random()).to_wire(),
-        name: names::parse("Link preview").ok(),
-        invite: id.to_wire(),
-        device: token.device().to_wire(),
-        device_name: "browser".to_owned(),
-        refresh: token.hash().to_wire(),
-        ..Admit::default()
-    });
-    Request::from_wire(&Actor::Anonymous.asks(enter))
-        .is_ok_and(|request| !matches!(shard.try_out(request), Err(Denial::InviteVoid)))
 }
 
 /// The page may have been opened on loopback, or at a node that has stopped since.

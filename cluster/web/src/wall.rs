@@ -1,13 +1,13 @@
 //! `/web/wall`: the guest link on a wall screen.
 //!
-//! The cluster stores only hashes of invites, so it cannot hand a new link to a wall. Instead, the
-//! wall and its owner share a random key, and each link's secret is a keyed hash of the minute in
-//! which it was made. The wall finds the open one. A guest who knows one link cannot compute the
-//! next, and the key gives no right to make one.
+//! A wall is only a listener, and may not ask for the room's standing link. So its owner makes a
+//! permit for it: an invite whose secret is a keyed hash of the minute in which it was made. The
+//! wall and its owner share the key, which finds that invite but gives no right to make one. While
+//! its permit is open, a wall gets the standing link. Where the cluster does not store that yet,
+//! the permit itself is the guest link.
 //!
-//! After a ban has ended its link, a wall shows the room's shared link, for as long as its own
-//! would have lasted and its maker may invite. If there is none yet, it is made with the same
-//! maker, uses and end.
+//! A ban ends the permit too. The wall then gets the new standing link, for as long as the permit
+//! would have lasted and its maker may invite.
 
 use std::sync::Arc;
 
@@ -15,36 +15,47 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::Extensions;
-use jam_api::calls::json::{call, parse, respond};
+use jam_api::calls::json::{parse, respond};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
-use jam_people::Requester;
+use jam_features::links::NewLink;
+use jam_people::{Directory, Requester};
 use jam_proto::ids::{InviteId, RoomCode};
+use jam_proto::level::FeatureLevel;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Purpose, Role};
 use jam_proto::settings::Cap;
 use jam_proto::shard::Shard;
-use jam_proto::wire::v1::InviteRequest;
-use jam_proto::wire::v1::accounts_server::Accounts;
+use jam_proto::wire::v1::LinkKind;
 use serde::Deserialize;
 use serde_json::json;
 
 use super::Web;
-use super::links::admits_guests;
 
-const LIFETIME_MINUTES: i64 = 24 * 60;
-/// Further links in one minute borrow later minutes. Ended invites are remembered for an hour, so
+const PERMIT_MINUTES: i64 = 24 * 60;
+/// Further permits in one minute borrow later minutes. Ended invites are remembered for an hour, so
 /// no secret is used twice.
 const AHEAD_MINUTES: i64 = 30;
+/// As for the link of `jam host`.
+const STANDING_LINK_SECS: u32 = 30 * 24 * 3600;
 
 #[derive(Deserialize)]
 struct Wall {
     room: String,
     #[serde(with = "hex")]
     key: [u8; 32],
-    /// Makes a link if there is none.
+    /// Makes a permit and a link if there are none.
     #[serde(default)]
     create: bool,
+}
+
+/// What is known of the permits that one key stands for.
+struct Permits {
+    open: Option<InviteSecret>,
+    /// The last one that was made, whether it is open or not.
+    latest: Option<InviteId>,
+    /// The secret for the next one.
+    unused: Option<InviteSecret>,
 }
 
 pub async fn link(
@@ -53,8 +64,8 @@ pub async fn link(
     body: Bytes,
 ) -> Result<Response, HttpError> {
     let Wall { room, key, create } = parse(&body)?;
-    let who = Requester::of(&extensions);
     let room = RoomCode::parse(&room).map_err(ApiError::from)?;
+    let who = Requester::of(&extensions);
     let directory = web.accounts.directory.clone();
     directory.limits.account.take(who.person())?;
     who.expect_enter(&room).await?;
@@ -62,74 +73,153 @@ pub async fn link(
         directory.catch_up().await?;
     }
 
-    let purpose = Purpose::Room(room.clone(), Role::Guest);
-    let now = directory.now_unix() / 60;
-    let wanted = purpose.clone();
-    let state = directory.group.read(Shard::clone);
-    let uses = state.settings().cap(Cap::InviteUses) as u32;
-    let search = web.rooms.encoder.prepare(move || {
-        let links = |from: i64| {
-            (from..=now + AHEAD_MINUTES).filter_map(move |minute| {
-                let secret =
-                    blake3::keyed_hash(&key, &minute.to_le_bytes()).as_bytes()[..16].to_vec();
-                Some((InviteSecret::from_wire(&secret).ok()?.id(), secret))
-            })
-        };
-        let is_for_room =
-            |id: InviteId| state.people().invite(id).is_some_and(|invite| invite.purpose == wanted);
-        let open = links(now - LIFETIME_MINUTES).rfind(|(id, _)| {
-            is_for_room(*id) && directory.is_invite_open(*id) && admits_guests(&state, *id)
-        });
-        let unused = links(now).find(|(id, _)| state.people().invite(*id).is_none());
-        let latest = links(now - LIFETIME_MINUTES).rfind(|(id, _)| is_for_room(*id));
-        [open, unused, latest]
-    });
-    let [open, unused, latest] =
-        search.await.map_err(|error| ApiError::Unavailable(error.to_string()))?;
+    let searched_room = room.clone();
+    let search = web.rooms.encoder.prepare(move || find_permits(&directory, &searched_room, &key));
+    let permits = search.await.map_err(|error| ApiError::Unavailable(error.to_string()))?;
 
-    let mut open = open.map(|(_, secret)| secret);
-    if open.is_none()
-        && let (Some((ended, _)), Some((_, next))) = (&latest, &unused)
-    {
-        let next = InviteSecret::from_wire(next).map_err(ApiError::from)?;
-        open = Box::pin(link_after_ban(&web, &room, *ended, next)).await?.map(|it| it.0.to_vec());
+    let mut link = Box::pin(current_link(&web, &room, &permits)).await?;
+    if create && link.is_none() {
+        link = Some(Box::pin(create_link(&web, who.actor(), &room, &permits)).await?);
     }
 
-    if create && open.is_none() {
-        let (_, secret) =
-            unused.ok_or(ApiError::RateLimited { what: "new wall links", wait_ms: 60_000 })?;
-        open = Some(secret.clone());
-        let purpose = Some(purpose.to_wire());
-        let lifetime_secs = 60 * LIFETIME_MINUTES as u32;
-        let request = InviteRequest { secret, purpose, lifetime_secs, uses };
-        web.accounts.invite(call(&extensions, request)).await?;
-    }
-    Ok(respond(&json!({"secret": open.map(hex::encode)})))
+    // A short code stands for the standing link only.
+    let links = &web.accounts.links;
+    let standing = links.stored_standing(&room).await?;
+    let code = match link {
+        Some(secret) if standing == Some(secret) => Some(links.short_code(secret)),
+        _ => None,
+    };
+    Ok(respond(&json!({"secret": link.map(|secret| secret.reveal()), "code": code})))
 }
 
-/// The room's shared link, if a ban has ended the other one, and its maker may still invite. A new
-/// one gets the secret `next`.
+fn find_permits(directory: &Directory, room: &RoomCode, key: &[u8; 32]) -> Permits {
+    let state = directory.group.read(Shard::clone);
+    let purpose = Purpose::Room(room.clone(), Role::Guest);
+    let now = directory.now_unix() / 60;
+
+    let mut permits = Permits { open: None, latest: None, unused: None };
+    for minute in now - PERMIT_MINUTES..=now + AHEAD_MINUTES {
+        let secret = permit_secret(key, minute);
+        let id = secret.id();
+        match state.people().invite(id) {
+            Some(invite) if invite.purpose == purpose => {
+                permits.latest = Some(id);
+                if directory.is_invite_open(id) && state.is_invite_backed(id) {
+                    permits.open = Some(secret);
+                }
+            }
+            None if minute >= now && permits.unused.is_none() => permits.unused = Some(secret),
+            _ => {}
+        }
+    }
+    permits
+}
+
+fn permit_secret(key: &[u8; 32], minute: i64) -> InviteSecret {
+    let mut secret = InviteSecret([0; 16]);
+    let mut hasher = blake3::Hasher::new_keyed(key);
+    hasher.update(&minute.to_le_bytes()).finalize_xof().fill(&mut secret.0);
+    secret
+}
+
+/// The link that the wall may show now.
+async fn current_link(
+    web: &Web,
+    room: &RoomCode,
+    permits: &Permits,
+) -> Result<Option<InviteSecret>, ApiError> {
+    let Some(permit) = permits.open else { return link_after_ban(web, room, permits).await };
+
+    let is_labelled = |state: &Shard| state.people().invite_label(permit.id()).is_some();
+    if web.rooms.group.read(is_labelled) {
+        web.accounts.links.stored_standing(room).await
+    } else {
+        Ok(Some(permit))
+    }
+}
+
+/// Makes whichever is missing of the permit and the standing link.
+async fn create_link(
+    web: &Web,
+    actor: Actor,
+    room: &RoomCode,
+    permits: &Permits,
+) -> Result<InviteSecret, ApiError> {
+    let links = &web.accounts.links;
+    let uses = web.rooms.group.read(|state| state.settings().cap(Cap::InviteUses)) as u32;
+
+    if permits.open.is_none() {
+        let too_many = ApiError::RateLimited { what: "new wall links", wait_ms: 60_000 };
+        let permit = NewLink {
+            room: room.clone(),
+            role: Role::Guest,
+            secret: permits.unused.ok_or(too_many)?,
+            lifetime_secs: 60 * PERMIT_MINUTES as u32,
+            uses,
+            name: String::new(),
+            kind: LinkKind::Wall,
+        };
+        links.create(actor, &permit).await?;
+        if web.rooms.group.read(Shard::level) < FeatureLevel::PARTY {
+            return Ok(permit.secret);
+        }
+    }
+
+    let secret = InviteSecret(rand::random());
+    links
+        .standing_or(actor, NewLink::standing(room.clone(), secret, STANDING_LINK_SECS, uses))
+        .await
+}
+
+/// The room's standing link, if a ban has ended the last permit and its maker may still invite.
 async fn link_after_ban(
     web: &Web,
     room: &RoomCode,
-    ended: InviteId,
-    next: InviteSecret,
+    permits: &Permits,
 ) -> Result<Option<InviteSecret>, ApiError> {
-    let directory = &web.accounts.directory;
-    let now_unix = directory.now_unix();
-    let terms = directory.group.read(|state| {
-        let people = state.people();
-        let maker = Actor::Device(*people.get(people.invite(ended)?.by?)?.devices.keys().next()?);
-        let secs = u32::try_from(people.invite_expires_unix(ended)? - now_unix).ok()?;
-        let uses = people.invite_uses_at_ban(ended);
-        (uses > 0 && secs > 0).then_some((maker, secs, uses))
-    });
-    let Some((maker, secs, uses)) = terms else { return Ok(None) };
-    if directory.has_shared_link_lapsed(room).await {
+    let Some(ended) = permits.latest else { return Ok(None) };
+    // Below this level the link is not stored, and its secret must be one that the wall finds
+    // again.
+    let secret = if web.rooms.group.read(Shard::level) < FeatureLevel::PARTY {
+        permits.unused
+    } else {
+        Some(InviteSecret(rand::random()))
+    };
+    let Some(secret) = secret else { return Ok(None) };
+
+    let now_unix = web.accounts.directory.now_unix();
+    let Some(terms) = web.rooms.group.read(|state| terms_at_ban(state, ended, now_unix)) else {
+        return Ok(None);
+    };
+    let links = &web.accounts.links;
+    if links.has_standing_link_lapsed(room).await {
         return Ok(None);
     }
-    match directory.shared_link(maker, room, next, secs, uses).await {
+
+    let link = NewLink::standing(room.clone(), secret, terms.lifetime_secs, terms.uses);
+    match links.standing_or(terms.maker, link).await {
         Err(ApiError::Denied(_)) => Ok(None),
-        link => link.map(Some),
+        made => made.map(Some),
     }
+}
+
+/// What was left of an invite when a ban ended it.
+struct Terms {
+    maker: Actor,
+    lifetime_secs: u32,
+    uses: u32,
+}
+
+/// `None` if no ban has ended the invite, or it would have expired by now.
+fn terms_at_ban(state: &Shard, invite: InviteId, now_unix: i64) -> Option<Terms> {
+    let people = state.people();
+    let uses = people.invite_uses_at_ban(invite);
+    let lifetime_secs = u32::try_from(people.invite_expires_unix(invite)? - now_unix).ok()?;
+    if uses == 0 || lifetime_secs == 0 {
+        return None;
+    }
+
+    let maker = people.get(people.invite(invite)?.by?)?;
+    let device = *maker.devices.keys().next()?;
+    Some(Terms { maker: Actor::Device(device), lifetime_secs, uses })
 }

@@ -2,7 +2,7 @@
 //! the path.
 
 /// The first segment of each view's path.
-pub const APP_SECTIONS: [&str; 28] = [
+pub const APP_SECTIONS: [&str; 31] = [
     "account",
     "album",
     "artist",
@@ -12,11 +12,13 @@ pub const APP_SECTIONS: [&str; 28] = [
     "history",
     "inbox",
     "j",
+    "join",
     "library",
     "link",
     "login",
     "lyrics",
     "mix",
+    "party",
     "people",
     "playlist",
     "podcasts",
@@ -27,6 +29,7 @@ pub const APP_SECTIONS: [&str; 28] = [
     "server",
     "similar",
     "song",
+    "speakers",
     "stations",
     "stats",
     "tv",

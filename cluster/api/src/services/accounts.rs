@@ -2,34 +2,39 @@
 //! what.
 
 mod export;
+mod invites;
 
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
+use jam_features::links::Links;
 use jam_people::{Directory, Requester, names};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{InviteId, TrackId};
 use jam_proto::people::secrets::InviteSecret;
-use jam_proto::people::{Actor, Denial, Invite, Person, Purpose, Role};
+use jam_proto::people::{Actor, Denial, Invite, Person, Purpose};
 use jam_proto::shard::Shard;
-use jam_proto::wire::log::v1::NewInvite;
 use jam_proto::wire::log::v1::people_change::Kind;
 use jam_proto::wire::v1::accounts_server::Accounts;
 use jam_proto::wire::v1::forget_request::Who;
 use jam_proto::wire::v1::{self as wire, Done};
 use tonic::{Request, Response, Status};
 
+use self::invites::MadeInvite;
 use super::large::AnswerEncoder;
 use super::origin;
 
 type Reply<T> = Result<Response<T>, Status>;
 
 /// The `Accounts` service.
+#[derive(Clone)]
 pub struct AccountsService {
     /// The accounts, with their rate limits and passwords.
     pub directory: Arc<Directory>,
     /// Prepares the replies that need a scan of all rooms or all people.
     pub encoder: AnswerEncoder,
+    /// The links to rooms that can be shown again.
+    pub links: Arc<Links>,
 }
 
 #[tonic::async_trait]
@@ -142,25 +147,8 @@ impl Accounts for AccountsService {
 
     async fn invite(&self, request: Request<wire::InviteRequest>) -> Reply<wire::InviteReply> {
         let (who, request) = self.rate_limit(request)?;
-        let wire::InviteRequest { secret, purpose, lifetime_secs, uses } = request;
-
-        let (id, secret) = match Purpose::from_wire(purpose.as_ref()) {
-            // A guest invite without a secret asks for the room's shared link, whose secret is
-            // returned.
-            Ok(Purpose::Room(room, Role::Guest)) if secret.is_empty() => {
-                let new_secret = InviteSecret(rand::random());
-                let lookup =
-                    self.directory.shared_link(who.actor(), &room, new_secret, lifetime_secs, uses);
-                let shared = Box::pin(lookup).await?;
-                (shared.id(), shared.0.to_vec())
-            }
-            _ => {
-                let id = InviteSecret::from_wire(&secret).map_err(ApiError::from)?.id();
-                let invite = NewInvite { id: id.to_wire(), purpose, lifetime_secs, uses };
-                self.change(&who, Kind::Invite(invite)).await?;
-                (id, Vec::new())
-            }
-        };
+        let MadeInvite { id, standing_secret } = Box::pin(self.make_invite(&who, request)).await?;
+        let secret = standing_secret.map(|secret| secret.0.to_vec()).unwrap_or_default();
 
         let state = self.directory.group.read(Shard::clone);
         let invite = state.people().invite(id).map(|invite| self.describe(&state, id, invite));
@@ -182,7 +170,18 @@ impl Accounts for AccountsService {
             .invites_of(who.actor())
             .filter(|(_, invite)| !is_claimed || invite.purpose != Purpose::Claim)
             .filter(|(id, _)| self.directory.is_invite_open(**id));
-        let invites = open.map(|(id, invite)| self.describe(&state, *id, invite)).collect();
+        let open: Vec<_> = open.collect();
+
+        let mut invites = Vec::new();
+        for (id, invite) in open {
+            let mut described = self.describe(&state, *id, invite);
+            // An operator sees the links of others, but cannot use them.
+            if invite.by == who.person() && !described.name.is_empty() {
+                let secret = self.links.secret_of(*id).await?;
+                described.secret = secret.map(|secret| secret.0.to_vec()).unwrap_or_default();
+            }
+            invites.push(described);
+        }
         Ok(Response::new(wire::ListInvitesReply { invites }))
     }
 
@@ -261,7 +260,11 @@ impl AccountsService {
     }
 
     fn describe(&self, state: &Shard, id: InviteId, invite: &Invite) -> wire::Invite {
+        let label = state.people().invite_label(id).cloned().unwrap_or_default();
         wire::Invite {
+            name: label.name,
+            kind: label.kind,
+            secret: Vec::new(),
             id: id.to_wire(),
             purpose: Some(invite.purpose.to_wire()),
             uses_left: invite.uses_left,

@@ -1,4 +1,4 @@
-//! The keys from which app passwords are derived, and which encrypt scrobbling tokens.
+//! The keys from which app passwords are derived, and which encrypt scrobbling tokens and links.
 //! Nodes pass them to each other directly, so no log or backup has them.
 //!
 //! A cluster normally has one. Two nodes may each create a first key at the same time, so nodes
@@ -47,7 +47,7 @@ pub struct Keys {
 }
 
 impl Keys {
-    pub(super) fn new(changes: Changes) -> Self {
+    pub fn new(changes: Changes) -> Self {
         Self { changes, ring: ArcSwap::from_pointee(Ring::new()), writing: Arc::default() }
     }
 

@@ -204,6 +204,7 @@ impl View {
             entry: entry.map_or(0, |entry| entry.id.0),
             song: Some(self.song(row, entry)),
             by: row.by.to_string(),
+            by_id: hex::encode(row.by.id_to_wire()),
             own: section == "request" && User::of(&row.by) == self.user,
             upvotes: row.upvotes.len() as u32,
             upvoted: row.upvotes.iter().any(|voter| User::of(voter) == self.user),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
-use jam_features::app_passwords::AppPasswords;
+use jam_features::app_passwords::{AppPasswords, Keys};
 use jam_features::changes::Changes;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::app_keys_server::AppKeysServer;
@@ -11,10 +11,11 @@ use tokio::task::JoinSet;
 
 pub(super) fn open(
     changes: &Changes,
+    keys: Arc<Keys>,
     routes: &mut Routes,
     tasks: &mut JoinSet<()>,
 ) -> Arc<AppPasswords> {
-    let passwords = AppPasswords::new(changes);
+    let passwords = AppPasswords::new(changes, keys);
     tasks.spawn(passwords.keys.clone().follow());
     routes.grpc.add_service(AppKeysServer::from_arc(passwords.keys.clone()));
     routes.add_app_passwords(&passwords, REQUEST_BYTES_MAX);

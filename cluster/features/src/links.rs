@@ -1,0 +1,169 @@
+//! Links to rooms: the one standing guest link of each, named links, and the codes on walls.
+//!
+//! The page, `jam host`, each wall and the sender of a ban all ask for the standing link. The first
+//! makes it, and the others get its secret. The log holds that secret encrypted, with a key that
+//! only the nodes have. Below [`FeatureLevel::PARTY`] it stays in the memory of one node.
+
+mod short_code;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::ids::{InviteId, RoomCode};
+use jam_proto::level::FeatureLevel;
+use jam_proto::people::secrets::InviteSecret;
+use jam_proto::people::{Actor, Purpose, Role};
+use jam_proto::settings::Cap;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::people_change::Kind;
+use jam_proto::wire::log::v1::{InviteLabel, NewInvite};
+use jam_proto::wire::v1::LinkKind;
+use tokio::sync::Mutex;
+
+use crate::app_passwords::Keys;
+use crate::changes::Changes;
+
+/// Keeps a link's secret from being decrypted as another kind of secret.
+const SEALING_CONTEXT: &str = "link to a room";
+
+/// A link that is to be made.
+pub struct NewLink {
+    pub room: RoomCode,
+    pub role: Role,
+    pub secret: InviteSecret,
+    pub lifetime_secs: u32,
+    pub uses: u32,
+    /// May be empty.
+    pub name: String,
+    pub kind: LinkKind,
+}
+
+pub struct Links {
+    changes: Changes,
+    keys: Arc<Keys>,
+    /// The standing link that this node last gave out for each room. Locked while one is made.
+    standing: Mutex<BTreeMap<RoomCode, InviteSecret>>,
+}
+
+impl NewLink {
+    pub fn standing(room: RoomCode, secret: InviteSecret, lifetime_secs: u32, uses: u32) -> Self {
+        Self {
+            room,
+            role: Role::Guest,
+            secret,
+            lifetime_secs,
+            uses,
+            name: String::new(),
+            kind: LinkKind::Standing,
+        }
+    }
+
+    fn change(&self, label: Option<InviteLabel>) -> Kind {
+        Kind::Invite(NewInvite {
+            id: self.secret.id().to_wire(),
+            purpose: Some(Purpose::Room(self.room.clone(), self.role).to_wire()),
+            lifetime_secs: self.lifetime_secs,
+            uses: self.uses,
+            label,
+        })
+    }
+}
+
+impl Links {
+    pub fn new(changes: &Changes, keys: Arc<Keys>) -> Self {
+        Self { changes: changes.clone(), keys, standing: Mutex::default() }
+    }
+
+    /// Makes a link that can be shown again. A cluster that stores no labels yet makes it without.
+    pub async fn create(&self, actor: Actor, link: &NewLink) -> Result<(), ApiError> {
+        let directory = &self.changes.people;
+        let unlabelled = link.change(None);
+        // Encrypting involves the other nodes, so it waits until the right is checked.
+        directory.try_out(actor, &unlabelled).await?;
+        if self.level() < FeatureLevel::PARTY {
+            return directory.change(actor, unlabelled).await;
+        }
+
+        let secret = self.keys.seal(&link.secret.reveal(), SEALING_CONTEXT).await?;
+        let label =
+            InviteLabel { name: link.name.clone(), kind: link.kind.into(), secret: Some(secret) };
+        directory.change(actor, link.change(Some(label))).await
+    }
+
+    /// The room's standing link. If it has none, `link` becomes it. Either way, `actor` needs the
+    /// right to invite guests.
+    pub async fn standing_or(
+        &self,
+        actor: Actor,
+        mut link: NewLink,
+    ) -> Result<InviteSecret, ApiError> {
+        let directory = &self.changes.people;
+        // Another node may have taken a ban.
+        directory.catch_up().await?;
+        let uses_max = self.changes.group.read(|state| state.settings().cap(Cap::InviteUses));
+        link.uses = link.uses.min(uses_max as u32);
+        directory.try_out(actor, &link.change(None)).await?;
+
+        let mut given_out = self.standing.lock().await;
+        let remembered = given_out.get(&link.room).copied();
+        let stored = self.stored_standing(&link.room).await?;
+        let secret = match stored.or(remembered).filter(|secret| self.is_usable(secret.id())) {
+            Some(secret) => secret,
+            None => {
+                self.create(actor, &link).await?;
+                link.secret
+            }
+        };
+
+        // Below this level, a ban may leave the link open.
+        if self.level() >= FeatureLevel::CONTROLS {
+            self.changes.group.read(|state| given_out.retain(|code, _| state.room(code).is_some()));
+            given_out.insert(link.room, secret);
+        }
+        Ok(secret)
+    }
+
+    /// The standing link that the log holds, if it still admits guests. This checks no right.
+    pub async fn stored_standing(&self, room: &RoomCode) -> Result<Option<InviteSecret>, ApiError> {
+        match self.standing_id(room).filter(|id| self.is_usable(*id)) {
+            Some(id) => self.secret_of(id).await,
+            None => Ok(None),
+        }
+    }
+
+    /// The secret of a link, if it was stored and its key still exists. This checks no right.
+    pub async fn secret_of(&self, id: InviteId) -> Result<Option<InviteSecret>, ApiError> {
+        let read_sealed = |state: &Shard| state.people().invite_label(id)?.secret.clone();
+        let Some(sealed) = self.changes.group.read(read_sealed) else { return Ok(None) };
+        let Some(text) = self.keys.unseal(&sealed, SEALING_CONTEXT).await? else { return Ok(None) };
+
+        let secret = hex::decode(text).ok().and_then(|bytes| InviteSecret::from_wire(&bytes).ok());
+        Ok(secret.filter(|secret| secret.id() == id))
+    }
+
+    /// Whether the room's standing link was withdrawn, was used up or has expired.
+    pub async fn has_standing_link_lapsed(&self, room: &RoomCode) -> bool {
+        let remembered = self.standing.lock().await.get(room).map(InviteSecret::id);
+        let Some(id) = self.standing_id(room).or(remembered) else { return false };
+
+        let uses_at_ban = self.changes.group.read(|state| state.people().invite_uses_at_ban(id));
+        !self.changes.people.is_invite_open(id) && uses_at_ban == 0
+    }
+
+    fn standing_id(&self, room: &RoomCode) -> Option<InviteId> {
+        self.changes
+            .group
+            .read(|state| state.people().links_of_kind(room, LinkKind::Standing).pop())
+    }
+
+    /// An open link is void while the person who made it may not invite.
+    fn is_usable(&self, id: InviteId) -> bool {
+        self.changes.people.is_invite_open(id)
+            && self.changes.group.read(|state| state.is_invite_backed(id))
+    }
+
+    fn level(&self) -> FeatureLevel {
+        self.changes.group.read(Shard::level)
+    }
+}

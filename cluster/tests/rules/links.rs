@@ -1,0 +1,182 @@
+//! The standing link of a room, named links, and the short code on a wall.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use jam_proto::people::Purpose;
+use jam_proto::rules::Role;
+use serde_json::{Value, json};
+use tokio::time::sleep;
+
+use crate::calls::{json_of, wait};
+use crate::site::{Site, credentials};
+
+const MINUTE: Duration = Duration::from_secs(60);
+
+struct Caller<'a> {
+    site: &'a Site,
+    node: usize,
+    /// Empty for somebody without a login.
+    token: &'a str,
+}
+
+impl<'a> Caller<'a> {
+    fn owner(site: &'a Site, node: usize) -> Self {
+        Self { site, node, token: &site.operator }
+    }
+
+    /// The body of the response, or the code of its error.
+    async fn post(&self, path: &str, body: Value) -> Result<Value, String> {
+        let headers = match self.token {
+            "" => String::new(),
+            token => format!("Authorization: Bearer {token}\r\n"),
+        };
+        let request = format!("POST {path}");
+        let response =
+            self.site.cluster.http(self.node, &request, &headers, &body.to_string()).await;
+
+        match response.lines().find_map(|line| line.strip_prefix("jam-error: ")) {
+            Some(code) => Err(code.to_owned()),
+            None => Ok(json_of(&response)),
+        }
+    }
+
+    async fn invite(&self, secret: &str, name: &str) -> Result<Value, String> {
+        let room = self.site.room.as_str();
+        let body = json!({
+            "room": room, "role": "guest", "secret": secret, "name": name,
+            "uses": 1000, "lifetime_secs": 86_400,
+        });
+        self.post("/web/invites", body).await
+    }
+
+    async fn standing_link(&self) -> Value {
+        wait("the standing link", async || self.invite("", "").await.ok()).await
+    }
+
+    async fn open_links(&self) -> Vec<Value> {
+        let list = self.post("/web/account", json!({"action": "invites"})).await.expect("a list");
+        list["invites"].as_array().expect("invites").clone()
+    }
+
+    async fn withdraw(&self, link: &Value) -> Result<Value, String> {
+        self.post("/web/account", json!({"action": "withdraw", "invite": link["id"]})).await
+    }
+
+    async fn wall(&self, create: bool) -> Value {
+        let room = self.site.room.as_str();
+        let body = json!({"room": room, "key": "07".repeat(32), "create": create});
+        self.post("/web/wall", body).await.expect("an answer")
+    }
+}
+
+async fn redeem(site: &Site, node: usize, code: &str) -> Result<Value, String> {
+    let guest = Caller { site, node, token: "" };
+    let preview = guest.post("/web/preview", json!({"code": code})).await?;
+    assert_eq!(preview["invite"]["room"], site.room.as_str());
+    Ok(preview["secret"].clone())
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().expect("a text")
+}
+
+fn folder_contains(folder: &Path, bytes: &[u8]) -> bool {
+    fs::read_dir(folder).expect("a folder").any(|entry| {
+        let path = entry.expect("an entry").path();
+        if path.is_dir() {
+            return folder_contains(&path, bytes);
+        }
+        fs::read(path).expect("a file").windows(bytes.len()).any(|part| part == bytes)
+    })
+}
+
+#[tokio::test(start_paused = true)]
+async fn every_node_shows_the_same_standing_link_after_a_restart_and_stores_it_unreadable() {
+    let mut site = Site::start(3, &[]).await;
+    let first = Caller::owner(&site, 1).standing_link().await;
+
+    site.cluster.kill_all();
+    site.cluster.run_all();
+
+    for node in 1..=3 {
+        assert_eq!(Caller::owner(&site, node).standing_link().await["secret"], first["secret"]);
+    }
+    let links = Caller::owner(&site, 2).open_links().await;
+    assert_eq!(Vec::from_iter(links.iter().map(|link| &link["kind"])), ["standing"]);
+
+    let secret = hex::decode(text(&first["secret"])).expect("hex");
+    let id = hex::decode(text(&first["id"])).expect("hex");
+    site.cluster.kill_all();
+    let folder = site.cluster.data(1);
+    assert!(folder_contains(&folder, &id), "the search can see the log");
+    assert!(!folder_contains(&folder, &secret));
+    assert!(!folder_contains(&folder, text(&first["secret"]).as_bytes()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_named_link_is_shown_again_only_to_the_person_who_made_it() {
+    let site = Site::start(1, &[]).await;
+    let token = site.invite("Dee", Purpose::Room(site.room.clone(), Role::Dj)).await;
+    let dj = Caller { site: &site, node: 1, token: &token };
+    let secret = "0a".repeat(16);
+
+    dj.invite(&secret, "Neighbours").await.expect("a link");
+
+    let own = dj.open_links().await.remove(0);
+    assert_eq!([&own["name"], &own["secret"]], ["Neighbours", secret.as_str()]);
+    let seen_by_operator = Caller::owner(&site, 1).open_links().await.remove(0);
+    assert_eq!([&seen_by_operator["name"], &seen_by_operator["secret"]], ["Neighbours", ""]);
+    assert!(dj.invite(&"0b".repeat(16), &"x".repeat(65)).await.is_err());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_withdrawn_standing_link_is_replaced_on_the_wall_too() {
+    let site = Site::start(1, &[]).await;
+    let owner = Caller::owner(&site, 1);
+    let purpose = Purpose::Room(site.room.clone(), Role::Guest);
+    let old = owner.standing_link().await;
+    let old_wall = owner.wall(true).await;
+    assert_eq!(old_wall["secret"], old["secret"]);
+
+    owner.withdraw(&old).await.expect("a withdrawal");
+    assert_eq!(owner.wall(false).await["secret"], Value::Null);
+    let new = owner.standing_link().await;
+
+    assert_eq!(owner.wall(false).await["secret"], new["secret"]);
+    assert_eq!(redeem(&site, 1, text(&old_wall["code"])).await, Err("invite_void".to_owned()));
+    for (link, is_open) in [(old, false), (new, true)] {
+        let secret = hex::decode(text(&link["secret"])).expect("hex");
+        assert_eq!(site.admit(&purpose, credentials("Sam", secret)).await.is_ok(), is_open);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_code_on_a_wall_works_at_every_node_for_ten_to_twenty_minutes() {
+    let site = Site::start(3, &[]).await;
+    let wall = Caller::owner(&site, 1).wall(true).await;
+    let typed = text(&wall["code"]).to_lowercase().replace('-', " ");
+    let shown_at = site.cluster.date() as u64;
+
+    site.cluster.set_date(shown_at + 9 * 60);
+    assert_eq!(redeem(&site, 3, &typed).await, Ok(wall["secret"].clone()));
+
+    site.cluster.set_date(shown_at + 21 * 60);
+    assert_eq!(redeem(&site, 3, &typed).await, Err("invite_void".to_owned()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn guessing_codes_is_limited_before_a_code_is_checked() {
+    let site = Site::start(1, &[]).await;
+    let wall = Caller::owner(&site, 1).wall(true).await;
+
+    for _ in 0..20 {
+        assert_eq!(redeem(&site, 1, "BBBB-BBBB").await, Err("invite_void".to_owned()));
+    }
+
+    let code = text(&wall["code"]);
+    assert_eq!(redeem(&site, 1, code).await, Err("rate_limited".to_owned()));
+    sleep(MINUTE).await;
+    assert_eq!(redeem(&site, 1, code).await, Ok(wall["secret"].clone()));
+}
