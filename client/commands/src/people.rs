@@ -17,6 +17,7 @@ mod new_login;
 pub mod passwd;
 pub mod passwords;
 pub mod register;
+pub mod requests;
 pub mod role;
 pub mod unban;
 pub mod whoami;

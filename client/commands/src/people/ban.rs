@@ -17,6 +17,7 @@ use serde_json::Value;
 
 use super::invites;
 use super::member::{self, MemberArgs};
+use super::requests::RequestsArg;
 use crate::common::run::{Context, Run};
 
 /// The default of `jam invite`. It is used with an older cluster, which does not report how many
@@ -27,10 +28,15 @@ const LIFETIME_SECS_MIN: i64 = 3600;
 
 /// Ban somebody from a room, and replace its guest links
 #[derive(Args, Debug)]
-#[command(allow_missing_positional = true, after_help = "Example:\n  jam ban sam")]
+#[command(
+    allow_missing_positional = true,
+    after_help = "Example:\n  jam ban sam --remove-requests"
+)]
 pub struct BanArgs {
     #[command(flatten)]
     pub member: MemberArgs,
+    #[command(flatten)]
+    pub requests: RequestsArg,
 }
 
 impl Run for BanArgs {
@@ -38,9 +44,12 @@ impl Run for BanArgs {
         let options = &context.logged_in();
 
         let MemberArgs { room, person } = &self.member;
-        let changed = member::change(options, room.word(), person, MemberChange::Ban).await?;
+        let mut changed = member::change(options, room.word(), person, MemberChange::Ban).await?;
+        let removal = self.requests.remove_if_asked(options, &mut changed).await;
+
+        // The ban stands even if the requests could not be removed.
         Box::pin(report(options, &changed.room, &changed.reply, changed.json, &changed.done)).await;
-        Ok(())
+        removal
     }
 
     fn changes_something(&self) -> bool {

@@ -16,7 +16,7 @@ use jam_proto::people::Purpose;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::settings::Cap;
 use jam_proto::wire::v1::{
-    Invite, InviteReply, InviteRequest, ListInvitesRequest, WithdrawRequest,
+    Invite, InviteReply, InviteRequest, LinkKind, ListInvitesRequest, WithdrawRequest,
 };
 use jam_screen::commands::JobKind;
 use qrcode::render::unicode::Dense1x2;
@@ -72,7 +72,12 @@ async fn list(options: &Options) -> Result<(), Failure> {
         let (purpose, room) = purpose_of(invite);
         let left = format!("{} left", text::count(invite.uses_left as usize, "use"));
         let until = format!("until {}", minute(invite.expires_unix));
-        vec![short_id(&invite.id), purpose.to_owned(), room.unwrap_or_default(), left, until]
+        let name = match invite.kind() {
+            LinkKind::Ordinary => invite.name.clone(),
+            LinkKind::Standing => "standing link".to_owned(),
+            LinkKind::Wall => "wall screen".to_owned(),
+        };
+        vec![short_id(&invite.id), purpose.to_owned(), room.unwrap_or_default(), left, until, name]
     });
     Ok(())
 }
@@ -124,6 +129,7 @@ pub(super) async fn make_with(
         purpose: Some(purpose.to_wire()),
         lifetime_secs: lifetime.as_secs() as u32,
         uses,
+        ..Default::default()
     };
     let mut cluster = options.find_for_operator().await?;
     let call = async |node: NodeClient, _| node.accounts().invite(request.clone()).await;
@@ -215,6 +221,7 @@ pub(super) fn invite_json(invite: &Invite) -> Value {
         "room": room,
         "uses": invite.uses_left,
         "expires_unix": invite.expires_unix,
+        "name": invite.name,
     })
 }
 

@@ -6,6 +6,7 @@ use jam_proto::rules::MemberChange;
 use jam_screen::commands::JobKind;
 
 use super::member::{self, MemberArgs};
+use super::requests::RequestsArg;
 use crate::common::run::{Context, Run};
 
 /// Remove somebody from a room; they can return with an invite
@@ -17,6 +18,8 @@ use crate::common::run::{Context, Run};
 pub struct KickArgs {
     #[command(flatten)]
     pub member: MemberArgs,
+    #[command(flatten)]
+    pub requests: RequestsArg,
 }
 
 impl Run for KickArgs {
@@ -24,9 +27,12 @@ impl Run for KickArgs {
         let options = &context.logged_in();
 
         let MemberArgs { room, person } = &self.member;
-        let changed = member::change(options, room.word(), person, MemberChange::Kick).await?;
+        let mut changed = member::change(options, room.word(), person, MemberChange::Kick).await?;
+        let removal = self.requests.remove_if_asked(options, &mut changed).await;
+
+        // The person is out even if the requests could not be removed.
         changed.show(context.output());
-        Ok(())
+        removal
     }
 
     fn changes_something(&self) -> bool {

@@ -1,5 +1,6 @@
 //! Changes a member of a room, for `jam role`, `kick`, `ban` and `unban`.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use clap::Args;
@@ -19,7 +20,7 @@ use crate::common::view::View;
 use crate::schedules;
 
 /// Fewer characters of an id could be somebody's name.
-const ID_CHARS_MIN: usize = 8;
+pub(super) const ID_CHARS_MIN: usize = 8;
 
 /// Somebody in a room.
 #[derive(Args, Debug, Clone)]
@@ -35,6 +36,8 @@ pub struct MemberArgs {
 /// The result of changing a member, which the caller still has to show.
 pub(super) struct MemberChanged {
     pub room: RoomCode,
+    /// As the room listed them, or else by the typed word alone.
+    pub person: Author,
     pub reply: SubmitReply,
     pub json: Value,
     pub done: String,
@@ -56,8 +59,10 @@ pub(super) async fn change(
     let mut editor = Editor::open(options, room, options.output()).await?;
     check_user_name(word)?;
 
+    let found = RefCell::new(Author::from(word));
     let edit = |view: &View| {
         let person = find_person(view, word)?;
+        found.replace(person.clone());
         let mut done = text::member_changed(&person, change);
         if change == MemberChange::Kick && view.room.settings().access != Access::Private {
             done += "; anyone with the code may come back, unless you `jam ban` them";
@@ -79,7 +84,7 @@ pub(super) async fn change(
     }
 
     let json = edit_json(&editor.target.room, &settled);
-    Ok(MemberChanged { room: settled.room, reply: settled.reply, json, done })
+    Ok(MemberChanged { room: settled.room, person: found.take(), reply: settled.reply, json, done })
 }
 
 /// Finds the person whom a word names. A name that the room does not list is passed on, and the

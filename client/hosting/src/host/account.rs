@@ -143,6 +143,7 @@ pub(super) async fn invite(
         purpose: Some(purpose.to_wire()),
         lifetime_secs: lifetime.as_secs() as u32,
         uses,
+        ..Default::default()
     };
     change(admin, "the invite", async |mut node| node.invite(request.clone()).await).await.map(drop)
 }

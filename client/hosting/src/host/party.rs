@@ -86,6 +86,7 @@ impl<'a> Party<'a> {
         if state.is_joined {
             party.repeat_link().await?;
         }
+        party.adopt_link().await?;
         Ok(party)
     }
 
@@ -112,7 +113,7 @@ impl<'a> Party<'a> {
         })
     }
 
-    /// Returns the secret of the room's shared link, and how many uses it has left if that is
+    /// Returns the secret of the room's standing link, and how many uses it has left if that is
     /// known. The walls and the person who issued a ban show the same link.
     async fn new_link(&self, purpose: &Purpose) -> Result<(InviteSecret, Option<u32>), Failure> {
         let request = wire::InviteRequest {
@@ -120,6 +121,7 @@ impl<'a> Party<'a> {
             purpose: Some(purpose.to_wire()),
             lifetime_secs: LINK_LIFETIME.as_secs() as u32,
             uses: LINK_USES,
+            ..Default::default()
         };
         let asked = calls::change(&self.admin, "the invite", async |mut node| {
             node.invite(request.clone()).await
@@ -265,6 +267,33 @@ impl<'a> Party<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Makes a link from before an upgrade the room's standing one, so that the page shows it too.
+    async fn adopt_link(&self) -> Result<(), Failure> {
+        let secret = InviteSecret(self.folder.state().invite);
+        let open = invites::list_open(&self.admin).await?;
+        let own = open.iter().find(|invite| invite.id == secret.id().to_wire());
+        if own.is_none_or(|invite| invite.kind() == wire::LinkKind::Standing) {
+            return Ok(());
+        }
+
+        let request = wire::InviteRequest {
+            secret: secret.0.to_vec(),
+            purpose: Some(Purpose::Room(self.room.clone(), Role::Guest).to_wire()),
+            lifetime_secs: LINK_LIFETIME.as_secs() as u32,
+            uses: LINK_USES,
+            name: String::new(),
+            kind: wire::LinkKind::Standing.into(),
+        };
+        let adopted = calls::change(&self.admin, "the link", async |mut accounts| {
+            accounts.invite(request.clone()).await
+        });
+        match adopted.await {
+            // Somebody else has made it, after a ban. It stays an ordinary link.
+            Err(failure) if failure.code() == ErrorCode::InviteVoid => Ok(()),
+            adopted => adopted.map(drop),
+        }
     }
 
     /// A machine that is out of the room admits no more guests to it.

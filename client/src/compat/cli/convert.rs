@@ -154,8 +154,12 @@ impl RuleVerb {
             Self::Note { words } => To::Note(note::NoteArgs { words: words.clone() }),
             Self::Room { words } => To::Room(settings::RoomSettingsArgs { words: words.clone() }),
             Self::Role { words } => To::Role(role::RoleArgs { words: words.clone() }),
-            Self::Kick(member) => To::Kick(kick::KickArgs { member: member.clone() }),
-            Self::Ban(member) => To::Ban(ban::BanArgs { member: member.clone() }),
+            Self::Kick(member) => {
+                To::Kick(kick::KickArgs { member: member.clone(), requests: Default::default() })
+            }
+            Self::Ban(member) => {
+                To::Ban(ban::BanArgs { member: member.clone(), requests: Default::default() })
+            }
             Self::Unban(member) => To::Unban(unban::UnbanArgs { member: member.clone() }),
             Self::Close { room } => To::Close(close::CloseArgs { room: room.clone() }),
         }
