@@ -42,7 +42,7 @@ pub struct NewLink {
 pub struct Links {
     changes: Changes,
     keys: Arc<Keys>,
-    /// The standing link that this node last gave out for each room. Locked while one is made.
+    /// The standing links that the log cannot hold yet. Locked while any standing link is made.
     standing: Mutex<BTreeMap<RoomCode, InviteSecret>>,
 }
 
@@ -106,9 +106,12 @@ impl Links {
         directory.try_out(actor, &link.change(None)).await?;
 
         let mut given_out = self.standing.lock().await;
-        let remembered = given_out.get(&link.room).copied();
-        let stored = self.stored_standing(&link.room).await?;
-        let secret = match stored.or(remembered).filter(|secret| self.is_usable(secret.id())) {
+        let existing = if self.level() >= FeatureLevel::PARTY {
+            self.stored_standing(&link.room).await?
+        } else {
+            given_out.get(&link.room).copied().filter(|secret| self.is_usable(secret.id()))
+        };
+        let secret = match existing {
             Some(secret) => secret,
             None => {
                 self.create(actor, &link).await?;
@@ -116,8 +119,8 @@ impl Links {
             }
         };
 
-        // Below this level, a ban may leave the link open.
-        if self.level() >= FeatureLevel::CONTROLS {
+        // Below these levels a ban may leave the link open, and above them the log has it.
+        if (FeatureLevel::CONTROLS..FeatureLevel::PARTY).contains(&self.level()) {
             self.changes.group.read(|state| given_out.retain(|code, _| state.room(code).is_some()));
             given_out.insert(link.room, secret);
         }
@@ -144,8 +147,12 @@ impl Links {
 
     /// Whether the room's standing link was withdrawn, was used up or has expired.
     pub async fn has_standing_link_lapsed(&self, room: &RoomCode) -> bool {
-        let remembered = self.standing.lock().await.get(room).map(InviteSecret::id);
-        let Some(id) = self.standing_id(room).or(remembered) else { return false };
+        let id = if self.level() >= FeatureLevel::PARTY {
+            self.standing_id(room)
+        } else {
+            self.standing.lock().await.get(room).map(InviteSecret::id)
+        };
+        let Some(id) = id else { return false };
 
         let uses_at_ban = self.changes.group.read(|state| state.people().invite_uses_at_ban(id));
         !self.changes.people.is_invite_open(id) && uses_at_ban == 0

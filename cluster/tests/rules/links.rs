@@ -4,8 +4,10 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use jam_proto::author::Author;
+use jam_proto::command::Command;
 use jam_proto::people::Purpose;
-use jam_proto::rules::Role;
+use jam_proto::rules::{MemberChange, Role};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
@@ -150,6 +152,26 @@ async fn a_withdrawn_standing_link_is_replaced_on_the_wall_too() {
         let secret = hex::decode(text(&link["secret"])).expect("hex");
         assert_eq!(site.admit(&purpose, credentials("Sam", secret)).await.is_ok(), is_open);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_wall_replaces_a_standing_link_whose_maker_was_removed_from_the_room() {
+    let site = Site::start(1, &[]).await;
+    let owner = Caller::owner(&site, 1);
+    let token = site.invite("Dee", Purpose::Room(site.room.clone(), Role::Dj)).await;
+    let dj = Caller { site: &site, node: 1, token: &token };
+    let old = dj.standing_link().await;
+    assert_eq!(owner.wall(true).await["secret"], old["secret"]);
+
+    let me = dj.post("/web/account", json!({"action": "show"})).await.expect("an account");
+    let id = hex::decode(text(&me["person"]["id"])).expect("hex");
+    let person = Author::from_wire(&id, "Dee").expect("a person");
+    let kick = Command::Member { person, change: MemberChange::Kick };
+    assert_eq!(site.send(&site.operator, &site.room, kick).await, Ok(()));
+
+    let shown = owner.wall(false).await["secret"].clone();
+    assert_ne!(shown, old["secret"]);
+    assert_eq!(shown, owner.standing_link().await["secret"]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -82,11 +82,12 @@ pub async fn link(
         link = Some(Box::pin(create_link(&web, who.actor(), &room, &permits)).await?);
     }
 
-    // A short code stands for the standing link only.
+    // A short code stands for the standing link, and needs a permit that is known as a wall's.
+    let is_known_wall = create || permits.latest.is_some_and(|permit| is_labelled(&web, permit));
     let links = &web.accounts.links;
     let standing = links.stored_standing(&room).await?;
     let code = match link {
-        Some(secret) if standing == Some(secret) => Some(links.short_code(secret)),
+        Some(secret) if is_known_wall && standing == Some(secret) => Some(links.short_code(secret)),
         _ => None,
     };
     Ok(respond(&json!({"secret": link.map(|secret| secret.reveal()), "code": code})))
@@ -130,11 +131,42 @@ async fn current_link(
 ) -> Result<Option<InviteSecret>, ApiError> {
     let Some(permit) = permits.open else { return link_after_ban(web, room, permits).await };
 
-    let is_labelled = |state: &Shard| state.people().invite_label(permit.id()).is_some();
-    if web.rooms.group.read(is_labelled) {
-        web.accounts.links.stored_standing(room).await
-    } else {
-        Ok(Some(permit))
+    if !is_labelled(web, permit.id()) {
+        return Ok(Some(permit));
+    }
+
+    let links = &web.accounts.links;
+    if let Some(standing) = links.stored_standing(room).await? {
+        return Ok(Some(standing));
+    }
+    // The link is void because its maker may no longer invite, or its key is lost.
+    let Some(maker) = web.rooms.group.read(|state| maker_of(state, permit.id())) else {
+        return Ok(None);
+    };
+    let secret = InviteSecret(rand::random());
+    let link = NewLink::standing(room.clone(), secret, STANDING_LINK_SECS, u32::MAX);
+    replace_unless_lapsed(web, maker, link).await
+}
+
+fn is_labelled(web: &Web, permit: InviteId) -> bool {
+    web.rooms.group.read(|state| state.people().invite_label(permit).is_some())
+}
+
+/// Gets or makes the standing link in the name of the permit's maker. One that was withdrawn, was
+/// used up or has expired is left for a person to replace.
+async fn replace_unless_lapsed(
+    web: &Web,
+    maker: Actor,
+    link: NewLink,
+) -> Result<Option<InviteSecret>, ApiError> {
+    let links = &web.accounts.links;
+    if links.has_standing_link_lapsed(&link.room).await {
+        return Ok(None);
+    }
+
+    match links.standing_or(maker, link).await {
+        Err(ApiError::Denied(_)) => Ok(None),
+        made => made.map(Some),
     }
 }
 
@@ -191,16 +223,9 @@ async fn link_after_ban(
     let Some(terms) = web.rooms.group.read(|state| terms_at_ban(state, ended, now_unix)) else {
         return Ok(None);
     };
-    let links = &web.accounts.links;
-    if links.has_standing_link_lapsed(room).await {
-        return Ok(None);
-    }
 
     let link = NewLink::standing(room.clone(), secret, terms.lifetime_secs, terms.uses);
-    match links.standing_or(terms.maker, link).await {
-        Err(ApiError::Denied(_)) => Ok(None),
-        made => made.map(Some),
-    }
+    replace_unless_lapsed(web, terms.maker, link).await
 }
 
 /// What was left of an invite when a ban ended it.
@@ -219,7 +244,12 @@ fn terms_at_ban(state: &Shard, invite: InviteId, now_unix: i64) -> Option<Terms>
         return None;
     }
 
+    Some(Terms { maker: maker_of(state, invite)?, lifetime_secs, uses })
+}
+
+/// A device of the person who made an invite.
+fn maker_of(state: &Shard, invite: InviteId) -> Option<Actor> {
+    let people = state.people();
     let maker = people.get(people.invite(invite)?.by?)?;
-    let device = *maker.devices.keys().next()?;
-    Some(Terms { maker: Actor::Device(device), lifetime_secs, uses })
+    maker.devices.keys().next().copied().map(Actor::Device)
 }

@@ -217,6 +217,7 @@ impl Applying<'_> {
         self.state.guest_dates.remove(&id);
         self.state.joined_hosts.remove(&id);
         self.state.identities.remove(id);
+        self.state.erase_link_names_of(id);
         self.state.forgotten = self.state.forgotten.saturating_add(1);
         for track in &person.uploads {
             self.state.uploads.remove(&(*track, id));

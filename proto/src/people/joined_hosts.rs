@@ -10,6 +10,7 @@ use super::invites::Terms;
 use super::person::{Kind, Person};
 use crate::ids::{InviteId, PersonId};
 use crate::time::SharedTime;
+use crate::wire::v1::LinkKind;
 
 /// The `--id` of the node that founds a cluster. Only the account that recovered or restored the
 /// cluster is tied to it.
@@ -39,7 +40,10 @@ impl People {
     /// Records that a joined machine has made an invite. If the machine was removed before, this
     /// unlocks its host's account.
     pub(crate) fn record_invite_of(&mut self, node: u64, invite: InviteId, host: Option<PersonId>) {
-        self.set_terms(invite, Terms { node, ..self.terms(invite) });
+        // Every machine repeats the standing link, which stays with the one that made it.
+        if !self.has_kind(invite, LinkKind::Standing) {
+            self.set_terms(invite, Terms { node, ..self.terms(invite) });
+        }
 
         if let Some(id) = host
             && self.get(id).is_some_and(|person| person.kind != Kind::Guest)

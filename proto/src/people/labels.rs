@@ -4,9 +4,10 @@
 //! snapshots and backups hold none in readable form.
 
 use super::change::Purpose;
+use super::invite_table::Key;
 use super::{Applying, People};
 use crate::convert::{Malformed, check_count};
-use crate::ids::{InviteId, RoomCode, check_text};
+use crate::ids::{InviteId, PersonId, RoomCode, check_text};
 use crate::limits::USER_NAME_BYTES_MAX;
 use crate::wire::log::v1::InviteLabel;
 use crate::wire::v1::LinkKind;
@@ -39,8 +40,14 @@ impl People {
 
     /// Labels a link. A room has one standing link, so an earlier one becomes an ordinary link.
     pub(crate) fn set_label(&mut self, id: InviteId, label: &InviteLabel) {
-        let purpose = self.invite(id).map(|invite| &invite.purpose);
-        let Some(Purpose::Room(room, _)) = purpose else { return };
+        let Some(invite) = self.invite(id) else { return };
+        let Purpose::Room(room, _) = &invite.purpose else { return };
+
+        // A late repeat must not displace the link that has replaced this one.
+        let is_repeat = self.invite_label(id).is_some_and(|known| known.secret == label.secret);
+        if is_repeat || invite.uses_left == 0 {
+            return;
+        }
 
         if label.kind() == LinkKind::Standing {
             for earlier in self.links_of_kind(room, LinkKind::Standing) {
@@ -50,7 +57,24 @@ impl People {
         self.labels.insert(id, label.clone());
     }
 
-    fn has_kind(&self, id: InviteId, kind: LinkKind) -> bool {
+    /// The keys that are needed to show the links that have not ended.
+    #[doc(hidden)]
+    pub fn link_keys(&self) -> impl Iterator<Item = u64> {
+        let is_open = |id: InviteId| self.invite(id).is_some_and(|invite| invite.uses_left > 0);
+        let open = self.labels.iter().filter(move |(id, _)| is_open(**id));
+        open.filter_map(|(_, label)| Some(label.secret.as_ref()?.key))
+    }
+
+    /// Erases the names that a person has given to their links.
+    pub(super) fn erase_link_names_of(&mut self, person: PersonId) {
+        for id in self.invites.find(Key::Maker(Some(person))) {
+            if let Some(label) = self.labels.get_mut(&id) {
+                label.name.clear();
+            }
+        }
+    }
+
+    pub(super) fn has_kind(&self, id: InviteId, kind: LinkKind) -> bool {
         self.invite_label(id).is_some_and(|label| label.kind() == kind)
     }
 }

@@ -300,7 +300,9 @@ impl<'a> Party<'a> {
     async fn withdraw_link(&self) -> Result<(), Failure> {
         let invite = InviteSecret(self.folder.state().invite).id().to_wire();
         let open = invites::list_open(&self.admin).await?;
-        if open.iter().any(|listed| listed.id == invite) {
+        // The standing link belongs to the whole party.
+        let is_own = |listed: &wire::Invite| listed.kind() != wire::LinkKind::Standing;
+        if open.iter().any(|listed| listed.id == invite && is_own(listed)) {
             let request = wire::WithdrawRequest { invite };
             calls::change(&self.admin, "the link", async |mut node| {
                 node.withdraw(request.clone()).await

@@ -175,8 +175,14 @@ impl Accounts for AccountsService {
         let mut invites = Vec::new();
         for (id, invite) in open {
             let mut described = self.describe(&state, *id, invite);
+            // It admits nobody, and its absence tells `jam host` to ask for a new one.
+            if described.kind() == wire::LinkKind::Standing && !state.is_invite_backed(*id) {
+                continue;
+            }
+
             // An operator sees the links of others, but cannot use them.
-            if invite.by == who.person() && !described.name.is_empty() {
+            let is_own = invite.by == who.person() && who.actor() != Actor::Anonymous;
+            if is_own && !described.name.is_empty() {
                 let secret = self.links.secret_of(*id).await?;
                 described.secret = secret.map(|secret| secret.0.to_vec()).unwrap_or_default();
             }

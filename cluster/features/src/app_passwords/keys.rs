@@ -90,7 +90,8 @@ impl Keys {
             let ring = self.ring.load_full();
             let is_complete =
                 state.people().app_passwords().all(|password| ring.contains_key(&password.key))
-                    && state.scrobbling().sealing_keys().all(|key| ring.contains_key(&key));
+                    && state.scrobbling().sealing_keys().all(|key| ring.contains_key(&key))
+                    && state.people().link_keys().all(|key| ring.contains_key(&key));
             drop(state);
 
             if !is_complete && let Err(error) = self.synchronize().await {
