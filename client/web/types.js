@@ -2,8 +2,8 @@
 
 /**
  * A song, an album, an artist, a genre or a playlist. For a song that is not in the library, the page makes one with the id
- * `track-HASH` and fewer fields.
- * @typedef {Partial<import('./wire.js').Row> & {type: string, id: string, title: string}} Row
+ * `track-HASH` and fewer fields. A mix has its songs in `contents`.
+ * @typedef {Partial<import('./wire.js').Row> & {type: string, id: string, title: string, contents?: import('./wire.js').Row[]}} Row
  */
 
 /** @typedef {Row & {entry?: number, added_by?: string, plays?: number}} ListedRow A row with the fields of its list. */

@@ -27,7 +27,8 @@ const observer = new IntersectionObserver((entries) => {
 });
 
 /**
- * Builds a row's cover. The style sheet decides its size, and the picture is fetched at that size.
+ * Builds a row's cover. The style sheet decides its size, and the picture is fetched at that size. A playlist or a
+ * mix gets a mosaic of its songs' covers.
  * @param {Row} row
  * @param {HTMLElement} [themed] Gets the cover's `--hue` and `--saturation`.
  */
@@ -38,29 +39,46 @@ export function cover(row, themed) {
   tint(element, seed);
   if (themed) tint(themed, seed);
 
-  // With the cover of one of its songs, a playlist or a mix would be mistaken for that album.
-  if (row.type === 'playlist' || row.type === 'mix') return element;
-
-  const show = (/** @type {string} */ src) => {
-    if (!src || element.querySelector('img')?.src === src) return;
-    const image = h('img', { src, alt: '', decoding: 'async', draggable: false });
+  const show = (/** @type {string[]} */ ...urls) => {
+    if (!urls[0] || element.querySelector('img')?.src === urls[0]) return;
+    const images = urls.map((src) => h('img', { src, alt: '', decoding: 'async', draggable: false }));
     if (themed) {
-      image.onload = () => {
-        if (themed.contains(element)) applyTheme(themed, image);
+      images[0].onload = () => {
+        if (themed.contains(element)) applyTheme(themed, images[0]);
       };
     }
-    element.replaceChildren(image);
+    element.replaceChildren(...images);
   };
-  show(cachedCover(row));
+  const pixels = () => element.offsetWidth * Math.min(devicePixelRatio, PIXEL_RATIO_MAX);
+  const isWanted = () => element.isConnected;
 
-  if (row.cover || row.id.startsWith('track-')) {
-    loaders.set(element, () => {
-      const pixels = element.offsetWidth * Math.min(devicePixelRatio, PIXEL_RATIO_MAX);
-      coverUrl(row, pixels, () => element.isConnected).then(show);
-    });
-    observer.observe(element);
+  const loadCover = async () => show(await coverUrl(row, pixels(), isWanted));
+  const loadMosaic = async () => {
+    try {
+      const { mosaicUrls } = await import('./mosaic.js');
+      show(...(await mosaicUrls(row, pixels(), isWanted)));
+    } catch {
+      // The placeholder stays, and the next view asks again.
+    }
+  };
+
+  if (row.type === 'playlist' || row.type === 'mix') {
+    if (row.contents || row.id.startsWith('playlist-')) whenVisible(element, loadMosaic);
+    return element;
   }
+
+  show(cachedCover(row));
+  if (row.cover || row.id.startsWith('track-')) whenVisible(element, loadCover);
   return element;
+}
+
+/**
+ * @param {Element} element
+ * @param {() => void} load
+ */
+function whenVisible(element, load) {
+  loaders.set(element, load);
+  observer.observe(element);
 }
 
 /**

@@ -24,6 +24,7 @@ export function mixRow({ id, kind, title, songs }) {
     id,
     title,
     artist: ABOUT[kind] ?? [...artists].slice(0, ARTISTS_NAMED).join(', '),
+    contents: songs,
     songs: songs.length,
     length_ms: songs.reduce((sum, song) => sum + (song.length_ms ?? 0), 0),
   };
