@@ -105,12 +105,13 @@ export const dotted = (parts) =>
     .slice(1);
 
 /**
- * Two lines of text: a bold name, and below it the details in a muted colour.
+ * Two lines of text: a bold name, and below it the details in a muted colour. The name's box takes its writing
+ * direction, so that an ellipsis replaces its end.
  * @param {Child} name
  * @param {...Child} details
  */
 export const lines = (name, ...details) =>
-  h('span', 'lines', h('b', '', h('bdi', '', name)), h('span', 'quiet', dotted(details)));
+  h('span', 'lines', h('b', { dir: 'auto' }, name), h('span', 'quiet', dotted(details)));
 
 /**
  * Gives an element a hue that is a hash of a text.

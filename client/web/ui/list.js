@@ -11,7 +11,7 @@ const PAGES_KEPT = 40;
 const OVERSCAN_PX = 240;
 /** Firefox ignores heights above 17.8 million pixels, so a longer list is compressed and scrolls faster. */
 const HEIGHT_PX_MAX = 12e6;
-const CARD_PX = { minWidth: 134, caption: 50 };
+const CARD_PX = { minWidth: 134, caption: 66 };
 const COLUMNS_MIN = 2;
 const RETRY_MS = 3_000;
 

@@ -115,7 +115,7 @@ export function songRow(song, { within, from, number, albumArtist, detail, items
     { className: 'row song-row', oncontextmenu: more },
     h('button', { className: 'main', onclick: tap, disabled: isDisabled }, picture, names),
     h('span', 'artist quiet', namesArtist && artistLinks(song)),
-    !number && h('span', 'album quiet', albumLink(song)),
+    !number && h('span', { className: 'album quiet', dir: 'auto' }, albumLink(song)),
     columns,
     !isGuest() && song.id && likeButton(song),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),

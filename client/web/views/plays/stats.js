@@ -168,7 +168,7 @@ async function playsChart(starts, format) {
  */
 function ranking(title, tops) {
   const rows = tops.slice(0, RANKING_ROWS).map(({ row, plays }) => {
-    const parts = [cover(row), h('span', 'lines', h('b', '', h('bdi', '', row.title)), bar(plays / tops[0].plays))];
+    const parts = [cover(row), h('span', 'lines', h('b', { dir: 'auto' }, row.title), bar(plays / tops[0].plays))];
     return h(
       'li',
       'row',

@@ -82,7 +82,7 @@ export function waitingRow(list, item, index, isWhole) {
     // Dragging a link would interrupt the swipe.
     { className: 'row', oncontextmenu: more, ondragstart: () => false },
     h('div', 'main', cover(song), songLines(item)),
-    h('span', 'album quiet', albumLink(song)),
+    h('span', { className: 'album quiet', dir: 'auto' }, albumLink(song)),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
     h('span', 'upvotes', isJamRequest(item) && isWhole && !item.announcement && upvoteButton(item)),
     mayRemove && !mayMove && iconButton('close', `Remove ${title}`, removeSong, { className: 'remove' }),
