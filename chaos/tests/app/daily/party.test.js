@@ -64,8 +64,10 @@ test('the entry page shows the song and prefers silence, and the wall greets the
 test('requests and reactions reach the wall, and a phone says when its song is next', async () => {
   await request(songs[1]);
   await wall.says('#wall-news', `Sam requested ${songs[1].title}`);
-  await sam.says('#party', 'Your song is next');
   await sam.says('.answer', 'Added · plays next, in');
+  await sam.lacks('#party > *');
+  server.jam('seek', `${Math.floor(songs[0].length_ms / 1000) - 59}`);
+  await sam.says('#party', 'Your song is next');
   const fits = (it) => it.scrollWidth <= it.clientWidth && it.scrollHeight <= it.clientHeight + 2;
   assert.ok(await sam.page.$eval('.answer:not(:empty)', fits), 'the time is cut off');
   await sam.tap('#react');

@@ -13,6 +13,8 @@ import { openRequests } from './last-song.js';
 import { reactButton } from './reactions.js';
 
 const VIBRATION_PATTERN_MS = [120, 80, 120];
+/** A guest hears that their song is next this long before it starts. Until then, the bar would only take space. */
+const NEXT_NOTICE_MS = 60_000;
 
 /**
  * The recap of the last jam that this browser was in, or null while that jam goes on. Its room may be closed by now.
@@ -48,11 +50,14 @@ export function startParty() {
   });
 }
 
-/** The entry that plays next, if this user has requested it. */
+/** The entry that plays next, if this user has requested it and it starts soon. */
 function ownNextEntry() {
   const { state } = visit;
   const next = visit.entries[1];
   if (!isAtParty() || !next || visit.live || state?.repeat === 'one') return null;
+  const leftMs = (visit.current?.length_ms ?? 0) - visit.positionMs;
+  if (leftMs > NEXT_NOTICE_MS) return null;
+
   const isFromList = state?.list?.entries.includes(next.entry);
   return !isFromList && visit.room?.isYou(next.added_by) ? next : null;
 }
