@@ -19,7 +19,7 @@ import { stars } from '../playlists/ratings.js';
 import { radioButton, similarPreview } from '../radio/similar.js';
 import { showProfile } from './artist.js';
 import { openMenu, pathOf, shelf, songRow } from './rows.js';
-import { songsOf, topSongs } from './songs.js';
+import { leadingSongs, songsOf } from './songs.js';
 
 /** @import {ArrangedList} from './arranged-list.js' */
 /** @import {When} from '../../state/adding.js' */
@@ -101,14 +101,17 @@ async function artistOrGenreParts(id, row, songs, head) {
   const about = h('div', 'contents');
   const profile = isArtist && showProfile(row, head).then((biography) => fill(about, biography));
 
-  const [top, albums, appearances] = await Promise.all([
-    isArtist && topSongs(row),
+  const [leading, albums, appearances] = await Promise.all([
+    isArtist && leadingSongs(row),
     albumShelf('Albums', id, id, isArtist ? 'main' : ''),
     isArtist && albumShelf('Appears on', id, id, 'guest'),
     songs.start(),
     Promise.race([profile, new Promise((done) => setTimeout(done, PROFILE_WAIT_MS))]),
   ]);
-  return [top, albums, appearances, about, section('Songs', null, songs.element)];
+
+  const all = section('All songs', null, songs.element);
+  if (isArtist && !leading) return [all, albums, appearances, about];
+  return [leading, albums, appearances, about, all];
 }
 
 /**

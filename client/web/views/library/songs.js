@@ -1,7 +1,7 @@
 // The songs on the page of an album, an artist or a genre.
 
 import { isGuest, rpc } from '../../state/app.js';
-import { listing } from '../../state/catalog.js';
+import { catalog, listing } from '../../state/catalog.js';
 import { visit } from '../../state/visit.js';
 import { button, h, section } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
@@ -16,6 +16,7 @@ const ORDERS = ['', 'name', 'artist', 'album', 'added', 'year', 'plays', 'played
 /** An album is loaded whole to find its discs. A larger one has no headings, and numbers its songs as `disc.track`. */
 const HEADED_SONGS_MAX = 2_000;
 const TOP_SONGS_SHOWN = 5;
+const SHORT_LIST_SONGS = 10;
 
 /**
  * @param {Context} context
@@ -78,14 +79,28 @@ function withDiscHeadings(source) {
 }
 
 /**
- * The section with an artist's top songs. It is left out until some have been played or liked.
+ * The section with an artist's top songs. Until some have been played or liked, it has a few from across their albums.
+ * It is left out if those would only repeat a short list of all their songs.
  * @param {Row} artist
  */
-export async function topSongs({ id, title }) {
-  const { rows: songs } = await rpc('Browse/TopSongs', { id, room: isGuest() ? visit.code : '' });
-  const rows = songs.map((song, index) =>
-    songRow(song, { from: { among: { title: `Top songs of ${title}`, songs, index } } }),
-  );
+export async function leadingSongs(artist) {
+  const { rows: top } = await rpc('Browse/TopSongs', { id: artist.id, room: isGuest() ? visit.code : '' });
+  if (top.length > 0) return songSection('Top songs', `Top songs of ${artist.title}`, top);
+  if ((artist.songs ?? 0) <= SHORT_LIST_SONGS) return null;
+
+  // The seed is fixed, so that the page is the same on each visit.
+  const request = { type: 'song', within: artist.id, order: 'random', seed: 1, limit: TOP_SONGS_SHOWN };
+  const { rows: sample } = await catalog('List', request);
+  return songSection('Start with these', `Songs of ${artist.title}`, sample);
+}
+
+/**
+ * @param {string} heading
+ * @param {string} title The name of the songs as a room's list.
+ * @param {Row[]} songs
+ */
+function songSection(heading, title, songs) {
+  const rows = songs.map((song, index) => songRow(song, { from: { among: { title, songs, index } } }));
   const list = h('ul', { id: 'top-songs' }, rows.slice(0, TOP_SONGS_SHOWN));
 
   const showRest = () => {
@@ -94,5 +109,5 @@ export async function topSongs({ id, title }) {
     more.remove();
   };
   const more = button('Show more', showRest, { className: 'plain small' });
-  return rows.length > 0 && section('Top songs', rows.length > TOP_SONGS_SHOWN && more, list);
+  return section(heading, rows.length > TOP_SONGS_SHOWN && more, list);
 }
