@@ -232,12 +232,12 @@ step('in a new jam a guest’s “Add all” is capped, and undone in one step',
   await sam.enter(link, 'Sam');
   await kim.enter(link, 'Kim');
   await open(sam, 'Mara Okonde', 'artist');
-  await sam.tap('#play-all:not(.primary)', 'Add all');
+  await sam.tap('#request-all:not(.primary)', 'Add all');
   await sam.says('#toast', '10 songs. 123 songs left out');
   await sam.tap('#undo');
   await sam.says('#toast', 'Removed 10 songs of Mara Okonde');
   await open(sam, 'Blue Hour', 'album');
-  await sam.tap('#play-all.primary', 'Add all');
+  await sam.tap('#request-all', 'Add all');
   await ann.says('#queue .part', '10 songs · people take turns');
   await sam.tap('.plus', blue[10]);
   await sam.says('.answer', 'You have 10 waiting');

@@ -12,13 +12,13 @@ import { cover } from '../../ui/cover.js';
 import { button, dotted, fill, h, iconButton, link, section } from '../../ui/dom.js';
 import { counted, duration } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
-import { toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
 import { likeButton } from '../playlists/likes.js';
 import { stars } from '../playlists/ratings.js';
 import { radioButton, similarPreview } from '../radio/similar.js';
 import { showProfile } from './artist.js';
-import { openMenu, pathOf, shelf, songRow } from './rows.js';
+import { isPlayable, openMenu, pathOf, shelf, songRow } from './rows.js';
 import { leadingSongs, songsOf } from './songs.js';
 
 /** @import {ArrangedList} from './arranged-list.js' */
@@ -30,11 +30,11 @@ import { leadingSongs, songsOf } from './songs.js';
 const LONG_TITLE_CHARS = 24;
 /** The page waits this long for an artist's profile, so that a quick one does not shift the layout. */
 const PROFILE_WAIT_MS = 300;
-/** This is longer than a double album. Nobody means to request all of such a list. */
-const LONG_LIST_MS = 2 * 3_600_000;
 /** The most artists, and the most genres, that the banner links to. */
 const LINKS_MAX = 3;
 const SHELF_ALBUMS = 12;
+/** How many rows are examined to find a song that can play. */
+const CANDIDATES_MAX = 200;
 
 /** @param {import('../../types.js').Context} context */
 export async function itemView(context) {
@@ -172,7 +172,7 @@ export function hero(row, kind, details, actions, songs) {
   const start = (when, shuffle = false) => (songs ? songs.play(when, shuffle) : add(row, { when, shuffle }));
   // In a jam, only a DJ starts a list. Everything else is a request.
   const plays = !visit.isJam || (row.type !== 'song' && visit.isDj);
-  const main = plays ? playButtons(row, start, songs) : requestButtons(row, start);
+  const main = plays ? playButtons(row, start, songs) : requestButtons(row, start, songs);
   // The radio button is the compact one, with only an icon.
   return banner(row, kind, [...details, ...size], [...main, radioButton(row, true), ...actions]);
 }
@@ -198,21 +198,38 @@ function playButtons(row, start, songs) {
 }
 
 /**
+ * The main button requests one song, because a whole list may use up all of a guest's requests.
  * @param {Row} row
  * @param {Start} start
+ * @param {ArrangedList} [songs]
  */
-function requestButtons(row, start) {
+function requestButtons(row, start, songs) {
   if (!mayAdd()) return [];
 
-  const id = 'play-all';
   const addAll = () => start('end');
-  const main = (/** @type {string} */ label) =>
-    requesting(button(label, addAll, { id, className: 'primary large', glyph: 'add' }));
-  if (row.type === 'song') return [main('Add')];
+  /** @type {Parameters<typeof button>[2]} */
+  const main = { id: 'play-all', className: 'primary large', glyph: 'add' };
+  if (row.type === 'song' || row.songs === 1) return [requesting(button('Add', addAll, main))];
 
-  const random = requesting(iconButton('shuffle', 'Add in random order', () => start('end', true)));
-  if ((row.length_ms ?? 0) <= LONG_LIST_MS) return [main('Add all'), random];
-  return [h('span', 'strong', 'Choose songs below'), requesting(iconButton('add', 'Add all', addAll, { id })), random];
+  return [
+    songs && requesting(button('Random song', () => attempt(() => addRandomSong(songs)), main)),
+    requesting(button('Add all', addAll, { id: 'request-all' })),
+  ];
+}
+
+/**
+ * Requests one of the songs that are shown.
+ * @param {ArrangedList} songs
+ */
+async function addRandomSong({ list }) {
+  const total = list?.total ?? 0;
+  const first = Math.floor(Math.random() * total);
+  // The list may also have headings, and songs that cannot play.
+  for (let step = 0; step < Math.min(total, CANDIDATES_MAX); step += 1) {
+    const row = await list?.at((first + step) % total);
+    if (row?.type === 'song' && isPlayable(row)) return add(row);
+  }
+  toast('No song was found that can play now');
 }
 
 /**
