@@ -143,7 +143,7 @@ step('one tap starts a jam, whose link names the room and the host', async () =>
 
 step('a guest adds a misspelled song, is told when it plays, and is asked about a duplicate', async () => {
   await sam.fill('#search', 'electirc wether');
-  await sam.says('#found .virtual li:first-child', 'Electric Weather');
+  await sam.says('#top-result', 'Electric Weather');
   await sam.waitFor(
     'the last search',
     () => location.search.endsWith('wether') && !document.querySelector('#found[aria-busy]'),

@@ -9,6 +9,7 @@ import { styled } from '../ui/styles.js';
 const forAll = {
   search: () => import('./library/search.js'),
   home: () => import('./library/home.js'),
+  searchResults: () => import('./library/search-results.js'),
   login: () => import('./account/login.js'),
   lockScreen: () => import('../state/lock-screen.js'),
   shortcuts: () => import('./player/shortcuts.js'),

@@ -75,6 +75,10 @@ function itemAction({ key, target, ctrlKey, metaKey, shiftKey }) {
   // At the end of a row the key is swallowed, so that one press too many does not seek in the song.
   if (sideways && columns === 1) return controls.length > 1 ? () => {} : null;
 
+  // A shelf has one line, so Up and Down leave it.
+  const vertical = { ArrowUp: -1, ArrowDown: 1 }[key];
+  if (vertical && item.list.matches('#found .shelf')) return () => leaveList(item.list, vertical);
+
   const step = sideways ?? stepOf(key, item, columns);
   if (step === undefined) return null;
   return () => move(item, step, shiftKey && !!positionOf(control));
@@ -128,9 +132,21 @@ async function move({ list, index }, step, extendsSelection) {
     return;
   }
 
-  // Moving up from the first row returns to the search field or the filter.
-  const leavesTop = reached === index && step < 0 && Number.isFinite(step);
-  if (leavesTop && list.closest('#found, .arranged')) {
+  const isAtEnd = reached === index && Number.isFinite(step);
+  if (isAtEnd && list.closest('#found, .arranged')) await leaveList(list, direction);
+}
+
+/**
+ * Moves on to the next or the previous group of a search. Above the first list is the search field or the filter.
+ * @param {HTMLElement} list
+ * @param {number} direction 1 or -1.
+ */
+async function leaveList(list, direction) {
+  const groups = /** @type {HTMLElement[]} */ ([...document.querySelectorAll('#found ul')]);
+  const neighbour = groups[groups.indexOf(list) + direction];
+  if (neighbour) {
+    await focusRow(neighbour, direction > 0 ? 0 : reachable(neighbour) - 1);
+  } else if (direction < 0) {
     const field = /** @type {HTMLElement | null} */ (document.querySelector(FIELDS));
     field?.focus();
   }

@@ -200,7 +200,7 @@ export function card(row) {
  * The button on a card, which plays its item, or queues it in a jam.
  * @param {Row} row
  */
-function cardButton(row) {
+export function cardButton(row) {
   const glyph = visit.isJam ? 'add' : 'play';
   const verb = visit.isJam ? 'Queue' : 'Play';
   const play = () => add(row, { when: visit.isJam ? 'end' : 'now' });

@@ -1,28 +1,28 @@
-// Search as you type, with suggestions while the field is empty.
+// Search as you type, with suggestions while the field is empty. The results are in search-results.js.
 
 import { mayAdd, requesting } from '../../state/adding.js';
 import { setQuery } from '../../state/address.js';
-import { isGuest, nodes, offline, rpc } from '../../state/app.js';
+import { isGuest, nodes, offline } from '../../state/app.js';
 import { asRow, catalog } from '../../state/catalog.js';
 import { afterFirstSound } from '../../state/priority.js';
 import { visit } from '../../state/visit.js';
 import { button, fill, h, iconButton, link, section, write } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
-import { VirtualList } from '../../ui/list.js';
 import { attempt } from '../../ui/overlays.js';
-import { empty, failed, later, loading } from '../../ui/states.js';
+import { empty, failed, loading } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 import { genreTiles, isPlayable, itemRow, shelf } from './rows.js';
 
 /** @import {Page, Row} from '../../types.js' */
+/** @import {Results, Search} from './search-results.js' */
 
 const SUGGESTIONS = { songs: 6, albums: 8, genres: 12 };
 /** The most rows that a node lists at once. */
 const PAGE_ROWS = 500;
 /** How many songs are examined to find some that can play. */
 const CANDIDATES_MAX = 2_000;
-const TYPES = {
+export const TYPES = {
   '': 'All',
   song: 'Songs',
   album: 'Albums',
@@ -31,11 +31,7 @@ const TYPES = {
   room: 'From rooms',
 };
 /** Searching the songs of rooms is a rate-limited scan, so it waits for a pause in typing. The address does too. */
-const TYPING_PAUSE_MS = 250;
-/** Fewer results than this are followed by the songs of rooms. */
-const FEW_RESULTS = 20;
-/** Stations come before the library's results, so only a few are shown. */
-const STATIONS_MAX = 5;
+export const TYPING_PAUSE_MS = 250;
 const RETRY_MS = 3_000;
 /** The keys of the history entries that have shown a search. */
 const shownEntries = new Set();
@@ -46,7 +42,7 @@ const seed = Math.floor(Math.random() * 2 ** 31);
  * @param {import('../../api.js').Failure} failure
  * @returns {Page<Row>}
  */
-function emptyIfForbidden(failure) {
+export function emptyIfForbidden(failure) {
   if (['forbidden', 'not_allowed', 'level_needed'].includes(failure.code)) return { rows: [], total: 0 };
   throw failure;
 }
@@ -65,10 +61,11 @@ export async function searchView({ signal, query }) {
   const input = searchField(query.get('q') ?? '');
   const found = h('div', { id: 'found' }, loading());
   const count = h('p', { id: 'found-state', className: 'quiet small', role: 'status' });
-  const filters = typeFilters((chosen) => {
+  const choose = (/** @type {string} */ chosen) => {
     type = chosen;
     search();
-  });
+  };
+  const filters = typeFilters(choose);
 
   const search = async () => {
     const words = input.value.trim();
@@ -84,17 +81,17 @@ export async function searchView({ signal, query }) {
     };
     if (found.isConnected) setTimeout(saveAddress, TYPING_PAUSE_MS);
 
-    const pending = words ? results(words, type, thisSearch.signal, search) : suggestions();
+    const pending = words ? results({ words, type, signal: thisSearch.signal, reload: search, choose }) : suggestions();
+    /** @type {Results} */
     const result = await pending.catch((failure) => ({
       parts: [failedWithRetry(failure, thisSearch.signal, search)],
-      list: null,
     }));
     if (thisSearch.signal.aborted) return;
 
     shownSearch.abort();
     shownSearch = thisSearch;
     found.ariaBusy = null;
-    write(count, result.list?.total ? counted(result.list.total, 'result') : '');
+    write(count, result.total ? counted(result.total, 'result') : '');
     fill(found, result.parts);
     found.closest('.scroller')?.scrollTo(0, 0);
     result.list?.draw();
@@ -179,90 +176,27 @@ function filePicker() {
   return [requesting(iconButton('upload', 'Add files from this device', () => input.click(), { id: 'drop' })), input];
 }
 
-/** @param {string} words */
-function wishButton(words) {
-  if (!visit.isJam || !visit.may('edit_own')) return null;
-  const wish = () => attempt(async () => (await lazy.wishes()).askWish(words));
-  return button('Wish for it', wish, { id: 'add-wish', className: 'primary', glyph: 'add' });
+/**
+ * @param {Search} search
+ * @returns {Promise<Results>}
+ */
+async function results(search) {
+  const { findResults } = await lazy.searchResults();
+  return findResults(search);
 }
 
 /** What the user can do when there is nothing to choose from. */
-const fallbackButton = () =>
+export const fallbackButton = () =>
   mayAdd()
     ? button('Add files from this device', () => document.getElementById('files')?.click(), { glyph: 'upload' })
     : link('/', 'button', 'Home');
-
-/**
- * @param {string} words
- * @param {string} type A key of `TYPES`.
- * @param {AbortSignal} signal
- * @param {() => unknown} reload Runs the search again.
- */
-async function results(words, type, signal, reload) {
-  /** The rows of the page that was fetched last. @type {Row[]} */
-  let fetched = [];
-  const also = type ? [] : ['genre', 'podcast'];
-  /** @type {import('../../types.js').Source<Row>} */
-  const source = async (offset, limit) => {
-    const page = await catalog('Search', { words, type, also, offset, limit }).catch(emptyIfForbidden);
-    fetched = page.rows;
-    return page;
-  };
-  /**
-   * @param {Row} item
-   * @param {number} index
-   */
-  const row = (item, index) => itemRow(item, { title: `Search: ${words}`, songs: source, index });
-
-  const pendingStations = !type && stationList(words, reload);
-  const list = type === 'room' ? null : await new VirtualList({ signal, source, row }).start();
-  const stations = await pendingStations;
-
-  const afterFewResults = async () => {
-    await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
-    if (!signal.aborted && ['', 'song', 'room'].includes(type)) {
-      const songs = await roomSongs(words, fetched);
-      if (songs) return songs;
-    }
-
-    if (stations) return null;
-    if (fetched.length === 0) {
-      return empty(
-        'search',
-        `Nothing found for “${words}”`,
-        'Try fewer or other words.',
-        wishButton(words),
-        fallbackButton(),
-      );
-    }
-    const hasOnlyCloseMatches = fetched.every((item) => item.close);
-    return hasOnlyCloseMatches && h('div', 'actions', wishButton(words));
-  };
-  return { list, parts: [stations, list?.element, fetched.length < FEW_RESULTS && later(afterFewResults)] };
-}
-
-/**
- * The user's stations that match best. Guests have none, and must not wait for the stations' module.
- * @param {string} words
- * @param {() => unknown} reload
- */
-async function stationList(words, reload) {
-  if (isGuest() || offline.isOn) return null;
-  // The library's results matter more, and the view of stations reports errors.
-  const found = await rpc('Stations/List', { words }).catch(() => null);
-  if (!found?.stations.length) return null;
-
-  const { stationRow } = await lazy.stationRows();
-  const rows = found.stations.slice(0, STATIONS_MAX).map((station) => stationRow(station, reload));
-  return h('ul', { id: 'found-stations' }, rows);
-}
 
 /**
  * Searches the songs of the user's rooms, which are all that knows of uploads outside the library.
  * @param {string} words
  * @param {Row[]} except Rows that are shown already.
  */
-async function roomSongs(words, except) {
+export async function roomSongs(words, except) {
   if (!visit.room || offline.isOn) return null;
 
   const list = h('ul', '');
@@ -310,7 +244,7 @@ async function suggestions() {
   if (songs.length === 0) {
     const reason = isGuest() ? 'The host has not shared a library with this room.' : 'The library is empty.';
     const uploads = await roomSongs('', []);
-    return { list: null, parts: [uploads ?? empty('song', 'No songs to choose from yet', reason, fallbackButton())] };
+    return { parts: [uploads ?? empty('song', 'No songs to choose from yet', reason, fallbackButton())] };
   }
 
   const rows = songs.map((song, index) => itemRow(song, { title: 'Suggestions', songs, index }));
@@ -319,5 +253,5 @@ async function suggestions() {
     shelf('Recently added', albums, '/library/albums?order=added'),
     genres.length > 0 && section('Genres', null, genreTiles(genres)),
   ];
-  return { list: null, parts };
+  return { parts };
 }

@@ -1,0 +1,185 @@
+// The results of a search: a top result and groups, or all matches of one type.
+
+import { mayAdd } from '../../state/adding.js';
+import { isGuest, offline, rpc } from '../../state/app.js';
+import { catalog } from '../../state/catalog.js';
+import { visit } from '../../state/visit.js';
+import { button, h, section } from '../../ui/dom.js';
+import { capital } from '../../ui/format.js';
+import { VirtualList } from '../../ui/list.js';
+import { attempt } from '../../ui/overlays.js';
+import { empty, later } from '../../ui/states.js';
+import { lazy } from '../lazy.js';
+import { card, cardButton, genreTiles, itemRow } from './rows.js';
+import { emptyIfForbidden, fallbackButton, roomSongs, TYPES, TYPING_PAUSE_MS } from './search.js';
+import { GROUP_TYPES, otherGroups, songGroup } from './search-groups.js';
+
+/** @import {Row, Source} from '../../types.js' */
+
+/**
+ * @typedef {object} Search
+ * @property {string} words
+ * @property {string} type A key of `TYPES`.
+ * @property {AbortSignal} signal
+ * @property {() => unknown} reload Runs the search again.
+ * @property {(type: string) => void} choose Limits it to one type.
+ */
+
+/** @typedef {{parts: import('../../ui/dom.js').Child[], total?: number, list?: VirtualList<Row>}} Results */
+
+/** Fewer results than this are followed by the songs of rooms. */
+const FEW_RESULTS = 20;
+/** How many matches are sorted into groups. */
+const GROUPED_ROWS = 40;
+const STATIONS_MAX = 5;
+
+const typingPause = () => new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
+
+/**
+ * @param {Search} search
+ * @returns {Promise<Results>}
+ */
+export async function findResults(search) {
+  const { words, type, signal } = search;
+  if (!type) return groupedResults(search);
+  if (type === 'room') return { parts: [later(() => afterFewResults(search, [], false))] };
+
+  /** The rows of the page that was fetched last. @type {Row[]} */
+  let fetched = [];
+  /** @type {Source<Row>} */
+  const source = async (offset, limit) => {
+    const page = await catalog('Search', { words, type, offset, limit }).catch(emptyIfForbidden);
+    fetched = page.rows;
+    return page;
+  };
+  /**
+   * @param {Row} item
+   * @param {number} index
+   */
+  const row = (item, index) => itemRow(item, { title: `Search: ${words}`, songs: source, index });
+
+  const list = await new VirtualList({ signal, source, row }).start();
+  const more = list.total < FEW_RESULTS && later(() => afterFewResults(search, fetched, false));
+  return { list, total: list.total, parts: [list.element, more] };
+}
+
+/**
+ * The best match of any type, then songs, and then a group for each other type.
+ * @param {Search} search
+ * @returns {Promise<Results>}
+ */
+async function groupedResults(search) {
+  const { words, reload } = search;
+  /** @type {Source<Row>} */
+  const source = (offset, limit) =>
+    catalog('Search', { words, also: ['genre', 'podcast'], offset, limit }).catch(emptyIfForbidden);
+  const [{ rows: matches, total }, stations] = await Promise.all([source(0, GROUPED_ROWS), stationList(words, reload)]);
+
+  const row = (/** @type {Row} */ item) =>
+    itemRow(item, { title: `Search: ${words}`, songs: source, index: matches.indexOf(item) });
+  const [top] = matches;
+  const songs = songGroup(matches);
+  const isWhole = total <= matches.length;
+  const moreSongs = (songs.hasMore || !isWhole) && showAllButton(search, 'song');
+
+  const parts = [
+    top && topResult(top, row(top)),
+    songs.rows.length > 0 && section('Songs', moreSongs, h('ul', { id: 'found-songs' }, songs.rows.map(row))),
+    stations,
+    ...(isWhole ? groupSections(search, matches) : [later(() => completeGroups(search, matches))]),
+    total < FEW_RESULTS && later(() => afterFewResults(search, matches, !!stations)),
+  ];
+  return { total, parts };
+}
+
+/**
+ * @param {Row} top
+ * @param {HTMLElement} element Its row.
+ */
+function topResult(top, element) {
+  const hasButton = !['song', 'podcast'].includes(top.type) && !isGuest() && mayAdd();
+  if (hasButton) element.lastElementChild?.before(cardButton(top));
+  return section('Top result', null, h('ul', { id: 'top-result' }, element));
+}
+
+/**
+ * @param {Search} search
+ * @param {string} type
+ */
+const showAllButton = ({ choose }, type) =>
+  type in TYPES && button('Show all', () => choose(type), { className: 'plain small', ariaLabel: `Show all ${type}s` });
+
+/**
+ * @param {Search} search
+ * @param {Row[]} matches
+ */
+function groupSections(search, matches) {
+  return otherGroups(matches).map(({ type, rows }) => {
+    const title = `${capital(type)}s`;
+    if (type === 'genre') return section(title, null, genreTiles(rows));
+    if (type === 'podcast') {
+      const items = rows.map((row) => itemRow(row));
+      return section(title, null, h('ul', '', items));
+    }
+    return section(title, rows.length > 1 && showAllButton(search, type), h('ul', 'shelf', rows.map(card)));
+  });
+}
+
+/**
+ * Songs may crowd the other types out of the best matches. So once the typing pauses, those get a search of their own.
+ * @param {Search} search
+ * @param {Row[]} matches
+ */
+async function completeGroups(search, matches) {
+  await typingPause();
+  if (search.signal.aborted) return null;
+
+  const [type, ...also] = GROUP_TYPES;
+  const { rows } = await catalog('Search', { words: search.words, type, also, close: false, limit: GROUPED_ROWS });
+  return groupSections(search, [...matches, ...rows]);
+}
+
+/**
+ * What follows a few results: the songs of rooms, or else what the user can do instead.
+ * @param {Search} search
+ * @param {Row[]} matches
+ * @param {boolean} hasStations
+ */
+async function afterFewResults({ words, type, signal }, matches, hasStations) {
+  await typingPause();
+  if (!signal.aborted && ['', 'song', 'room'].includes(type)) {
+    const songs = await roomSongs(words, matches);
+    if (songs) return songs;
+  }
+
+  if (hasStations) return null;
+  if (matches.length === 0) {
+    const title = `Nothing found for “${words}”`;
+    return empty('search', title, 'Try fewer or other words.', wishButton(words), fallbackButton());
+  }
+  const hasOnlyCloseMatches = matches.every((item) => item.close);
+  return hasOnlyCloseMatches && h('div', 'actions', wishButton(words));
+}
+
+/**
+ * The user's stations that match best. Guests have none, and must not wait for the stations' module.
+ * @param {string} words
+ * @param {() => unknown} reload
+ */
+async function stationList(words, reload) {
+  if (isGuest() || offline.isOn) return null;
+  // The library's results matter more, and the view of stations reports errors.
+  const found = await rpc('Stations/List', { words }).catch(() => null);
+  if (!found?.stations.length) return null;
+
+  const { stationRow } = await lazy.stationRows();
+  const rows = found.stations.slice(0, STATIONS_MAX).map((station) => stationRow(station, reload));
+  return section('Stations', null, h('ul', { id: 'found-stations' }, rows));
+}
+
+/** @param {string} words */
+function wishButton(words) {
+  if (!visit.isJam || !visit.may('edit_own')) return null;
+  const wish = () => attempt(async () => (await lazy.wishes()).askWish(words));
+  return button('Wish for it', wish, { id: 'add-wish', className: 'primary', glyph: 'add' });
+}
