@@ -123,6 +123,7 @@ async function orderList(signal) {
   const isNew = changes();
   watchOrder(signal, () => list.refresh());
   watch(signal, () => {
+    list.element.classList.toggle('shared', visit.isJam);
     if (isNew(context())) list.refresh();
     // The waiting times change as the current song plays.
     for (const { element, item } of list.rows.values()) {
