@@ -10,6 +10,7 @@ import { VirtualList } from '../../ui/list.js';
 import { attempt } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
+import { isScanning } from '../server/scan.js';
 import { card, cardButton, genreTiles, itemRow } from './rows.js';
 import { emptyIfForbidden, fallbackButton, roomSongs, TYPES, TYPING_PAUSE_MS } from './search.js';
 import { GROUP_TYPES, otherGroups, songGroup } from './search-groups.js';
@@ -140,14 +141,35 @@ async function completeGroups(search, matches) {
 }
 
 /**
- * What follows a few results: the songs of rooms, or else what the user can do instead.
+ * What follows a few results, once the typing pauses.
  * @param {Search} search
  * @param {Row[]} matches
  * @param {boolean} hasStations
  */
-async function afterFewResults({ words, type, signal }, matches, hasStations) {
+async function afterFewResults(search, matches, hasStations) {
   await typingPause();
-  if (!signal.aborted && ['', 'song', 'room'].includes(type)) {
+  if (search.signal.aborted) return null;
+
+  const [isIncomplete, rest] = await Promise.all([isScanning(), otherSources(search, matches, hasStations)]);
+  return [isIncomplete && scanRemark(search), rest];
+}
+
+/** @param {Search} search */
+function scanRemark({ reload }) {
+  const about = h('span', 'quiet wraps', 'More songs may turn up when it has finished.');
+  const text = h('span', 'lines', h('b', 'wraps', 'The library is being scanned'), about);
+  const row = h('div', 'setting', text, button('Search again', reload));
+  return h('div', { id: 'found-scan', className: 'group', role: 'status' }, row);
+}
+
+/**
+ * The songs of rooms, or else what the user can do instead.
+ * @param {Search} search
+ * @param {Row[]} matches
+ * @param {boolean} hasStations
+ */
+async function otherSources({ words, type }, matches, hasStations) {
+  if (['', 'song', 'room'].includes(type)) {
     const songs = await roomSongs(words, matches);
     if (songs) return songs;
   }

@@ -1,4 +1,4 @@
-// The progress of a running scan, for the library's views.
+// The progress of a running scan, for the library's views and the search.
 
 import { reload } from '../../state/address.js';
 import { isGuest, rpc } from '../../state/app.js';
@@ -10,6 +10,14 @@ const POLL_MS = 2_000;
 const IDLE_MS = 15_000;
 
 let nextCheckMs = 0;
+
+/** Whether a scan is running. False if that is not known, since it only adds a remark. */
+export async function isScanning() {
+  if (performance.now() < nextCheckMs) return false;
+  const status = await rpc('Sources/Status').catch(() => null);
+  if (status && !status.scanning) nextCheckMs = performance.now() + IDLE_MS;
+  return !!status?.scanning;
+}
 
 /**
  * A notice that is hidden unless a scan runs or has found songs. New songs load only when the user asks, so that no
