@@ -8,6 +8,7 @@ import { shoot } from '../shots.js';
 
 const LONG = 'Symphony No. 9 in D minor: II. Molto vivace';
 const ARABIC = 'أول الليل على شاطئ البحر البعيد حين تعود المراكب إلى الميناء القديم مع الريح والمطر';
+const BUSY = { code: 'busy', message: 'the server is busy', outcome: 'later' };
 
 let room;
 
@@ -119,4 +120,20 @@ test('a phone names the current song above the queue, and no toast covers the pl
   });
   assert.ok(isAbove);
   await sam.tap('#collapse');
+});
+
+test('a failure to list deleted playlists is reported, and does not make a deletion look final', async () => {
+  const { playlist } = await ann.rpc('Playlists/Create', { name: 'Brief' });
+  await ann.go(`/playlist/${playlist.row.id}`);
+  await replaceCalls(ann, 'Trash/List', { failure: BUSY });
+  await ann.choose('More', 'Delete', '.hero');
+  await ann.says('#toast', 'busy');
+  await ann.lacks('dialog');
+
+  await ann.rpc('Playlists/Delete', { playlist: playlist.row.id });
+  await ann.go('/library/playlists');
+  await ann.says('#retry-deleted');
+  await restoreCalls(ann);
+  await ann.tap('#retry-deleted');
+  await ann.says('#deleted-playlists', 'Brief');
 });

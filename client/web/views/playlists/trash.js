@@ -1,7 +1,8 @@
 // Deleting a playlist, and the list of deleted ones.
 
 import { go, reload } from '../../state/address.js';
-import { events, rpc } from '../../state/app.js';
+import { events, offline, rpc } from '../../state/app.js';
+import { explain } from '../../texts.js';
 import { button, fill, h, lines, section } from '../../ui/dom.js';
 import { counted, dateTime } from '../../ui/format.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
@@ -11,11 +12,20 @@ import { attempt, confirm, toast } from '../../ui/overlays.js';
 const PAGE_ROWS = 20;
 
 /**
- * Resolves with null if no node answers, or if the node is of an earlier release that has no trash.
+ * Resolves with null if the node is of an earlier release that has no trash.
  * @param {number} offset
  * @param {number} limit
  */
-const listDeleted = (offset, limit) => rpc('Trash/List', { offset, limit }).catch(() => null);
+async function listDeleted(offset, limit) {
+  try {
+    return await rpc('Trash/List', { offset, limit });
+  } catch (failure) {
+    // A node refuses a call that it does not know as invalid.
+    const { code, outcome } = /** @type {import('../../api.js').Failure} */ (failure);
+    if (code === 'invalid' && outcome === 'refused') return null;
+    throw failure;
+  }
+}
 
 /** @param {Pick<Playlist, 'row' | 'visibility' | 'editors'>} playlist */
 export async function deletePlaylist({ row, visibility, editors }) {
@@ -39,18 +49,24 @@ export async function deletePlaylist({ row, visibility, editors }) {
 export function recentlyDeleted() {
   const parent = h('div', 'contents');
   const rows = h('ul', { id: 'deleted-playlists' });
-  const more = button('Show more', () => load(), { id: 'more-deleted' });
+  const more = button('Show more', () => attempt(load), { id: 'more-deleted' });
 
   const load = async () => {
     const offset = rows.children.length;
     const page = await listDeleted(offset, PAGE_ROWS);
     // A second click may have loaded this page already.
-    if (!page?.total || rows.children.length !== offset) return;
+    if (rows.children.length !== offset) return;
+    if (!page?.total) return fill(parent);
     rows.append(...page.playlists.map(deletedRow));
     fill(parent, section('Recently deleted', rows.children.length < page.total && more, rows));
   };
 
-  load();
+  load().catch((failure) => {
+    // Offline, the library has only downloads.
+    if (offline.isOn) return;
+    const retry = button('Try again', () => attempt(load), { id: 'retry-deleted' });
+    fill(parent, section('Recently deleted', retry, h('p', 'quiet', explain(failure))));
+  });
   return parent;
 }
 
