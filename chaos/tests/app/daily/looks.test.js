@@ -137,3 +137,18 @@ test('a failure to list deleted playlists is reported, and does not make a delet
   await ann.tap('#retry-deleted');
   await ann.says('#deleted-playlists', 'Brief');
 });
+
+test('a heart and stars appear after a failed lookup', async () => {
+  const { id } = await find('Works', 'album');
+  await ann.rpc('Playlists/Like', { ids: [id] });
+  await ann.rpc('Ratings/Rate', { id, rating: 4 });
+
+  const marks = { 'Playlists/Liked': '.like[aria-pressed="true"]', 'Ratings/List': '.stars[aria-valuenow="4"]' };
+  for (const [method, mark] of Object.entries(marks)) {
+    await replaceCalls(ann, method, { failure: BUSY });
+    await ann.go(`/album/${id}`);
+    await ann.waitFor('a failed lookup', () => window.replacedCalls > 0);
+    await restoreCalls(ann);
+    await ann.says(`.hero ${mark}`);
+  }
+});

@@ -5,16 +5,19 @@ import { resolve } from '../../state/catalog.js';
 import { noteEdit } from '../../state/undo.js';
 import { iconButton } from '../../ui/dom.js';
 import { attempt } from '../../ui/overlays.js';
+import { retryWhileShown } from './retry.js';
 
 /** @import {Row} from '../../types.js' */
 
-/** If the lookup fails, the hearts stay empty. @type {(id: string) => Promise<{ids: string[]}>} */
-const lookUp = batched((ids) => rpc('Playlists/Liked', { ids }).catch(() => ({ ids: [] })));
+const lookUp = batched((ids) => rpc('Playlists/Liked', { ids }));
 
-/** @param {Row} row */
+/**
+ * False if the lookup fails, so that a menu still opens.
+ * @param {Row} row
+ */
 export async function isLiked({ id }) {
-  const liked = await lookUp(id);
-  return liked.ids.includes(id);
+  const liked = await lookUp(id).catch(() => null);
+  return !!liked?.ids.includes(id);
 }
 
 /**
@@ -48,7 +51,8 @@ export function likeButton(row) {
 
   resolve(row).then(async (found) => {
     heart.value = found.id;
-    if (await isLiked(found)) heart.ariaPressed = 'true';
+    const liked = await retryWhileShown(heart, () => lookUp(found.id));
+    if (liked?.ids.includes(found.id)) heart.ariaPressed = 'true';
   });
   return heart;
 }

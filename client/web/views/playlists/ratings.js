@@ -4,27 +4,22 @@ import { batched, rpc } from '../../state/app.js';
 import { h } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { attempt } from '../../ui/overlays.js';
+import { retryWhileShown } from './retry.js';
 
 /** @import {Row} from '../../types.js' */
 
 const STARS = 5;
 
-/** If the lookup fails, the stars stay empty. */
-const lookUp = batched((ids) =>
-  rpc('Ratings/List', { ids, limit: ids.length }).then(
-    ({ rows }) => rows,
-    () => [],
-  ),
-);
+const lookUp = batched((ids) => rpc('Ratings/List', { ids, limit: ids.length }));
 /** Ratings are sent one after the other, so that the last one wins. @type {Promise<unknown>} */
 let sending = Promise.resolve();
 
 /**
- * The user's rating of a row, or 0 if there is none or the lookup fails.
+ * The user's rating of a row, or 0 if there is none.
  * @param {Row} row
  */
 async function ratingOf(row) {
-  const ratings = await lookUp(row.id);
+  const { rows: ratings } = await lookUp(row.id);
   const exact = ratings.find((rated) => rated.row.id === row.id);
   if (exact) return exact.rating;
 
@@ -32,8 +27,8 @@ async function ratingOf(row) {
   const mayBeSameSong = (/** @type {Row} */ other) =>
     !!row.album_id && other.album_id === row.album_id && other.number === row.number;
   if (!ratings.some((rated) => mayBeSameSong(rated.row))) return 0;
-  const alone = await rpc('Ratings/List', { ids: [row.id] }).catch(() => null);
-  return alone?.rows[0]?.rating ?? 0;
+  const alone = await rpc('Ratings/List', { ids: [row.id] });
+  return alone.rows[0]?.rating ?? 0;
 }
 
 /**
@@ -70,13 +65,19 @@ export function stars(row) {
   });
 
   // A new rating is shown at once, and the stored one is restored if saving fails.
-  let hasRated = false;
+  let edits = 0;
+  const restore = async () => {
+    const editsBefore = edits;
+    const stored = await retryWhileShown(element, () => ratingOf(row));
+    if (stored !== null && edits === editsBefore) showEverywhere(row, stored);
+  };
   const rate = (/** @type {number} */ rating) => {
-    hasRated = true;
+    edits += 1;
+    const thisEdit = edits;
     showEverywhere(row, rating);
     sending = sending.then(async () => {
       const isSaved = await attempt(() => rpc('Ratings/Rate', { id: row.id, rating }));
-      if (!isSaved) showEverywhere(row, await ratingOf(row));
+      if (!isSaved && thisEdit === edits) restore();
     });
   };
 
@@ -93,8 +94,8 @@ export function stars(row) {
 
   element.dataset.id = row.id;
   show(element, 0);
-  ratingOf(row).then((rating) => {
-    if (!hasRated) show(element, rating);
+  retryWhileShown(element, () => ratingOf(row)).then((rating) => {
+    if (edits === 0) show(element, rating ?? 0);
   });
   return element;
 }
