@@ -46,8 +46,11 @@ export function copyBox(url) {
     toast(document.execCommand('copy') ? 'Link copied' : 'The link is selected: copy it');
   };
 
-  // Sharing rejects when the user cancels it, which needs no message.
-  const share = 'share' in navigator && button('Share', () => navigator.share({ url }).catch(() => {}));
+  const report = (/** @type {DOMException} */ failure) => {
+    // A user who cancels needs no message.
+    if (failure.name !== 'AbortError') toast('The link could not be shared. Copy it instead.');
+  };
+  const share = 'share' in navigator && button('Share', () => navigator.share({ url }).catch(report));
   return h('div', 'inline', text, button('Copy', copy, { className: 'primary' }), share);
 }
 

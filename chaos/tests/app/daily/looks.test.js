@@ -152,3 +152,18 @@ test('a heart and stars appear after a failed lookup', async () => {
     await ann.says(`.hero ${mark}`);
   }
 });
+
+test('a failure to share a link is reported, and a cancellation is not', async () => {
+  const toastAfter = async (name) => {
+    const { toasts } = await import('/web/app/ui/overlays.js');
+    const { copyBox } = await import('/web/app/ui/share.js');
+    const sharing = Promise.reject(new DOMException('', name));
+    navigator.share = () => sharing;
+    toasts.replaceChildren();
+    copyBox(location.href).lastElementChild.click();
+    await Promise.allSettled([sharing]);
+    return toasts.textContent;
+  };
+  assert.equal(await ann.run(toastAfter, 'AbortError'), '');
+  assert.match(await ann.run(toastAfter, 'NotAllowedError'), /could not be shared/);
+});
