@@ -98,6 +98,7 @@ try {
     episode: `/episode/${episodes[0].song.id}`,
     stations: '/stations',
     search: '/search?q=night',
+    'search-songs': '/search?q=night&type=song',
     queue: `/j/${room}`,
     played: `/j/${room}/played`,
     people: `/j/${room}/people`,
