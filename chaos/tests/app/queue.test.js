@@ -202,7 +202,7 @@ step('other views continue playing in the order that they show', async () => {
 
 step('a search marks close matches', async () => {
   await ann.go(`/search?q=${encodeURIComponent(`${blue[1]} (Official Video)`)}`);
-  await begins(ann, [blue[1]], '#found');
+  await begins(ann, ['Top result', blue[1]], '#found');
   await ann.says('#found .song-row', 'Close match');
 });
 
