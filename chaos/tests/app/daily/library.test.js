@@ -92,6 +92,8 @@ test('albums are sorted both ways and filtered, and the order and the layout are
 test('letters and keys move through all songs, and a selection has a limit', async () => {
   await ann.go('/library/songs');
   await ann.says('.song-row');
+  // The keys' module loads in the background, and the page has just been reloaded.
+  await ann.keepModule('views/library/lists.js');
   await ann.tap('.letters button', 'M');
   const { entries, initials, total } = await ann.rpc('Browse/Page', { type: 'song', limit: 1 });
   const at = (index) => ann.says(`.song-row[aria-posinset="${index + 1}"]:focus-within`);
