@@ -16,6 +16,7 @@ mod smart;
 mod trash;
 
 use clap::Args;
+use jam_import::smart::is_nsp;
 use jam_listener::error::Failure;
 use jam_proto::wire::v1::ChangePlaylistRequest;
 use jam_screen::commands::JobKind;
@@ -117,7 +118,7 @@ async fn dispatch(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
         PlaylistVerb::Unfollow(which) => service.follow_playlist(&which.into(), true).await,
         PlaylistVerb::Play(args) => service.play(&args).await,
 
-        PlaylistVerb::Import(args) if smart::is_nsp(&args.file) => service.import_nsp(&args).await,
+        PlaylistVerb::Import(args) if is_nsp(&args.file) => service.import_nsp(&args).await,
         PlaylistVerb::Import(args) => service.import(&args).await,
         PlaylistVerb::Export { which, prefix } => {
             service.export(&which.into(), &prefix.unwrap_or_default()).await

@@ -5,11 +5,12 @@
 
 mod sources;
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use jam_import::names;
+use jam_import::ratings::{self, Export, Marked, Subject};
 use jam_listener::error::Failure;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
@@ -18,7 +19,6 @@ use jam_proto::wire::v1::ratings_client::RatingsClient;
 use jam_proto::wire::v1::{ImportRatingsRequest, ImportedRecord, ListRatingsRequest};
 use serde_json::json;
 
-use self::sources::{Export, Marked, Subject};
 use super::service::Service;
 use crate::common::once;
 use crate::common::run::{Context, Run};
@@ -27,8 +27,6 @@ use crate::common::run::{Context, Run};
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
 /// This many rows fit into one reply, even with the largest tags.
 const PAGE_RATINGS: u32 = 200;
-/// How much of an artist's name is searched for.
-const SEARCH_CHARS_MAX: usize = 200;
 
 /// Bring your stars, ratings and play counts from Subsonic or iTunes
 #[derive(Args, Debug)]
@@ -90,8 +88,7 @@ impl Service<'_> {
             return Err(Failure::refused(ErrorCode::Invalid, message));
         }
 
-        // The node takes the last like for the newest.
-        records.sort_by_key(|record| record.starred_unix);
+        ratings::sort(&mut records);
         let gone = if args.dry_run { 0 } else { self.send_records(&records).await? };
         if gone > 0 {
             self.output
@@ -147,20 +144,24 @@ impl Service<'_> {
 
         let mut records = Vec::new();
         for Marked { subject, title, artist, record } in &export.marked {
-            let (kind, id) = match subject {
-                Subject::Song(index) => ("song", ids[*index].clone()),
+            let id = match subject {
+                Subject::Song(index) => ids[*index].clone(),
                 Subject::Album(songs) => {
-                    let found =
-                        songs.iter().map(|index| ids[*index].clone()).filter(|id| !id.is_empty());
-                    ("album", self.album_of(title, found.collect()).await?)
+                    let rows = self.catalog.rows(ratings::found_ids(songs, &ids)).await?;
+                    names::album_of(title, &rows)
                 }
-                Subject::Artist => ("artist", self.artist_named(title).await?),
+                Subject::Artist => {
+                    let words = names::artist_words(title);
+                    let found = self.catalog.search(&words, "artist", 0, 0).await?;
+                    names::artist_named(title, &found.rows)
+                }
             };
             if !id.is_empty() {
                 records.push(ImportedRecord { id, ..record.clone() });
                 continue;
             }
 
+            let kind = subject.kind();
             let ImportedRecord { starred, rating, plays, .. } = record;
             self.output.show(
                 || {
@@ -171,38 +172,6 @@ impl Service<'_> {
             );
         }
         Ok(records)
-    }
-
-    /// The id of the album with this title that has most of these songs. It is empty if there is
-    /// none.
-    async fn album_of(&mut self, title: &str, songs: Vec<String>) -> Result<String, Failure> {
-        // Titles are compared without an addition in brackets.
-        let title_key = |title: &str| {
-            name_key(title.split(['(', '[']).find(|part| !part.is_empty()).unwrap_or(title))
-        };
-
-        let mut songs_by_album = BTreeMap::<String, usize>::new();
-        for song in self.catalog.rows(songs).await? {
-            if title_key(&song.album) == title_key(title) {
-                *songs_by_album.entry(song.album_id).or_default() += 1;
-            }
-        }
-
-        let best = songs_by_album.into_iter().max_by_key(|(_, count)| *count);
-        Ok(best.map(|(album_id, _)| album_id).unwrap_or_default())
-    }
-
-    /// The id of an artist. It is empty unless exactly one artist has this name. Other servers list
-    /// "Ann feat. Bo" as an artist, while Jam lists those songs under Ann.
-    async fn artist_named(&mut self, credit: &str) -> Result<String, Failure> {
-        let name = without_guests(credit);
-        let words: String = name.chars().take(SEARCH_CHARS_MAX).collect();
-        let mut found = self.catalog.search(&words, "artist", 0, 0).await?.rows;
-
-        let has_exact = found.iter().any(|row| name_key(&row.title) == name_key(&name));
-        let key = if has_exact { name_key } else { artist_key };
-        found.retain(|row| key(&row.title) == key(&name));
-        Ok(if let [only] = &found[..] { only.id.clone() } else { String::new() })
     }
 
     /// Replaces the previous import, and returns how many records name nothing that the cluster
@@ -268,49 +237,5 @@ impl Service<'_> {
                 format!("found {found} of {listed}; {verb} {likes}, {ratings} and {plays}")
             },
         );
-    }
-}
-
-/// A name for comparisons: in lower case, without spaces and punctuation. A name that has only
-/// punctuation keeps it.
-fn name_key(name: &str) -> String {
-    let letters = name.to_lowercase().replace(|letter: char| !letter.is_alphanumeric(), "");
-    if letters.is_empty() { name.trim().to_owned() } else { letters }
-}
-
-/// A looser [`name_key`] for artists. The library shows only one spelling of names that differ in
-/// "The" and "&".
-fn artist_key(name: &str) -> String {
-    let name = name.to_lowercase().replace('&', "and");
-    name_key(name.strip_prefix("the ").or(name.strip_suffix(", the")).unwrap_or(&name))
-}
-
-/// Cuts a credit off at "feat.". That word counts only between two names, so Little Feat stays
-/// whole.
-fn without_guests(credit: &str) -> String {
-    let words: Vec<_> = credit.split_whitespace().collect();
-    let is_feat = |word: &str| matches!(name_key(word).as_str(), "feat" | "ft" | "featuring");
-    let is_name = |word: &str| !is_feat(word) && !matches!(word, "&" | "and");
-
-    let last_kept = words.windows(3).position(|three| is_feat(three[1]) && is_name(three[2]));
-    words[..last_kept.map_or(words.len(), |index| index + 1)].join(" ")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_starred_credit_names_its_main_artist() {
-        for (credit, artist) in [
-            ("Night Ferry Feat. Kit & Elm", "Night Ferry"),
-            ("Owls, The (ft. Kit)", "The Owls"),
-            ("Elm and Oak", "Elm & Oak"),
-            ("Little Feat", "Little Feat"),
-            ("Little Feat feat. Kit", "Little Feat"),
-            ("Little Feat & Kit", "Little Feat & Kit"),
-        ] {
-            assert_eq!(artist_key(&without_guests(credit)), artist_key(artist));
-        }
     }
 }

@@ -1,18 +1,17 @@
 //! Stores the lists of an imported file. A list that was imported before updates its playlist
 //! instead of making another.
 
-mod plan;
 mod record;
 
 use std::path::Path;
 
+use jam_import::plan::{Candidate, Likeness, Plan, Record};
 use jam_listener::error::Failure;
 use jam_listener::print::{rows, text};
 use jam_proto::wire::v1::{self as wire, Playlist};
 use jam_world::system;
 
-use self::plan::{Candidate, Likeness, Plan};
-use self::record::{Record, Records};
+use self::record::Records;
 use super::args::Page;
 use super::service::{AT_END, Service, row_of};
 

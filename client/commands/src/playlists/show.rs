@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
+use jam_import::m3u;
 use jam_listener::error::{Failure, malformed};
 use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::{rows, text};
 use jam_proto::error_code::{ErrorCode, ErrorKind};
-use jam_proto::library::Selection;
 use jam_proto::wire::v1::{Playlist, PlaylistEntry, WatchPlaylistsRequest};
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -107,17 +107,21 @@ impl Service<'_> {
         let (_, entries) = self.entries(&row.id, Page::default()).await?;
         let base = self.base_url().await?;
 
-        let tracks: Vec<Song> = entries.iter().filter_map(track_without_file).collect();
+        let tracks: Vec<Song> = entries
+            .iter()
+            .filter_map(m3u::track_without_file)
+            .map(|track| Song::Track(track, None))
+            .collect();
         let cluster = &mut self.catalog.cluster;
         let finding = locations::find(self.options, cluster, &base, &tracks, self.output);
         let mut urls = Box::pin(finding).await?.into_iter();
 
         let mut located = Vec::new();
         for entry in &entries {
-            let location = if track_without_file(entry).is_some() {
+            let location = if m3u::track_without_file(entry).is_some() {
                 urls.next()
             } else {
-                file_location(entry, prefix)
+                m3u::file_location(entry, prefix)
             };
             if let Some(location) = location {
                 located.push((entry, location));
@@ -125,12 +129,12 @@ impl Service<'_> {
         }
 
         if !self.output.is_json() {
-            self.output.line(format!("#EXTM3U\n#PLAYLIST:{}", text::clean(&row.title)));
+            self.output.line(m3u::header(&row.title));
         }
         for (entry, location) in &located {
             let mut object = entry_json(entry);
             object["location"] = location.as_str().into();
-            self.output.show(|| object, || m3u_entry(entry, location));
+            self.output.show(|| object, || m3u::entry(entry, location));
         }
 
         if located.len() < entries.len() {
@@ -281,41 +285,4 @@ pub(super) fn print_table<T>(
         };
         output.line(text::table(&all.iter().map(cells).map(clean).collect::<Vec<_>>()));
     }
-}
-
-/// The track of an entry that has no path. The export names such a song by its track, which an
-/// import recognises.
-fn track_without_file(entry: &PlaylistEntry) -> Option<Song> {
-    if !entry.path.is_empty() {
-        return None;
-    }
-
-    let song = entry.song.as_ref()?;
-    match Selection::parse(&format!("track-{}", song.track))? {
-        Selection::Track(track) => Some(Song::Track(track, None)),
-        _ => None,
-    }
-}
-
-/// The two lines of a song in an M3U file.
-fn m3u_entry(entry: &PlaylistEntry, location: &str) -> String {
-    let song = entry.song.clone().unwrap_or_default();
-    let name = if song.artist.is_empty() {
-        song.title
-    } else {
-        format!("{} - {}", song.artist, song.title)
-    };
-    let rounded_secs = song.length_ms.saturating_add(500) / 1000;
-    format!("#EXTINF:{rounded_secs},{}\n{location}", text::clean(&name))
-}
-
-/// The path of an entry's file, as a line of an M3U file.
-fn file_location(entry: &PlaylistEntry, prefix: &Path) -> Option<String> {
-    if entry.path.is_empty() {
-        return None;
-    }
-
-    let path = prefix.join(&entry.path).to_string_lossy().replace(char::is_control, "?");
-    // Players take a leading `#` for a comment, and trim a leading space.
-    Some(if path.starts_with(['#', ' ']) { format!("./{path}") } else { path })
 }

@@ -1,15 +1,15 @@
 //! `jam playlist smart`, and the import of Navidrome's smart playlists.
 
-use std::path::Path;
-
 use jam_files::nsp;
+use jam_import::lists::name_for;
+use jam_import::smart;
 use jam_listener::error::Failure;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::wire::v1::{Playlist, SaveSmartPlaylistRequest, SmartRule, SmartRules};
+use jam_proto::wire::v1::{Playlist, SaveSmartPlaylistRequest, SmartRule};
 
 use super::args::{ImportArgs, Page, SmartArgs, Which};
-use super::import::{name_for, read_file};
+use super::import::read_file;
 use super::names::is_id_or_link;
 use super::rules;
 use super::service::{Service, row_of};
@@ -67,30 +67,16 @@ impl Service<'_> {
 
         let name = args.name.clone().unwrap_or_else(|| name_for(&list.name, &args.file));
         let earlier = self.find_own_smart(&name).await?;
-        let definition = SmartRules {
-            rules: list.rules.into_iter().map(to_wire).collect(),
-            any: list.is_any,
-            order: list.order,
-            limit: list.limit,
-        };
-        let request = SaveSmartPlaylistRequest {
-            name: Some(name),
-            description: Some(list.comment).filter(|comment| !comment.is_empty()),
-            // A second import must not publish what has been made private since.
-            visibility: (list.is_public && earlier.is_none()).then(|| "public".to_owned()),
-            rules: Some(definition),
-            ..Default::default()
-        };
+        let request = smart::request(list, name, earlier.is_none());
         self.save_smart(earlier, request).await
     }
 
     /// Finds a smart playlist of the user by its whole name. It warns if a new one would share its
     /// name with another playlist.
     async fn find_own_smart(&mut self, name: &str) -> Result<Option<Playlist>, Failure> {
-        let wanted = name.trim().to_lowercase();
         let public = false;
         let mut lists = self.playlists(public, "", Page::default()).await?;
-        lists.retain(|list| row_of(list).title.to_lowercase() == wanted);
+        lists.retain(|list| smart::is_same_name(&row_of(list).title, name));
         if !lists.is_empty() && lists.iter().all(|list| list.rules.is_none()) {
             self.output.warn(&format!(
                 "'{}' is not a smart playlist of yours, so it stays, and this makes a second playlist of that name; `jam playlist rename ID NAME` renames one",
@@ -146,19 +132,6 @@ impl Service<'_> {
             );
         }
         Ok(())
-    }
-}
-
-pub(super) fn is_nsp(file: &Path) -> bool {
-    file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("nsp"))
-}
-
-fn to_wire(rule: nsp::Rule) -> SmartRule {
-    SmartRule {
-        field: rule.field.to_owned(),
-        operator: rule.operator.to_owned(),
-        value: rule.value,
-        rules: rule.rules.into_iter().map(to_wire).collect(),
     }
 }
 

@@ -5,7 +5,8 @@ use std::io::{self, BufRead, IsTerminal, Read, stdin};
 use std::path::Path;
 
 use jam_files::lists::ListError;
-use jam_files::lists::itunes::{self, Opinion};
+use jam_files::lists::itunes;
+use jam_import::ratings::{Export, Marked, Subject, is_marked, of_itunes};
 use jam_listener::error::Failure;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
@@ -14,64 +15,9 @@ use jam_proto::wire::v1::{ImportedRecord, ListedSong};
 use jam_subsonic::client::{self as subsonic, Account, Client, Listing, Named, Personal};
 
 use super::MoveInArgs;
-use crate::playlists::import::{listed, read_file};
+use crate::playlists::import::read_file;
 
-/// At most this many of an album's songs are used to recognise it.
-const ALBUM_SONGS_MAX: usize = 30;
 const PASSWORD_BYTES_MAX: u64 = 4096;
-
-/// What was read from the other player.
-#[derive(Default)]
-pub(super) struct Export {
-    /// The songs that are marked, or are on a marked album.
-    pub songs: Vec<ListedSong>,
-    pub marked: Vec<Marked>,
-    /// How many playlists the source has. This command does not import them.
-    pub playlists: usize,
-}
-
-/// Something that is starred, rated or played. The record has no id yet.
-pub(super) struct Marked {
-    pub subject: Subject,
-    pub title: String,
-    pub artist: String,
-    pub record: ImportedRecord,
-}
-
-/// The kind of item that is marked. The numbers are indexes into [`Export::songs`].
-pub(super) enum Subject {
-    Song(usize),
-    Album(Vec<usize>),
-    Artist,
-}
-
-impl Export {
-    /// Keeps a song if it is marked itself, or is needed to recognise its marked `album`.
-    fn add_song(&mut self, song: ListedSong, record: ImportedRecord, album: Option<&mut Marked>) {
-        let index = self.songs.len();
-        let mut is_needed = is_marked(&record);
-        if is_needed {
-            let title = if song.title.is_empty() { song.path.clone() } else { song.title.clone() };
-            self.marked.push(Marked {
-                subject: Subject::Song(index),
-                title,
-                artist: song.artist.clone(),
-                record,
-            });
-        }
-
-        if let Some(Marked { subject: Subject::Album(songs), .. }) = album
-            && songs.len() < ALBUM_SONGS_MAX
-        {
-            songs.push(index);
-            is_needed = true;
-        }
-
-        if is_needed {
-            self.songs.push(song);
-        }
-    }
-}
 
 /// Reads `source`, which is either the URL of a Subsonic server or an iTunes file.
 pub(super) async fn read(
@@ -122,45 +68,6 @@ fn read_password(args: &MoveInArgs, host: &str) -> Result<String, Failure> {
     line.map(str::to_owned).ok_or_else(|| Failure::Usage(missing.to_owned()))
 }
 
-/// Collects the likes, ratings and play counts of an iTunes library. An album is identified by its
-/// title and artist.
-fn of_itunes(library: itunes::Library) -> Export {
-    let record = |opinion: Opinion| ImportedRecord {
-        starred: opinion.is_loved,
-        rating: opinion.stars,
-        ..Default::default()
-    };
-
-    let mut export = Export { playlists: library.playlists.len(), ..Export::default() };
-    let mut albums = BTreeMap::new();
-    for track in library.tracks {
-        let album_record = record(track.album_opinion);
-        let mut album = None;
-        if is_marked(&album_record) {
-            let title = track.entry.album.clone();
-            let artist = if track.album_artist.is_empty() {
-                track.entry.artist.clone()
-            } else {
-                track.album_artist.clone()
-            };
-            let key = (title.clone(), artist.clone());
-            let subject = Subject::Album(Vec::new());
-            let new_album = Marked { subject, title, artist, record: album_record };
-            album = Some(albums.entry(key).or_insert(new_album));
-        }
-
-        let song_record = ImportedRecord {
-            plays: track.plays,
-            played_unix: track.played_unix,
-            ..record(track.opinion)
-        };
-        export.add_song(listed(track.entry), song_record, album);
-    }
-
-    export.marked.extend(albums.into_values());
-    export
-}
-
 /// Reads the user's likes, ratings and play counts from a Subsonic server.
 async fn of_subsonic(client: &Client) -> Result<Export, subsonic::Error> {
     client.ping().await?;
@@ -198,8 +105,4 @@ fn marked(subject: Subject, named: &Named) -> Option<Marked> {
 fn record_of(personal: &Personal) -> ImportedRecord {
     let Personal { is_starred: starred, starred_unix, rating, plays, played_unix, .. } = *personal;
     ImportedRecord { id: String::new(), starred, starred_unix, rating, plays, played_unix }
-}
-
-fn is_marked(record: &ImportedRecord) -> bool {
-    record.starred || record.rating > 0 || record.plays > 0
 }

@@ -5,21 +5,11 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
+use jam_import::plan::Record;
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_world::system;
-use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
-
-#[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Record {
-    /// The file's absolute path. It is empty if several files have added songs.
-    pub file: String,
-    /// The name of the list at the import. The playlist may have been renamed since.
-    pub name: String,
-    /// The ids of the imported songs, in order.
-    pub songs: Vec<String>,
-}
 
 /// The folder of records, with one file for each playlist. Ids of playlists are random, so all
 /// clusters and users can share it.

@@ -7,11 +7,21 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use jam_proto::wire::v1::{Playlist, PlaylistEntry};
+use serde::{Deserialize, Serialize};
 
-use super::record::Record;
+/// What an import has brought into a playlist.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Record {
+    /// The file's absolute path. It is empty if several files have added songs.
+    pub file: String,
+    /// The name of the list at the import. The playlist may have been renamed since.
+    pub name: String,
+    /// The ids of the imported songs, in order.
+    pub songs: Vec<String>,
+}
 
 /// A playlist of the user that has, or once had, the name of the list.
-pub(super) struct Candidate {
+pub struct Candidate {
     pub list: Playlist,
     pub entries: Vec<PlaylistEntry>,
     /// The record of its last import. It is `None` if the playlist was made by hand, on another
@@ -21,13 +31,13 @@ pub(super) struct Candidate {
 
 /// How much a playlist resembles a list. The fields are compared in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Likeness {
+pub struct Likeness {
     is_same_file: bool,
     shared_songs: usize,
 }
 
 /// The changes that a repeated import makes to a playlist.
-pub(super) struct Plan {
+pub struct Plan {
     /// The numbers of the entries to remove.
     pub remove: Vec<u32>,
     /// The ids of the songs to add.

@@ -1,0 +1,170 @@
+//! Reads the playlists of a file in any format, and prepares their songs for the lookup.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use jam_files::lists::{self, Format, itunes};
+use jam_files::{location, table};
+use jam_media::clean;
+use jam_proto::limits::REQUEST_BYTES_MAX;
+use jam_proto::playlists::{ENTRIES_MAX, NAME_BYTES_MAX};
+use jam_proto::wire::v1::ListedSong;
+use prost::Message;
+
+/// The bytes that a song's Protobuf tag and length take in a request.
+const FRAMING_BYTES: usize = 4;
+/// The limit of `Playlists.Identify`.
+const BATCH_SONGS_MAX: usize = 500;
+
+/// The playlists of a file, and the songs that they refer to.
+pub struct Lists {
+    pub songs: Vec<ListedSong>,
+    pub lists: Vec<List>,
+}
+
+pub struct List {
+    /// The name in the file, which may be empty.
+    pub title: String,
+    /// Indexes into [`Lists::songs`].
+    pub songs: Vec<usize>,
+}
+
+/// Detects the format and parses the file. With `as_one_list`, the playlists of a CSV file are
+/// merged, and an iTunes library may have only one.
+pub fn parse(path: &Path, content: &str, as_one_list: bool) -> Result<Lists, String> {
+    let parsed = if itunes::detect(content) {
+        parse_itunes(content, as_one_list)?
+    } else if let Some(format) = Format::detect(content).or_else(|| Format::of(path)) {
+        let list = lists::parse(format, content).map_err(|error| error.to_string())?;
+        let lists = vec![List { title: list.title, songs: (0..list.entries.len()).collect() }];
+        Lists { songs: list.entries.into_iter().map(listed).collect(), lists }
+    } else if content.trim_end_matches('\0').contains('\0') {
+        return Err(
+            "it is not text; give an M3U, PLS, XSPF, iTunes XML or CSV file, and save a workbook as CSV first"
+                .to_owned(),
+        );
+    } else {
+        parse_table(content, as_one_list)?
+    };
+
+    check_lengths(&parsed)?;
+    Ok(parsed)
+}
+
+/// Refuses a file without songs, and one with a list that is too long for a playlist.
+pub fn check_lengths(parsed: &Lists) -> Result<(), String> {
+    let longest = parsed.lists.iter().map(|list| list.songs.len()).max().unwrap_or(0);
+    match longest {
+        0 => Err("it lists no songs".to_owned()),
+        count if count > ENTRIES_MAX => {
+            Err(format!("it has {count} songs, and a playlist may have {ENTRIES_MAX}; split it"))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn parse_table(content: &str, as_one_list: bool) -> Result<Lists, String> {
+    let mut songs = Vec::new();
+    let mut by_title = BTreeMap::<String, Vec<usize>>::new();
+    for row in table::parse(content).map_err(|error| error.to_string())? {
+        let table::Song { title, artist, album, isrc, length_ms, playlist, .. } = row;
+        let list_title = if as_one_list { String::new() } else { playlist };
+        by_title.entry(list_title).or_default().push(songs.len());
+        songs.push(ListedSong {
+            path: String::new(),
+            isrc,
+            artist,
+            title,
+            album,
+            length_ms: length_ms.into(),
+        });
+    }
+
+    let lists = by_title.into_iter().map(|(title, songs)| List { title, songs }).collect();
+    Ok(Lists { songs, lists })
+}
+
+fn parse_itunes(content: &str, as_one_list: bool) -> Result<Lists, String> {
+    let library = itunes::parse(content).map_err(|error| error.to_string())?;
+    match library.playlists.len() {
+        0 => return Err(
+            "it has no playlist of yours; `jam import` reads its likes, ratings and play counts"
+                .to_owned(),
+        ),
+        count @ 2.. if as_one_list => {
+            return Err(format!(
+                "it has {count} playlists; export one of them, or leave out --name and --likes"
+            ));
+        }
+        _ => {}
+    }
+
+    Ok(of_itunes(&library))
+}
+
+/// The playlists of an iTunes export. Only their tracks are looked up, each once.
+pub fn of_itunes(library: &itunes::Library) -> Lists {
+    let mut songs = Vec::new();
+    let mut index_by_track = BTreeMap::new();
+    let mut lists = Vec::new();
+    for playlist in &library.playlists {
+        let mut indexes = Vec::new();
+        for &track in &playlist.tracks {
+            let index = index_by_track.entry(track).or_insert_with(|| {
+                songs.push(listed(library.tracks[track].entry.clone()));
+                songs.len() - 1
+            });
+            indexes.push(*index);
+        }
+        lists.push(List { title: playlist.name.clone(), songs: indexes });
+    }
+    Lists { songs, lists }
+}
+
+pub(crate) fn listed(entry: lists::Entry) -> ListedSong {
+    let lists::Entry { location: path, title, artist, album, length_ms } = entry;
+    ListedSong { path, isrc: String::new(), artist, title, album, length_ms: length_ms.into() }
+}
+
+/// The name of an imported playlist: its title, or else the file's name, cut to the allowed length.
+pub fn name_for(title: &str, file: &Path) -> String {
+    let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+    let name = clean(if title.is_empty() { &stem } else { title });
+    name.char_indices()
+        .take_while(|(offset, letter)| offset + letter.len_utf8() <= NAME_BYTES_MAX)
+        .map(|(_, letter)| letter)
+        .collect()
+}
+
+/// The song with its location turned into a plain path.
+pub fn with_plain_path(song: &ListedSong) -> ListedSong {
+    // Removing quotes, `file:` and percent escapes shortens a path, so the shortest is the
+    // plainest.
+    let spellings = location::spellings(&song.path);
+    let texts = spellings.iter().rev().filter_map(|path| path.to_str());
+    let path = texts.min_by_key(|path| path.len()).unwrap_or_default();
+    ListedSong { path: path.to_owned(), ..song.clone() }
+}
+
+/// As many of the first songs as fit into one request.
+pub fn first_batch(songs: &[ListedSong]) -> Vec<ListedSong> {
+    let mut batch = Vec::new();
+    let mut bytes = 0;
+    for song in songs.iter().take(BATCH_SONGS_MAX) {
+        bytes += encoded_size(song);
+        if bytes > REQUEST_BYTES_MAX {
+            break;
+        }
+        batch.push(song.clone());
+    }
+    batch
+}
+
+/// Whether a song can be looked up. One that is too large counts as not found.
+pub fn fits_request(song: &ListedSong) -> bool {
+    encoded_size(song) <= REQUEST_BYTES_MAX
+}
+
+fn encoded_size(song: &ListedSong) -> usize {
+    song.encoded_len() + FRAMING_BYTES
+}

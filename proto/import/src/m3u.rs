@@ -1,0 +1,50 @@
+//! Writes a playlist as M3U8.
+
+use std::path::Path;
+
+use jam_media::clean;
+use jam_proto::ids::TrackId;
+use jam_proto::library::Selection;
+use jam_proto::wire::v1::PlaylistEntry;
+
+/// The first two lines of the file.
+pub fn header(title: &str) -> String {
+    format!("#EXTM3U\n#PLAYLIST:{}", clean(title))
+}
+
+/// The track of an entry that has no path. The export names such a song by its track, which an
+/// import recognises.
+pub fn track_without_file(entry: &PlaylistEntry) -> Option<TrackId> {
+    if !entry.path.is_empty() {
+        return None;
+    }
+
+    let song = entry.song.as_ref()?;
+    match Selection::parse(&format!("track-{}", song.track))? {
+        Selection::Track(track) => Some(track),
+        _ => None,
+    }
+}
+
+/// The two lines of a song in an M3U file.
+pub fn entry(entry: &PlaylistEntry, location: &str) -> String {
+    let song = entry.song.clone().unwrap_or_default();
+    let name = if song.artist.is_empty() {
+        song.title
+    } else {
+        format!("{} - {}", song.artist, song.title)
+    };
+    let rounded_secs = song.length_ms.saturating_add(500) / 1000;
+    format!("#EXTINF:{rounded_secs},{}\n{location}", clean(&name))
+}
+
+/// The path of an entry's file, as a line of an M3U file.
+pub fn file_location(entry: &PlaylistEntry, prefix: &Path) -> Option<String> {
+    if entry.path.is_empty() {
+        return None;
+    }
+
+    let path = prefix.join(&entry.path).to_string_lossy().replace(char::is_control, "?");
+    // Players take a leading `#` for a comment, and trim a leading space.
+    Some(if path.starts_with(['#', ' ']) { format!("./{path}") } else { path })
+}

@@ -1,0 +1,87 @@
+//! Chooses the album or the artist that a name from another player stands for.
+
+use std::collections::BTreeMap;
+
+use jam_proto::wire::v1::Row;
+
+/// How much of an artist's name is searched for.
+const SEARCH_CHARS_MAX: usize = 200;
+
+/// The id of the album with this title that has most of these songs. It is empty if there is none.
+pub fn album_of(title: &str, songs: &[Row]) -> String {
+    // Titles are compared without an addition in brackets.
+    let title_key = |title: &str| {
+        name_key(title.split(['(', '[']).find(|part| !part.is_empty()).unwrap_or(title))
+    };
+
+    let mut songs_by_album = BTreeMap::<&str, usize>::new();
+    for song in songs {
+        if title_key(&song.album) == title_key(title) {
+            *songs_by_album.entry(&song.album_id).or_default() += 1;
+        }
+    }
+
+    let best = songs_by_album.into_iter().max_by_key(|(_, count)| *count);
+    best.map(|(album_id, _)| album_id.to_owned()).unwrap_or_default()
+}
+
+/// The words to search for an artist with. Other servers list "Ann feat. Bo" as an artist, while
+/// Jam lists those songs under Ann.
+pub fn artist_words(credit: &str) -> String {
+    without_guests(credit).chars().take(SEARCH_CHARS_MAX).collect()
+}
+
+/// The id of an artist among those `found` by [`artist_words`]. It is empty unless exactly one has
+/// this name.
+pub fn artist_named(credit: &str, found: &[Row]) -> String {
+    let name = without_guests(credit);
+    let has_exact = found.iter().any(|row| name_key(&row.title) == name_key(&name));
+    let key = if has_exact { name_key } else { artist_key };
+
+    let named: Vec<&Row> = found.iter().filter(|row| key(&row.title) == key(&name)).collect();
+    if let [only] = named[..] { only.id.clone() } else { String::new() }
+}
+
+/// A name for comparisons: in lower case, without spaces and punctuation. A name that has only
+/// punctuation keeps it.
+fn name_key(name: &str) -> String {
+    let letters = name.to_lowercase().replace(|letter: char| !letter.is_alphanumeric(), "");
+    if letters.is_empty() { name.trim().to_owned() } else { letters }
+}
+
+/// A looser [`name_key`] for artists. The library shows only one spelling of names that differ in
+/// "The" and "&".
+fn artist_key(name: &str) -> String {
+    let name = name.to_lowercase().replace('&', "and");
+    name_key(name.strip_prefix("the ").or(name.strip_suffix(", the")).unwrap_or(&name))
+}
+
+/// Cuts a credit off at "feat.". That word counts only between two names, so Little Feat stays
+/// whole.
+fn without_guests(credit: &str) -> String {
+    let words: Vec<_> = credit.split_whitespace().collect();
+    let is_feat = |word: &str| matches!(name_key(word).as_str(), "feat" | "ft" | "featuring");
+    let is_name = |word: &str| !is_feat(word) && !matches!(word, "&" | "and");
+
+    let last_kept = words.windows(3).position(|three| is_feat(three[1]) && is_name(three[2]));
+    words[..last_kept.map_or(words.len(), |index| index + 1)].join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_starred_credit_names_its_main_artist() {
+        for (credit, artist) in [
+            ("Night Ferry Feat. Kit & Elm", "Night Ferry"),
+            ("Owls, The (ft. Kit)", "The Owls"),
+            ("Elm and Oak", "Elm & Oak"),
+            ("Little Feat", "Little Feat"),
+            ("Little Feat feat. Kit", "Little Feat"),
+            ("Little Feat & Kit", "Little Feat & Kit"),
+        ] {
+            assert_eq!(artist_key(&without_guests(credit)), artist_key(artist));
+        }
+    }
+}
