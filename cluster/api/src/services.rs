@@ -29,6 +29,7 @@ mod lyrics;
 mod members;
 mod named_person;
 pub mod origin;
+pub mod playlist_files;
 mod possession;
 mod promote;
 pub(crate) mod reading;

@@ -2,6 +2,7 @@
 //! rows; [`jam_proto::shard`] checks the rights.
 
 mod edits;
+pub mod files;
 mod identify;
 mod likes;
 mod ratings;

@@ -20,6 +20,7 @@ use std::sync::Arc;
 use jam_api::calls::routes::Routes;
 use jam_api::services::accounts::AccountsService;
 use jam_api::services::export::ExportService;
+use jam_api::services::playlist_files;
 use jam_api::services::rooms::RoomsService;
 use jam_api::services::sources::SourcesService;
 use jam_api::subsonic;
@@ -85,6 +86,7 @@ impl Parts {
         });
         routes.add_data_export(&export, REQUEST_BYTES_MAX);
 
+        routes.add_http(playlist_files::routes(playlists.clone(), catalog.clone()));
         routes.add_http(subsonic::router(subsonic::Services {
             app_passwords,
             catalog,

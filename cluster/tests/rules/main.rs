@@ -55,6 +55,7 @@ mod live;
 mod long_lists;
 mod members;
 mod pages;
+mod playlist_files;
 mod playlists;
 mod plays;
 mod podcasts;

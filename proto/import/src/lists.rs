@@ -15,6 +15,8 @@ use prost::Message;
 const FRAMING_BYTES: usize = 4;
 /// The limit of `Playlists.Identify`.
 const BATCH_SONGS_MAX: usize = 500;
+/// The most cells of a table. A cell takes far more memory than its separator does in the file.
+const CELLS_MAX: usize = 5_000_000;
 
 /// The playlists of a file, and the songs that they refer to.
 pub struct Lists {
@@ -64,6 +66,8 @@ pub fn check_lengths(parsed: &Lists) -> Result<(), String> {
 }
 
 fn parse_table(content: &str, as_one_list: bool) -> Result<Lists, String> {
+    check_table_size(content)?;
+
     let mut songs = Vec::new();
     let mut by_title = BTreeMap::<String, Vec<usize>>::new();
     for row in table::parse(content).map_err(|error| error.to_string())? {
@@ -82,6 +86,20 @@ fn parse_table(content: &str, as_one_list: bool) -> Result<Lists, String> {
 
     let lists = by_title.into_iter().map(|(title, songs)| List { title, songs }).collect();
     Ok(Lists { songs, lists })
+}
+
+/// Refuses a table before its rows fill the memory.
+fn check_table_size(content: &str) -> Result<(), String> {
+    let rows = content.split(['\r', '\n']).filter(|line| !line.is_empty()).count();
+    if rows > lists::ENTRIES_MAX {
+        return Err(format!("it has {rows} rows, and may have {}; split it", lists::ENTRIES_MAX));
+    }
+
+    let separators = content.bytes().filter(|byte| b",;\t|".contains(byte)).count();
+    if separators > CELLS_MAX {
+        return Err(format!("it has more than {CELLS_MAX} cells; remove columns, or split it"));
+    }
+    Ok(())
 }
 
 fn parse_itunes(content: &str, as_one_list: bool) -> Result<Lists, String> {
@@ -146,6 +164,12 @@ pub fn with_plain_path(song: &ListedSong) -> ListedSong {
     ListedSong { path: path.to_owned(), ..song.clone() }
 }
 
+/// The ids of those `songs` that were found. They are indexes into `ids`, where an empty id stands
+/// for a song that was not.
+pub fn found_ids(songs: &[usize], ids: &[String]) -> Vec<String> {
+    songs.iter().map(|index| ids[*index].clone()).filter(|id| !id.is_empty()).collect()
+}
+
 /// As many of the first songs as fit into one request.
 pub fn first_batch(songs: &[ListedSong]) -> Vec<ListedSong> {
     let mut batch = Vec::new();
@@ -167,4 +191,19 @@ pub fn fits_request(song: &ListedSong) -> bool {
 
 fn encoded_size(song: &ListedSong) -> usize {
     song.encoded_len() + FRAMING_BYTES
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_table_that_would_fill_the_memory_is_refused() {
+        let refusal = |content: String| parse(Path::new("all.csv"), &content, false).err();
+
+        let long = refusal(format!("Title\r\n{}", "a\r\n".repeat(lists::ENTRIES_MAX)));
+        assert_eq!(long.as_deref(), Some("it has 200001 rows, and may have 200000; split it"));
+        let wide = refusal(format!("Title{}", ",".repeat(CELLS_MAX + 1)));
+        assert!(wide.is_some_and(|why| why.contains("cells")));
+    }
 }

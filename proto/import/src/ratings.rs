@@ -115,12 +115,6 @@ pub fn of_itunes(library: itunes::Library) -> Export {
     export
 }
 
-/// The ids of those of an album's `songs` that were found. `ids` has one for each of
-/// [`Export::songs`].
-pub fn found_ids(songs: &[usize], ids: &[String]) -> Vec<String> {
-    songs.iter().map(|index| ids[*index].clone()).filter(|id| !id.is_empty()).collect()
-}
-
 /// Puts records into the order in which they are sent. A node takes the last like for the newest.
 pub fn sort(records: &mut [ImportedRecord]) {
     records.sort_by_key(|record| record.starred_unix);

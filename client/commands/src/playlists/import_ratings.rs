@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use jam_import::lists::found_ids;
 use jam_import::names;
 use jam_import::ratings::{self, Export, Marked, Subject};
 use jam_listener::error::Failure;
@@ -147,7 +148,7 @@ impl Service<'_> {
             let id = match subject {
                 Subject::Song(index) => ids[*index].clone(),
                 Subject::Album(songs) => {
-                    let rows = self.catalog.rows(ratings::found_ids(songs, &ids)).await?;
+                    let rows = self.catalog.rows(found_ids(songs, &ids)).await?;
                     names::album_of(title, &rows)
                 }
                 Subject::Artist => {

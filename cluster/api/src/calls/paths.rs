@@ -57,6 +57,8 @@ routes! {
     // What the web app reads.
     ADDRESS = read("/web/address");
     INSTALLATION = read("/web/installation");
+    EXPORT = read("/web/export");
+    IMPORT = read("/web/import");
     MEMBERS = read("/web/members");
     QR = read("/web/qr");
     QUEUE = read("/web/queue");

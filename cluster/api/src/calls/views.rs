@@ -2,7 +2,7 @@
 //! the path.
 
 /// The first segment of each view's path.
-pub const APP_SECTIONS: [&str; 31] = [
+pub const APP_SECTIONS: [&str; 32] = [
     "account",
     "album",
     "artist",
@@ -10,6 +10,7 @@ pub const APP_SECTIONS: [&str; 31] = [
     "episode",
     "genre",
     "history",
+    "import",
     "inbox",
     "j",
     "join",

@@ -215,7 +215,7 @@ impl Reader {
             .is_some_and(|person| person.kind == Kind::Guest)
     }
 
-    fn entry(&self, list: &Playlist, entry: &Entry) -> wire::PlaylistEntry {
+    pub(super) fn entry(&self, list: &Playlist, entry: &Entry) -> wire::PlaylistEntry {
         let path = self.usable(entry.item).map(|item| rows::path(&self.state, &self.viewer, item));
         let added_by = list
             .added_by(entry)
