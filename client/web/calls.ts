@@ -2,7 +2,7 @@
 
 import type { Person, RoomState } from './api.js';
 import type { Account, Invite, Preview, RoomSummary, TimedEntry } from './types.js';
-import type { Methods } from './wire.js';
+import type { ImportedRecord, ListedSong, Methods } from './wire.js';
 
 type Call<Request, Reply = Empty> = { request: Request; reply: Reply };
 type Empty = Record<never, never>;
@@ -108,11 +108,28 @@ type AccountCall =
   | Call<{ action: 'invite'; purpose: Purpose; secret: string; lifetime_secs: number }, { invite: Invite }>
   | Call<{ action: 'withdraw'; invite: string }>;
 
+export type ImportedSong = { listed: ListedSong; found: { id: string; title: string; artist: string } | null };
+/** The reply of `/web/import`, whose request is a file. */
+export type ImportPreview = {
+  songs: ImportedSong[];
+  lists: { name: string; songs: number[]; earlier: { id: string; add: string[] } | null }[];
+  smart: { request: Request<'Playlists/SaveSmart'>; songs: number; unknown_keys: string[] } | null;
+  ratings: {
+    records: ImportedRecord[];
+    missing: { kind: string; title: string; artist: string }[];
+    replaces: boolean;
+  } | null;
+};
+
 export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } & {
   '/web/accept': Call<{ invite: string }>;
   '/web/account': AccountCall;
   '/web/address': Call<Empty, { public_url: string | null; origins: string[] }>;
   '/web/create': Call<{ name: string; session: string; user?: string }, { room: string }>;
+  '/web/export': Call<
+    { playlist: string; prefix: string; base: string; user: string },
+    { text: string; left_out: number }
+  >;
   '/web/installation': Call<Empty, Installation>;
   '/web/invites': Call<
     { room: string; role: string; secret: string; uses: number; lifetime_secs: number },

@@ -76,6 +76,13 @@ try {
   await ann.tap('#edit-rules');
   await shoot(ann, 'smart-rules');
   await ann.tap('#close-dialog');
+  const table = ['Title,Artist', ...songs.slice(0, 8).map((song) => `${song.title},${song.artist}`), 'Tin Roof,Nobody'];
+  writeFileSync(`${server.dir}/Road trip.csv`, table.join('\n'));
+  await ann.go('/import');
+  await ann.says('#import');
+  await (await ann.page.$('#import-files')).uploadFile(`${server.dir}/Road trip.csv`);
+  await ann.tap('summary', 'Missing');
+  await shoot(ann, 'import');
   const views = {
     albums: '/library',
     artists: '/library/artists',

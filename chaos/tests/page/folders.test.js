@@ -4,9 +4,10 @@ import assert from 'node:assert/strict';
 import { File } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { AlbumOrder, findSongs } from '../../../client/web/state/folders.js';
+import { AlbumOrder, findFiles, songsAmong } from '../../../client/web/state/folders.js';
 
 globalThis.File = File;
+const findSongs = async (dropped) => songsAmong(await findFiles(dropped));
 const file = (path) => Object.assign(new File(['.'], path.split('/').at(-1)), { webkitRelativePath: path });
 
 test('folders give their songs in natural order, and discs share an album', async () => {

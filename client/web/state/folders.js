@@ -19,19 +19,24 @@ import { discNumber, isAudioExtension, isCompanion, isLitter, sortKey } from './
 const LAST_NUMBER = 1e9;
 
 /**
- * Returns the songs by folder, and then by name. A file that was chosen by itself is always kept, so that the node can
- * say what is wrong with it.
+ * Returns the files by folder, and then by name.
  * @param {(File | FileSystemEntry)[]} dropped
  */
-export async function findSongs(dropped) {
+export async function findFiles(dropped) {
   const keyOf = (/** @type {string} */ path) => path.split('/').map(sortKey).join('');
   const walked = await Promise.all(dropped.map(walk));
-  const all = walked
+  return walked
     .flat()
     .map((song) => ({ song, key: `${keyOf(song.folder)}\0${keyOf(song.path)}` }))
     .sort((a, b) => compare(a.key, b.key))
     .map(({ song }) => song);
+}
 
+/**
+ * Returns the songs. A file that was chosen by itself is always kept, so that the node can say what is wrong with it.
+ * @param {Found[]} all
+ */
+export function songsAmong(all) {
   const songs = all.filter(({ file: { name }, folder, disc }) => {
     if (folder || disc) return isAudioExtension(name.split('.').slice(1).pop() ?? '');
     return all.length === 1 || !(isLitter(name) || isCompanion(name));

@@ -36,16 +36,21 @@ export function recapText(recap) {
 }
 
 /**
- * A recap as CSV, for importing elsewhere. An apostrophe keeps a spreadsheet from running a cell as a formula.
+ * A cell of a CSV file. An apostrophe keeps a spreadsheet from running it as a formula.
+ * @param {string} text
+ */
+export const csvCell = (text) =>
+  `"${oneLine(text)
+    .replace(/^\s*[=+@＝＋＠－-]/, "'$&")
+    .replaceAll('"', '""')}"`;
+
+/**
+ * A recap as CSV, for importing elsewhere.
  * @param {Recap} recap
  */
 export function recapCsv(recap) {
-  const cell = (/** @type {string} */ text) =>
-    `"${oneLine(text)
-      .replace(/^\s*[=+@-]/, "'$&")
-      .replaceAll('"', '""')}"`;
   const rows = recap.songs.map(({ song, by, upvotes }) => [
-    ...[song.title, song.artist, song.album, by].map(cell),
+    ...[song.title, song.artist, song.album, by].map(csvCell),
     upvotes,
   ]);
   return ['Title,Artist,Album,Requested by,Upvotes', ...rows, ''].join('\r\n');

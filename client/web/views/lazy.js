@@ -47,6 +47,7 @@ const forAllButGuests = {
   stationRows: () => import('./stations/rows.js'),
   stations: () => import('./stations/stations.js'),
   offline: () => import('../offline/app.js'),
+  imports: () => styled('imports', import('./imports/import.js')),
   stats: () => import('./plays/stats.js'),
 };
 

@@ -49,6 +49,7 @@ const VIEWS = new Map(
     server: async () => (await lazy.server()).serverView,
     recap: async () => (await lazy.recap()).recapView,
     wishes: async () => (await lazy.wishes()).wishesView,
+    import: async () => (await lazy.imports()).importView,
     'j/': async () => (await lazy.queue()).queueView,
     'j/played': async () => (await lazy.queue()).playedView,
     'j/people': async () => (await lazy.people()).peopleView,

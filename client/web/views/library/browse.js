@@ -87,7 +87,12 @@ export async function browseView(context) {
     ),
     libraryTabs(`/library/${type}s`),
     create &&
-      h('div', 'actions', button('New smart playlist', newSmartPlaylist, { glyph: 'filter', id: 'create-smart' })),
+      h(
+        'div',
+        'actions',
+        button('New smart playlist', newSmartPlaylist, { glyph: 'filter', id: 'create-smart' }),
+        link('/import', 'button', 'Import playlists'),
+      ),
     scanNotice(context.signal, list.total === 0),
     list.element,
     type === 'playlist' && recentlyDeleted(),

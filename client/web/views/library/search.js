@@ -166,7 +166,7 @@ function filePicker() {
     type: 'file',
     multiple: true,
     hidden: true,
-    accept: 'audio/*,.flac,.m4a,.mp3,.ogg,.opus,.wav,.aiff,.caf,.webm',
+    accept: 'audio/*,.flac,.m4a,.mp3,.ogg,.opus,.wav,.aiff,.caf,.webm,.m3u,.m3u8,.pls,.xspf,.csv,.nsp,.xml',
   });
   input.onchange = () => {
     const files = [...(input.files ?? [])];

@@ -39,7 +39,7 @@ export async function wishTile() {
     '/wishes',
     'tile',
     cover({ type: 'song', id: '', title: 'Wish list' }),
-    lines('Wish list', `Your guests missed ${counted(count, 'song')}`),
+    lines('Wish list', `${counted(count, 'song')} that the library lacks`),
   );
   return h('div', { id: 'open-wishes', className: 'tiles' }, tile);
 }
@@ -85,7 +85,7 @@ async function wishList(reload) {
       'Wish list',
       button('Clear', () => attempt(clear), { id: 'clear-wishes' }),
     ),
-    h('p', 'quiet', 'What your guests looked for and did not find, the most wanted first.'),
+    h('p', 'quiet', 'What your guests and your imports did not find, the most wanted first.'),
     h('ul', { id: 'wishes' }, rows),
   ];
 }

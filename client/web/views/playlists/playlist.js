@@ -9,6 +9,7 @@ import { ask, field, select } from '../../ui/forms.js';
 import { confirm, toast } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
 import { empty } from '../../ui/states.js';
+import { exportPlaylist } from '../imports/export.js';
 import { ArrangedList } from '../library/arranged-list.js';
 import { PAGE_ROWS } from '../library/bulk.js';
 import { hero } from '../library/item.js';
@@ -216,6 +217,7 @@ function head(playlist, songs) {
     openMenu(event, row, {
       items: [
         (isOwn || visibility !== 'private') && { glyph: 'share', label: 'Share', run: () => share(playlist) },
+        { glyph: 'download', label: 'Export as a file', run: () => exportPlaylist(row) },
         isOwn && { glyph: 'close', label: 'Delete', run: () => deletePlaylist(playlist) },
         role === 'editor' && { glyph: 'leave', label: 'Stop editing', run: () => stopEditing(row) },
       ],

@@ -4,9 +4,10 @@ import { attachLyrics, fittedCover } from '../../net/beside.js';
 import { upload } from '../../net/upload.js';
 import { mayAdd } from '../../state/adding.js';
 import { currentPath, reload } from '../../state/address.js';
-import { isAdmitted, nodes, rpc } from '../../state/app.js';
+import { isAdmitted, isGuest, nodes, rpc } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
-import { AlbumOrder, findSongs } from '../../state/folders.js';
+import { AlbumOrder, findFiles, songsAmong } from '../../state/folders.js';
+import { listsAmong } from '../../state/list-files.js';
 import { enqueue } from '../../state/queueing.js';
 import { ensureRoom } from '../../state/rooms.js';
 import { visit } from '../../state/visit.js';
@@ -14,6 +15,7 @@ import { explain } from '../../texts.js';
 import { button, h, iconButton, write } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { attempt, menu, toast } from '../../ui/overlays.js';
+import { lazy } from '../lazy.js';
 import { notices } from './status.js';
 
 /** @import {Found} from '../../state/folders.js' */
@@ -52,14 +54,20 @@ export function chooseForLibrary(event) {
 }
 
 /**
- * Starts to upload the songs among some files and folders. It resolves before the uploads have ended.
+ * Starts to upload the songs among some files and folders. It resolves before the uploads have ended. Playlist
+ * files go to the import.
  * @param {(File | FileSystemEntry)[]} dropped
  * @param {boolean} toLibrary If false, the songs are queued in the room instead.
  */
 export async function uploadAll(dropped, toLibrary) {
   if (!isAdmitted()) throw new Error('join a room or log in first');
+  const files = await findFiles(dropped);
+  const lists = listsAmong(files);
+  const listFiles = new Set(lists.map(({ file }) => file));
+  const songs = songsAmong(files).filter(({ file }) => !listFiles.has(file));
+  if (lists.length > 0 && songs.length === 0) return (await lazy.imports()).importFiles(lists);
+
   if (!toLibrary && !mayAdd()) throw new Error('you may not add songs in this room');
-  const songs = await findSongs(dropped);
   if (songs.length === 0) throw new Error('there are no songs among these files');
   const room = toLibrary ? null : (await ensureRoom()).code;
 
@@ -67,6 +75,7 @@ export async function uploadAll(dropped, toLibrary) {
   lastBatch = lastBatch.then(async () => {
     const titles = await uploadSongs(songs, room, notice.signal, notice.show);
     notice.element.remove();
+    if (lists.length > 0 && !isGuest()) offerImport(lists);
     if (titles.length === 0) return;
 
     const added = titles.length === 1 ? titles[0] : counted(titles.length, 'song');
@@ -74,6 +83,23 @@ export async function uploadAll(dropped, toLibrary) {
     const showsLibraryOrHome = /^\/(library|$)/.test(currentPath());
     if (toLibrary && showsLibraryOrHome && !document.querySelector('dialog')) reload();
   });
+}
+
+/**
+ * Offers the playlists that came with songs. Many albums have one, so they are not imported unasked.
+ * @param {Found[]} lists
+ */
+function offerImport(lists) {
+  const row = h('div', 'notice', h('p', '', `These files also have ${counted(lists.length, 'playlist')}.`));
+  const open = async () => {
+    (await lazy.imports()).importFiles(lists);
+    row.remove();
+  };
+  row.append(
+    button('Import', () => attempt(open), { id: 'offer-import' }),
+    iconButton('close', 'Dismiss', () => row.remove()),
+  );
+  panel.append(row);
 }
 
 /**

@@ -1,0 +1,125 @@
+// Which dropped files are imported, how a preview is saved, and what becomes of the songs that were not found.
+
+import assert from 'node:assert/strict';
+import { webcrypto } from 'node:crypto';
+import { test } from 'node:test';
+import { previewImport } from '../../../client/web/net/imports.js';
+import { partsOf, savePart } from '../../../client/web/state/imports.js';
+import { listsAmong } from '../../../client/web/state/list-files.js';
+import { addWishes, missingCsv, missingSongs, planWishes } from '../../../client/web/state/missing-songs.js';
+
+globalThis.crypto ??= webcrypto;
+
+const numbers = (count) => Array.from({ length: count }, (_, index) => index);
+
+/** The part for a list of `count` songs, of which every tenth is missing. */
+function listOf(count, earlier = null) {
+  const song = (index) => ({
+    listed: { title: `Song ${index}`, artist: 'Ann' },
+    found: index % 10 === 9 ? null : { id: `song-${index}` },
+  });
+  return partsOf({ songs: numbers(count).map(song), lists: [{ name: 'Mix', songs: numbers(count), earlier }] })[0];
+}
+
+/** Records its calls, and fails the one with the number `failsAt`. */
+function recorder(failsAt = -1, outcome = 'unknown') {
+  const calls = [];
+  const rpc = async (method, message) => {
+    calls.push({ method, ...message });
+    if (calls.length - 1 === failsAt) throw { outcome };
+    return { id: calls.length, playlist: { row: { id: 'playlist-1' } } };
+  };
+  return { calls, rpc };
+}
+
+test('lists are told from songs and from what else a folder holds', () => {
+  const lists = (...paths) => {
+    const files = paths.map((path) => ({ path, file: { name: path.split('/').at(-1) } }));
+    return listsAmong(files).map(({ path }) => path);
+  };
+  assert.deepEqual(lists('/A/a.M3U8', '/A/b.nsp', '/A/notes.txt', '/A/._a.m3u'), ['/A/a.M3U8', '/A/b.nsp']);
+  assert.deepEqual(lists('Library.xml', 'book.xlsx', 'cover.jpg'), ['Library.xml', 'book.xlsx']);
+  assert.deepEqual(lists('a.flac', 'a.cue', 'a.txt', 'a.m3u'), ['a.m3u']);
+});
+
+test('a file that is too large is refused before it is sent', async () => {
+  await assert.rejects(previewImport(null, { size: (64 << 20) + 1 }, 'a.xml', ''), /larger than 64 MiB/);
+});
+
+test('2,000 rows are saved in order, and a step that failed is repeated under its request id', async () => {
+  const part = listOf(2_000);
+  const { calls, rpc } = recorder(1);
+  await assert.rejects(savePart(part, rpc));
+  assert.equal(part.state, 'begun');
+  await savePart(part, rpc);
+
+  const [create, lost, ...added] = calls;
+  assert.deepEqual(lost, added[0]);
+  assert.deepEqual(
+    [create, ...added].flatMap(({ ids }) => ids),
+    part.songs.flatMap(({ found }) => found?.id ?? []),
+  );
+  assert.equal(new Set(calls.map(({ request }) => request)).size, 3);
+  assert.equal(added[1].playlist, 'playlist-1');
+  assert.equal(part.state, 'saved');
+});
+
+test('after a refusal of the first step, the person may choose again', async () => {
+  const part = listOf(5);
+  await assert.rejects(savePart(part, recorder(0, 'refused').rpc));
+  assert.equal(part.state, 'chosen');
+});
+
+test('a second import adds only what the playlist lacks, and the first row becomes the newest like', async () => {
+  const update = recorder();
+  await savePart(listOf(5, { id: 'playlist-7', add: ['song-4'] }), update.rpc);
+  assert.deepEqual(
+    update.calls.map(({ method, playlist, ids }) => [method, playlist, ids]),
+    [['Playlists/Add', 'playlist-7', ['song-4']]],
+  );
+
+  const likes = recorder();
+  await savePart({ ...listOf(1_000), choice: 'likes' }, likes.rpc);
+  assert.equal(likes.calls.at(-1).ids[0], 'song-0');
+});
+
+test('ratings go in batches of one run, and replace an earlier import only if that is chosen', async () => {
+  const records = numbers(700).map((index) => ({ id: `song-${index}`, rating: 3 }));
+  const partOf = (replaces) => partsOf({ songs: [], lists: [], ratings: { records, missing: [], replaces } })[0];
+  assert.equal(partOf(true).choice, 'skip');
+
+  const { calls, rpc } = recorder();
+  await savePart(partOf(false), rpc);
+  assert.deepEqual(
+    calls.map(({ batch, last, run }) => `${batch} ${last} ${run === calls[0].run}`),
+    ['0 false true', '1 false true', '2 true true'],
+  );
+  assert.deepEqual(
+    calls.flatMap((call) => call.records),
+    records,
+  );
+});
+
+test('the file of missing songs lists each once, and has no formulas', () => {
+  const song = { title: '=1+1', artist: '@Ann "A"', album: '＋x', length_ms: 5 };
+  const songs = missingSongs([
+    { name: '-Mix', missing: [song, { title: '', artist: '', path: 'A\\01.mp3' }] },
+    { name: 'Other', missing: [song] },
+  ]);
+  assert.deepEqual(missingCsv(songs).split('\r\n').slice(1), [
+    `"'=1+1","'@Ann ""A""","'＋x","","","'-Mix, Other",5`,
+    `"01.mp3","","","","A\\01.mp3","'-Mix",`,
+    '',
+  ]);
+});
+
+test('wishes leave room for guests, skip those on the list, and fit 200 bytes', async () => {
+  const songs = numbers(2_000).map((index) => ({ title: `Song ${index}`, artist: 'Ann' }));
+  const { texts, leftOut } = planWishes(songs, ['ann - song 0', 'Something else']);
+  assert.equal(texts[0], 'Ann - Song 1');
+  assert.deepEqual([texts.length, leftOut], [398, 1_601]);
+  assert.deepEqual(planWishes([{ title: `a\n${'😀'.repeat(60)}`, artist: '' }], []).texts, [`a ${'😀'.repeat(49)}`]);
+
+  const stopped = await addWishes(texts, recorder(2, 'refused').rpc, () => {});
+  assert.deepEqual(stopped, { ids: [1, 2], failure: { outcome: 'refused' } });
+});

@@ -1,0 +1,159 @@
+// What the previews of imported files hold, and the requests that save it. The node has parsed and matched the files.
+
+import { randomHex } from '../net/random.js';
+
+/** @import {ImportPreview, ImportedSong} from '../calls.js' */
+/** @import {ImportedRecord} from '../wire.js' */
+/** @typedef {typeof import('./app.js').rpc} Rpc */
+/** @typedef {'new' | 'update' | 'likes' | 'ratings' | 'skip'} Choice */
+/** @typedef {{title: string, artist: string, album?: string, isrc?: string, length_ms?: number, path?: string}} Listed */
+
+/**
+ * A playlist, a smart playlist, or the ratings of a file.
+ * @typedef {object} Part
+ * @property {string} name
+ * @property {ImportedSong[]} songs
+ * @property {Listed[]} missing
+ * @property {{id: string, add: string[]} | null} [earlier] The playlist of an earlier import.
+ * @property {ImportPreview['smart']} [smart]
+ * @property {ImportPreview['ratings']} [ratings]
+ * @property {Choice[]} choices
+ * @property {Choice} choice
+ * @property {string} request The prefix of its request ids, so that a repeated step is applied once.
+ * @property {number} stepsDone
+ * @property {string} playlist The id that it is saved under, once that is known.
+ * @property {'chosen' | 'begun' | 'saved'} state
+ * @property {unknown} [failure] Why the last attempt to save it has stopped.
+ */
+
+/** This many fit into a request of 64 KiB, even with the longest ids. */
+const IDS_MAX = 800;
+const RECORDS_MAX = 300;
+
+/**
+ * @param {ImportPreview} preview
+ * @returns {Part[]}
+ */
+export function partsOf({ songs, lists, smart, ratings }) {
+  const parts = lists.map(({ name, songs: indexes, earlier }) => {
+    const own = indexes.map((index) => songs[index]);
+    const missing = own.filter(({ found }) => !found).map(({ listed }) => listed);
+    /** @type {Choice[]} */
+    const choices = earlier ? ['update', 'new', 'likes'] : ['new', 'likes'];
+    return newPart(name, missing.length < own.length ? choices : [], { songs: own, missing, earlier });
+  });
+
+  if (smart) parts.push(newPart(smart.request.name ?? '', [smart.request.playlist ? 'update' : 'new'], { smart }));
+
+  if (ratings) {
+    const { records, missing, replaces } = ratings;
+    const part = newPart('Stars, ratings and play counts', records.length > 0 ? ['ratings'] : [], { ratings, missing });
+    // The export of one playlist has ratings too, which must not replace those of a whole library unasked.
+    parts.push(replaces ? { ...part, choice: 'skip' } : part);
+  }
+  return parts;
+}
+
+/**
+ * @param {string} name
+ * @param {Choice[]} choices The first is chosen.
+ * @param {Partial<Part>} more
+ * @returns {Part}
+ */
+const newPart = (name, choices, more) => ({
+  name,
+  songs: [],
+  missing: [],
+  choices: [...choices, 'skip'],
+  choice: choices[0] ?? 'skip',
+  request: randomHex(16),
+  stepsDone: 0,
+  playlist: '',
+  state: 'chosen',
+  ...more,
+});
+
+/** @param {Part} part */
+export const isDue = ({ choice, state }) => choice !== 'skip' && state !== 'saved';
+
+/**
+ * Saves a part as it is chosen. After a failure, the next call goes on with the step that failed.
+ * @param {Part} part
+ * @param {Rpc} rpc
+ */
+export async function savePart(part, rpc) {
+  part.state = 'begun';
+  const steps = stepsOf(part, rpc);
+  try {
+    for (; part.stepsDone < steps.length; part.stepsDone += 1) {
+      await steps[part.stepsDone](`${part.request}-${part.stepsDone}`);
+    }
+    part.state = 'saved';
+  } catch (failure) {
+    const isRefused = /** @type {{outcome?: string}} */ (failure).outcome === 'refused';
+    // Nothing was changed, so the person may choose again.
+    if (isRefused && part.stepsDone === 0) Object.assign(part, { state: 'chosen', request: randomHex(16) });
+    throw failure;
+  }
+}
+
+/**
+ * @param {Part} part
+ * @param {Rpc} rpc
+ * @returns {((request: string) => Promise<unknown>)[]}
+ */
+function stepsOf(part, rpc) {
+  const { name, choice, earlier, smart, ratings } = part;
+  if (ratings) return ratingSteps(ratings.records, part.request, rpc);
+
+  const remember = (/** @type {import('../wire.js').PlaylistEdit} */ { playlist }) => {
+    if (!playlist) throw new Error('the playlist was saved, and has been deleted since');
+    part.playlist = playlist.row.id;
+  };
+  if (smart) {
+    // An empty `user` would replace the name of somebody without a login.
+    const { user: _, ...settings } = smart.request;
+    return [(request) => rpc('Playlists/SaveSmart', { ...settings, request }).then(remember)];
+  }
+
+  const found = part.songs.flatMap((song) => song.found?.id ?? []);
+  if (choice === 'likes') {
+    part.playlist = 'likes';
+    // The first song of the file becomes the newest like.
+    const batches = chunks(found, IDS_MAX).reverse();
+    return batches.map((ids) => (request) => rpc('Playlists/Like', { ids, request }));
+  }
+
+  const add = (/** @type {string[]} */ ids) => (/** @type {string} */ request) =>
+    rpc('Playlists/Add', { playlist: part.playlist, ids, request });
+  if (choice === 'update' && earlier) {
+    part.playlist = earlier.id;
+    return chunks(earlier.add, IDS_MAX).map(add);
+  }
+
+  const [first, ...rest] = chunks(found, IDS_MAX);
+  return [(request) => rpc('Playlists/Create', { name, ids: first, request }).then(remember), ...rest.map(add)];
+}
+
+/**
+ * @param {ImportedRecord[]} all
+ * @param {string} randomText
+ * @param {Rpc} rpc
+ */
+function ratingSteps(all, randomText, rpc) {
+  // The id of a run must not be 0.
+  const run = Number.parseInt(randomText.slice(0, 7), 16) + 1;
+  const batches = chunks(all, RECORDS_MAX);
+  return batches.map((records, batch) => {
+    const last = batch === batches.length - 1;
+    return () => rpc('Ratings/Import', { run, batch, last, records });
+  });
+}
+
+/**
+ * @template Item
+ * @param {Item[]} items
+ * @param {number} size
+ */
+const chunks = (items, size) =>
+  Array.from({ length: Math.ceil(items.length / size) }, (_, index) => items.slice(index * size, (index + 1) * size));

@@ -1,0 +1,204 @@
+// Moving in: playlists, likes and ratings from files. Nothing is saved until the person has seen what was found.
+
+import { previewImport } from '../../net/imports.js';
+import { go } from '../../state/address.js';
+import { events, isGuest, nodes, rpc, userName } from '../../state/app.js';
+import { findFiles } from '../../state/folders.js';
+import { isDue, partsOf, savePart } from '../../state/imports.js';
+import { listsAmong } from '../../state/list-files.js';
+import { explain } from '../../texts.js';
+import { button, fill, h, heading, lines, write } from '../../ui/dom.js';
+import { counted } from '../../ui/format.js';
+import { attempt, confirm, toast } from '../../ui/overlays.js';
+import { empty } from '../../ui/states.js';
+import { missingSection } from './missing.js';
+import { partCard } from './part.js';
+
+/** @import {Found} from '../../state/folders.js' */
+/** @import {Choice, Part} from '../../state/imports.js' */
+
+/**
+ * @typedef {object} Source
+ * @property {File} file
+ * @property {string} path
+ * @property {Part[]} [parts] Absent until the file has been read.
+ * @property {unknown} [failure] Why it could not be read.
+ */
+
+const FILES_MAX = 1_000;
+const ABOUT =
+  'Drop files or a folder here: CSV from Exportify or TuneMyMusic for Spotify, M3U, PLS, XSPF, the XML of iTunes or ' +
+  'Apple Music, and the smart playlists of Navidrome. A file may have 32 MiB, and XML from iTunes 64 MiB.';
+
+/** The files stay while the person looks at other views. @type {Source[]} */
+let sources = [];
+/** Whose files they are. */
+let owner = '';
+let isReading = false;
+let isSaving = false;
+/** A card is kept until its part changes, so that its lists stay open. @type {WeakMap<Part, HTMLElement>} */
+const cards = new WeakMap();
+const status = h('p', { id: 'import-status', role: 'status' });
+const body = h('div', 'contents');
+
+addEventListener('beforeunload', (event) => {
+  if (isSaving) event.preventDefault();
+});
+
+export function importView() {
+  if (isGuest()) return empty('list', 'Playlists need an account', 'Ask the host for one, and then import your files.');
+  forgetFilesOfOthers();
+  draw();
+  return h('div', { id: 'import', className: 'view narrow' }, heading('Import playlists'), pickers(), status, body);
+}
+
+/**
+ * Shows the import, and reads these files. One that is there already is read again, since the library may have grown.
+ * @param {Found[]} files
+ */
+export function importFiles(files) {
+  if (isGuest()) throw new Error('playlists need an account; ask the host for one');
+  if (isSaving) throw new Error('wait until the import has been saved');
+  if (files.length === 0) throw new Error('there are no playlists among these files');
+  forgetFilesOfOthers();
+
+  const added = files.map(({ file, path }) => ({ file, path: path.replace(/^\//, '') }));
+  const paths = new Set(added.map(({ path }) => path));
+  const kept = sources.filter(({ path }) => !paths.has(path));
+  if (kept.length + added.length > FILES_MAX) throw new Error(`import at most ${counted(FILES_MAX, 'file')} at once`);
+
+  sources = [...kept, ...added];
+  go('/import');
+  if (!isReading) readAll();
+}
+
+function forgetFilesOfOthers() {
+  if (owner !== userName()) sources = [];
+  owner = userName();
+}
+
+const allParts = () => sources.flatMap(({ parts }) => parts ?? []);
+
+/** Reads one file at a time, including those that are added meanwhile. */
+async function readAll() {
+  isReading = true;
+  const next = () => sources.find(({ parts }) => !parts);
+  for (let source = next(); source; source = next()) {
+    write(status, `Reading ${sources.indexOf(source) + 1} of ${sources.length}: ${source.file.name}`);
+    draw();
+    try {
+      const parts = partsOf(await previewImport(nodes, source.file, source.path, nodes.person ? '' : userName()));
+      // Each import of ratings replaces the last one, so only one is chosen.
+      const hasRatings = allParts().some(({ choice }) => choice === 'ratings');
+      source.parts = parts.map((part) => (hasRatings && part.ratings ? { ...part, choice: 'skip' } : part));
+    } catch (failure) {
+      Object.assign(source, { parts: [], failure });
+    }
+  }
+
+  isReading = false;
+  write(status, allParts().some(isDue) ? 'Check what was found, and then save.' : '');
+  draw();
+}
+
+async function saveAll() {
+  isSaving = true;
+  const due = allParts().filter(isDue);
+  for (const [index, part] of due.entries()) {
+    write(status, `Saving ${index + 1} of ${due.length}: ${part.name}`);
+    draw();
+    part.failure = await savePart(part, rpc).catch((failure) => failure);
+    cards.delete(part);
+    // Without a node, each of the others would wait for its timeouts too.
+    if (part.failure && /** @type {{outcome?: string}} */ (part.failure).outcome !== 'refused') break;
+  }
+
+  isSaving = false;
+  events.dispatchEvent(new Event('playlists'));
+  const saved = due.filter(({ state }) => state === 'saved').length;
+  const advice = saved < due.length ? ' Save again to go on with the rest.' : '';
+  write(status, `Saved ${saved} of ${due.length}.${advice}`);
+  draw();
+}
+
+/**
+ * @param {Part} part
+ * @param {Choice} choice
+ */
+function choose(part, choice) {
+  const rivals = choice === 'ratings' ? allParts().filter((other) => other.ratings && other.state === 'chosen') : [];
+  for (const rival of rivals) {
+    rival.choice = 'skip';
+    cards.delete(rival);
+  }
+  part.choice = choice;
+  draw();
+}
+
+function draw() {
+  const parts = allParts();
+  const failed = sources.filter(({ failure }) => failure);
+  const cardOf = (/** @type {Part} */ part) => {
+    const card = cards.get(part) ?? partCard(part, (choice) => choose(part, choice));
+    cards.set(part, card);
+    return card;
+  };
+
+  fill(
+    body,
+    sources.length > 0 && actions(parts),
+    failed.length > 0 && h('ul', { id: 'import-problems' }, failed.map(problemRow)),
+    !isReading && missingSection(parts),
+    h('ul', { id: 'import-parts', inert: isSaving }, parts.map(cardOf)),
+  );
+}
+
+/** @param {Part[]} parts */
+function actions(parts) {
+  const due = parts.filter(isDue).length;
+  const clear = () => {
+    sources = [];
+    write(status, '');
+    draw();
+  };
+  const hasRatings = parts.some(({ ratings, state }) => ratings && (ratings.replaces || state === 'saved'));
+
+  const saving = { id: 'save-import', className: 'primary', disabled: isReading || isSaving };
+  return h(
+    'div',
+    'actions',
+    due > 0 && button(`Save ${counted(due, 'list')}`, saveAll, saving),
+    button(isReading ? 'Cancel' : 'Clear', clear, { id: 'clear-import', disabled: isSaving }),
+    hasRatings && button('Remove imported ratings', () => attempt(removeRatings), { disabled: isSaving }),
+  );
+}
+
+async function removeRatings() {
+  const about = 'This removes the stars, ratings and play counts that you have imported. Those given in Jam stay.';
+  if (!(await confirm('Remove imported ratings?', about, 'Remove'))) return;
+  // An import without records undoes the previous one.
+  await rpc('Ratings/Import', { run: 1 + Math.floor(Math.random() * 2 ** 31), last: true });
+  toast('Removed the imported ratings');
+}
+
+/** @param {Source} source */
+const problemRow = ({ path, failure }) =>
+  h('li', 'import-part', lines(path, 'This file cannot be imported'), h('p', 'problem', explain(failure)));
+
+function pickers() {
+  const picker = (/** @type {boolean} */ isFolder) => {
+    const id = isFolder ? 'import-folder' : 'import-files';
+    const input = h('input', { id, type: 'file', multiple: true, hidden: true, webkitdirectory: isFolder });
+    input.onchange = () => {
+      const chosen = [...(input.files ?? [])];
+      input.value = '';
+      attempt(async () => {
+        const files = await findFiles(chosen);
+        // The node says what is wrong with a file that was chosen by itself.
+        importFiles(isFolder ? listsAmong(files) : files);
+      });
+    };
+    return [button(isFolder ? 'Choose a folder' : 'Choose files', () => input.click(), { glyph: 'upload' }), input];
+  };
+  return h('div', 'contents', h('p', 'quiet', ABOUT), h('div', 'actions', picker(false), picker(true)));
+}
