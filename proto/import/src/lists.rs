@@ -65,6 +65,7 @@ pub fn check_lengths(parsed: &Lists) -> Result<(), String> {
     }
 }
 
+/// Parses a table of songs, and groups them by their playlist column unless `as_one_list` is set.
 fn parse_table(content: &str, as_one_list: bool) -> Result<Lists, String> {
     check_table_size(content)?;
 
@@ -102,6 +103,7 @@ fn check_table_size(content: &str) -> Result<(), String> {
     Ok(())
 }
 
+/// Parses the playlists of an iTunes library. With `as_one_list`, it must have only one.
 fn parse_itunes(content: &str, as_one_list: bool) -> Result<Lists, String> {
     let library = itunes::parse(content).map_err(|error| error.to_string())?;
     match library.playlists.len() {

@@ -78,6 +78,8 @@ impl Subject {
     }
 }
 
+/// Collects the likes, ratings and play counts of an iTunes library. An album is identified by its
+/// title and artist.
 pub fn of_itunes(library: itunes::Library) -> Export {
     let record = |opinion: Opinion| ImportedRecord {
         starred: opinion.is_loved,
