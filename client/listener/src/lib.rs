@@ -18,6 +18,7 @@
 //! | `net` | Connections to nodes, sessions and logins |
 //! | `print` | What `jam` prints: text, JSON, templates and its log |
 //! | `held_file` | Locked files by which running players know of each other |
+//! | `state_file` | Reads the files of a user's state folder |
 //! | `error` | Failures and exit codes |
 //! | `surroundings` | The machine and the standard streams of a command |
 #![allow(missing_docs, reason = "items are public only for Jam's other crates")]
@@ -31,6 +32,7 @@ pub mod offline;
 pub mod options;
 pub mod print;
 pub mod songs;
+pub mod state_file;
 pub mod surroundings;
 
 #[cfg(test)]

@@ -9,6 +9,9 @@ use std::path::{Path, PathBuf};
 use jam_link::Address;
 
 use crate::error::Failure;
+use crate::state_file;
+
+const FILE: &str = "met-by-tls";
 
 /// The addresses that were given for clusters that were reached over TLS.
 pub struct MetByTls {
@@ -17,12 +20,12 @@ pub struct MetByTls {
 }
 
 impl MetByTls {
-    /// Reads the list from a user's state folder. A file that is missing or can't be read counts as
-    /// empty.
-    pub fn load(state_dir: &Path) -> Self {
-        let path = state_dir.join("met-by-tls");
-        let text = fs::read_to_string(&path).unwrap_or_default();
-        Self { path, addresses: text.lines().map(str::to_owned).collect() }
+    /// Reads the list from a user's state folder. A missing file counts as empty.
+    pub fn load(state_dir: &Path) -> io::Result<Self> {
+        let path = state_dir.join(FILE);
+        let bytes = state_file::read(&path)?.unwrap_or_default();
+        let addresses = String::from_utf8_lossy(&bytes).lines().map(str::to_owned).collect();
+        Ok(Self { path, addresses })
     }
 
     /// Records that a cluster was reached over TLS at these addresses. Loopback addresses are left
@@ -51,15 +54,27 @@ impl MetByTls {
             .and_then(|()| fs::rename(&part, &self.path))
     }
 
-    /// Fails if one of these addresses was reached over TLS before.
-    pub fn allow_plaintext(&self, servers: &[Address]) -> Result<(), Failure> {
+    /// Fails if one of these addresses was reached over TLS before, or if that can't be ruled out.
+    pub fn allow_plaintext(state_dir: &Path, servers: &[Address]) -> Result<(), Failure> {
+        if servers.iter().all(|address| is_loopback(address.host())) {
+            return Ok(());
+        }
+
+        let met = Self::load(state_dir).map_err(|error| {
+            let message = format!(
+                "can't tell whether these servers were used with TLS before; write https:// before each of --servers, or repair or remove {}",
+                state_dir.join(FILE).display()
+            );
+            Failure::local(message, error)
+        })?;
+
         let mut addresses = servers.iter().map(Address::to_string);
-        match addresses.find(|address| self.addresses.contains(address)) {
+        match addresses.find(|address| met.addresses.contains(address)) {
             None => Ok(()),
             Some(address) => Err(Failure::Usage(format!(
                 "{address} was used with TLS before, and without it others could eavesdrop: write https:// before each of --servers; if \
                  its operator has turned TLS off, remove {}",
-                self.path.display()
+                met.path.display()
             ))),
         }
     }

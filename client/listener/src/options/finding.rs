@@ -129,7 +129,10 @@ impl Options {
             && let Ok(folder) = self.state_dir()
         {
             // The record only guards later commands, so this one does not fail without it.
-            let _ = MetByTls::load(&folder).note(&self.servers()?);
+            let servers = self.servers()?;
+            if let Err(error) = MetByTls::load(&folder).and_then(|mut met| met.note(&servers)) {
+                tracing::warn!(%error, "could not record that these servers use TLS");
+            }
         }
         Ok(found)
     }

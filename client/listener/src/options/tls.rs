@@ -88,7 +88,7 @@ impl TlsArgs {
             let addresses: Vec<Address> =
                 servers.iter().map(|server| server.address.clone()).collect();
             return match state_dir {
-                Some(folder) => MetByTls::load(folder).allow_plaintext(&addresses).map(|()| world),
+                Some(folder) => MetByTls::allow_plaintext(folder, &addresses).map(|()| world),
                 None => Ok(world),
             };
         }
@@ -179,11 +179,23 @@ mod tests {
 
         let met = ["a:1", "b:2", "127.0.0.1:3"]
             .map(|address| Address::parse(address).expect("an address"));
-        MetByTls::load(folder.path()).note(&met).expect("written");
+        MetByTls::load(folder.path()).expect("no list").note(&met).expect("written");
         for text in ["a:1", "c:3,b:2", "http://a:1"] {
             let refusal = plain(text).expect_err(text).to_string();
             assert!(refusal.contains("https://"), "{refusal}");
         }
         assert!(plain("a:2,127.0.0.1:3").is_ok());
+    }
+
+    #[test]
+    fn an_unreadable_list_allows_plaintext_only_on_loopback() {
+        let folder = tempfile::tempdir().expect("a folder");
+        std::fs::create_dir(folder.path().join("met-by-tls")).expect("created");
+        let none = TlsArgs { ca: None, fingerprint: None };
+        let plain = |text| none.apply_to(World::real(), &servers(text), Some(folder.path()));
+
+        let refusal = plain("a:1").expect_err("the list may name it").to_string();
+        assert!(refusal.contains("met-by-tls"), "{refusal}");
+        assert!(plain("127.0.0.1:3").is_ok());
     }
 }
