@@ -11,7 +11,7 @@ use std::fmt;
 
 use jam_backup::{BackupError, Flaw};
 use jam_proto::command::Rejection;
-use jam_proto::error_code::ErrorCode;
+use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::InvalidName;
 
 use crate::error::call_error::CallError;
@@ -168,6 +168,19 @@ impl From<BackupError> for Failure {
     }
 }
 
+/// Whether a request got a definite no, such as a guest gets or an older node gives. After any
+/// other failure, what was asked for may well exist.
+pub fn is_refusal(failure: &Failure) -> bool {
+    let code = failure.code();
+    code.kind() == ErrorKind::Refused
+        && !matches!(code, ErrorCode::Local | ErrorCode::MalformedReply)
+}
+
+/// Whether a local file was read, but its contents are invalid.
+pub fn is_damage(failure: &Failure) -> bool {
+    matches!(failure, Failure::Local { source, .. } if source.kind() == std::io::ErrorKind::InvalidData)
+}
+
 /// The failure for an invalid reply. Either the node has a bug, or another program listens at its
 /// address.
 pub fn malformed(what: impl fmt::Display) -> Failure {
@@ -175,4 +188,28 @@ pub fn malformed(what: impl fmt::Display) -> Failure {
         ErrorCode::MalformedReply,
         format!("a node's answer is invalid ({what}); check that it runs the same version of jamd"),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_definite_no_is_a_refusal() {
+        for code in [ErrorCode::Forbidden, ErrorCode::Unimplemented, ErrorCode::LevelNeeded] {
+            assert!(is_refusal(&Failure::refused(code, "no")));
+        }
+        for code in [ErrorCode::Timeout, ErrorCode::NoQuorum, ErrorCode::Internal] {
+            assert!(!is_refusal(&Failure::refused(code, "not now")));
+        }
+        assert!(!is_refusal(&malformed("nonsense")));
+        assert!(!is_refusal(&Failure::local("can't read", std::io::ErrorKind::Other.into())));
+    }
+
+    #[test]
+    fn an_unreadable_file_is_not_damaged() {
+        let failure = |kind: std::io::ErrorKind| Failure::local("can't use it", kind.into());
+        assert!(is_damage(&failure(std::io::ErrorKind::InvalidData)));
+        assert!(!is_damage(&failure(std::io::ErrorKind::PermissionDenied)));
+    }
 }

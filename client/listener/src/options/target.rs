@@ -8,7 +8,7 @@ use jam_proto::wire::v1 as wire;
 
 use super::known_rooms::KnownRooms;
 use super::{Options, own_rooms, players};
-use crate::error::Failure;
+use crate::error::{Failure, is_refusal};
 use crate::held_file::HeldFile;
 use crate::net::connection::ClusterConnection;
 
@@ -77,8 +77,11 @@ impl Target {
                 if options.login.is_some() && options.default_room.is_none() =>
             {
                 let cluster = options.find().await?;
-                // Without a personal room, the user gets the advice to name a room.
-                let target = Self::personal(options, cluster).await.map_err(|_| no_room)?;
+                let target = match Self::personal(options, cluster).await {
+                    // Without a personal room, the user gets the advice to name a room.
+                    Err(failure) if is_refusal(&failure) => return Err(no_room),
+                    personal => personal?,
+                };
                 options.output().remark("this is your personal room, which `jam listen` plays");
                 Ok(target)
             }
