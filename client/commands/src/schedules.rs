@@ -7,7 +7,7 @@ pub mod wall;
 
 use std::time::Duration;
 
-use jam_listener::error::Failure;
+use jam_listener::error::{Failure, is_refusal};
 use jam_listener::net::connection::NodeClient;
 use jam_listener::options::Options;
 use jam_listener::options::target::Target;
@@ -50,12 +50,25 @@ pub(crate) struct ClosingImpact {
     pub has_times: bool,
     /// Whether the room has times that would pass to the next personal room instead.
     pub has_alarms: bool,
+    /// Why the schedule is unknown. The room may then have times.
+    pub failure: Option<Failure>,
 }
 
-/// Reads what closing the room would delete. The result is empty if the user cannot read the
-/// schedule.
+/// Reads what closing the room would delete. The result is empty if the user may not read the
+/// schedule, or the cluster has none.
 pub(crate) async fn closing_impact(options: &Options, target: &Target) -> ClosingImpact {
-    let Some(mut schedule) = peek(options, target).await else { return ClosingImpact::default() };
+    impact_of(peek(options, target).await)
+}
+
+fn impact_of(read: Result<wire::RoomSchedule, Failure>) -> ClosingImpact {
+    let mut schedule = match read {
+        Ok(schedule) => schedule,
+        Err(failure) if is_refusal(&failure) => return ClosingImpact::default(),
+        Err(failure) => {
+            return ClosingImpact { failure: Some(failure), ..ClosingImpact::default() };
+        }
+    };
+
     let has_alarms = schedule.keeps_times && !schedule.times.is_empty();
     if has_alarms {
         schedule.times.clear();
@@ -64,13 +77,22 @@ pub(crate) async fn closing_impact(options: &Options, target: &Target) -> Closin
         lines: show::lines(&schedule),
         has_times: !schedule.times.is_empty(),
         has_alarms,
+        failure: None,
     }
 }
 
 /// The warning for an owner who hands the room over, if it has an active time. They cannot read its
 /// times afterwards.
 pub(crate) async fn handover_warning(options: &Options, target: &Target) -> Option<String> {
-    let schedule = peek(options, target).await?;
+    let schedule = match peek(options, target).await {
+        Ok(schedule) => schedule,
+        Err(failure) if is_refusal(&failure) => return None,
+        Err(_) => return Some(
+            "if the room has scheduled times, they do not fire until its new owner takes them over"
+                .to_owned(),
+        ),
+    };
+
     let first = schedule.times.iter().find(|time| !time.off)?;
     Some(format!(
         "the room's scheduled times do not fire until its new owner takes them over, as with `jam schedule on {}`",
@@ -78,15 +100,16 @@ pub(crate) async fn handover_warning(options: &Options, target: &Target) -> Opti
     ))
 }
 
-/// Reads the schedule only for a hint, so it returns `None` instead of failing or taking long.
-async fn peek(options: &Options, target: &Target) -> Option<wire::RoomSchedule> {
+/// Reads the schedule for another command, which must not wait long for it.
+async fn peek(options: &Options, target: &Target) -> Result<wire::RoomSchedule, Failure> {
     let user = options.user().unwrap_or_default();
     let request = wire::ShowScheduleRequest { room: target.room.to_string(), user };
     let mut cluster = target.cluster.clone();
     let asking = cluster.ask("the schedule", async |node, _| {
         node.service(ScheduleClient::new).show(request.clone()).await
     });
-    timeout(PEEK_TIMEOUT, asking).await.ok()?.ok()
+    let answer = timeout(PEEK_TIMEOUT, asking).await;
+    answer.map_err(|_| Failure::refused(ErrorCode::Timeout, "the node did not answer in time"))?
 }
 
 impl<'a> Editor<'a> {
@@ -154,4 +177,17 @@ impl Change {
 fn unknown(what: &str, number: u64) -> Failure {
     let message = format!("this room has no {what} {number}; `jam schedule` lists them");
     Failure::refused(ErrorCode::ItemUnknown, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_schedule_is_unknown_after_a_timeout_and_empty_after_a_refusal() {
+        let is_unknown = |code| impact_of(Err(Failure::refused(code, "no"))).failure.is_some();
+        assert!(is_unknown(ErrorCode::Timeout));
+        assert!(!is_unknown(ErrorCode::Forbidden));
+        assert!(!is_unknown(ErrorCode::Unimplemented));
+    }
 }

@@ -44,14 +44,20 @@ impl Run for CloseArgs {
 /// Closes the room, which deletes its schedule too. At a terminal it asks first if the schedule has
 /// times. Otherwise it prints what was deleted.
 async fn close(editor: &mut Editor<'_>) -> Result<(), Failure> {
-    // An operator may close a room without being allowed to read it, so the schedule may be
-    // unknown.
+    // An operator may close a room without being allowed to read it, and is not asked then.
     let schedule = schedules::closing_impact(editor.options, &editor.target).await;
-    let needs_confirmation = schedule.has_times && !editor.output.is_json() && is_stdin_terminal();
+    let may_have_times = schedule.has_times || schedule.failure.is_some();
+    let needs_confirmation = may_have_times && !editor.output.is_json() && is_stdin_terminal();
     if needs_confirmation {
         let lines = schedule.lines.join("\n");
+        let question = match &schedule.failure {
+            Some(failure) => format!(
+                "This room's schedule can't be read: {failure}.\nDelete the room with any schedule that it has?"
+            ),
+            None => format!("This room has a schedule:\n{lines}\nDelete it with the room?"),
+        };
         let is_sure = false;
-        confirm(&format!("This room has a schedule:\n{lines}\nDelete it with the room?"), is_sure)?;
+        confirm(&question, is_sure)?;
         editor.target.cluster.extend(editor.options.deadline);
     }
 
@@ -61,6 +67,11 @@ async fn close(editor: &mut Editor<'_>) -> Result<(), Failure> {
 
     if schedule.has_alarms {
         editor.output.remark("your alarms stay; `jam schedule --room 'My music'` shows them");
+    }
+    if !needs_confirmation && let Some(failure) = &schedule.failure {
+        editor.output.warn(&format!(
+            "any schedule that it had was deleted too, and can't be shown: {failure}"
+        ));
     }
     if !needs_confirmation && !schedule.lines.is_empty() {
         editor.output.warn("its schedule was deleted too; set again what you still need:");
