@@ -5,11 +5,16 @@
 
 use std::fmt::Debug;
 use std::fs;
-use std::path::PathBuf;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
 
 use jam_listener::error::Failure;
 use jam_listener::net::connection::{ClusterConnection, NodeClient};
 use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
+use jam_listener::state_file;
+use jam_world::{World, replace_secret};
 use tonic::{Response, Status};
 
 /// Sends a change that is applied at most once. `content` distinguishes it from other changes, and
@@ -44,6 +49,7 @@ pub(crate) struct RequestId {
     pub text: String,
     /// Where the id is saved, or `None` if there is no state folder.
     file: Option<PathBuf>,
+    output: Output,
 }
 
 impl RequestId {
@@ -58,9 +64,9 @@ impl RequestId {
         let file = options.state_dir().ok().map(|folder| folder.join("requests").join(&name[..32]));
 
         // Usually there is no file, since most runs have a known outcome.
-        let saved = file.as_ref().and_then(|file| fs::read(file).ok()?.try_into().ok());
+        let saved = file.as_deref().map(saved_id).transpose()?.flatten();
         let id: [u8; 16] = saved.unwrap_or_else(rand::random);
-        Ok(Self { text: hex::encode(id), file })
+        Ok(Self { text: hex::encode(id), file, output: options.output() })
     }
 
     /// Saves the id if the outcome is unknown, and deletes it after a success. After a refusal a
@@ -68,9 +74,13 @@ impl RequestId {
     pub fn close<T>(self, outcome: Result<T, Failure>) -> Result<T, Failure> {
         if outcome.is_ok()
             && let Some(file) = &self.file
+            && let Err(error) = fs::remove_file(file)
+            && file.exists()
         {
-            // Usually there is no file to remove.
-            let _ = fs::remove_file(file);
+            self.output.warn(&format!(
+                "can't delete {}: {error}; while it exists, repeating this command may change nothing",
+                text::path(file)
+            ));
         }
 
         // Without the saved id, running the command again could apply it twice.
@@ -85,7 +95,49 @@ impl RequestId {
     /// Returns whether the id was written.
     fn save(&self) -> bool {
         let Some(file) = &self.file else { return false };
+        let disk = World::real().disk;
         file.parent().is_some_and(|folder| fs::create_dir_all(folder).is_ok())
-            && hex::decode(&self.text).is_ok_and(|id| fs::write(file, id).is_ok())
+            && hex::decode(&self.text)
+                .is_ok_and(|id| replace_secret(disk.as_ref(), file, &id).is_ok())
+    }
+}
+
+/// Reads the id of an earlier run. A file that can't be used is an error, because a new id could
+/// apply the change twice.
+fn saved_id(file: &Path) -> Result<Option<[u8; 16]>, Failure> {
+    let unusable = |error: io::Error| {
+        let message = format!(
+            "an earlier run of this command may have been applied; check that, and to run it anew, delete the unusable {}",
+            text::path(file)
+        );
+        Failure::local(message, error)
+    };
+
+    let Some(bytes) = state_file::read(file).map_err(unusable)? else { return Ok(None) };
+    let id = bytes.try_into().map_err(|_| unusable(ErrorKind::InvalidData.into()))?;
+    Ok(Some(id))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_saved_id_is_read_again_and_an_unusable_one_is_an_error() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = folder.path().join("requests").join("id");
+        assert_eq!(saved_id(&file).expect("no file"), None);
+
+        let id = RequestId {
+            text: hex::encode([7; 16]),
+            file: Some(file.clone()),
+            output: Output::silent(),
+        };
+        assert!(id.save());
+        assert_eq!(saved_id(&file).expect("saved"), Some([7; 16]));
+
+        fs::write(&file, [7; 3]).expect("written");
+        assert!(saved_id(&file).is_err(), "it is truncated");
+        assert!(saved_id(folder.path()).is_err(), "it can't be read");
     }
 }
