@@ -12,6 +12,7 @@ use jam_proto::ids::RoomCode;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Failure;
+use crate::state_file;
 
 /// The most rooms that are kept. The least recently used one is dropped first.
 const KEPT_MAX: usize = 500;
@@ -25,6 +26,8 @@ pub struct KnownRooms {
     /// The default room. A room whose name was only learned from the cluster never becomes the
     /// default.
     last: Option<RoomCode>,
+    /// Why the file could not be read. It may hold rooms then, so it is not replaced.
+    read_error: Option<io::ErrorKind>,
 }
 
 /// A room that this user knows.
@@ -37,14 +40,17 @@ pub struct KnownRoom {
 }
 
 impl KnownRooms {
-    /// Reads the rooms of one cluster from a user's state folder. A file that can't be read counts
-    /// as empty, since codes work without it.
+    /// Reads the rooms of one cluster from a user's state folder. A file that is damaged or can't
+    /// be read gives no rooms, since codes work without it.
     pub fn load(state_dir: &Path, cluster: &str) -> Self {
         let path = state_dir.join("rooms").join(format!("{cluster}.json"));
-        let rooms = fs::read(&path).ok().and_then(|text| serde_json::from_slice(&text).ok());
+        let read = state_file::read(&path);
+        let read_error = read.as_ref().err().map(io::Error::kind);
+
+        let rooms = read.ok().flatten().and_then(|text| serde_json::from_slice(&text).ok());
         let rooms: Vec<KnownRoom> = rooms.unwrap_or_default();
         let last = rooms.iter().find_map(|known| RoomCode::parse(&known.room).ok());
-        Self { path, rooms, last }
+        Self { path, rooms, last, read_error }
     }
 
     /// The known rooms of every cluster.
@@ -86,7 +92,7 @@ impl KnownRooms {
     /// it had.
     ///
     /// # Errors
-    /// If the file can't be written.
+    /// If the file can't be written, or could not be read.
     pub fn used(&mut self, room: &RoomCode, name: Option<&str>) -> io::Result<()> {
         let before = self.rooms.iter().find(|known| known.room == room.as_str());
         let name = name.or_else(|| before.map(|known| known.name.as_str())).unwrap_or_default();
@@ -134,6 +140,16 @@ impl KnownRooms {
             }
         }
 
+        if meant.is_empty()
+            && let Some(kind) = self.read_error
+        {
+            let message = format!(
+                "give the room's code, since the names in {} can't be read",
+                self.path.display()
+            );
+            return Err(Failure::local(message, kind.into()));
+        }
+
         match meant[..] {
             [] => Err(Failure::Usage(format!(
                 "you have no room called '{}'; `jam rooms` lists all, and a room's code always works",
@@ -156,6 +172,10 @@ impl KnownRooms {
 
     /// The file is replaced atomically, since other commands may be reading it.
     fn save(&self) -> io::Result<()> {
+        if let Some(kind) = self.read_error {
+            return Err(kind.into());
+        }
+
         if let Some(folder) = self.path.parent() {
             fs::create_dir_all(folder)?;
         }
@@ -251,5 +271,19 @@ mod tests {
         let path = known(folder.path()).path;
         fs::write(path, b"[{").expect("written");
         assert_eq!(KnownRooms::load(folder.path(), "c1").last(), None);
+    }
+
+    #[test]
+    fn a_file_that_could_not_be_read_is_not_replaced() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("rooms").join("c1.json");
+        fs::create_dir_all(&path).expect("created");
+        let mut unread = KnownRooms::load(folder.path(), "c1");
+        assert!(why(unread.find("Sunday", false)).contains("can't be read"));
+
+        fs::remove_dir(&path).expect("removed");
+        known(folder.path());
+        assert!(unread.used(&code(9), Some("Sunday")).is_err());
+        assert!(KnownRooms::load(folder.path(), "c1").is_room("Friday night"));
     }
 }
