@@ -59,7 +59,8 @@ impl Lists {
         store.write(FILE, self)?;
 
         let replaced = self.songs().filter(|song| song.previous.is_some());
-        let mut needed: BTreeSet<&str> = replaced.filter_map(|song| song.playable(store)).collect();
+        let mut needed: BTreeSet<&str> =
+            replaced.filter_map(|song| song.file_to_keep(store)).collect();
         needed.extend(self.songs().map(|song| song.file.as_str()));
         for name in store.names() {
             if !needed.contains(name.as_str()) {
@@ -85,8 +86,10 @@ impl Lists {
 
         // A song's old file stays playable until its new one is complete.
         let old = std::mem::take(&mut self.all[index].songs);
-        let files: BTreeMap<&str, &str> =
-            old.iter().filter_map(|song| Some((song.id.as_str(), song.playable(store)?))).collect();
+        let files: BTreeMap<&str, &str> = old
+            .iter()
+            .filter_map(|song| Some((song.id.as_str(), song.file_to_keep(store)?)))
+            .collect();
         for song in &mut list.songs {
             let file = files.get(song.id.as_str()).copied().map(str::to_owned);
             song.previous = file.filter(|file| *file != song.file);
@@ -115,5 +118,49 @@ impl ListedSong {
     pub fn playable(&self, store: &Store) -> Option<&str> {
         let mut files = [Some(self.file.as_str()), self.previous.as_deref()].into_iter().flatten();
         files.find(|file| store.sound(file).is_some())
+    }
+
+    /// As [`Self::playable`], but a file that can't be read for the moment counts too.
+    fn file_to_keep(&self, store: &Store) -> Option<&str> {
+        if store.sound(&self.file).is_some() {
+            return Some(&self.file);
+        }
+
+        let mut files = [self.previous.as_deref(), Some(self.file.as_str())].into_iter().flatten();
+        files.find(|file| store.may_be_complete(file))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    fn list(version: &str) -> List {
+        let song =
+            ListedSong { file: version.to_owned(), ..ListedSong::new(DownloadSong::default(), 0) };
+        List { id: "likes".to_owned(), title: String::new(), kbps: 0, songs: vec![song] }
+    }
+
+    #[test]
+    fn an_old_version_is_kept_while_its_info_is_unreadable_but_not_if_it_is_damaged() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let store = Store::create(folder.path()).expect("created");
+        let audio = folder.path().join("songs/old.audio");
+        let info = audio.with_extension("info");
+        fs::write(&audio, b"sound").expect("written");
+        fs::create_dir(&info).expect("created");
+
+        let mut lists = Lists::default();
+        lists.put(&store, list("old"));
+        lists.put(&store, list("new"));
+        lists.save(&store).expect("saved");
+        assert!(audio.exists());
+
+        fs::remove_dir(&info).expect("removed");
+        fs::write(&info, b"damaged").expect("written");
+        lists.save(&store).expect("saved");
+        assert!(!audio.exists());
     }
 }

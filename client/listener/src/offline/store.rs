@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::sealed::{Key, Reader, Writer, stored_bytes};
-use crate::error::Failure;
+use crate::error::{Failure, is_damage};
 
 const KEY: &str = "key";
 const SONGS: &str = "songs";
@@ -139,9 +139,18 @@ impl Store {
             .map_err(|error| self.failure(error))
     }
 
-    /// A song whose info can't be read counts as not downloaded.
+    /// A song whose info can't be read counts as not downloaded, so it is not played and is fetched
+    /// again. Before deleting a song, ask [`Self::may_be_complete`].
     pub(super) fn info(&self, name: &str) -> Info {
         self.read(&format!("{SONGS}/{name}.info")).unwrap_or_default()
+    }
+
+    /// Whether a song was completed, or a read error hides whether it was.
+    pub(super) fn may_be_complete(&self, name: &str) -> bool {
+        match self.read::<Info>(&format!("{SONGS}/{name}.info")) {
+            Ok(info) => info.sound.is_some(),
+            Err(failure) => !is_damage(&failure),
+        }
     }
 
     pub(super) fn set_info(&self, name: &str, info: &Info) -> Result<(), Failure> {
