@@ -1,6 +1,7 @@
 //! `jam-chaos list`, `run`, `replay`, `check`, `doctor`.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -203,7 +204,10 @@ impl Check {
             Ok(bytes) => serde_json::from_slice(&bytes)
                 .with_context(|| format!("{} is damaged; remove it", path.display()))?,
             // The history can be checked without the facts, which an interrupted run lacks.
-            Err(_) => Facts::default(),
+            Err(error) if error.kind() == ErrorKind::NotFound => Facts::default(),
+            Err(error) => {
+                return Err(error).with_context(|| format!("can't read {}", path.display()));
+            }
         };
 
         let judgement = judge(&schedule, facts, &history);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
@@ -15,10 +15,14 @@ use super::managed_node::{End, ManagedNode};
 use crate::history::{Digest, Entry, Hex, History, ListenerSample, Record, Stop, TimeSample, What};
 use crate::promises::report::Listener;
 use crate::promises::sometimes;
-use crate::sound::alignment::{Heard, Recording, Reference, Song, listen, stretches};
+use crate::sound::alignment::{
+    Heard, Recording, RecordingError, Reference, Song, listen, stretches,
+};
 
 /// Marks the first line of a panic in a log.
 const PANIC: &str = "panicked at";
+/// What is wrong with the index of a recording that ended as soon as it began.
+const INDEX_TOO_SHORT: &str = "it needs two entries at least";
 /// Phrases in a node's log, each with the "sometimes" counter that it increments.
 const REACHED: [(&str, &str); 2] = [
     ("keeping the previous one", sometimes::CERTIFICATE_REFUSED),
@@ -36,8 +40,11 @@ pub fn node(managed: &ManagedNode, begun_ns: i64, until_ns: i64) -> anyhow::Resu
     let mut raft_ids: BTreeMap<u32, u64> = BTreeMap::new();
 
     for (incarnation, path) in managed.records() {
-        // A process that ended early may not have created its record.
-        let Ok(file) = File::open(&path) else { continue };
+        let file = match File::open(&path) {
+            // A process that ended early may not have created its record.
+            Err(error) if error.kind() == ErrorKind::NotFound => continue,
+            file => file.with_context(|| format!("can't read {}", path.display()))?,
+        };
         let mut node = 0;
         let mut last_led_term = 0;
 
@@ -163,14 +170,14 @@ struct TraceLine {
 /// recorded anything.
 ///
 /// # Errors
-/// If its trace can't be read.
+/// If its recording or its trace can't be read.
 pub fn listener(
     name: &str,
     take: &Take,
     songs: &[Song],
     begun_ns: i64,
 ) -> anyhow::Result<Option<(History, Listener)>> {
-    let Ok(recording) = Recording::open(&take.wav) else { return Ok(None) };
+    let Some(recording) = open_recording(&take.wav)? else { return Ok(None) };
     let reference = Reference::new(songs.to_vec(), recording.sample_rate);
     let heard: Heard = listen(&reference, recording);
 
@@ -191,6 +198,19 @@ pub fn listener(
 
     let name = format!("{name}.{}", take.life);
     Ok(Some((history, Listener::new(name, heard, Some(&trace))?)))
+}
+
+/// Returns `None` if the listener ended before it recorded anything.
+fn open_recording(wav: &Path) -> Result<Option<Recording>, RecordingError> {
+    let is_empty = || fs::metadata(wav).is_ok_and(|metadata| metadata.len() == 0);
+    match Recording::open(wav) {
+        Err(RecordingError::Read { source, .. }) if source.kind() == ErrorKind::NotFound => {
+            Ok(None)
+        }
+        Err(RecordingError::NotWav { .. }) if is_empty() => Ok(None),
+        Err(RecordingError::NotIndex { what: INDEX_TOO_SHORT, .. }) => Ok(None),
+        opened => opened.map(Some),
+    }
 }
 
 /// Converts a line of a listener's trace to a sample of the history.
@@ -219,12 +239,23 @@ fn sample(name: &str, incarnation: u32, at_ns: i64, line: TraceLine) -> Listener
 }
 
 /// Searches logs for panics and for the states that a run may have to reach. Takes the name and the
-/// log file of each process, and dates all events at `at_ns`.
+/// log file of each process, and dates all events at `at_ns`. A log that can't be read counts as a
+/// panic, so that the run does not pass unchecked.
 pub fn said(logs: impl Iterator<Item = (String, PathBuf)>, at_ns: i64) -> History {
     let mut history = History::default();
     for (process, log) in logs {
-        // A process that was never started has no log.
-        let text = fs::read_to_string(&log).unwrap_or_default();
+        let bytes = match fs::read(&log) {
+            Ok(bytes) => bytes,
+            // A process that was never started has no log.
+            Err(error) if error.kind() == ErrorKind::NotFound => continue,
+            Err(error) => {
+                let said = format!("possibly, since {} can't be read: {error}", log.display());
+                history.push(at_ns, What::Panicked { process, said });
+                continue;
+            }
+        };
+        // A kill may cut a character short.
+        let text = String::from_utf8_lossy(&bytes);
         let mut lines = text.lines();
 
         while let Some(line) = lines.next() {
@@ -270,4 +301,42 @@ pub fn write(history: &History, path: &Path) -> anyhow::Result<()> {
 pub fn tidy(mut history: History) -> History {
     history.records.retain(|Record { at_ns, .. }| *at_ns >= 0);
     history
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn panics_in(log: &Path) -> usize {
+        let history = said([("node 1".to_owned(), log.to_owned())].into_iter(), 0);
+        history.records.iter().filter(|record| matches!(record.what, What::Panicked { .. })).count()
+    }
+
+    #[test]
+    fn neither_invalid_text_nor_a_read_error_hides_a_panic() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let log = folder.path().join("log");
+        assert_eq!(panics_in(&log), 0);
+
+        fs::write(&log, b"thread panicked at a.rs\nwhy\n\xc3").expect("written");
+        assert_eq!(panics_in(&log), 1);
+        assert_eq!(panics_in(folder.path()), 1);
+    }
+
+    #[test]
+    fn a_recording_is_skipped_if_it_never_began_but_not_if_it_is_damaged() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let wav = folder.path().join("a.wav");
+        assert!(matches!(open_recording(&wav), Ok(None)));
+
+        fs::write(folder.path().join("a.wav.idx"), b"").expect("written");
+        let header = b"RIFF\0\0\0\0WAVEfmt \x10\0\0\0\x01\0\x02\0\x80\xbb\0\0\0\0\0\0\x04\0\x10\0data\0\0\0\0";
+        for start in [&header[..0], &header[..]] {
+            fs::write(&wav, start).expect("written");
+            assert!(matches!(open_recording(&wav), Ok(None)));
+        }
+
+        fs::write(&wav, b"damaged").expect("written");
+        assert!(open_recording(&wav).is_err());
+    }
 }

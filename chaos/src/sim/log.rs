@@ -29,7 +29,10 @@ pub fn start(time: Arc<Time>) {
     .concat();
     let directives = std::env::var("JAM_LOG").unwrap_or_else(|_| "off".to_owned());
     let filter = EnvFilter::try_new(jam_cli::with_moved_targets(&directives, &moved_targets))
-        .unwrap_or_else(|_| EnvFilter::new("off"));
+        .unwrap_or_else(|error| {
+            eprintln!("nothing is logged, because JAM_LOG is invalid: {error}");
+            EnvFilter::new("off")
+        });
 
     let subscriber = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
     subscriber.with_timer(SimulatedTimer(time)).with_ansi(false).init();
