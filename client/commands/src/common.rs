@@ -9,6 +9,7 @@ pub mod hosted;
 pub(crate) mod locations;
 pub mod look;
 pub(crate) mod once;
+pub(crate) mod optional;
 pub mod order;
 pub(crate) mod order_editor;
 pub mod preparation;

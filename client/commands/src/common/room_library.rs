@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use super::add_items::AddItems;
 use super::catalog::Catalog;
 use super::once::{self, RequestId};
+use super::optional::or_warn;
 use super::order;
 use super::preparation::PreparationBar;
 
@@ -209,8 +210,8 @@ pub async fn warn_of_unqueued(target: &mut Target, output: Output) {
         return;
     }
 
-    // The command does not fail just because this warning can't be prepared.
-    for cursor in read(target).await.unwrap_or_default().cursors {
+    let room = or_warn(read(target).await, "a check for songs that are not queued yet", output);
+    for cursor in room.unwrap_or_default().cursors {
         output.warn(&format!(
             "this covers only the queued songs of {}; a whole list needs a higher `jam cluster feature-level`",
             text::clean(&cursor.title)

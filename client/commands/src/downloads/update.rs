@@ -25,6 +25,7 @@ use serde_json::json;
 
 use super::{NO_DOWNLOADS, lock, renew, summary};
 use crate::common::catalog::{Catalog, is_id};
+use crate::common::optional::or_warn;
 use crate::common::run::{Context, Run};
 use crate::common::values;
 use crate::podcasts::Episodes;
@@ -162,8 +163,8 @@ async fn resolve(
         return Ok(vec![row.id.clone()]);
     }
 
-    // Guests and older nodes have no episodes.
-    if let Ok(episodes) = Episodes::load(options, options.output()).boxed_local().await
+    let episodes = Episodes::load(options, options.output()).boxed_local().await;
+    if let Some(episodes) = or_warn(episodes, "your episodes", options.output())
         && (best.is_none() || episodes.has_name(&words))
         && let Some(episode) = episodes.matching(&words).into_iter().next()
     {

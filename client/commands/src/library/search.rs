@@ -9,6 +9,7 @@ use jam_screen::commands::JobKind;
 
 use super::browse::show_pages;
 use crate::common::catalog::Catalog;
+use crate::common::optional::or_warn;
 use crate::common::run::{Context, Run};
 use crate::common::stations;
 use crate::podcasts::Episodes;
@@ -51,20 +52,20 @@ impl Run for SearchArgs {
         // The user's own stations and episodes are not in the library's search.
         let mut own = Vec::new();
         if kind == "station" || finds_every_kind {
-            match stations::matching(options, &mut catalog.cluster, &words).boxed_local().await {
-                Ok(found) => own.extend(found.into_iter().map(rows::of_station)),
-                Err(failure) if kind == "station" => return Err(failure),
-                // Older nodes have no stations.
-                Err(_) => {}
-            }
+            let found =
+                match stations::matching(options, &mut catalog.cluster, &words).boxed_local().await
+                {
+                    Err(failure) if kind == "station" => return Err(failure),
+                    found => or_warn(found, "your stations", output),
+                };
+            own.extend(found.into_iter().flatten().map(rows::of_station));
         }
         if kind == "episode" || finds_every_kind {
-            match Episodes::load(options, output).boxed_local().await {
-                Ok(all) => own.extend(all.matching(&words)),
+            let episodes = match Episodes::load(options, output).boxed_local().await {
                 Err(failure) if kind == "episode" => return Err(failure),
-                // Guests and older nodes have no episodes.
-                Err(_) => {}
-            }
+                episodes => or_warn(episodes, "your episodes", output),
+            };
+            own.extend(episodes.iter().flat_map(|all| all.matching(&words)));
         }
 
         let mut search_library = async |offset: u32, limit: u32| match kind {

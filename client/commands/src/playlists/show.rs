@@ -150,7 +150,13 @@ impl Service<'_> {
     pub(super) async fn base_url(&self) -> Result<String, Failure> {
         let node = self.catalog.cluster.door();
         let fetching = node.page("/web/address", ADDRESS_BYTES_MAX);
-        if let Ok(Some(body)) = timeout(self.options.deadline, fetching).await
+        let body = timeout(self.options.deadline, fetching).await.ok().flatten();
+        if body.is_none() {
+            let warning =
+                "the node did not say whether it has a public URL, so links use its own address";
+            self.options.output().warn(warning);
+        }
+        if let Some(body) = body
             && let Ok(reply) = serde_json::from_slice::<Value>(&body)
             && let Some(url) = reply["public_url"].as_str()
             && !url.is_empty()

@@ -16,6 +16,7 @@ use jam_screen::commands::JobKind;
 use serde_json::{Map, Value, json};
 
 use crate::common::edit::{Edit, Editor};
+use crate::common::optional::or_warn;
 use crate::common::room_library;
 use crate::common::run::{Context, Run};
 use crate::common::values::room_and_two;
@@ -82,9 +83,9 @@ async fn show(options: &Options, room: Option<&String>, output: Output) -> Resul
     let mut target = Target::find(options, room.map(String::as_str)).await?;
     let view = View::of(&mut target).await?;
 
-    // The read fails at a node without a library. The other settings are still worth showing.
     let mut library_settings = Vec::new();
-    if let Ok(room) = room_library::read(&mut target).await {
+    let room = room_library::read(&mut target).await;
+    if let Some(room) = or_warn(room, "the room's library settings", output) {
         library_settings.extend(library::list(&room));
         library_settings.extend(open_sources::setting(&room));
     }

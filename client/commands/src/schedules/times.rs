@@ -13,6 +13,7 @@ use serde_json::json;
 
 use super::{Change, Editor, show, unknown};
 use crate::common::catalog::{Catalog, is_id};
+use crate::common::optional::or_warn;
 use crate::common::run::{Context, Run};
 use crate::common::stations;
 use crate::common::view::View;
@@ -220,8 +221,7 @@ impl Editor<'_> {
             full_match.as_ref().is_some_and(|row| row.title.to_lowercase() == words.to_lowercase());
         if !is_exact {
             let found = stations::matching(self.options, &mut catalog.cluster, words).await;
-            // A guest has no stations.
-            let found = found.unwrap_or_default();
+            let found = or_warn(found, "your stations", self.output).unwrap_or_default();
             let is_named = found.iter().any(|station| stations::is_named(station, words));
             if is_named || (!found.is_empty() && full_match.is_none()) {
                 return Ok(stations::choose(&found, words)?.id.clone());

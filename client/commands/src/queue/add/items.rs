@@ -15,6 +15,7 @@ use serde_json::json;
 use self::decade_songs::DecadeSongs;
 use crate::common::add_items::AddItems;
 use crate::common::catalog::Catalog;
+use crate::common::optional::or_warn;
 use crate::common::{room_library, stations};
 use crate::podcasts::Episodes;
 
@@ -52,18 +53,18 @@ pub(crate) async fn add(
             return songs.add(options, target, args, output).boxed_local().await;
         }
 
-        // Guests and older nodes have no episodes, and the library must work without them.
-        if let Ok(episodes) = Episodes::load(options, output).boxed_local().await
+        let episodes = Episodes::load(options, output).boxed_local().await;
+        if let Some(episodes) = or_warn(episodes, "your episodes", output)
             && (episodes.has_name(words) || (full_match.is_none() && episodes.has_match(words)))
         {
             return episodes.add(target, words, args).boxed_local().await;
         }
 
-        // A station silences the queue, so only `jam play` finds one by words. Older nodes have
-        // none.
+        // A station silences the queue, so only `jam play` finds one by words.
         if args.flags.now
-            && let Ok(found) =
+            && let found =
                 stations::matching(options, &mut target.cluster, words).boxed_local().await
+            && let Some(found) = or_warn(found, "your stations", output)
             && let Some(station) = found.first()
             && (stations::is_named(station, words) || full_match.is_none())
         {

@@ -1,6 +1,6 @@
 //! Plays or requests the songs of a decade.
 
-use jam_listener::error::Failure;
+use jam_listener::error::{Failure, is_refusal};
 use jam_listener::options::Options;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
@@ -42,11 +42,16 @@ impl DecadeSongs {
         let mut within = String::new();
         if !decade.rest.is_empty() {
             let group = match catalog.resolve_exactly(&decade.rest, "genre").await {
-                Err(_) => catalog.resolve_exactly(&decade.rest, "artist").await,
+                Err(failure) if is_refusal(&failure) => {
+                    catalog.resolve_exactly(&decade.rest, "artist").await
+                }
                 genre => genre,
             };
-            // If the other words are neither, the caller searches for all of them as a title.
-            let Ok(group) = group else { return Ok(None) };
+            let group = match group {
+                // If the other words are neither, the caller searches for all of them as a title.
+                Err(failure) if is_refusal(&failure) => return Ok(None),
+                group => group?,
+            };
             title = format!("{}s {}", decade.first_year, group.title);
             within = group.id;
         }
