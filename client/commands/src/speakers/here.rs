@@ -144,9 +144,10 @@ async fn send(
     // The request has been accepted, so after any failure of this wait the outcome is unknown.
     cluster.extend(options.deadline);
     let answered = wait_for_answer(&mut cluster, list, &to);
-    let Ok(Ok(list)) = timeout(options.deadline, answered).await else {
-        let last = format!("{name} is not ready yet, and a browser may need a tap first");
-        return Err(Failure::Unknown { what: "the hand-off".into(), last });
+    let list = match timeout(options.deadline, answered).await {
+        Ok(Ok(list)) => list,
+        Ok(Err(failure)) => return Err(unanswered(&name, Some(failure))),
+        Err(_) => return Err(unanswered(&name, None)),
     };
 
     let not_taken = || {
@@ -169,6 +170,15 @@ async fn send(
     Ok(())
 }
 
+/// The failure of a hand-off whose wait ended with `cause`, or ran out of time.
+fn unanswered(speaker_name: &str, cause: Option<Failure>) -> Failure {
+    let last = match cause {
+        Some(cause) if cause.code() != ErrorCode::Timeout => cause.to_string(),
+        _ => format!("{speaker_name} is not ready yet, and a browser may need a tap first"),
+    };
+    Failure::Unknown { what: "the hand-off".into(), last }
+}
+
 /// Watches the list of speakers until `to` has no pending request to take a room, and returns that
 /// list.
 async fn wait_for_answer(
@@ -186,4 +196,17 @@ async fn wait_for_answer(
         list = std::cmp::max_by_key(list, next, |list| list.revision);
     }
     Ok(list)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_timeout_is_blamed_on_the_speaker() {
+        let after =
+            |code| unanswered("kitchen", Some(Failure::refused(code, "the cause"))).to_string();
+        assert!(after(ErrorCode::Timeout).contains("kitchen is not ready"));
+        assert!(after(ErrorCode::LoggedOut).contains("the cause"));
+    }
 }
