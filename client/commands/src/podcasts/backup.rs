@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use jam_listener::error::Failure;
+use jam_listener::error::{Failure, is_damage};
 use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_proto::shard::Shard;
@@ -28,11 +28,14 @@ impl Subscriptions {
             }
 
             let store = Store::named(options, &name)?;
-            let keys = store.keys()?;
-            // A damaged file is left out, since it must not stop the backup. Every refresh reports
-            // it.
-            let shows: Vec<Subscription> =
-                keys.iter().filter_map(|key| store.read(key).ok().flatten()).collect();
+            let mut shows = Vec::new();
+            for key in store.keys()? {
+                match store.read(&key) {
+                    Ok(show) => shows.extend(show),
+                    // One file must not stop the backup. Every refresh reports it too.
+                    Err(failure) => tracing::warn!(%failure, "the backup lacks a subscription"),
+                }
+            }
             if !shows.is_empty() {
                 all.insert(name, shows);
             }
@@ -61,17 +64,25 @@ impl Subscriptions {
         decoded.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the file is damaged"))
     }
 
-    /// Adds the subscriptions that this machine lacks or can't read, and returns their number. The
-    /// others stay as they are, since they may have a newer URL.
+    /// Adds the subscriptions that this machine lacks or whose file is damaged, and returns their
+    /// number. The others stay as they are, since they may have a newer URL.
     pub async fn restore(&self, options: &Options) -> Result<usize, Failure> {
         let mut added = 0;
         for (name, shows) in &self.0 {
             let store = Store::named(options, name)?;
             for show in shows {
                 let _lock = store.lock(&show.key, Output::silent()).await?;
-                if !matches!(store.read(&show.key), Ok(Some(_))) {
-                    store.write(show)?;
-                    added += 1;
+                match store.read(&show.key) {
+                    Ok(Some(_)) => {}
+                    Err(failure) if !is_damage(&failure) => {
+                        options
+                            .output()
+                            .warn(&format!("a subscription was not restored: {failure}"));
+                    }
+                    Ok(None) | Err(_) => {
+                        store.write(show)?;
+                        added += 1;
+                    }
                 }
             }
         }

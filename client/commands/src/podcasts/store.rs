@@ -164,12 +164,12 @@ impl Store {
         }
     }
 
-    /// The entries of the folder, which need not exist. Entries that can't be read are left out.
+    /// The entries of the folder, which need not exist.
     fn entries(&self) -> Result<Vec<fs::DirEntry>, Failure> {
         let Some(entries) = self.optional(fs::read_dir(&self.folder))? else {
             return Ok(Vec::new());
         };
-        Ok(entries.flatten().collect())
+        entries.collect::<io::Result<_>>().map_err(|error| self.failed(error))
     }
 
     fn path(&self, key: &str) -> PathBuf {
