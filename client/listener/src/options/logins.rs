@@ -4,7 +4,9 @@
 //! server can name that.
 
 use std::cmp::Reverse;
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
@@ -17,7 +19,10 @@ use crate::error::Failure;
 use crate::net::connection::nodes::{add_missing, parse_all};
 use crate::net::invite_link::InviteLink;
 use crate::net::login::{Login, Reach, Saved};
-use crate::surroundings;
+use crate::{state_file, surroundings};
+
+/// A command may look up its login several times, and warns once.
+static IS_UNREADABLE_REPORTED: AtomicBool = AtomicBool::new(false);
 
 /// A login on this machine.
 struct LoginFile {
@@ -231,22 +236,41 @@ impl Options {
     }
 
     /// All logins, newest first, followed by those of `jam host`. A file that can't be read is
-    /// skipped.
+    /// skipped with a warning.
     fn logins(&self) -> Vec<LoginFile> {
         let Ok(folder) = self.logins_dir() else { return Vec::new() };
         let disk = World::real().disk;
         let read = |path: PathBuf| {
-            let saved = Saved::read(disk.as_ref(), &path).ok()?;
+            let saved = Saved::read(disk.as_ref(), &path);
+            let saved = saved.inspect_err(|error| self.warn_of_unreadable(&path, error)).ok()?;
             Some(LoginFile { path, saved })
         };
 
-        let names = disk.list(&folder).unwrap_or_default().into_iter().map(|(name, _)| name);
+        let listed =
+            disk.list(&folder).inspect_err(|error| self.warn_of_unreadable(&folder, error));
+        let names = listed.unwrap_or_default().into_iter().map(|(name, _)| name);
         let paths = names.filter(|name| name.ends_with(".json")).map(|name| folder.join(name));
         let mut logins: Vec<LoginFile> = paths.filter_map(read).collect();
         logins.sort_by_key(|login| Reverse(login.saved.reach.since_unix));
         logins.extend(self.host_logins().into_iter().filter_map(read));
         logins
     }
+
+    fn warn_of_unreadable(&self, path: &Path, error: &io::Error) {
+        if let Some(warning) = unreadable_warning(path, error)
+            && !IS_UNREADABLE_REPORTED.swap(true, Ordering::Relaxed)
+        {
+            self.output().warn(&warning);
+        }
+    }
+}
+
+/// The warning names only the kind of the error, since the parser's message could quote a token.
+fn unreadable_warning(path: &Path, error: &io::Error) -> Option<String> {
+    if state_file::is_absent(path, error) {
+        return None;
+    }
+    Some(format!("! ignoring any login in {}: {}", path.display(), error.kind()))
 }
 
 /// The login for the `wanted` servers. A match with the addresses that the user typed at login wins
@@ -283,5 +307,14 @@ mod tests {
         let chosen = |server, tls| choose(&logins, &reach(server, tls))?.path.to_str();
         assert_eq!([chosen("home:1", true), chosen("home:2", true)], [Some("home:1"); 2]);
         assert_eq!([chosen("home:1", false), chosen("other:1", true)], [None; 2]);
+    }
+
+    #[test]
+    fn a_damaged_login_is_warned_of_without_its_contents() {
+        let path = Path::new("a.json");
+        let damaged = io::Error::new(io::ErrorKind::InvalidData, "secret");
+        let warning = unreadable_warning(path, &damaged).expect("a warning");
+        assert!(warning.contains("a.json") && !warning.contains("secret"), "{warning}");
+        assert_eq!(unreadable_warning(path, &io::ErrorKind::NotFound.into()), None);
     }
 }
