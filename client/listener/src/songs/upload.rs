@@ -20,6 +20,7 @@ use jam_proto::place;
 use jam_proto::wire::v1 as wire;
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 use tonic::metadata::MetadataValue;
 
@@ -208,6 +209,10 @@ impl Upload<'_> {
         }
     }
 
+    fn cannot_read(&self, error: std::io::Error) -> Failure {
+        Failure::local(format!("can't read {}", text::path(&self.song.path)), error)
+    }
+
     /// Asks what the cluster lacks of the file, and sends that.
     async fn attempt(
         &self,
@@ -232,17 +237,17 @@ impl Upload<'_> {
         // An older node would take the picture for the start of the song.
         let takes_cover = cluster.status().level >= FeatureLevel::LIBRARY.0;
         let cover = if takes_cover { self.song.cover.clone() } else { None };
+        let (report_error, mut read_errors) = mpsc::unbounded_channel();
         let chunks = chunks(
             &self.song.path,
             start,
             cover.clone().unwrap_or_default(),
             self.sent.clone(),
             self.progress.clone(),
+            report_error,
         )
         .await;
-        let chunks = chunks.map_err(|error| {
-            Failure::local(format!("can't read {}", text::path(&self.song.path)), error)
-        })?;
+        let chunks = chunks.map_err(|error| self.cannot_read(error))?;
 
         let mut request = request_as(chunks, self.song.as_own);
         if cover.is_some() {
@@ -257,6 +262,12 @@ impl Upload<'_> {
             sent = songs.upload(request) => sent,
             never = self.follow_check(cluster.door(), all_sent) => match never {},
         };
+
+        if sent.is_err()
+            && let Ok(error) = read_errors.try_recv()
+        {
+            return Err(self.cannot_read(error));
+        }
 
         // If the file has changed meanwhile, the result is about other bytes than were hashed.
         self.song.file.check(&self.song.path)?;
@@ -299,13 +310,15 @@ fn in_ms(frames: u64, sample_rate: u32) -> u64 {
     ms.max(1)
 }
 
-/// The messages of one attempt. The file is read as fast as the connection takes them.
+/// The messages of one attempt. The file is read as fast as the connection takes them. A request
+/// stream can't fail, so a read error ends it and goes to `report_error`.
 async fn chunks(
     path: &Path,
     start: wire::UploadStart,
     cover: Bytes,
     sent: Arc<AtomicU64>,
     progress: Arc<dyn Fn(Stage) + Send + Sync>,
+    report_error: mpsc::UnboundedSender<std::io::Error>,
 ) -> std::io::Result<impl Stream<Item = wire::UploadChunk> + Send + 'static> {
     let mut file = File::open(path).await?;
     let at = start.offset;
@@ -319,17 +332,22 @@ async fn chunks(
         let sent = sent.clone();
         let progress = progress.clone();
         let cover = cover.clone();
+        let report_error = report_error.clone();
         async move {
             if start.is_some() {
                 return Some((wire::UploadChunk { start, data: cover }, (file, None, at)));
             }
 
             let mut data = vec![0; CHUNK_BYTES];
-            // A read error ends the upload here, and the node reports how much is missing.
-            let count = file.read(&mut data).await.unwrap_or(0);
-            if count == 0 {
-                return None;
-            }
+            let count = match file.read(&mut data).await {
+                Ok(0) => return None,
+                Ok(count) => count,
+                Err(error) => {
+                    // This fails only if the attempt is over already.
+                    let _ = report_error.send(error);
+                    return None;
+                }
+            };
 
             data.truncate(count);
             at += count as u64;
@@ -338,4 +356,29 @@ async fn chunks(
             Some((wire::UploadChunk { start: None, data: Bytes::from(data) }, (file, None, at)))
         }
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::StreamExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_read_error_ends_the_chunks_and_is_reported() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let start = wire::UploadStart { bytes: 10, ..wire::UploadStart::default() };
+        let (report_error, mut errors) = mpsc::unbounded_channel();
+
+        let opening = chunks(
+            folder.path(),
+            start,
+            Bytes::new(),
+            Arc::default(),
+            Arc::new(drop::<Stage>),
+            report_error,
+        );
+        assert_eq!(opening.await.expect("a folder can be opened").count().await, 1);
+        assert_eq!(errors.try_recv().expect("an error").kind(), std::io::ErrorKind::IsADirectory);
+    }
 }
