@@ -17,7 +17,7 @@ use jam_proto::wire::v1::BackupHead;
 use super::args::BackupPlace;
 use super::attachments::SHARED_SONGS;
 use super::encryption::{SecretKeys, is_encrypted, needs_key};
-use super::listing::{backups_in, folders_in, modified};
+use super::listing::{backups_in, folders_in, modified, warn_of_unlisted};
 use super::unfinished;
 
 /// The backup to restore.
@@ -61,7 +61,7 @@ pub(crate) fn choose(given: &BackupPlace, keys: &SecretKeys) -> Result<Choice, F
 fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
     let mut candidates = Vec::new();
     let mut locked = Vec::new();
-    let mut warnings = Vec::new();
+    let mut warnings = warn_of_unlisted(folder);
     for file in backups_in(folder) {
         match Candidate::read(&file, keys) {
             Ok(candidate) => candidates.push(candidate),

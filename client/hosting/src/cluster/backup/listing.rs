@@ -1,8 +1,11 @@
 //! Lists the backups in a folder, and in those of its subfolders that `jam host` writes to.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
+
+use jam_listener::print::text;
 
 use super::attachments::SHARED_SONGS;
 
@@ -27,6 +30,26 @@ pub(super) fn backups_in(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
+/// A warning for the folder, and for each subfolder, if it can't be listed. It may hold the newest
+/// backup.
+pub(super) fn warn_of_unlisted(folder: &Path) -> Vec<String> {
+    let mut paths = entries(folder);
+    // Only root may read this folder, which many disks have.
+    paths.retain(|path| !path.ends_with("lost+found"));
+    paths.push(folder.to_owned());
+
+    let mut warnings = Vec::new();
+    for path in paths {
+        let listed = fs::read_dir(&path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+        if let Err(error) = listed
+            && !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory)
+        {
+            warnings.push(format!("Can't look for backups in {}: {error}.", text::path(&path)));
+        }
+    }
+    warnings
+}
+
 pub(crate) fn has_encrypted_backups(folder: &Path) -> bool {
     backups_in(folder)
         .iter()
@@ -40,7 +63,24 @@ pub(super) fn modified(file: &Path) -> Option<SystemTime> {
 }
 
 /// A folder that can't be listed counts as empty, and entries that can't be read are left out.
+/// [`warn_of_unlisted`] reports both.
 fn entries(folder: &Path) -> Vec<PathBuf> {
     let Ok(entries) = fs::read_dir(folder) else { return Vec::new() };
     entries.filter_map(Result::ok).map(|entry| entry.path()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_subfolder_that_cannot_be_listed_is_warned_of() {
+        let folder = tempfile::tempdir().expect("a folder");
+        fs::write(folder.path().join("a.jam"), b"").expect("written");
+        assert!(warn_of_unlisted(folder.path()).is_empty());
+
+        std::os::unix::fs::symlink("backups", folder.path().join("backups")).expect("a loop");
+        let warnings = warn_of_unlisted(folder.path());
+        assert!(matches!(&warnings[..], [only] if only.contains("/backups: ")), "{warnings:?}");
+    }
 }
