@@ -3,15 +3,17 @@
 use std::time::Duration;
 
 use jam_commands::common::order::read;
-use jam_listener::error::Failure;
+use jam_listener::error::{Failure, is_refusal};
 use jam_listener::options::target::Target;
 use jam_listener::print::dates;
 use jam_proto::wire::log::v1::FireTime;
 use jam_proto::wire::v1::schedule_client::ScheduleClient;
 use jam_proto::wire::v1::{RoomSchedule, ShowScheduleRequest, WeeklyTime};
 use jiff::Timestamp;
+use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use super::banner;
 use super::party::Party;
 
 const POLL: Duration = Duration::from_millis(200);
@@ -56,7 +58,8 @@ pub(super) async fn awaited_start(
 }
 
 /// The room's schedule. It is empty if the user no longer owns the room, or the cluster has no
-/// schedules yet.
+/// schedules yet. It is also empty, with a warning, if it can't be read, since that must not keep
+/// the music from starting.
 async fn show(party: &Party<'_>, target: &mut Target) -> RoomSchedule {
     let user = party.user.user().unwrap_or_default();
     let asked = ShowScheduleRequest { room: party.room.to_string(), user };
@@ -65,10 +68,15 @@ async fn show(party: &Party<'_>, target: &mut Target) -> RoomSchedule {
     let asking = target.cluster.ask("the schedule", async |node, _| {
         node.service(ScheduleClient::new).show(asked.clone()).await
     });
-    asking.await.unwrap_or_else(|failure| {
-        tracing::debug!(%failure, "could not read the schedule");
-        RoomSchedule::default()
-    })
+    let read = asking.await;
+    if let Err(failure) = &read
+        && !is_refusal(failure)
+    {
+        let text =
+            format!("Can't read the schedule: {failure}. The music may start outside its times.");
+        banner::event(&party.user, "no_schedule", &text, json!({})).await;
+    }
+    read.unwrap_or_default()
 }
 
 fn next(schedule: &RoomSchedule) -> Option<&WeeklyTime> {
