@@ -69,8 +69,12 @@ impl Frontend for Plain<'_> {
         }
         self.print_lines(listening.due_lines(i64::MAX));
 
-        if let Ok(Err(failure)) = timeout(LAST_EDIT_TIMEOUT, self.controls.finish()).await {
-            self.screen.print_line(format!("! {failure}"));
+        match timeout(LAST_EDIT_TIMEOUT, self.controls.finish()).await {
+            Ok(Ok(())) => {}
+            Ok(Err(failure)) => self.screen.print_line(format!("! {failure}")),
+            Err(_) => self
+                .screen
+                .print_line("! your last edits are not confirmed; see `jam queue`".to_owned()),
         }
     }
 }

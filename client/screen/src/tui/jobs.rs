@@ -7,10 +7,11 @@ use std::sync::{Arc, Weak};
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::output::Capture;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
-use tokio::task::JoinSet;
+use tokio::task::{JoinError, JoinSet};
 
 use crate::commands::{Job, JobKind};
 
@@ -38,6 +39,14 @@ pub(super) struct Ended {
     pub purpose: Purpose,
     pub lines: Vec<String>,
     pub result: Result<(), Failure>,
+}
+
+impl Ended {
+    fn by_panic(error: &JoinError) -> Self {
+        let message = format!("the command hit a bug, and may have been applied: {error}");
+        let result = Err(Failure::refused(ErrorCode::Internal, message));
+        Self { purpose: Purpose::Other, lines: Vec::new(), result }
+    }
 }
 
 /// The progress of a song that a command transfers.
@@ -91,7 +100,7 @@ impl Jobs {
 
     /// Waits until a command ends. Returns `None` at once if none is running. Cancel safe.
     pub async fn next(&mut self) -> Option<Ended> {
-        self.running.join_next().await?.ok()?
+        self.running.join_next().await?.unwrap_or_else(|error| Some(Ended::by_panic(&error)))
     }
 
     /// Reads the progress bars of the running commands.
@@ -103,5 +112,20 @@ impl Jobs {
             bytes: bar.length().unwrap_or(0),
         };
         bars.map(upload).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_command_that_panics_ends_with_a_failure() {
+        let mut jobs = JoinSet::<()>::new();
+        jobs.spawn_blocking(|| panic!("out of range"));
+        let error = jobs.join_next().await.expect("it ends").expect_err("it panics");
+
+        let failure = Ended::by_panic(&error).result.expect_err("it fails");
+        assert!(failure.to_string().contains("out of range"), "{failure}");
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_listener::error::call_error::CallError;
+use jam_listener::error::is_refusal;
 use jam_listener::net::connection::NodeClient;
 use jam_listener::net::connection::nodes::NodeDirectory;
 use jam_listener::print::rows;
@@ -199,8 +200,13 @@ async fn search_page(node: &NodeClient, request: SearchRequest) -> Result<ShelfP
     let mut saved = node.service(StationsClient::new);
     let asked = ListStationsRequest { words: request.words.clone(), user: request.user.clone() };
     let (stations, mut found) = tokio::join!(saved.list(asked), catalog.search(request.clone()));
-    // Older nodes have no stations.
-    let stations = stations.map(|list| list.into_inner().stations).unwrap_or_default();
+    let stations = match stations {
+        Ok(list) => list.into_inner().stations,
+        // Guests and older nodes have no stations.
+        Err(status) if is_refusal(&CallError::of(&status).into()) => Vec::new(),
+        // Without their number, this page would not line up with the others.
+        Err(status) => return Err(status),
+    };
 
     // The stations come first, so they shift the library's matches on later pages.
     let count = stations.len() as u32;
