@@ -1,5 +1,6 @@
 //! `--found` and `--join`: a managed node, which sets up its own id, peers and mutual TLS.
 
+use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
@@ -75,13 +76,18 @@ pub struct Managed {
 /// Returns the flags to add to the command line `given` if it starts a managed node.
 ///
 /// # Errors
-/// The command line has a flag that such a node sets itself, or no data folder is known.
+/// The command line has a flag that such a node sets itself, or the data folder is not known or
+/// can't be read.
 pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>, String> {
     let has =
         |id: &str| given.value_source(id).is_some_and(|source| source != ValueSource::DefaultValue);
     let is_asked = given.get_flag("found") || has("join");
     let data = given.get_one::<PathBuf>("data");
-    let resumes = data.is_some_and(|data| disk.look(&data.join(NODE)).is_ok());
+    let resumes = match data.map_or(Ok(false), |data| is_managed(data, disk)) {
+        // The flags suffice without the folder, and `ManagedFlags::apply` looks at it again.
+        Err(_) if is_asked || has("id") => false,
+        resumes => resumes?,
+    };
     let has_no_cluster = !(is_asked || resumes || has("id") || has("peers"));
     if has_no_cluster && given.get_flag("edge") {
         return Err("--edge needs --join with a token from `jam cluster invite`, or the --data of an edge that has joined".to_owned());
@@ -128,6 +134,18 @@ pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>,
     Ok(flags)
 }
 
+/// Whether a data folder belongs to a managed node. If that can't be told, the node must not start,
+/// since it would lack the flags that protect it.
+fn is_managed(data: &Path, disk: &dyn Disk) -> Result<bool, String> {
+    match exists(disk, &data.join(NODE)) {
+        // Opening the data folder reports that it is a file.
+        Err(error) if error.kind() == ErrorKind::NotADirectory => Ok(false),
+        found => {
+            found.map_err(|error| format!("can't read the data folder {}: {error}", data.display()))
+        }
+    }
+}
+
 /// The value of `--listen` for a managed node that was given none.
 fn default_listen(has_domain: bool, disk: &dyn Disk) -> &'static str {
     // A domain may have only an AAAA record. If this setting is 0, an IPv6 socket also accepts
@@ -166,7 +184,12 @@ impl ManagedFlags {
         disk: &dyn Disk,
     ) -> Result<Option<Managed>, ConfigError> {
         let path = args.data.join(NODE);
-        if !self.found && self.join.is_none() && disk.look(&path).is_err() {
+        let resumes = match is_managed(&args.data, disk) {
+            // Settings may be checked by a user who has no access to the data.
+            Err(_) if args.file.check_config => false,
+            resumes => resumes.map_err(ConfigError::File)?,
+        };
+        if !self.found && self.join.is_none() && !resumes {
             if self.personal || self.machine_name.is_some() {
                 let why = "--personal and --machine-name need --found or --join; leave them out";
                 return Err(ConfigError::Usage(why.to_owned()));
@@ -356,4 +379,20 @@ fn machine_name(name: &str) -> Result<String, &'static str> {
 /// The address that a machine without a network advertises.
 pub fn loopback(listen: SocketAddr) -> String {
     SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), listen.port()).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_data_folder_that_cannot_be_read_is_an_error() {
+        let disk = jam_world::World::real().disk;
+        let folder = tempfile::tempdir().expect("a folder");
+        let data = folder.path().join("data");
+        assert_eq!(is_managed(&data, disk.as_ref()), Ok(false));
+
+        std::os::unix::fs::symlink("data", &data).expect("a loop");
+        assert!(is_managed(&data, disk.as_ref()).is_err());
+    }
 }
