@@ -85,6 +85,9 @@ impl FeatureLevel {
     /// Links to rooms have labels, guests who share a name are numbered, and all requests of one
     /// person can be removed at once.
     pub const PARTY: Self = Self(20);
+    /// An account can become an operator and stop being one. Hidden songs can be restored one by
+    /// one.
+    pub const OPERATORS: Self = Self(20);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(20);
 }
