@@ -75,9 +75,7 @@ pub enum Denial {
     InviteVoid,
     #[error("this cluster has an operator already; ask them for an invite")]
     Claimed,
-    #[error(
-        "this is the last operator; make another one first with `jam people invite --operator`"
-    )]
+    #[error("this is the last operator; make another one first with `jam people promote NAME`")]
     LastOperator,
     #[error("this is your own account; run `jam passwd`, or pass a node's admin token")]
     OwnAccount,
@@ -97,6 +95,12 @@ pub enum Denial {
         "this device is logged out here, because its login is from another cluster; run `jam login`, or `jam logout` to go on without a login"
     )]
     OtherCluster,
+    #[error(
+        "this account is an operator for as long as its machine is in the cluster; remove the machine instead"
+    )]
+    HostsMachine,
+    #[error("this account was locked when its machine was removed; reset its password first")]
+    AccountLocked,
 }
 
 /// The end of the message of [`Denial::Full`]. Operators can raise a limit only if it is a [`Cap`].
@@ -134,6 +138,8 @@ impl Denial {
             | Self::NeedsInvite
             | Self::Claimed
             | Self::OwnAccount
+            | Self::HostsMachine
+            | Self::AccountLocked
             | Self::LastOperator => ErrorCode::Forbidden,
             Self::NotInvited | Self::Banned => ErrorCode::NotMember,
             Self::RoomClosed => ErrorCode::RoomClosed,

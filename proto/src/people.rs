@@ -16,6 +16,7 @@ mod joined_hosts;
 mod joining;
 mod labels;
 mod namesakes;
+mod operators;
 mod person;
 pub mod rights;
 pub mod secrets;
@@ -309,6 +310,8 @@ impl Applying<'_> {
             Change::Withdraw(invite) => self.withdraw(invite),
             Change::SetKey(node, key) => self.set_key(node, key),
             Change::Uploaded(track) => self.uploaded(track),
+            Change::SetOperator { person, is_operator: true } => self.promote(person),
+            Change::SetOperator { person, is_operator: false } => self.demote(person),
         }
     }
 

@@ -85,6 +85,9 @@ impl Record {
             Change::Rename(_) => action("rename"),
             Change::Forget(person) => action("forget").about(person.0),
             Change::ForgetUnverified(_) => action("forget"),
+            Change::SetOperator { person, is_operator } => {
+                action(if *is_operator { "promote" } else { "demote" }).about(person.0)
+            }
 
             Change::Invite { id, purpose, .. } => {
                 let record = match purpose {

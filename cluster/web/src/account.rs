@@ -28,6 +28,7 @@ enum Action {
     SetPassword { old: String, password: String },
     LogOut { device: Hex },
     Delete { person: Hex },
+    SetOperator { person: Hex, is_operator: bool },
     People,
     Invites,
     Invite { purpose: Purpose, secret: Hex, lifetime_secs: u32 },
@@ -74,6 +75,10 @@ pub async fn account(
             done(accounts.forget(call(from, request)).await?)
         }
 
+        Action::SetOperator { person, is_operator } => {
+            let request = wire::SetOperatorRequest { person: person.0, is_operator };
+            done(accounts.set_operator(call(from, request)).await?)
+        }
         Action::People => {
             let reply = accounts.list_people(call(from, Default::default())).await?;
             json!({"people": Value::from_iter(reply.get_ref().people.iter().map(person))})

@@ -82,6 +82,8 @@ pub enum Change {
     SetKey(u64, PublicKey),
     /// Records that the person who asks has sent all bytes of a track.
     Uploaded(TrackId),
+    /// Makes an account an operator, or ends that.
+    SetOperator { person: PersonId, is_operator: bool },
 }
 
 /// The device of a new login.
@@ -200,6 +202,10 @@ impl Change {
             Kind::SetPassword(hash) => Self::SetPassword(password(hash)?),
             Kind::Rename(name) => Self::Rename(Name::from_wire(Some(name))?),
             Kind::Forget(person) => Self::Forget(PersonId::from_wire(person)?),
+            Kind::SetOperator(set) => Self::SetOperator {
+                person: PersonId::from_wire(&set.person)?,
+                is_operator: set.is_operator,
+            },
             Kind::ForgetUnverified(name) => {
                 check_user_name(name)?;
                 Self::ForgetUnverified(name.as_str().into())

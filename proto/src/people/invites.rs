@@ -249,7 +249,7 @@ impl Applying<'_> {
         });
     }
 
-    fn void_invites(&mut self, is_void: impl Fn(&Invite) -> bool) {
+    pub(super) fn void_invites(&mut self, is_void: impl Fn(&Invite) -> bool) {
         for id in self.invites_where(is_void) {
             self.state.invites.end(id, self.now);
         }

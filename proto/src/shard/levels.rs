@@ -94,6 +94,7 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
             | Kind::Uploaded(_),
         ) => FeatureLevel::PEOPLE,
         Some(Kind::IdentityLogIn(_) | Kind::Link(_) | Kind::Unlink(_)) => FeatureLevel::DAILY,
+        Some(Kind::SetOperator(_)) => FeatureLevel::OPERATORS,
     };
 
     let is_login_after_reset =

@@ -5,6 +5,7 @@ mod identities;
 mod library;
 mod members;
 mod namesakes;
+mod operators;
 mod playlists;
 mod plays;
 mod scrobbling;

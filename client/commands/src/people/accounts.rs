@@ -1,23 +1,24 @@
-//! `jam people`: lists, invites, resets and deletes accounts and guests.
+//! `jam people`: lists, invites, promotes, resets and deletes accounts and guests.
 
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use jam_listener::error::{Failure, malformed};
 use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::ids::PersonId;
 use jam_proto::people::Purpose;
 use jam_proto::wire::v1::forget_request::Who;
-use jam_proto::wire::v1::{ListPeopleReply, ListPeopleRequest, Person};
+use jam_proto::wire::v1::{ListPeopleReply, ListPeopleRequest, Person, SetOperatorRequest};
 
-use super::calls::{ask, is_id, only_match, person_json, short_id, show_all};
+use super::calls::{ask, change, is_id, only_match, person_json, short_id, show_all};
 use super::{account, invites};
 use crate::common::run::{Context, Run};
 use crate::common::values;
 
 const RESET_LIFETIME: Duration = Duration::from_secs(24 * 3600);
 
-/// List accounts and guests, invite somebody to register, or reset or delete an account
+/// List accounts and guests, invite somebody to register, or promote, reset or delete an account
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam people           for operators\n  jam people invite")]
 pub struct PeopleArgs {
@@ -41,6 +42,18 @@ pub enum PeopleVerb {
         /// How many accounts can register with it
         #[arg(long, value_name = "N", default_value_t = 1, value_parser = invites::uses())]
         uses: u32,
+    },
+    /// Make an account an operator (operators)
+    #[command(after_help = "Example:\n  jam people promote ann")]
+    Promote {
+        /// A name or an id, as `jam people` lists them
+        name: String,
+    },
+    /// Make an operator an ordinary account, and end their operator and reset links (operators)
+    #[command(after_help = "Example:\n  jam people demote ann")]
+    Demote {
+        /// A name or an id, as `jam people` lists them
+        name: String,
     },
     /// Revoke an account's password and logins, and create a password reset link (operators)
     #[command(
@@ -80,6 +93,8 @@ impl Run for PeopleArgs {
                 let purpose = if operator { Purpose::Operator } else { Purpose::Account };
                 invites::make(options, &purpose, lifetime, uses).await
             }
+            PeopleVerb::Promote { name } => set_operator(options, &name, true).await,
+            PeopleVerb::Demote { name } => set_operator(options, &name, false).await,
             PeopleVerb::Reset { name } => reset(options, &name).await,
             PeopleVerb::Forget { name, unverified, yes } => {
                 forget(options, name, unverified, yes).await
@@ -104,6 +119,19 @@ async fn list(options: &Options) -> Result<(), Failure> {
     show_all(options, &people, person_json, |person| {
         vec![short_id(&person.id), person.name.clone(), person.kind.clone()]
     });
+    Ok(())
+}
+
+async fn set_operator(options: &Options, word: &str, is_operator: bool) -> Result<(), Failure> {
+    let mut person = find(options, word).await?;
+    let request = SetOperatorRequest { person: person.id.clone(), is_operator };
+    change(options, "the change", async |mut node| node.set_operator(request.clone()).await)
+        .await?;
+
+    person.kind = if is_operator { "operator" } else { "account" }.to_owned();
+    let role = if is_operator { "an operator" } else { "an ordinary account" };
+    let line = || format!("{} is {role}.", text::clean(&person.name));
+    options.output().show(|| person_json(&person), line);
     Ok(())
 }
 

@@ -11,6 +11,7 @@ use jam_features::links::Links;
 use jam_people::{Directory, Requester, names};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{InviteId, TrackId};
+use jam_proto::level::FeatureLevel;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Denial, Invite, Person, Purpose};
 use jam_proto::shard::Shard;
@@ -118,6 +119,17 @@ impl Accounts for AccountsService {
             None => return Err(ApiError::Invalid("name the person to delete".to_owned()).into()),
         };
         self.change_rooms(&who, change).await
+    }
+
+    async fn set_operator(&self, request: Request<wire::SetOperatorRequest>) -> Reply<Done> {
+        let (who, request) = self.rate_limit(request)?;
+        let needed = FeatureLevel::OPERATORS;
+        let in_force = self.directory.group.settled_level().await;
+        if in_force < needed {
+            let command = "changing operators";
+            return Err(ApiError::LevelNeeded { command, needed, in_force }.into());
+        }
+        self.change(&who, Kind::SetOperator(request)).await
     }
 
     async fn list_people(

@@ -1,0 +1,57 @@
+//! Making an account an operator, and ending that.
+//!
+//! Tokens and app passwords carry no rights of their own, so a change applies to the next request
+//! of every device, and logs nobody out.
+
+use super::Applying;
+use super::change::Purpose;
+use super::person::Kind;
+use crate::denial::Denial;
+use crate::ids::PersonId;
+
+impl Applying<'_> {
+    pub(super) fn promote(&mut self, id: PersonId) -> Result<(), Denial> {
+        self.expect_operator()?;
+        if self.kind_of_account(id)? == Kind::Operator {
+            return Ok(());
+        }
+        // Nobody can log in to a locked account, so it must not count as the last operator.
+        if self.state.locked_accounts().any(|account| account.id == id) {
+            return Err(Denial::AccountLocked);
+        }
+
+        self.state.edit(id, |person| person.kind = Kind::Operator);
+        Ok(())
+    }
+
+    pub(super) fn demote(&mut self, id: PersonId) -> Result<(), Denial> {
+        // Somebody who has stepped down may repeat the request.
+        let is_own_account = self.caller().is_ok_and(|caller| caller.id == id);
+        if !is_own_account {
+            self.expect_operator()?;
+        }
+
+        if self.kind_of_account(id)? == Kind::Account {
+            return Ok(());
+        }
+        if self.state.operators == 1 {
+            return Err(Denial::LastOperator);
+        }
+        // The machine's admin token would still give its host every right.
+        if self.state.machine_accounts().any(|(host, _)| host.id == id) {
+            return Err(Denial::HostsMachine);
+        }
+
+        self.state.edit(id, |person| person.kind = Kind::Account);
+        // With one of these, they could become an operator again or take over an account.
+        self.void_invites(|invite| {
+            invite.by == Some(id) && matches!(invite.purpose, Purpose::Operator | Purpose::Reset(_))
+        });
+        Ok(())
+    }
+
+    fn kind_of_account(&self, id: PersonId) -> Result<Kind, Denial> {
+        let kind = self.state.get(id).map(|person| person.kind);
+        kind.filter(|kind| *kind != Kind::Guest).ok_or(Denial::PersonUnknown)
+    }
+}
