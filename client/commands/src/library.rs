@@ -1,6 +1,7 @@
 //! `jam library`, and the commands that search and list the library.
 
 pub mod browse;
+mod hidden;
 mod keep;
 pub mod lyrics;
 mod manage;
@@ -63,10 +64,23 @@ enum LibraryVerb {
     },
     /// Remove songs or albums from the library; files in music folders are never touched
     #[command(
+        visible_alias = "hide",
         after_help = "Examples:\n  jam library remove song-17 song-18\n  jam library remove \"Blue Monday\""
     )]
     Remove {
         /// The id or the exact name of a song or an album
+        #[arg(required = true, value_name = "ID")]
+        ids: Vec<String>,
+    },
+    /// List the songs of music folders that `jam library remove` has hidden (operators)
+    #[command(after_help = "Example:\n  jam library hidden")]
+    Hidden,
+    /// Bring hidden songs back into the library (operators)
+    #[command(
+        after_help = "Examples:\n  jam library restore song-17\n  jam library restore \"Blue Monday\""
+    )]
+    Restore {
+        /// The id or the exact title of a song in `jam library hidden`
         #[arg(required = true, value_name = "ID")]
         ids: Vec<String>,
     },
@@ -105,6 +119,8 @@ impl Run for LibraryArgs {
             LibraryVerb::Add { paths } => keep::add(options, &paths, output).await,
             LibraryVerb::Share { ids } => keep::share(options, &ids, output).await,
             LibraryVerb::Remove { ids } => manage::remove(options, &ids, output).await,
+            LibraryVerb::Hidden => hidden::list(options, output).await,
+            LibraryVerb::Restore { ids } => hidden::restore(options, &ids, output).await,
             LibraryVerb::Source(args) => manage::source(options, args, output).await,
             LibraryVerb::Budget { size } => manage::budget(options, size, output).await,
             LibraryVerb::Stop { number } => stop::stop(options, number, output).await,
@@ -113,7 +129,7 @@ impl Run for LibraryArgs {
 
     fn changes_something(&self) -> bool {
         match &self.verb {
-            LibraryVerb::Status | LibraryVerb::List(_) => false,
+            LibraryVerb::Status | LibraryVerb::List(_) | LibraryVerb::Hidden => false,
             LibraryVerb::Budget { size } => size.is_some(),
             LibraryVerb::Source(args) => args.changes_something(),
             _ => true,

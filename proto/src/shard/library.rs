@@ -59,6 +59,7 @@ impl Change<'_> {
     pub fn level(self) -> FeatureLevel {
         use log::folder_change::Kind;
         match self {
+            Self::Configure(change) if !change.restore_items.is_empty() => FeatureLevel::OPERATORS,
             Self::SetSource(_)
             | Self::IndexFiles(_)
             | Self::Configure(_)

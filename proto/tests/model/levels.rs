@@ -65,6 +65,8 @@ fn levels_of_library_changes() {
             Some(Kind::ChangeOrder(any())),
         ],
     );
+    let restore = log::ConfigureLibrary { restore_items: vec![1], ..any() };
+    check(library, 20, [Some(Kind::Configure(restore))]);
     check(library, 13, [Some(Kind::ChangeParty(any()))]);
     check(library, 17, [Some(Kind::ChangeSchedule(any()))]);
     let schedule =

@@ -1,5 +1,7 @@
 //! The `Library` service: queueing from the catalog, sharing and removing uploads, and settings.
 
+mod hidden;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -22,9 +24,10 @@ use jam_proto::wire::log::v1 as log;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::v1::library_server::Library;
 use jam_proto::wire::v1::{
-    ChangeRoomRequest, ConfigureLibraryReply, ConfigureLibraryRequest, KeepRequest, LocateReply,
-    LocateRequest, PrepareReply, PrepareRequest, QueueReply, QueueRequest, RemoveItemsReply,
-    RemoveItemsRequest, RestrictedSource, RoomCursor, RoomLibrary, Row, ShowRoomRequest,
+    ChangeRoomRequest, ConfigureLibraryReply, ConfigureLibraryRequest, HiddenSongs,
+    HiddenSongsRequest, KeepRequest, LocateReply, LocateRequest, PrepareReply, PrepareRequest,
+    QueueReply, QueueRequest, RemoveItemsReply, RemoveItemsRequest, RestoreSongsReply,
+    RestoreSongsRequest, RestrictedSource, RoomCursor, RoomLibrary, Row, ShowRoomRequest,
 };
 use jam_songs::blobs::Blobs;
 use tonic::{Request, Response, Status};
@@ -155,29 +158,35 @@ impl Library for LibraryService {
         Ok(Response::new(RemoveItemsReply { removed: answer.decode::<Count>().0 }))
     }
 
+    async fn hidden(
+        &self,
+        request: Request<HiddenSongsRequest>,
+    ) -> Result<Response<HiddenSongs>, Status> {
+        let state = self.changes().read().await;
+        if !Requester::of(request.extensions()).operates(&state) {
+            return Err(ApiError::from(Denial::NeedsOperator).into());
+        }
+
+        let offset = request.get_ref().offset as usize;
+        Ok(Response::new(self.changes().compute(move || hidden::page(&state, offset)).await?))
+    }
+
+    async fn restore(
+        &self,
+        request: Request<RestoreSongsRequest>,
+    ) -> Result<Response<RestoreSongsReply>, Status> {
+        let who = Requester::of(request.extensions());
+        let ids = request.into_inner().ids;
+        self.commit_configuration(&who, |state| hidden::restoration(state, &ids)).await?;
+        Ok(Response::new(RestoreSongsReply {}))
+    }
+
     async fn configure(
         &self,
         request: Request<ConfigureLibraryRequest>,
     ) -> Result<Response<ConfigureLibraryReply>, Status> {
         let who = Requester::of(request.extensions());
-        let changes = self.changes();
-        let caller = changes.caller(&who, "", "")?;
-        let state = changes.current().await?;
-        // This is checked before any name is looked up, so that a refusal reveals nothing about
-        // sources or accounts.
-        if !who.operates(&state) {
-            return Err(ApiError::from(Denial::NeedsOperator).into());
-        }
-
-        let change = Kind::Configure(configuration(&state, request.into_inner())?);
-        let record = changes.people.record(who.actor(), "configure library");
-        let committed = changes.commit(operation(Some(caller), change)).await;
-
-        let code = committed.as_ref().err().map(ApiError::code);
-        let outcome = code.as_ref().map_or("ok", |code| code.as_str());
-        changes.people.audit.write(&record, outcome).await;
-
-        committed?;
+        self.commit_configuration(&who, |state| configuration(state, request.into_inner())).await?;
         Ok(Response::new(ConfigureLibraryReply {}))
     }
 }
@@ -185,6 +194,31 @@ impl Library for LibraryService {
 impl LibraryService {
     fn changes(&self) -> &Changes {
         &self.queueing.changes
+    }
+
+    /// Commits an operator's change, and writes it to the audit log.
+    async fn commit_configuration(
+        &self,
+        who: &Requester,
+        resolve: impl FnOnce(&Shard) -> Result<log::ConfigureLibrary, ApiError>,
+    ) -> Result<(), ApiError> {
+        let changes = self.changes();
+        let caller = changes.caller(who, "", "")?;
+        let state = changes.current().await?;
+        // This is checked before any name is looked up, so that a refusal reveals nothing about
+        // sources or accounts.
+        if !who.operates(&state) {
+            return Err(Denial::NeedsOperator.into());
+        }
+
+        let change = Kind::Configure(resolve(&state)?);
+        let record = changes.people.record(who.actor(), "configure library");
+        let committed = changes.commit(operation(Some(caller), change)).await;
+
+        let code = committed.as_ref().err().map(ApiError::code);
+        let outcome = code.as_ref().map_or("ok", |code| code.as_str());
+        changes.people.audit.write(&record, outcome).await;
+        committed.map(drop)
     }
 
     /// Describes a room's library settings, and the cursors that feed its queue.
@@ -398,5 +432,6 @@ fn configuration(
         accounts,
         restore,
         forget,
+        restore_items: Vec::new(),
     })
 }

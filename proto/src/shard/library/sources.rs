@@ -190,6 +190,12 @@ impl Catalog<'_> {
         if change.source != 0 {
             self.configure_source(change)?;
         }
+        for id in change.restore_items.iter().copied().map(ItemId) {
+            // A hidden item without a source is somebody's private upload or episode.
+            if self.core.library.item(id).is_some_and(|item| item.source.is_some()) {
+                self.core.edit_item(id, |item| item.is_hidden = false);
+            }
+        }
         if let Some(bytes) = change.copy_budget_bytes {
             self.core.library.copy_budget_bytes = Some(bytes);
         }
