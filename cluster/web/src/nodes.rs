@@ -1,23 +1,32 @@
-//! `Cluster.Status`, `Cluster.Inspect` and `Failover.Show` in JSON, for the operator's view.
+//! `Cluster.Status`, `Cluster.Inspect`, `Cluster.Remove` and `Failover.Show` in JSON, for the
+//! operator's view.
 
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::post;
+use bytes::Bytes;
 use http::Extensions;
-use jam_api::calls::json::{call, respond};
+use jam_api::calls::json::{call, parse, respond};
 use jam_api::calls::paths;
 use jam_api::calls::routes::HttpRoutes;
 use jam_api::services::cluster::ClusterService;
 use jam_engine::error::http_error::HttpError;
 use jam_proto::place;
 use jam_proto::wire::v1::cluster_server::Cluster;
-use jam_proto::wire::v1::{ClusterStatusRequest, InspectRequest};
+use jam_proto::wire::v1::{ClusterStatusRequest, InspectRequest, RemoveRequest};
+use serde::Deserialize;
 use serde_json::{Value, json};
+
+#[derive(Deserialize)]
+struct Removal {
+    node: u64,
+}
 
 pub fn router(cluster: ClusterService) -> HttpRoutes<()> {
     HttpRoutes::default()
         .route(paths::CLUSTER_STATUS, post(status))
         .route(paths::CLUSTER_INSPECT, post(inspect))
+        .route(paths::CLUSTER_REMOVE, post(remove))
         .route(paths::FAILOVER_SHOW, post(failover))
         .with_state(cluster)
 }
@@ -85,4 +94,16 @@ async fn inspect(
         })
     });
     Ok(respond(&json!({"reports": Value::from_iter(reports)})))
+}
+
+/// Never forces a removal, since that can lose songs.
+async fn remove(
+    State(cluster): State<ClusterService>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let Removal { node } = parse(&body)?;
+    let request = call(&extensions, RemoveRequest { node, force: false });
+    let reply = cluster.remove(request).await?.into_inner();
+    Ok(respond(&json!({"voters": reply.voters})))
 }

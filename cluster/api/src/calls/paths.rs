@@ -87,6 +87,7 @@ routes! {
     // cookie.
     CLUSTER_INSPECT = monitor("/web/api/Cluster/Inspect");
     FAILOVER_SHOW = monitor("/web/api/Failover/Show");
+    CLUSTER_REMOVE = operate("/web/api/Cluster/Remove").not_in_legacy_mode();
     BACKUP = operate("/web/session/backup").not_in_legacy_mode();
     JOIN_TOKEN = operate("/web/session/join-token").not_in_legacy_mode();
 }
