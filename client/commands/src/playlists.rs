@@ -8,6 +8,7 @@ pub mod import_ratings;
 pub mod like;
 pub mod likes;
 mod names;
+pub mod rate;
 mod reimport;
 mod rules;
 mod service;

@@ -7,6 +7,7 @@ pub mod listen;
 pub mod outputs;
 mod player;
 mod sharing;
+pub mod sleep;
 pub mod volume;
 
 use clap::{Args, Subcommand};

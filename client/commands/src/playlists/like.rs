@@ -91,7 +91,7 @@ impl Service<'_> {
     }
 
     /// The current song, its album or its artist.
-    async fn current(&mut self, kind: &str) -> Result<Row, Failure> {
+    pub(super) async fn current(&mut self, kind: &str) -> Result<Row, Failure> {
         let song = self.current_song().await?;
         let id = match kind {
             "album" => song.album_id,
