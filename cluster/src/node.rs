@@ -222,6 +222,7 @@ fn apply_startup(parts: &mut Parts, startup: &Startup, managed: Option<&ManagedN
     let fetcher = jam_fetch::Fetcher::new(&parts.world, &startup.allow_fetch);
     parts.fetcher = fetcher.on_machine(&label(startup.config.place, managed));
     parts.music.clone_from(&startup.music);
+    parts.added_music = startup.added_music.folders.clone();
     parts.oidc.clone_from(&startup.oidc);
 }
 

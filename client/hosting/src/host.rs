@@ -4,6 +4,7 @@
 //! whether it is done already, so the same command resumes after a crash at any point.
 
 mod account;
+mod add_music;
 pub mod args;
 mod backup_thread;
 mod backups;
@@ -49,7 +50,7 @@ use jam_screen::signals::EndSignals;
 use self::args::HostArgs;
 use self::folder::{Folder, LastRun};
 use self::last_backup::LastBackup;
-use self::node::Node;
+use self::node::{MusicPipe, Node};
 use self::player::{Player, Stop};
 use self::sources::Sources;
 
@@ -80,6 +81,10 @@ async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<
     let last_state = state.ok().flatten().unwrap_or_default();
     let sources = Sources::ask(&args, &last_state)?;
 
+    if let Some(data) = add_music::running_host(typed, &args)? {
+        return add_music::request(typed, &data, &sources).await;
+    }
+
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
     let folder = tokio::select! {
@@ -93,10 +98,11 @@ async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<
     let run = LastRun::of(&args, node.listen);
     let mut last_backup = LastBackup::new(&folder.path);
 
+    let pipe = node.music_pipe();
     let hold_node = node.hold_at_shutdown();
     let ended = tokio::select! {
         never = hold_node => match never {},
-        ended = Box::pin(host(&mut player, &sources, run, &mut last_backup, &mut end)) => ended,
+        ended = Box::pin(host(&mut player, &sources, pipe, run, &mut last_backup, &mut end)) => ended,
         failure = node.exited() => Err(rejoin::explain_removal(failure)),
         () = takeover::requested(&folder.path) => {
             banner::notice(&local, "replaced", "`jam host --recover` has taken over.").await;
@@ -136,6 +142,7 @@ async fn prepare(typed: &Options, args: &mut HostArgs) -> Result<Folder, Failure
 async fn host(
     player: &mut Player<'_>,
     sources: &Sources,
+    pipe: MusicPipe,
     run: LastRun,
     last_backup: &mut LastBackup,
     end: &mut EndSignals,
@@ -166,6 +173,7 @@ async fn host(
         never = Box::pin(suspend::run(&admin, folder)) => match never {},
         never = quorum::watch(&admin, args, folder) => match never {},
         never = logins::record_sync_time(&admin, folder) => match never {},
+        never = add_music::serve(local, folder, pipe) => match never {},
         never = backups::run(&admin, &last_backup.copier) => match never {},
     };
 

@@ -38,6 +38,7 @@ pub use file::FileFlags;
 pub use join_token::JoinToken;
 pub use legacy::refuse_legacy_mode;
 pub use managed::implied_flags;
+pub use music::AddedMusic;
 pub(crate) use startup::Exceptions;
 use startup::Waivers;
 pub use startup::{CommandLine, Startup};

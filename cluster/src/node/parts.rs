@@ -79,6 +79,7 @@ pub(super) struct Parts {
     /// How long a room may play without listeners before it is paused.
     pub pause_idle_after: Duration,
     pub music: Vec<MusicFolder>,
+    pub added_music: watch::Sender<Vec<MusicFolder>>,
     pub oidc: Option<Oidc>,
     pub watchers_max: usize,
     pub scrub: Pace,
@@ -149,6 +150,7 @@ impl Parts {
             stopping,
             pause_idle_after: Duration::from_millis(config.pause_idle_ms),
             music: Vec::new(),
+            added_music: watch::Sender::new(Vec::new()),
             oidc: None,
             watchers_max: jam_api::services::rooms::WATCHERS_MAX,
             scrub: Pace::mb_per_s(config.scrub_mb_per_s),

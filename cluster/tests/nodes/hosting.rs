@@ -1,5 +1,6 @@
 //! `jam host` on loopback, as its user sees it.
 
+mod adding;
 mod addresses;
 pub mod host;
 mod lan;

@@ -17,7 +17,7 @@ use crate::cluster::backup::args::BackupPlace;
 /// Host a party: play a music folder, and show a QR code for guests
 #[derive(Args, Debug, Clone)]
 #[command(
-    after_help = "Examples:\n  jam host ~/Music\n  jam host --add /mnt/usb   keeps the folders of the last run\n  jam host --join TOKEN     on a second or third machine\n  jam host --recover        when the other machines are gone\n  jam host --restore FILE ~/Music\n\nCtrl-C stops the party, and the same command resumes it."
+    after_help = "Examples:\n  jam host ~/Music\n  jam host --add /mnt/usb   adds a folder, also while the party runs\n  jam host --join TOKEN     on a second or third machine\n  jam host --recover        when the other machines are gone\n  jam host --restore FILE ~/Music\n\nCtrl-C stops the party, and the same command resumes it."
 )]
 pub struct HostArgs {
     #[command(flatten)]
@@ -26,7 +26,8 @@ pub struct HostArgs {
     /// run]
     #[arg(value_name = "DIR")]
     pub(crate) folders: Vec<PathBuf>,
-    /// Keep the folders and the server of the last run, and add those that are named
+    /// Keep the folders and the server of the last run, and add those that are named; if the
+    /// party is running, add the folders to it and exit
     #[arg(long)]
     pub(crate) add: bool,
     /// Play the songs and playlists of a Subsonic server, such as Navidrome; asks for the password

@@ -175,8 +175,8 @@ impl Folder {
             TryLockError::WouldBlock => Failure::refused(
                 ErrorCode::Local,
                 format!(
-                    "`jam host` is already running with the data folder {}; quit that one first. `jam invite` prints a link, and a second party needs \
-                     its own --data and --listen",
+                    "`jam host` is already running with the data folder {}; quit that one first. `--add DIR` adds a folder to it, \
+                     `jam invite` prints a link, and a second party needs its own --data and --listen",
                     path.display()
                 ),
             ),

@@ -1,12 +1,13 @@
 //! The `jamd` process behind `jam host`.
 
 use std::convert::Infallible;
+use std::ffi::OsString;
 use std::fs::{self, File};
 use std::future::pending;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdin, Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,6 +35,9 @@ const SUGGESTED_PORT_STEP: u16 = 10;
 /// addresses or who has access.
 const TUNING: &str = "BACKUP_EVERY BACKUP_KEEP BACKUP_STORE EAGER_RENDITIONS ELECTION_MS FORGET_AFTER HEARTBEAT_MS HOT_MB LOG \
                       PACKS_MB RENDITIONS SCRUB_MB_PER_S WORKERS";
+
+/// Begins the line that adds music folders to the node, and the line with its answer.
+const ADD_MUSIC: &str = "add-music ";
 
 /// The node stops when its standard input closes, so it never outlives this process.
 pub(super) struct Node {
@@ -74,6 +78,14 @@ impl Node {
         })?;
         let input = child.stdin.take().map(Arc::new);
         Ok(Self { child, input, listen, log })
+    }
+
+    /// Drop the result before [`Self::stop`], since it holds the node's standard input open.
+    pub fn music_pipe(&mut self) -> MusicPipe {
+        MusicPipe {
+            input: self.input.clone(),
+            output: self.child.stdout.take().map(BufReader::new),
+        }
     }
 
     /// A system shutdown sends SIGTERM to both processes. This makes the node keep running until
@@ -123,6 +135,37 @@ impl Node {
             // These fail only if it has just ended.
             let _ = self.child.kill().and_then(|()| self.child.wait());
         }
+    }
+}
+
+/// The node's standard input and output. No other process can reach them.
+pub(super) struct MusicPipe {
+    input: Option<Arc<ChildStdin>>,
+    output: Option<BufReader<ChildStdout>>,
+}
+
+impl MusicPipe {
+    /// Gives the node further values of `--music`. It takes all of them or none.
+    pub async fn add(&mut self, folders: &[OsString]) -> Result<(), Failure> {
+        let answer = self.ask(folders).await;
+        answer.map_err(|error| Failure::local("can't reach jamd", error))?.map_err(Failure::Usage)
+    }
+
+    async fn ask(&mut self, folders: &[OsString]) -> io::Result<Result<(), String>> {
+        let input = self.input.as_ref().ok_or(ErrorKind::BrokenPipe)?;
+        let mut output = self.output.take().ok_or(ErrorKind::BrokenPipe)?;
+        let line = format!("{ADD_MUSIC}{}\n", serde_json::to_string(folders)?);
+        (&**input).write_all(line.as_bytes())?;
+
+        let read = move || {
+            // A node without an operator also prints its setup code.
+            let mut lines = (&mut output).lines().map_while(Result::ok);
+            let answer = lines.find_map(|line| line.strip_prefix(ADD_MUSIC).map(str::to_owned));
+            (output, answer)
+        };
+        let (output, answer) = World::real().blocking(read).await?;
+        self.output = Some(output);
+        Ok(serde_json::from_str(&answer.ok_or(ErrorKind::UnexpectedEof)?)?)
     }
 }
 
@@ -194,7 +237,7 @@ fn command(jamd: &Path, folder: &Folder, args: &HostArgs, listen: SocketAddr) ->
     command.args(args.allow_fetch.iter().map(|host| format!("--allow-fetch={host}")));
 
     // The node receives neither Ctrl-Z nor Ctrl-C, so that the player stops first.
-    system::detach(&mut command).stdin(Stdio::piped()).stdout(Stdio::null());
+    system::detach(&mut command).stdin(Stdio::piped()).stdout(Stdio::piped());
     command
 }
 

@@ -57,6 +57,34 @@ impl Sources {
         Self { replaces: true, ..Self::default() }
     }
 
+    /// The folders of another `jam host --add`, from its [`Self::folders`].
+    pub fn adding(folders: &[OsString]) -> Self {
+        Self {
+            music: folders.iter().map(|word| MusicFolder::split(word)).collect(),
+            ..Self::default()
+        }
+    }
+
+    /// The folders on the command line, as `[NAME=]DIR` with absolute paths.
+    pub fn folders(&self) -> Vec<OsString> {
+        self.music.iter().cloned().map(word).collect()
+    }
+
+    /// The values of `jamd --music` that a node with the `running` ones lacks. Fails if one of
+    /// those would be renamed or replaced.
+    pub fn additions(&self, running: &[OsString]) -> Result<Vec<OsString>, Failure> {
+        let mut wanted = self.named(running);
+        if let Some(replaced) = running.iter().find(|word| !wanted.contains(word)) {
+            let path = text::path(&MusicFolder::split(replaced).path);
+            return Err(Failure::Usage(format!(
+                "this would rename or replace the music folder {path}; quit `jam host` first, and then run this command"
+            )));
+        }
+
+        wanted.retain(|word| !running.contains(word));
+        Ok(wanted)
+    }
+
     /// The flags of jamd for these sources.
     pub fn flags(&self, folder: &Folder) -> Result<Vec<OsString>, Failure> {
         let state = folder.state();
@@ -125,11 +153,14 @@ impl Sources {
             taken.push(folder.source_name());
         }
 
-        let word = |MusicFolder { name, path }| match name {
-            Some(name) => pair(name, path),
-            None => path.into_os_string(),
-        };
         kept.into_iter().chain(folders).map(word).collect()
+    }
+}
+
+fn word(folder: MusicFolder) -> OsString {
+    match folder.name {
+        Some(name) => pair(name, folder.path),
+        None => folder.path.into_os_string(),
     }
 }
 

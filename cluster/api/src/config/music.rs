@@ -10,12 +10,15 @@ use jam_files::names;
 use jam_proto::ids::check_text;
 use jam_proto::library::{ITEMS_MAX, SOURCES_MAX};
 use jam_world::system;
+use tokio::sync::watch;
 
 use super::subsonic::{Server, SubsonicFlags};
 use super::values::time_span;
 
 /// The maximum length of a source's name. It leaves space for `@` and a number.
 const NAME_BYTES_MAX: usize = 64;
+/// The default of `--scan-every`.
+const SCAN_EVERY: Duration = Duration::from_secs(3600);
 const HEADING: &str = "Library options";
 
 #[derive(Clone, Debug, Args)]
@@ -37,14 +40,73 @@ pub(super) struct MusicFlags {
     index_max: u32,
 }
 
+/// The folders that the process which started a node adds while it runs. No service gets this,
+/// so nothing that arrives over the network can make a node read a new path.
+#[derive(Clone, Debug)]
+pub struct AddedMusic {
+    pub folders: watch::Sender<Vec<MusicFolder>>,
+    scan_every: Duration,
+    items_max: usize,
+}
+
+impl Default for AddedMusic {
+    fn default() -> Self {
+        Self {
+            folders: watch::Sender::new(Vec::new()),
+            scan_every: SCAN_EVERY,
+            items_max: ITEMS_MAX,
+        }
+    }
+}
+
+impl AddedMusic {
+    /// Adds all of these values of `--music`, or none. It accepts only what the next start would
+    /// accept together with the sources that were `given` to this one.
+    pub fn add(&self, given: &[MusicFolder], values: Vec<OsString>) -> Result<(), String> {
+        let mut added = self.folders.borrow().clone();
+        for value in values {
+            let folder = MusicFolder {
+                scan_every: self.scan_every,
+                items_max: self.items_max,
+                ..parse(value)?
+            };
+            let is_repeat =
+                added.iter().any(|old| old.name == folder.name && old.path == folder.path);
+            if !is_repeat {
+                added.push(folder);
+            }
+        }
+
+        let (servers, folders): (Vec<_>, Vec<_>) =
+            given.iter().chain(&added).cloned().partition(|source| source.server.is_some());
+        check_folders(&folders)?;
+        let is_taken = |name: &str| servers.iter().any(|server| server.name == name);
+        if let Some(folder) = added.iter().find(|folder| is_taken(&folder.name)) {
+            return Err(format!(
+                "two sources are named '{}'; write NAME=DIR with another name",
+                folder.name
+            ));
+        }
+
+        self.folders.send_replace(added);
+        Ok(())
+    }
+}
+
 impl MusicFlags {
+    /// An empty list, whose folders will be scanned as these flags say.
+    pub fn for_added(&self) -> AddedMusic {
+        AddedMusic {
+            scan_every: self.scan_every,
+            items_max: self.index_max as usize,
+            ..AddedMusic::default()
+        }
+    }
+
     /// Validates the flags, and returns all sources: the folders, and then the servers. It does not
     /// touch the folders, because a hung mount must not hold up the start.
     pub fn check(mut self) -> Result<Vec<MusicFolder>, String> {
-        if self.music.len() > SOURCES_MAX {
-            return Err(format!("a cluster may have {SOURCES_MAX} --music folders; use fewer"));
-        }
-        check_distinct(&self.music)?;
+        check_folders(&self.music)?;
 
         for Server { name, account } in self.servers.check()? {
             let has_chosen_name = name.is_some() || !account.is_loopback();
@@ -72,8 +134,12 @@ impl MusicFlags {
     }
 }
 
-/// Refuses folders that overlap or have the same name.
-fn check_distinct(folders: &[MusicFolder]) -> Result<(), String> {
+/// Refuses folders that are too many, overlap, or have the same name.
+fn check_folders(folders: &[MusicFolder]) -> Result<(), String> {
+    if folders.len() > SOURCES_MAX {
+        return Err(format!("a cluster may have {SOURCES_MAX} --music folders; use fewer"));
+    }
+
     for (index, one) in folders.iter().enumerate() {
         for other in &folders[..index] {
             let both = format!("--music {} and {}", other.path.display(), one.path.display());
@@ -98,7 +164,7 @@ pub(super) fn folder(name: &str, path: std::path::PathBuf) -> MusicFolder {
         has_chosen_name: true,
         path,
         server: None,
-        scan_every: Duration::from_secs(3600),
+        scan_every: SCAN_EVERY,
         items_max: ITEMS_MAX,
     }
 }
@@ -139,4 +205,26 @@ fn default_name(folder: &OsStr) -> String {
         name.pop();
     }
     if name.trim().is_empty() { "Music".to_owned() } else { name }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn folders_are_added_all_or_none_and_only_once() {
+        let given = [folder("Music", "/ann/Music".into())];
+        let added = AddedMusic::default();
+        let add = |values: &[&str]| added.add(&given, values.iter().map(OsString::from).collect());
+
+        for refused in ["/ann/Music/Jazz", "/ann", "/usb/Music", "a@b=/usb/Tapes"] {
+            assert!(add(&["/nas/Live", refused]).is_err(), "{refused}");
+        }
+        assert!(added.folders.borrow().is_empty());
+
+        assert_eq!(add(&["/nas/Live"]), Ok(()));
+        assert_eq!(add(&["/nas/Live", "stick=/usb/Music"]), Ok(()));
+        let names: Vec<_> = added.folders.borrow().iter().map(|it| it.name.clone()).collect();
+        assert_eq!(names, ["Live", "stick"]);
+    }
 }

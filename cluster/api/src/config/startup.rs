@@ -13,7 +13,7 @@ use jam_world::Disk;
 use super::domain::{Domain, DomainFlags};
 use super::legacy::{self, LegacyMode};
 use super::managed::{Managed, ManagedFlags};
-use super::music::MusicFlags;
+use super::music::{AddedMusic, MusicFlags};
 use super::oidc::{Oidc, OidcFlags};
 use super::values::resolve;
 use super::{Access, Args, Config, ConfigError, PACKS_MB_DEFAULT};
@@ -141,6 +141,8 @@ pub struct Startup {
     #[doc(hidden)]
     pub music: Vec<MusicFolder>,
     #[doc(hidden)]
+    pub added_music: AddedMusic,
+    #[doc(hidden)]
     pub oidc: Option<Oidc>,
 }
 
@@ -208,6 +210,7 @@ impl From<Config> for Startup {
             exceptions: Exceptions::default(),
             allow_fetch: Vec::new(),
             music: Vec::new(),
+            added_music: AddedMusic::default(),
             oidc: None,
         }
     }
@@ -243,6 +246,7 @@ impl CommandLine {
         }
 
         let fits_packs_to_disk = packs.is_default && args.packs_mb == PACKS_MB_DEFAULT;
+        let added_music = music.for_added();
         let music = music.check().map_err(ConfigError::Usage)?;
         let max_connections = check_max_connections(max_connections)?;
         if local_ipv6 {
@@ -280,6 +284,7 @@ impl CommandLine {
             exceptions,
             allow_fetch,
             music,
+            added_music,
             oidc: oidc.check()?,
         })
     }

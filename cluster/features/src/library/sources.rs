@@ -19,6 +19,7 @@ mod covers;
 mod doubles;
 mod dropped;
 mod folder;
+mod folders;
 mod headers;
 mod identity;
 mod lyrics;
@@ -40,7 +41,7 @@ mod uploads;
 mod walk;
 mod writing;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use futures_util::future::join_all;
@@ -48,11 +49,13 @@ use jam_link::ChannelPool;
 use jam_proto::library::{ItemId, SourceId};
 use jam_songs::blobs::Blobs;
 use jam_songs::progress::Preparations;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 pub use self::batch::folder_change;
 use self::folder::Folder;
 pub use self::folder::MusicFolder;
+use self::folders::Folders;
 pub use self::lyrics::to_wire as lyrics_to_wire;
 pub use self::monitor::MarkSourcesOffline;
 pub use self::relay::Sound;
@@ -67,7 +70,10 @@ pub struct Sources {
     blobs: Arc<Blobs>,
     pub regrouper: Arc<Regrouper>,
     /// This node's own folders.
-    folders: Vec<Folder>,
+    folders: Folders,
+    /// The folders that were added since the node started. The list only grows.
+    added: watch::Sender<Vec<MusicFolder>>,
+    data: PathBuf,
     channels: ChannelPool,
     copies: copy::Running,
     preparations: Preparations<ItemId>,
@@ -82,11 +88,14 @@ impl Sources {
         changes: Changes,
         blobs: Arc<Blobs>,
         folders: &[MusicFolder],
+        added: watch::Sender<Vec<MusicFolder>>,
         data: &Path,
     ) -> Arc<Self> {
         let world = &changes.world;
         Arc::new(Self {
-            folders: folders.iter().map(|it| Folder::new(world, it, data)).collect(),
+            folders: Folders::new(folders.iter().map(|it| Folder::new(world, it, data))),
+            added,
+            data: data.to_owned(),
             channels: peers::channels(world),
             copies: copy::Running::default(),
             preparations: Preparations::default(),
@@ -102,7 +111,7 @@ impl Sources {
     /// Keeps the catalog in sync with this node's folders, for as long as it is polled.
     pub async fn run(self: Arc<Self>) {
         let folders = join_all(self.folders.iter().map(|folder| self.run_folder(folder)));
-        tokio::join!(folders, self.watch_unconfigured());
+        tokio::join!(folders, self.watch_unconfigured(), self.run_added_folders());
     }
 
     async fn run_folder(self: &Arc<Self>, folder: &Folder) {

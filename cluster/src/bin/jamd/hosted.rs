@@ -1,6 +1,7 @@
-//! What a node does for `jam host`: it announces a name on the LAN, and stops with its parent.
+//! What a node does for `jam host`: it announces a name on the LAN, takes further music folders
+//! from its parent, and stops with it.
 
-use std::io::{self, BufRead};
+use std::io::{self, BufRead, Write};
 use std::time::Duration;
 
 use jam_cluster::config::Startup;
@@ -11,6 +12,9 @@ use tokio::time::timeout;
 
 /// The line that `jam host` writes when it has received SIGTERM too.
 const QUITTING: &[u8] = b"quitting";
+/// Begins the line by which `jam host` adds folders, and the answer on standard output. The first
+/// goes on with values of `--music` in JSON, and the second with a JSON `Result`.
+const ADD_MUSIC: &str = "add-music ";
 /// At a shutdown, both processes get their signals within this time.
 const NOTICE_WITHIN: Duration = Duration::from_secs(1);
 /// Longer than `jam host` takes to pause the party and move the votes, and shorter than systemd
@@ -49,13 +53,18 @@ pub fn announce(name: &str, startup: &Startup) -> Option<Announcement> {
 ///
 /// A parent that is quitting needs its node until it has finished. In that case the node waits for
 /// standard input to close, or for a second signal.
-pub fn stop_with_parent() -> io::Result<impl Future<Output = ()> + Send> {
+pub fn stop_with_parent(startup: &Startup) -> io::Result<impl Future<Output = ()> + Send + use<>> {
+    let startup = startup.clone();
     let (sender, mut parent) = watch::channel(Parent::Running);
     let read = move || {
         // An error ends the input too.
         let lines = io::stdin().lock().split(b'\n').map_while(Result::ok);
-        for _ in lines.filter(|line| line == QUITTING) {
-            sender.send_replace(Parent::Quitting);
+        for line in lines {
+            if line == QUITTING {
+                sender.send_replace(Parent::Quitting);
+            } else if let Some(folders) = line.strip_prefix(ADD_MUSIC.as_bytes()) {
+                add_music(&startup, folders);
+            }
         }
 
         sender.send_replace(Parent::Gone);
@@ -75,4 +84,11 @@ pub fn stop_with_parent() -> io::Result<impl Future<Output = ()> + Send> {
             }
         }
     })
+}
+
+fn add_music(startup: &Startup, json: &[u8]) {
+    let values = serde_json::from_slice(json).map_err(|error| error.to_string());
+    let outcome = values.and_then(|values| startup.added_music.add(&startup.music, values));
+    // This fails only if the parent has ended.
+    let _ = writeln!(io::stdout(), "{ADD_MUSIC}{}", serde_json::json!(outcome));
 }

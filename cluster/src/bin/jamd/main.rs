@@ -122,7 +122,7 @@ fn run(command_line: CommandLine, log: &LogLines) -> Result<(), Failure> {
     make_store_private(&config.data);
     let _announcement = mdns.and_then(|name| hosted::announce(&name, &startup));
     let stop: BoxFuture<'static, ()> = if exits_with_stdin {
-        Box::pin(hosted::stop_with_parent().context("can't watch standard input")?)
+        Box::pin(hosted::stop_with_parent(&startup).context("can't watch standard input")?)
     } else {
         Box::pin(node::terminated())
     };

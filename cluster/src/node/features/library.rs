@@ -44,7 +44,8 @@ impl Parts {
         routes: &mut Routes,
         tasks: &mut JoinSet<()>,
     ) -> Arc<Sources> {
-        let sources = Sources::new(changes.clone(), blobs.clone(), &self.music, &self.data);
+        let added = self.added_music.clone();
+        let sources = Sources::new(changes.clone(), blobs.clone(), &self.music, added, &self.data);
         tasks.spawn(sources.clone().run());
         tasks.spawn(self.leader(&changes.group).repeat(MarkSourcesOffline::default()));
         tasks.spawn(sources.clone().rescan_after_upgrade());

@@ -31,8 +31,13 @@ impl Sources {
     /// Some feature levels store more of each header. After an upgrade, such a level may come later
     /// than the first scan.
     pub async fn rescan_after_upgrade(self: Arc<Self>) {
+        if self.folders.is_empty() {
+            // It can't fail: `self` has a sender.
+            let _ = self.added.subscribe().wait_for(|added| !added.is_empty()).await;
+        }
+
         let mut known = 0;
-        while !self.folders.is_empty() && known < stamp::salt(FeatureLevel::CURRENT) {
+        while known < stamp::salt(FeatureLevel::CURRENT) {
             tokio::time::sleep(LEVEL_INTERVAL).await;
             let salt = stamp::salt(self.changes.group.read(|state| state.level()));
             let is_outdated = |folder: &&Folder| {

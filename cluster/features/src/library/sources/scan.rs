@@ -135,7 +135,7 @@ async fn scan(
     sources.unmark_others(folder, source, &scan.walk.unreachable).await?;
     if scan.has_arrivals {
         // Another folder may have a duplicate, and have matched it to the same item.
-        for other in &sources.folders {
+        for other in sources.folders.iter() {
             if other.server.is_none() && other.location != folder.location {
                 other.request_scan();
             }

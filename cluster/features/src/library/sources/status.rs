@@ -66,7 +66,7 @@ impl Sources {
         let node = self.changes.group.place();
 
         let mut reports = Vec::new();
-        for folder in &self.folders {
+        for folder in self.folders.iter() {
             if request.scan.iter().any(|name| name.is_empty() || folder.is_named(name)) {
                 folder.request_scan();
             }

@@ -1,0 +1,47 @@
+//! `jam host --add DIR` while the party runs.
+
+use std::fs;
+
+use rustix::process::Signal;
+
+use super::host::Home;
+use crate::cluster::wait;
+use crate::jam::Ran;
+
+async fn expect_online_with_one_song(home: &Home, name: &str) {
+    wait(name, async || {
+        let status = home.jam(&["library", "status"]);
+        let source = status["sources"].as_array()?.iter().find(|source| source["name"] == name)?;
+        let is_scanned = source["scanned_unix"].as_i64()? > 0;
+        (is_scanned && source["online"] == true && source["items"] == 1).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_folder_is_added_to_the_running_party_and_stays_after_a_kill() {
+    let ann = Home::new("ann");
+    for folder in ["usb/Music/Inner", "Music/Inner/Empty"] {
+        fs::create_dir_all(ann.path(folder)).expect("a folder");
+    }
+    fs::rename(ann.path("Music/slow-tide.opus"), ann.path("usb/Music/a.opus")).expect("moved");
+    let (mut host, _) = ann.silent(&["Music"]).await;
+    let add = |folder: &str| Ran::of(&mut ann.host(&["--add", folder]));
+
+    // The second run finds nothing to do.
+    for _ in 0..2 {
+        let ran = add("usb/Music");
+        assert_eq!(ran.code, 0, "{ran:?}");
+    }
+    assert!(ann.notice("folder_added").await.contains("usb-Music"));
+    expect_online_with_one_song(&ann, "usb-Music").await;
+
+    for (folder, reason) in [("Music/Inner", "overlap"), ("usb", "quit"), ("x=Music", "quit")] {
+        let ran = add(folder);
+        assert!(ran.code == 2 && ran.stderr.contains(reason), "{folder}: {ran:?}");
+    }
+
+    host.end(Signal::KILL);
+    let _host = ann.silent(&[]).await;
+    expect_online_with_one_song(&ann, "usb-Music").await;
+}
