@@ -60,6 +60,7 @@ export type Installation = {
 type Services = Methods & {
   'Cluster/Status': Call<Empty, { nodes: NodeStatus[]; split_warning?: string }>;
   'Failover/Show': Call<Empty, { machines: MachineStatus[]; overview: string[]; has_quorum: boolean }>;
+  'Cluster/Remove': Call<{ node: number }, { voters: number[] }>;
   'Cluster/Inspect': Call<Empty, { reports: NodeReport[] }>;
 };
 export type Method = keyof Services;
@@ -103,6 +104,7 @@ type AccountCall =
   | Call<{ action: 'set_password'; old: string; password: string }>
   | Call<{ action: 'log_out'; device: string }>
   | Call<{ action: 'delete'; person: string }>
+  | Call<{ action: 'set_operator'; person: string; is_operator: boolean }>
   | Call<{ action: 'people' }, { people: Account[] }>
   | Call<{ action: 'invites' }, { invites: Invite[] }>
   | Call<{ action: 'invite'; purpose: Purpose; secret: string; lifetime_secs: number }, { invite: Invite }>

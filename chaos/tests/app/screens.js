@@ -127,6 +127,14 @@ try {
     await ann.go(path);
     await shoot(ann, view);
   }
+  if ('hidden-songs'.match(pattern)) {
+    await ann.rpc('Library/Remove', { ids: songs.slice(-3).map(({ id }) => id) });
+    await ann.go(views.server);
+    await ann.tap('#show-hidden');
+    await ann.says('#hidden-songs');
+    await shoot(ann, 'hidden-songs');
+    await ann.tap('#close-dialog');
+  }
   const whileLive = { 'live-queue': views.queue, 'live-player': views.player, 'live-wall': views.wall };
   for (const [view, path] of Object.entries(whileLive).filter(([view]) => view.match(pattern))) {
     await ann.go(views.queue);

@@ -197,7 +197,7 @@ test('with a damaged song, the browser reports a failure and the node records no
   assert.equal(readFileSync(`${dir}/host/node/last-download`, 'utf8'), noted);
 });
 
-test('the command for another folder works, and keeps the first', async () => {
+test('the command for another folder works while the party runs, and keeps the first', async () => {
   const folder = `${dir}/Ann's $tapes`;
   cpSync(`${dir}/Pia/0/1.wav`, `${folder}/1.wav`);
   await ann.go('/server/library');
@@ -206,11 +206,55 @@ test('the command for another folder works, and keeps the first', async () => {
   await shoot(ann, 'add-folder');
   const command = await firstSnippet();
   await ann.tap('#close-dialog');
-  await host.kill('SIGTERM');
-  host = shell('host', `${command} ${hostFlags}`);
+  assert.match((await run('sh', ['-c', command], { env })).stdout, /Added Ann's \$tapes/);
   await ann.says('h2', "Ann's $tapes");
   await until('both folders', async () => (await ann.rpc('Sources/Status')).sources.filter((it) => it.online)[1]);
   await shoot(ann, 'folders');
+});
+
+test('an operator hides a song of a folder, and restores it', async () => {
+  const [song] = (await ann.rpc('Catalog/Search', { words: 'Early 7', type: 'song' })).rows;
+  const hiddenIds = async () => (await ann.rpc('Library/Hidden')).rows.map(({ id }) => id);
+  await ann.go(`/song/${song.id}`);
+  await ann.tap('#view button', 'More');
+  await ann.tap('.menu button', 'Hide from the library');
+  await ann.says('#toast', `Hid ${song.title}`);
+  assert.deepEqual(await hiddenIds(), [song.id]);
+
+  await ann.go('/server/library');
+  await ann.tap('#show-hidden');
+  await ann.says('#hidden-songs', song.title);
+  await shoot(ann, 'hidden-songs');
+  await ann.tap('#hidden-songs button');
+  await ann.says('dialog', 'No songs are hidden');
+  assert.deepEqual(await hiddenIds(), []);
+  await ann.tap('#close-dialog');
+});
+
+test('an account becomes an operator, and an ordinary account again', async () => {
+  const bob = await logIn({ action: 'log_in', name: 'Bob', password: PASSWORD });
+  await ann.go('/server/people');
+  for (const { label, shown, status } of [
+    { label: 'Make an operator', shown: 'Operator', status: 200 },
+    { label: 'Make an ordinary account', shown: 'Account', status: 403 },
+  ]) {
+    await ann.choose('Manage Bob', label);
+    await ann.tap('#confirm');
+    await ann.says('#people li:has([aria-label="Manage Bob"])', shown);
+    assert.equal((await ask('/web/installation', bob)).status, status);
+  }
+});
+
+test('a source whose folder is gone can be forgotten', async () => {
+  renameSync(`${dir}/Ann's $tapes`, `${dir}/unplugged`);
+  await ann.go('/server/library');
+  await ann.tap('#forget-1');
+  await ann.says('dialog', 'out of the library');
+  await shoot(ann, 'forget-source');
+  await ann.tap('#confirm');
+  await ann.says('#toast', "Forgot Ann's $tapes");
+  const { sources } = await ann.rpc('Sources/Status');
+  assert.ok(sources.every(({ name, items }) => name === 'Music' || items === 0));
   await host.kill('SIGTERM');
 });
 
@@ -258,4 +302,14 @@ test('machines join by the commands of the page, which then says what the cluste
   await ann.tap('#with-songs');
   const { files } = await download(`${dir}/small`);
   assert.match((await jam('cluster', 'backup', 'check', `${dir}/small/${files[0]}`)).stdout, /without the songs/);
+});
+
+test('the machine that is down can be removed', async () => {
+  await ann.tap('#close-dialog');
+  await ann.tap('#manage-node-3');
+  await ann.tap('.menu button', 'Remove the machine');
+  await shoot(ann, 'remove-machine');
+  await ann.tap('#confirm');
+  await ann.says('#toast', 'Removed shed');
+  await ann.says('.figures', '2 of 2');
 });

@@ -10,8 +10,10 @@ import { empty } from '../../ui/states.js';
 import { loadStyles } from '../../ui/styles.js';
 import { figures } from '../plays/stats.js';
 import { addFolder } from '../server/add-folder.js';
+import { showHiddenSongs } from '../server/hidden-songs.js';
 import { overview } from '../server/overview.js';
 import { health, polled } from '../server/parts.js';
+import { forgetSource, operatorItem } from '../server/removals.js';
 import { accountLink } from './account.js';
 import { editRegions, regionRules } from './regions.js';
 
@@ -66,7 +68,12 @@ function libraryTab({ items, copied, missing, sources }) {
     'Add a folder, or upload music.',
     link('/library', 'button', 'Open the library'),
   );
-  const add = h('div', 'actions', button('Add a folder', addFolder, { glyph: 'add', id: 'add-folder' }));
+  const add = h(
+    'div',
+    'actions',
+    button('Add a folder', addFolder, { glyph: 'add', id: 'add-folder' }),
+    button('Hidden songs', showHiddenSongs, { id: 'show-hidden' }),
+  );
   const folders = sources.length > 0 ? sources.map(folderSection) : [none];
   return [counts, add, ...folders];
 }
@@ -85,6 +92,9 @@ function folderSection({ name: source, ...status }, index) {
   const configure = (change) => rpc('Library/Configure', { source, ...change });
   const scan = () => attempt(() => rpc('Sources/Scan', { source }).then(() => toast('Scan started')));
   const limit = () => attempt(() => editRegions({ type: 'source', id: source, title: source }));
+  // Only an offline source reports its uses. A folder that is not in the catalog has nothing to forget.
+  const mayForget = !!status.used_by;
+  const forget = () => attempt(() => forgetSource({ name: source, ...status }));
   const showSkipped = () =>
     dialog('Skipped files', () =>
       status.skipped_files.map(({ path, reason }) => h('p', 'small', h('b', '', path), ': ', reason)),
@@ -126,6 +136,7 @@ function folderSection({ name: source, ...status }, index) {
       ),
       status.restricted && setting(['Operators', ...status.accounts].join(', '), button('Change', editAccounts)),
       setting('Limit to regions', button('Change', limit, { id: `regions-${index}` })),
+      mayForget && setting('Take it out of the library', button('Forget', forget, { id: `forget-${index}` })),
     ),
   );
 }
@@ -179,17 +190,13 @@ function personRow({ id, name, kind }) {
   };
   const setRegion = () => editRegions({ type: 'account', id: name, title: name });
 
+  const isOther = id !== nodes.person?.id;
   const openMenu = (/** @type {MouseEvent} */ event) =>
     menu(event, name, [
-      kind !== 'guest' && { glyph: 'edit', label: 'Reset the password', run: resetPassword },
+      operatorItem({ id, name, kind }),
+      isOther && kind !== 'guest' && { glyph: 'edit', label: 'Reset the password', run: resetPassword },
       kind !== 'guest' && { glyph: 'globe', label: 'Set the region', run: setRegion },
-      { glyph: 'close', label: 'Delete', run: deletePerson },
+      isOther && { glyph: 'close', label: 'Delete', run: deletePerson },
     ]);
-  return h(
-    'li',
-    'row',
-    avatar(name),
-    lines(name, capital(kind)),
-    id !== nodes.person?.id && iconButton('more', `Manage ${name}`, openMenu),
-  );
+  return h('li', 'row', avatar(name), lines(name, capital(kind)), iconButton('more', `Manage ${name}`, openMenu));
 }

@@ -17,6 +17,7 @@ import { choosePlaylist } from '../playlists/collect.js';
 import { isLiked, setLiked } from '../playlists/likes.js';
 import { stars } from '../playlists/ratings.js';
 import { deleteUploadsItem, uploadsIn } from '../room/delete-upload.js';
+import { hideSongItem } from '../server/hidden-songs.js';
 import { showDetails } from './details.js';
 import { positionOf } from './positions.js';
 import { pathOf } from './rows.js';
@@ -74,7 +75,7 @@ export async function itemMenu(event, given, { items = [], queueing } = {}) {
     isGuest() ? [] : collectionItems(lookup, mayLike),
     navigationItems(row),
     toolItems(lookup, position),
-    [...items, deleteUploadsItem(lookup.uploads)],
+    [...items, deleteUploadsItem(lookup.uploads), hideSongItem(row)],
   ];
 
   const filledGroups = groups.filter((group) => group.some(Boolean));

@@ -36,8 +36,8 @@ function stepsFor(installation, path) {
   const { command, setting, flags } = withFolder(installation, path);
   if (command) {
     return [
-      snippet('Quit Jam there, and run this, with any other options that you use:', command),
-      h('p', 'quiet', 'The room, the queue and the guests’ link come back, and Jam remembers the folders.'),
+      snippet('Run this there, as the user who started Jam:', command),
+      h('p', 'quiet', 'The music plays on, and Jam remembers the folder.'),
     ];
   }
 

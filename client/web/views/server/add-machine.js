@@ -44,7 +44,6 @@ async function joinSteps(program) {
     isHttps && caution('This cluster uses HTTPS, so it takes jamd with --domain NAME, or with --cert and --key.'),
     isLoopback(`http://${address}`) &&
       caution('Other machines cannot reach that address. Check the first machine’s network and its --listen.'),
-    snippet('To remove the machine later:', 'jam cluster remove NAME'),
   ];
 }
 

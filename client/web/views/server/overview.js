@@ -3,13 +3,15 @@
 import { nodes, rpc } from '../../state/app.js';
 import { lastBackups, size } from '../../state/server.js';
 import { explain } from '../../texts.js';
-import { button, h, lines, section } from '../../ui/dom.js';
+import { button, h, iconButton, lines, section } from '../../ui/dom.js';
 import { capital, counted } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { menu } from '../../ui/overlays.js';
 import { figures } from '../plays/stats.js';
 import { addMachine } from './add-machine.js';
 import { backupSection } from './backups.js';
 import { health, polled } from './parts.js';
+import { removeMachine } from './removals.js';
 
 /** @import {NodeReport} from '../../calls.js' */
 /** @typedef {Awaited<ReturnType<typeof load>>} Status */
@@ -116,7 +118,7 @@ function singleMachine() {
  * @param {Status['members'][number]} node
  * @param {Status} status
  */
-function machineRow({ id, role, address, alive, is_drained, is_edge }, { failover, reports }) {
+function machineRow({ id, role, address, alive, is_drained, is_edge }, { members, failover, reports, installation }) {
   const machine = failover?.machines.find(({ node }) => node === id);
   const report = reports.find(({ node }) => node === id);
   const title = machine && machine.name !== `node ${id}` ? `${machine.name} (node ${id})` : `Node ${id}`;
@@ -125,10 +127,15 @@ function machineRow({ id, role, address, alive, is_drained, is_edge }, { failove
   const downState = machine?.is_away ? 'Away' : 'Down';
   const learner = is_edge ? 'Edge' : 'No vote yet';
   const details = [role === 'learner' ? learner : capital(role), address, report && `Jam ${report.version}`];
+
+  const remove = () => removeMachine(id, title, installation?.setup);
+  const openMenu = (/** @type {MouseEvent} */ event) =>
+    menu(event, title, [{ glyph: 'close', label: 'Remove the machine', run: remove }]);
+  const manage = members.length > 1 && iconButton('more', `Manage ${title}`, openMenu, { id: `manage-node-${id}` });
   return h(
     'li',
     '',
-    h('div', 'inline', icon('server'), lines(title, ...details), health(alive ? upState : downState, alive)),
+    h('div', 'inline', icon('server'), lines(title, ...details), health(alive ? upState : downState, alive), manage),
     report && storage(report),
   );
 }

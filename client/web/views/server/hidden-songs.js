@@ -1,0 +1,75 @@
+// Hiding the songs of music folders, and restoring them. Their files are never touched.
+
+import { reload } from '../../state/address.js';
+import { nodes, rpc } from '../../state/app.js';
+import { button, h, lines } from '../../ui/dom.js';
+import { counted } from '../../ui/format.js';
+import { attempt, dialog, toast } from '../../ui/overlays.js';
+import { later } from '../../ui/states.js';
+
+/** @import {Row} from '../../types.js' */
+
+/**
+ * A menu item, if the user is an operator and the row is a song of a source.
+ * @param {Row} row
+ * @returns {import('../../ui/overlays.js').MenuItem}
+ */
+export function hideSongItem(row) {
+  const mayHide = nodes.person?.kind === 'operator' && row.type === 'song' && !!row.source;
+  return mayHide && { glyph: 'close', label: 'Hide from the library', run: () => hide(row) };
+}
+
+/** @param {Row} song */
+async function hide({ id, title }) {
+  await rpc('Library/Remove', { ids: [id] });
+  reload();
+  toast(`Hid ${title} for everybody`, () => rpc('Library/Restore', { ids: [id] }).then(reload));
+}
+
+export function showHiddenSongs() {
+  // The offsets of the pages before the one that is shown, and then its own.
+  const offsets = [0];
+  dialog('Hidden songs', () => later((load) => hiddenPage(offsets, load)));
+}
+
+/**
+ * @param {number[]} offsets
+ * @param {() => Promise<void>} load Shows the page at the last offset.
+ * @returns {Promise<import('../../ui/dom.js').Child[]>}
+ */
+async function hiddenPage(offsets, load) {
+  const offset = offsets[offsets.length - 1];
+  const { rows, total } = await rpc('Library/Hidden', { offset });
+  if (total === 0) return [h('p', 'quiet', 'No songs are hidden. To hide one, open its menu in the library.')];
+
+  const previous = () => {
+    offsets.pop();
+    load();
+  };
+  const next = () => {
+    offsets.push(offset + rows.length);
+    load();
+  };
+  const songs = rows.map((song) => hiddenRow(song, load));
+  return [
+    h('p', 'quiet', `${counted(total, 'song')} that nobody sees in the library. Jam never deletes their files.`),
+    h('ul', { id: 'hidden-songs' }, songs),
+    offset > 0 && button('Previous page', previous),
+    offset + rows.length < total && button('Next page', next),
+  ];
+}
+
+/**
+ * @param {Row} song
+ * @param {() => Promise<void>} load
+ */
+function hiddenRow({ id, title, artist, source }, load) {
+  const restore = async () => {
+    await rpc('Library/Restore', { ids: [id] });
+    toast(`Restored ${title}`);
+    await load();
+  };
+  const action = button('Restore', () => attempt(restore));
+  action.ariaLabel = `Restore ${title}`;
+  return h('li', 'row', lines(title, artist, source), action);
+}
