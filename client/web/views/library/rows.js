@@ -1,6 +1,6 @@
 // Songs as rows, and albums, artists and playlists as cards.
 
-import { add, mayAdd, requesting } from '../../state/adding.js';
+import { add, hasRoomToSelf, mayAdd, requesting } from '../../state/adding.js';
 import { changes, isGuest, watch } from '../../state/app.js';
 import { deck } from '../../state/deck.js';
 import { visit } from '../../state/visit.js';
@@ -69,7 +69,7 @@ export const albumLink = ({ album, album_id: id }) =>
   id && album ? link(pathOf({ type: 'album', id }), '', album) : album;
 
 /**
- * A song's row. A tap plays the song when listening alone, and queues it in a jam.
+ * A song's row. A tap plays the song when listening alone, and queues it in company.
  * @param {Row} song
  * @param {SongOptions} options
  */
@@ -99,7 +99,7 @@ export function songRow(song, { within, from, number, albumArtist, detail, items
     row.ariaBusy = null;
   };
   const tap = () => {
-    if (visit.isJam || !mayAdd('now')) return queue(song, {});
+    if (!hasRoomToSelf() || !mayAdd('now')) return queue(song, {});
     return queue(within ?? song, { when: 'now', first: within && song.id, ...from });
   };
   const more = (/** @type {MouseEvent} */ event) => openMenu(event, song, { items });
