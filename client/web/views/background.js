@@ -2,7 +2,7 @@
 
 import { PlayReporter } from '../net/plays.js';
 import { isOutdated } from '../net/version.js';
-import { events, nodes, player, userName } from '../state/app.js';
+import { events, hasAccount, nodes, player, userName } from '../state/app.js';
 import { queuePath } from '../state/deck.js';
 import { whenLinkIsSpare } from '../state/priority.js';
 import { visit } from '../state/visit.js';
@@ -32,6 +32,10 @@ export function startBackgroundWork() {
     await loadInTurn(PARTS);
     await loadViews();
   });
+  once(
+    () => isFramed() && hasAccount(),
+    () => loadInTurn([async () => (await lazy.takeBack()).startTakeBack()]),
+  );
 }
 
 /** Modules come only from the page's own node, so they are loaded while it is still up. */

@@ -53,6 +53,7 @@ const forAllButGuests = {
 
 const forAccounts = {
   speakers: () => import('../state/speakers.js'),
+  takeBack: () => import('./speakers/take-back.js'),
   unread: () => styled('social', import('./social/unread.js')),
   inbox: () => styled('social', import('./social/inbox.js')),
   friends: () => styled('social', import('./social/people.js')),
