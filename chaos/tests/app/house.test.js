@@ -144,7 +144,8 @@ test('Ben takes the host computer over, and Ann is notified but sees nothing of 
   await ben.tap(await useButton(ben, 'jam host'), 'Play there');
   await shoot(ben, 'take-over');
   await ben.tap('#confirm', 'Take over');
-  await ann.says('#toast', 'Ben has taken over the host computer');
+  await ann.says('#taken', 'Ben has taken over the host computer');
+  await shoot(ann, 'take-back');
   await plays('host', 'ben');
   await ben.says('.house .current', 'Sound is on');
   await ben.audit('house speakers');
@@ -153,6 +154,32 @@ test('Ben takes the host computer over, and Ann is notified but sees nothing of 
   assert.ok(!jam('speakers').includes(room));
   assert.throws(() => jam('status', room));
   await sam.says('#title', 'Low');
+});
+
+test('the banner outlasts a reload, and takes the speaker back', async () => {
+  await ann.page.reload();
+  await ann.tap('#take-back');
+  await ben.says('#toast', 'ann has taken over the host computer');
+  await plays('host', 'party');
+  await ann.lacks('#take-back');
+  await ben.lacks('#toast p');
+
+  await ben.tap(await useButton(ben, 'jam host'), 'Play there');
+  await ben.tap('#confirm', 'Take over');
+  await plays('host', 'ben');
+  await ann.says('#take-back');
+});
+
+test('the form of an alarm warns that a borrowed speaker may be in use', async () => {
+  await ben.tap('dialog a', 'Speakers and alarms');
+  await ben.tap('#add-time');
+  await ben.says('dialog', 'It belongs to ann');
+  await shoot(ben, 'alarm-on-shared-speaker');
+  await ben.tap('#submit');
+  await ben.says('#times', 'on the host computer');
+  await shoot(ben, 'speakers-and-alarms');
+  await ben.tap('#tab-library');
+  await ben.tap('#open-devices');
 });
 
 test('Ann shares the kitchen by name, and Ben adds it', async () => {
@@ -179,6 +206,7 @@ test('Ann withdraws one speaker and takes the other back, and the party plays ag
   await ann.tap(await useButton(ann, 'jam host'), 'Take back');
   await ben.says('#toast', 'ann has taken over the host computer');
   await plays('host', 'party');
+  await ann.lacks('#take-back');
   await ann.choose('More for kitchen', 'Also play there', '#speakers');
   await plays('kitchen', 'party');
   await ann.tap('#close-dialog');

@@ -37,6 +37,7 @@ const forAll = {
   recap: () => styled('party', import('./party/recap.js')),
   wishes: () => styled('party', import('./party/wishes.js')),
   schedule: () => styled('schedules', import('./schedules/schedule.js')),
+  speakersPage: () => styled('player', styled('schedules', import('./speakers/speakers.js'))),
 };
 
 const forAllButGuests = {

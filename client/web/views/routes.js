@@ -50,6 +50,7 @@ const VIEWS = new Map(
     recap: async () => (await lazy.recap()).recapView,
     wishes: async () => (await lazy.wishes()).wishesView,
     import: async () => (await lazy.imports()).importView,
+    speakers: async () => (await lazy.speakersPage()).speakersView,
     'j/': async () => (await lazy.queue()).queueView,
     'j/played': async () => (await lazy.queue()).playedView,
     'j/people': async () => (await lazy.people()).peopleView,

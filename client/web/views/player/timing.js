@@ -1,7 +1,7 @@
 // The player's buttons for an episode's speed and for the sleep timer.
 
 import { local, SPEEDS } from '../../local/deck.js';
-import { player } from '../../state/app.js';
+import { hasAccount, player } from '../../state/app.js';
 import { currentEpisode, isEpisode } from '../../state/current.js';
 import { deck, decks } from '../../state/deck.js';
 import { playEpisodeHere } from '../../state/episodes.js';
@@ -10,8 +10,9 @@ import { setSleep, sleep } from '../../state/sleep.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { speakerName } from '../../texts.js';
-import { button, h, iconButton, live } from '../../ui/dom.js';
+import { button, h, iconButton, link, live } from '../../ui/dom.js';
 import { duration } from '../../ui/format.js';
+import { icon } from '../../ui/icons.js';
 import { attempt, dialog, toast } from '../../ui/overlays.js';
 
 const SLEEP_MINUTES = [5, 10, 15, 20, 30, 45, 60, 90];
@@ -68,7 +69,7 @@ function timeOf(leftMs) {
 }
 
 /** Describes the sleep timer that is running, or returns an empty string if there is none. */
-function sleepState() {
+export function sleepState() {
   // This page runs the timer.
   const { until } = sleep;
   if (until) {
@@ -104,7 +105,7 @@ export const sleepButton = () =>
     }),
   );
 
-function chooseSleep() {
+export function chooseSleep() {
   const about = () => sleepState() || aboutSleep();
   /** @param {Parameters<typeof setSleep>[0]} value */
   const set = async (value) => {
@@ -133,6 +134,7 @@ function chooseSleep() {
         !deck().live && choice(`End of this ${isEpisode() ? 'episode' : 'song'}`, 'song', 'whole'),
         !!sleepState() && choice('Turn off', null, 'whole danger'),
       ),
+      hasAccount() && link('/speakers', 'button', icon('bell'), 'Set an alarm'),
     ];
   });
 }

@@ -1,4 +1,4 @@
-// The owner's links to the schedule: one in the room's settings, and a notice in every view after a time was missed.
+// The owner's links to the schedule and the alarms, and a notice in every view after a time was missed.
 
 import { currentPath } from '../../state/address.js';
 import { changed, changes, watch } from '../../state/app.js';
@@ -8,11 +8,22 @@ import { h, lines, link, live } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { notices } from '../room/status.js';
 
-const path = () => `/j/${visit.code}/schedule`;
+const schedulePath = () => `/j/${visit.code}/schedule`;
+/** Where the current room's missed times are explained. */
+const missesPath = () => (visit.isJam ? schedulePath() : '/speakers');
 
 export function scheduleLink() {
-  const open = Object.assign(link(path(), 'button', 'Open'), { id: 'open-schedule', ariaLabel: 'Open the schedule' });
-  return h('div', 'row', lines('Schedule', 'Alarms, opening hours, announcements'), open);
+  const open = Object.assign(link(schedulePath(), 'button', 'Open'), {
+    id: 'open-schedule',
+    ariaLabel: 'Open the schedule',
+  });
+  return h('div', 'row', lines('Schedule of this room', 'Opening hours, announcements'), open);
+}
+
+export function alarmsLink() {
+  const open = link('/speakers', 'button', 'Open');
+  Object.assign(open, { id: 'open-speakers', ariaLabel: 'Open speakers and alarms' });
+  return h('div', 'row', lines('Speakers and alarms', 'Wake up to music'), open);
 }
 
 /** Keeps the notice about missed times current. Only the room's owner sees it. */
@@ -33,12 +44,14 @@ export function startMissedTimes() {
   // This signal never aborts, since the notice lasts as long as the page.
   watchOrder(new AbortController().signal, load);
 
-  const count = () =>
-    missed.code === visit.code && visit.may('manage') && currentPath() !== path() ? missed.count : 0;
+  const isExplained = () => [schedulePath(), missesPath()].includes(currentPath());
+  const count = () => (missed.code === visit.code && visit.may('manage') && !isExplained() ? missed.count : 0);
   const notice = () =>
     count() > 0 && [
       h('p', '', `${counted(count(), 'scheduled time')} did not go as planned`),
-      link(path(), 'button', 'See why'),
+      link(missesPath(), 'button', 'See why'),
     ];
-  notices.append(live(undefined, () => [count(), visit.code], notice, h('div', { id: 'missed', className: 'notice' })));
+  notices.append(
+    live(undefined, () => [count(), missesPath()], notice, h('div', { id: 'missed', className: 'notice' })),
+  );
 }

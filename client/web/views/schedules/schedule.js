@@ -26,9 +26,42 @@ import {
 
 const DAY_MINUTES = 1440;
 
+/** The words for a room's weekly times, and for those of the personal room. */
+const TIMES = {
+  title: 'Weekly times',
+  add: 'Add a time',
+  about: 'Open and close the room at the same hours each week.',
+};
+const ALARMS = { title: 'Alarms', add: 'Add an alarm', about: 'Wake up to a playlist or a station, on any speaker.' };
+
 /** @param {import('../../types.js').Context} context */
 export async function scheduleView({ signal }) {
-  const room = visit.code;
+  const sections = await liveSchedule(signal, visit.code, (editor, schedule) => [
+    missesSection(editor, schedule.misses),
+    timesSection(editor, schedule, TIMES),
+    announcementsSection(editor, schedule.announcements),
+    wallTextSection(editor, schedule.wall_text),
+  ]);
+  return h('div', 'view narrow schedule', roomTabs('/settings'), h('h1', '', 'Schedule'), sections);
+}
+
+/**
+ * @param {AbortSignal} signal
+ * @param {string} room The user's personal room.
+ */
+export const alarmSections = (signal, room) =>
+  liveSchedule(signal, room, (editor, schedule) => [
+    missesSection(editor, schedule.misses),
+    timesSection(editor, schedule, ALARMS),
+  ]);
+
+/**
+ * Loads a room's schedule, and builds its sections again whenever it changes.
+ * @param {AbortSignal} signal
+ * @param {string} room
+ * @param {(editor: Editor, schedule: RoomSchedule) => import('../../ui/dom.js').Child[]} build
+ */
+async function liveSchedule(signal, room, build) {
   let schedule = await rpc('Schedule/Show', { room });
   // This counts the updates, so that a slow refresh does not overwrite the result of a later edit.
   let version = 0;
@@ -47,18 +80,10 @@ export async function scheduleView({ signal }) {
 
   /** @type {Editor} */
   const editor = { room, show: (reply) => update(reply.schedule) };
-  const parts = () => [
-    missesSection(editor, schedule.misses),
-    timesSection(editor, schedule),
-    announcementsSection(editor, schedule.announcements),
-    wallTextSection(editor, schedule.wall_text),
-  ];
-  return h(
-    'div',
-    'view narrow schedule',
-    roomTabs('/settings'),
-    h('h1', '', 'Schedule'),
-    live(signal, () => schedule, parts),
+  return live(
+    signal,
+    () => schedule,
+    () => build(editor, schedule),
   );
 }
 
@@ -87,17 +112,17 @@ const saveTime = ({ room, show }, time) => rpc('Schedule/SaveTime', { room, time
 /**
  * @param {Editor} editor
  * @param {RoomSchedule} schedule
+ * @param {typeof TIMES} words
  */
-function timesSection(editor, schedule) {
+function timesSection(editor, schedule, words) {
   const sorted = [...schedule.times].sort((a, b) => a.minute - b.minute);
   const rows = sorted.map((time) => timeRow(editor, schedule, time));
-  const add = () => attempt(() => editTime(null, (time) => saveTime(editor, time)));
+  const add = () =>
+    attempt(() => editTime({ room: editor.room, title: words.add, existing: null }, (time) => saveTime(editor, time)));
   return section(
-    'Weekly times',
-    button('Add', add, { id: 'add-time', glyph: 'add', ariaLabel: 'Add a time' }),
-    rows.length > 0
-      ? h('ul', { id: 'times' }, rows)
-      : h('p', 'quiet', 'Wake up to a playlist, or open and close the room at the same hours each week.'),
+    words.title,
+    button('Add', add, { id: 'add-time', glyph: 'add', ariaLabel: words.add }),
+    rows.length > 0 ? h('ul', { id: 'times' }, rows) : h('p', 'quiet', words.about),
   );
 }
 
@@ -109,7 +134,10 @@ function timesSection(editor, schedule) {
 function timeRow(editor, schedule, time) {
   const { id, off, zone } = time;
   const name = describeTime(time);
-  const edit = () => attempt(() => editTime(time, (edited) => saveTime(editor, edited)));
+  const edit = () =>
+    attempt(() =>
+      editTime({ room: editor.room, title: 'Edit the time', existing: time }, (edited) => saveTime(editor, edited)),
+    );
   const remove = async () => {
     const reply = await rpc('Schedule/Remove', { room: editor.room, id });
     editor.show(reply);

@@ -2,7 +2,6 @@
 
 import { hasAccount, isGuest, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
-import { visit } from '../../state/visit.js';
 import { speakerName } from '../../texts.js';
 import { button, fill, h } from '../../ui/dom.js';
 import { capital } from '../../ui/format.js';
@@ -11,7 +10,8 @@ import { attempt } from '../../ui/overlays.js';
 import { proposedSpeakers } from './proposal.js';
 import { ACTIONS, clockOf, DAYS, ownZone } from './wording.js';
 
-/** @import {Input, ScheduledSpeaker, WeeklyTime} from '../../wire.js' */
+/** @import {HouseSpeaker, Input, ScheduledSpeaker, WeeklyTime} from '../../wire.js' */
+/** @typedef {ScheduledSpeaker & {isOn: boolean, lender?: string}} SpeakerChoice A `lender` has shared it. */
 
 const PLAYLISTS_MAX = 500;
 const MATCHES_MAX = 8;
@@ -20,10 +20,10 @@ const SEARCH_AFTER_MS = 250;
 const DEFAULT_TIME = { minute: 7 * 60, days: [1, 2, 3, 4, 5] };
 
 /**
- * @param {WeeklyTime | null} existing Null adds a new time.
+ * @param {{room: string, title: string, existing: WeeklyTime | null}} subject Without `existing`, it adds a new time.
  * @param {(time: Input<WeeklyTime>) => Promise<unknown>} save
  */
-export async function editTime(existing, save) {
+export async function editTime({ room, title, existing }, save) {
   const [{ playlists }, house, stations] = await Promise.all([
     rpc('Playlists/List', { limit: PLAYLISTS_MAX }),
     hasAccount() ? rpc('Speakers/List').then((list) => list.house) : [],
@@ -31,7 +31,7 @@ export async function editTime(existing, save) {
   ]);
 
   const days = new Set(existing?.days ?? DEFAULT_TIME.days);
-  const speakers = speakerChoices(house, existing ? existing.speakers : proposedSpeakers(house, visit.code));
+  const speakers = speakerChoices(house, existing ? existing.speakers : proposedSpeakers(house, room));
   const action = select(ACTIONS, existing?.action ?? 'start', { id: 'time-action', name: 'action' });
   const lists = [
     ...playlists.map(({ row }) => row),
@@ -58,7 +58,7 @@ export async function editTime(existing, save) {
     starting,
   ];
 
-  ask(existing ? 'Edit the time' : 'Add a time', 'Save', fields, (values) => {
+  ask(title, 'Save', fields, (values) => {
     if (days.size === 0) throw new Error('choose at least one day');
     const [hours, minutes] = values.time.split(':').map(Number);
     const when = { id: existing?.id ?? 0, days: [...days], minute: 60 * hours + minutes, zone: values.zone };
@@ -159,19 +159,22 @@ function musicSearch(music) {
 
 /**
  * A chosen speaker that the user no longer has stays listed, so that it can be turned off.
- * @param {ScheduledSpeaker[]} house
+ * @param {HouseSpeaker[]} house
  * @param {ScheduledSpeaker[]} chosen
  */
 function speakerChoices(house, chosen) {
   const houseIds = house.map(({ id }) => id);
   const chosenIds = chosen.map(({ id }) => id);
   const withdrawn = chosen.filter(({ id }) => !houseIds.includes(id));
-  return [...house, ...withdrawn].map(({ id, name }) => ({ id, name, isOn: chosenIds.includes(id) }));
+  return [...house, ...withdrawn].map(({ id, name }) => {
+    const lender = house.find((speaker) => speaker.id === id && !speaker.is_own)?.owner;
+    return { id, name, lender, isOn: chosenIds.includes(id) };
+  });
 }
 
 /**
  * @param {WeeklyTime | null} existing
- * @param {(ScheduledSpeaker & {isOn: boolean})[]} speakers
+ * @param {SpeakerChoice[]} speakers
  */
 function speakerFields(existing, speakers) {
   if (speakers.length === 0) {
@@ -182,13 +185,24 @@ function speakerFields(existing, speakers) {
 
   const limits = { type: 'number', min: '0', max: '100', required: false, placeholder: 'As it is then' };
   return [
-    ...speakers.map(({ id, name, isOn }) => setting(`Play on ${speakerName(name)}`, switchBox(id, isOn))),
+    ...speakers.map(speakerSwitch),
     field('Volume of these speakers, from 0 to 100', 'volume', {
       ...limits,
       id: 'time-volume',
       value: `${existing?.volume ?? ''}`,
     }),
   ];
+}
+
+/** @param {SpeakerChoice} speaker */
+function speakerSwitch({ id, name, isOn, lender }) {
+  const warning = `It belongs to ${lender}. If somebody else’s music is playing on it then, yours will not.`;
+  return h(
+    'div',
+    '',
+    setting(`Play on ${speakerName(name)}`, switchBox(id, isOn)),
+    lender && h('p', 'quiet small', warning),
+  );
 }
 
 /**

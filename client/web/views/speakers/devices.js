@@ -1,12 +1,12 @@
 // The device picker: where the sound plays, and this device's quality, channel and speaker delay.
 
 import { moveToRoom } from '../../local/routing.js';
-import { changed, offline, player } from '../../state/app.js';
+import { changed, hasAccount, offline, player } from '../../state/app.js';
 import { decks } from '../../state/deck.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { speakerName, sound as texts } from '../../texts.js';
-import { button, h, lines, live } from '../../ui/dom.js';
+import { button, h, lines, link, live } from '../../ui/dom.js';
 import { capital } from '../../ui/format.js';
 import { select, setting, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
@@ -34,17 +34,25 @@ const otherDevices = () => sound.speaker?.list.filter(({ id, house }) => id !== 
 
 export function openDevices() {
   if (decks.local) return openLocalDevices();
+  dialog('Devices and sound', ({ signal }) => [
+    ...speakerList(signal),
+    qualitySetting(signal),
+    channelSetting(),
+    delaySetting(signal),
+    hasAccount() && link('/speakers', 'button', icon('bell'), 'Speakers and alarms'),
+  ]);
+}
+
+/**
+ * This device, the account's other ones, and the network speakers.
+ * @param {AbortSignal} signal
+ */
+export function speakerList(signal) {
   if (!visit.room) attempt(() => sound.speaker?.refresh());
 
   const key = () => [soundsHere(), otherDevices(), houseSpeakers(), visit.code];
   const rows = () => [thisDevice(), ...otherDevices().map(otherDevice), ...houseSpeakers().map(houseDevice)];
-  dialog('Devices and sound', ({ signal }) => [
-    live(signal, key, rows, h('ul', { id: 'speakers' })),
-    networkSpeakers(signal),
-    qualitySetting(signal),
-    channelSetting(),
-    delaySetting(signal),
-  ]);
+  return [live(signal, key, rows, h('ul', { id: 'speakers' })), networkSpeakers(signal)];
 }
 
 /** The dialog while this device plays by itself. Other speakers can play only a room, so it offers to move to one. */

@@ -1,0 +1,35 @@
+// The page for the sound at home: the speakers, the sleep timer and the alarms.
+
+import { hasAccount, rpc } from '../../state/app.js';
+import { visit } from '../../state/visit.js';
+import { button, h, heading, lines, live, section } from '../../ui/dom.js';
+import { later } from '../../ui/states.js';
+import { chooseSleep, sleepState } from '../player/timing.js';
+import { scheduleLink } from '../schedules/links.js';
+import { alarmSections } from '../schedules/schedule.js';
+import { speakerList } from './devices.js';
+
+/** @param {import('../../types.js').Context} context */
+export function speakersView({ signal }) {
+  // Alarms are the times of the personal room, whichever room this page is in.
+  const alarms = async () => alarmSections(signal, (await rpc('Speakers/PersonalRoom')).room);
+  const hasOwnSchedule = visit.may('manage') && (visit.isJam || !hasAccount());
+
+  return h(
+    'div',
+    'view narrow',
+    heading('Speakers and alarms'),
+    section('Speakers', null, speakerList(signal)),
+    h(
+      'div',
+      'contents schedule',
+      hasAccount() && later(alarms),
+      h('div', '', live(signal, sleepState, sleepRow), hasOwnSchedule && scheduleLink()),
+    ),
+  );
+}
+
+function sleepRow() {
+  const set = button('Set', chooseSleep, { id: 'set-sleep', ariaLabel: 'Set the sleep timer' });
+  return h('div', 'row', lines('Sleep timer', sleepState() || 'Off'), set);
+}
