@@ -57,7 +57,7 @@ test('the owner logs in, and stays logged in without a token that a script could
 
 test('the QR code of an invite is its link', async () => {
   await ann.tap('#open-invite');
-  await ann.says('#invite-state', 'lets 100 people in');
+  await ann.says('#invite-state', 'lets 1,000 people in');
   await ann.look(shots, 'invite');
   link = await ann.page.$eval('#invite-link', (field) => field.value);
   assert.equal(run('zbarimg', '--raw', `${shots}/invite-phone-dark.png`), link);
@@ -182,8 +182,8 @@ test('a vote skips, the owner changes the rules, and a kick ends the visit', asy
   await ann.look(shots, 'rules');
   await ann.tap('#tab-people');
   await ann.tap('#members button');
-  await ann.tap('.menu ::-p-text(Remove from the room)');
-  await ann.tap('#confirm');
+  await ann.tap('.menu ::-p-text(Remove or ban)');
+  await ann.tap('#kick');
   await sam.says('#door-about', 'You are not in this room');
 });
 

@@ -134,12 +134,20 @@ export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } 
   >;
   '/web/installation': Call<Empty, Installation>;
   '/web/invites': Call<
-    { room: string; role: string; secret: string; uses: number; lifetime_secs: number },
-    { public_url: string | null; expires_unix: number; secret?: string }
+    {
+      room: string;
+      role: string;
+      secret: string;
+      uses: number;
+      lifetime_secs: number;
+      name?: string;
+      is_wall?: boolean;
+    },
+    { public_url: string | null; id: string; uses_left: number; expires_unix: number; secret?: string }
   >;
   '/web/logout': Call<Empty>;
   '/web/members': Call<{ room: string }, { members: RoomState['members']; banned: Person[] }>;
-  '/web/preview': Call<{ invite?: string }, Preview>;
+  '/web/preview': Call<{ invite?: string; code?: string }, Preview & { secret?: string | null }>;
   '/web/qr': Call<{ text: string }, { rows: string[] }>;
   '/web/queue': Call<
     { room: string; offset?: number; history?: boolean; entry?: number; title?: string },
@@ -159,7 +167,7 @@ export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } 
     { attempt: string; offer?: string; is_wall?: boolean },
     { login: Login | null; code?: string; approver?: string | null; wall?: string | null }
   >;
-  '/web/wall': Call<{ room: string; key: string; create?: boolean }, { secret: string | null }>;
+  '/web/wall': Call<{ room: string; key: string; create?: boolean }, { secret: string | null; code?: string | null }>;
 };
 
 /** The reply of the call that a request selects among those of one route. */

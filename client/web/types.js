@@ -39,7 +39,19 @@
 /** @typedef {import('./wire.js').PlaylistEntry} PlaylistEntry */
 /** @typedef {import('./wire.js').PlayedSong} Play */
 /** @typedef {{id: string, name: string, kind: string}} Account */
-/** @typedef {{id: string, purpose: string, room: string | null, uses_left: number, expires_unix: number}} Invite */
+
+/**
+ * @typedef {object} Invite
+ * @property {string} id
+ * @property {string} purpose
+ * @property {string | null} room
+ * @property {number} uses_left
+ * @property {number} expires_unix
+ * @property {string} name
+ * @property {string} kind
+ * @property {string} secret Empty, except for a named link of the user's own.
+ */
+
 /**
  * @typedef {{invite: LinkTarget | null, needs_setup: boolean, open_registration: boolean, provider?: string | null}}
  *   Preview

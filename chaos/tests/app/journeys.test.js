@@ -127,7 +127,7 @@ step('clearing the queue can be undone', async () => {
 step('one tap starts a jam, whose link names the room and the host', async () => {
   await ann.tap('#open-invite', 'Start a jam');
   await ann.tap('#confirm');
-  await ann.says('#invite-state', '100 people');
+  await ann.says('#invite-state', '1,000 people');
   await ann.audit('invite');
   link = await ann.takeLink();
   await sam.load(`${link.replace('#', '/#')}.`);
@@ -179,9 +179,9 @@ step('everybody sees who skipped and who paused, and Back closes the full player
 
 step('a ban warns about the link, tells the guest, and leads to a new link', async () => {
   await ann.tap('#tab-people');
-  await ann.choose('Manage Sam', 'Ban');
+  await ann.choose('Manage Sam', 'Remove or ban');
   await ann.says('dialog', 'ends the link');
-  await ann.tap('#confirm');
+  await ann.tap('#ban');
   await sam.says('#door-about', 'You are banned');
   await sam.says('.gate a', 'Home');
   await ann.says('dialog', 'This Guest link replaces them');
@@ -192,8 +192,9 @@ step('a ban warns about the link, tells the guest, and leads to a new link', asy
 });
 
 step('a room is closed, and a new one starts with its first song', async () => {
+  await ann.says('#guest-link', 'Guest link');
   await ann.tap('.chips a', 'Settings');
-  await ann.says('#invites', 'Guest link');
+  await ann.says('#close-room');
   await ann.audit('settings');
   await ann.tap('#close-room');
   await ann.tap('#confirm');

@@ -117,8 +117,7 @@ test('the end of a long queue can be reached, and a drag scrolls', async () => {
 
 test('the wall fits, controls nothing, shows votes, and gets a new link by one tap', async () => {
   await ann.tap('#open-invite');
-  await ann.says('#invite-role');
-  await ann.page.select('#invite-role', 'dj');
+  await ann.tap('#open-party');
   await ann.tap('#open-wall');
   await ann.says('#open-screen');
   const [wall, kim] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];
@@ -150,8 +149,8 @@ test('the wall fits, controls nothing, shows votes, and gets a new link by one t
   await wall.says('.news', '1 of 2 votes to skip: Sam');
   await ann.says('#activity', '1 of 2 votes to skip: Sam');
 
-  await ann.choose('Manage Kim', 'Ban');
-  await ann.tap('#confirm');
+  await ann.choose('Manage Kim', 'Remove or ban');
+  await ann.tap('#ban');
   await ann.says('dialog', 'Kim is banned');
   assert.notEqual(await ann.takeLink(), first);
   const differs = (old) => ![undefined, old].includes(document.querySelector('#wall .qr')?.dataset.link);

@@ -60,6 +60,16 @@ try {
   await shoot(sam, 'guest');
   await sam.go(`/j/${room}/settings`);
   await shoot(sam, 'guest-about');
+  await ann.go('/party');
+  await ann.choose('Manage Sam', 'Remove or ban');
+  await ann.says('#with-requests');
+  await shoot(ann, 'moderation');
+  await ann.tap('#cancel');
+  await ann.tap('#open-links');
+  await shoot(ann, 'other-links');
+  await ann.tap('#new-link');
+  await shoot(ann, 'new-link');
+  await ann.tap('#close-dialog');
   const [genre] = (await ann.rpc('Catalog/List', { type: 'genre' })).rows;
   const { shows, episodes } = await ann.rpc('Podcasts/List');
   await ann.rpc('Podcasts/SetPosition', { id: episodes[0].song.id, position_ms: 200_000 });
@@ -111,6 +121,8 @@ try {
     people: `/j/${room}/people`,
     settings: `/j/${room}/settings`,
     schedule: `/j/${room}/schedule`,
+    speakers: '/speakers',
+    join: '/join',
     account: '/account',
     server: '/server/library',
     nodes: '/server',

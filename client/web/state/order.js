@@ -169,6 +169,7 @@ function ofEntries(entries, offset, total, firstMs) {
       entry: entry.entry,
       song: asRow(entry),
       by: by.name,
+      by_id: by.id ?? '',
       own: section === 'request' && !!visit.room?.isYou(by),
       upvotes: 0,
       upvoted: false,

@@ -9,12 +9,13 @@ import { fill, h, iconButton, isFramed, lines, link, live } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
 import { attempt } from '../ui/overlays.js';
 import { lazy } from './lazy.js';
+import { peopleLabel } from './room/status.js';
 
 /** The paths at which the Library tab is highlighted. */
 const LIBRARY_PATHS = /^\/library|^\/(mix|podcasts|stations|downloads)$/;
 
 export function navigation() {
-  const key = () => [currentPath(), queuePath(), visit.code, visit.isJam, nodes.person];
+  const key = () => [currentPath(), queuePath(), visit.code, visit.isJam, peopleLabel(), nodes.person];
   return h(
     'nav',
     { ariaLabel: 'Main' },
@@ -40,7 +41,7 @@ const mainTabs = () => [
   tab('search', 'Search', '/search'),
   tab('library', 'Library', '/library', LIBRARY_PATHS.test(currentPath())),
   queuePath() && tab('queue', 'Queue', queuePath()),
-  visit.isJam && tab('people', 'Who’s here', `/j/${visit.code}/people`),
+  visit.isJam && tab('people', peopleLabel(), `/j/${visit.code}/people`),
 ];
 
 /** On a phone, these links are on Home and on the account page instead. */

@@ -20,6 +20,7 @@ const LOADING_AFTER_MS = 150;
 const RECONNECT_MS = 2_000;
 
 const item = async () => (await lazy.item()).itemView;
+const panel = async () => (await lazy.panel()).panelView;
 /**
  * The views by the first segment of their path, apart from Home. cluster/api/src/calls/views.rs has the same list.
  * @type {Map<string, () => Promise<View>>}
@@ -50,10 +51,11 @@ const VIEWS = new Map(
     recap: async () => (await lazy.recap()).recapView,
     wishes: async () => (await lazy.wishes()).wishesView,
     import: async () => (await lazy.imports()).importView,
+    party: panel,
     speakers: async () => (await lazy.speakersPage()).speakersView,
     'j/': async () => (await lazy.queue()).queueView,
     'j/played': async () => (await lazy.queue()).playedView,
-    'j/people': async () => (await lazy.people()).peopleView,
+    'j/people': panel,
     'j/schedule': async () => (await lazy.schedule()).scheduleView,
     'j/settings': async () => (await lazy.settings()).settingsView,
   }),
@@ -93,6 +95,7 @@ async function chooseView({ section, id, part }) {
 
   if (section === 'j' && id) return chooseRoomView(id, part);
   if (section === 'register' || section === 'reset') return (await lazy.login()).registerView;
+  if (section === 'join') return (await lazy.join()).joinView;
   if (section === 'tv') return (await lazy.waiting()).tvView;
   if (section === 'login') return (await lazy.login()).loginRoute;
   if (!isAdmitted()) return (await lazy.login()).loginView;

@@ -129,7 +129,8 @@ test('the last song closes requests, can be cancelled, and ends with a recap', a
     () => server.jam('recap'),
     ({ stdout }) => stdout.includes('Friday night has no recap'),
   );
-  await ann.choose('More about the queue', 'Last song');
+  await ann.tap('#tab-people');
+  await ann.tap('#last-song');
   await ann.tap('#confirm');
   await sam.says('#party', 'Last song');
   await wall.says('.news', 'Last song');
@@ -144,6 +145,7 @@ test('the last song closes requests, can be cancelled, and ends with a recap', a
   );
   await shoot(ann, 'last-song');
   await ann.tap('#open-requests');
+  await ann.tap('#tab-queue');
   await ann.lists('#queue', [songs[0].title]);
   await sam.lacks('[aria-disabled=true]');
   await ann.says('#back:enabled');

@@ -15,7 +15,8 @@ import { later } from '../../ui/states.js';
 import { appPasswords } from '../app-passwords/app-passwords.js';
 import { lazy } from '../lazy.js';
 import { showShortcuts } from '../player/shortcuts.js';
-import { inviteList } from '../room/invite.js';
+import { accountInvites } from '../room/other-links.js';
+import { alarmsLink } from '../schedules/links.js';
 import { scrobbling } from '../scrobbling/scrobbling.js';
 import { chooseSpeakers, shareWithInvite } from '../speakers/speaker-shares.js';
 import { loginMethods } from './methods.js';
@@ -66,6 +67,7 @@ export function accountView() {
       !hasAccount() && link('/login', 'button', 'Log in'),
       nodes.person && button('Log out', () => attempt(logOut), { id: 'log-out', glyph: 'leave' }),
     ),
+    hasAccount() && alarmsLink(),
     nodes.person?.kind === 'operator' && h('div', 'phone', link('/server', 'button', 'Manage the server')),
     h(
       'div',
@@ -79,7 +81,7 @@ export function accountView() {
     hasAccount() && appPasswords(),
     hasAccount() && scrobbling(),
     hasAccount() &&
-      section('Invitations', button('Invite a friend', inviteFriend, { id: 'invite-account' }), inviteList(null)),
+      section('Invitations', button('Invite a friend', inviteFriend, { id: 'invite-account' }), accountInvites()),
     section(
       'Your data',
       null,
@@ -111,7 +113,10 @@ async function endLogin(end) {
 }
 
 async function logOut() {
-  if (isGuest() && !(await confirm('Log out?', 'As a guest, you need a link to come back.', 'Log out'))) return;
+  const about =
+    'As a guest, you cannot log in again. Your requests stay in the queue as “someone’s”, and you cannot get them ' +
+    'back. A link lets you join as a new guest.';
+  if (isGuest() && !(await confirm('Log out?', about, 'Log out'))) return;
   await endLogin(() => nodes.logOut());
 }
 

@@ -3,8 +3,9 @@
 import { randomHex } from '../../net/random.js';
 import { go } from '../../state/address.js';
 import { nodes, userName } from '../../state/app.js';
-import { publicLink, wallAccess } from '../../state/links.js';
+import { publicLink } from '../../state/links.js';
 import { HOME, poll } from '../../state/logins.js';
+import { wallAccess } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
 import { button, fill, h, lines, link } from '../../ui/dom.js';
@@ -142,7 +143,7 @@ function confirmDevice(key, { name, code, address, is_wall: isWall }, done) {
   dialog(isWall ? 'Use this screen as a wall?' : 'Log this device in?', ({ signal, close }) => {
     signal.onabort = () => decline(key);
     const approve = async () => {
-      const wall = isWall ? await wallAccess(WALL_INVITE.uses, WALL_INVITE.hours) : undefined;
+      const wall = isWall ? await wallAccess(WALL_INVITE) : undefined;
       await nodes.post(PATH, { action: 'approve', key, name, code, wall }, HOME).catch(rethrow);
       signal.onabort = null;
       close();

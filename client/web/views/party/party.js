@@ -10,6 +10,7 @@ import { attempt } from '../../ui/overlays.js';
 import { slots } from '../player/player.js';
 import { startMissedTimes } from '../schedules/links.js';
 import { openRequests } from './last-song.js';
+import { watchOwnName } from './own-name.js';
 import { reactButton } from './reactions.js';
 
 const VIBRATION_PATTERN_MS = [120, 80, 120];
@@ -27,6 +28,7 @@ const isAtParty = () => visit.isJam && !visit.isWall;
 
 export function startParty() {
   startMissedTimes();
+  watchOwnName();
   live(
     undefined,
     () => [isAtParty(), !visit.playing.entry],

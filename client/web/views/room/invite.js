@@ -1,26 +1,37 @@
-// Inviting people, setting up a wall screen, and withdrawing links.
+// Inviting people by the room's standing link, and setting up a wall screen.
 
-import { keep } from '../../kept.js';
-import { events, hasAccount, nodes, rpc, userName } from '../../state/app.js';
-import { connectedRoom, submit } from '../../state/commands.js';
-import { publicLink, roomInvite, sharedInvite, wallKey, wallLink, wallSecret } from '../../state/links.js';
+import { events, hasAccount, rpc, userName } from '../../state/app.js';
+import { connectedRoom } from '../../state/commands.js';
+import { publicLink } from '../../state/links.js';
+import {
+  createLink,
+  forgetWall,
+  HOUR_SECS,
+  linksChanged,
+  roomUrl,
+  standingLink,
+  wallInvite,
+  wallKey,
+  wallLink,
+  withdrawLink,
+} from '../../state/room-links.js';
 import { makeFair } from '../../state/rooms.js';
 import { visit } from '../../state/visit.js';
-import { button, fill, h, iconButton, lines } from '../../ui/dom.js';
-import { capital, counted, dateTime, ROLES } from '../../ui/format.js';
-import { select } from '../../ui/forms.js';
-import { attempt, dialog, toast } from '../../ui/overlays.js';
+import { button, fill, h, iconButton, link } from '../../ui/dom.js';
+import { counted, dateTime, ROLES } from '../../ui/format.js';
+import { attempt, confirm, dialog, toast } from '../../ui/overlays.js';
 import { linkBox } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 import { inviteToJam } from '../social/invite.js';
 import { notices } from './status.js';
 
+/** @import {Link} from '../../state/room-links.js' */
+
 const CHECK_WALL_MS = 20_000;
 /** A link can be valid for at most 90 days. */
-const LINK_HOURS_MAX = 2160;
+export const LINK_HOURS_MAX = 2160;
 const DEFAULT_USES = 100;
-const HOUR_SECS = 3600;
 
 /**
  * Turns the personal room into an ordinary one. That way the music goes on, and guests never see what the user listens
@@ -34,90 +45,75 @@ async function startJam() {
   await room.send({ kind: 'configure', setting: 'personal', value: 'off' });
 }
 
-/**
- * Creates an invite to the current room, and shows it as a QR code and as text.
- * @param {string} role
- * @param {number} uses
- * @param {number} hours
- */
-async function inviteBox(role, uses, hours, isShared = false) {
-  const invite = isShared ? await sharedInvite(uses, hours) : await roomInvite(role, uses, hours);
-  const about = `It lets ${counted(invite.uses, 'person', 'people')} in until ${dateTime(invite.expiresUnix)}.`;
-  const url = await publicLink(`/j/${visit.code}#${invite.secret}`);
-  return linkBox(url, about);
-}
+/** @param {Link} link */
+export const describeLink = ({ uses_left: uses, expires_unix: expires }) =>
+  `It lets ${counted(uses, 'person', 'people')} in until ${dateTime(expires)}.`;
 
 /**
- * Bans somebody, and shows the link that replaces theirs. Resolves with whether it was applied.
- * @param {import('../../api.js').Person} person
+ * A link to the current room, as a QR code and as text.
+ * @param {Link} link
  */
-export async function banPerson({ id, name }) {
-  const applied = await submit({ kind: 'member', ...(id ? { id } : { name }), change: 'ban' });
-  if (!applied) return false;
+export const inviteBox = async (link) => linkBox(await roomUrl(link.secret), describeLink(link));
 
-  const closed = applied.closed_link;
-  if (!closed) {
-    toast(`${name} is banned. No link has changed.`);
-    return true;
-  }
-
-  // The new link lasts as long as the old one would have.
-  const hoursLeft = Math.ceil((closed.expires_unix - Date.now() / 1000) / HOUR_SECS);
-  const hours = Math.min(Math.max(1, hoursLeft), LINK_HOURS_MAX);
+/**
+ * Shows the link that replaces those which a ban has ended.
+ * @param {string} title
+ * @param {import('../../api.js').ClosedLink} closed
+ */
+export function showLinkAfterBan(title, closed) {
   // An older cluster ends only the person's own link, and does not report its uses.
-  const isShared = closed.role === 'guest' && closed.uses > 0;
-  const about = isShared
+  const isStanding = closed.role === 'guest' && closed.uses > 0;
+  const about = isStanding
     ? 'The link that they came by and all earlier guest links no longer work. This Guest link replaces them.'
     : `The link that they came by no longer works for anybody. This ${ROLES[closed.role]} link replaces it.`;
-  dialog(`${name} is banned`, () => [
-    h('p', '', about),
-    later(() => inviteBox(closed.role, closed.uses || DEFAULT_USES, hours, isShared)),
-  ]);
-  return true;
+
+  // A link of its own lasts as long as the old one would have.
+  const hoursLeft = Math.ceil((closed.expires_unix - Date.now() / 1000) / HOUR_SECS);
+  const hours = Math.min(Math.max(1, hoursLeft), LINK_HOURS_MAX);
+  const terms = { role: closed.role, uses: closed.uses || DEFAULT_USES, hours };
+  const build = async () => {
+    const replacement = await (isStanding ? standingLink() : createLink(terms));
+    checkWall();
+    return inviteBox(replacement);
+  };
+  dialog(title, () => [h('p', '', about), later(build)]);
+}
+
+export async function replaceStandingLink() {
+  const about = 'The old link and its QR code stop working. People who have joined stay.';
+  if (!(await confirm('Replace the guest link?', about, 'Replace'))) return;
+
+  const { id } = await standingLink();
+  await withdrawLink(id).catch((failure) => {
+    // Below feature level 20, a link is withdrawn only by the person who made it.
+    throw failure.code === 'invite_void' ? new Error('only the person who made this link can replace it') : failure;
+  });
+  await standingLink().finally(linksChanged);
+  toast('The guest link is new');
 }
 
 /** The labels of the roles that the user can invite people as: up to their own role, but never as the owner. */
-function invitableRoles() {
+export function invitableRoles() {
   const ownRank = Object.keys(ROLES).indexOf(visit.room?.you?.role ?? '');
   const upToOwn = Object.entries(ROLES).slice(0, ownRank + 1);
   return Object.fromEntries(upToOwn.filter(([role]) => role !== 'owner'));
 }
 
+export const mayInviteGuests = () => visit.may('invite') && 'guest' in invitableRoles();
+
 export async function openInvite() {
   if (!visit.isJam && visit.may('manage')) await startJam();
 
-  const roles = invitableRoles();
-  const role = select(roles, 'guest', { id: 'invite-role' });
-  const uses = select({ 1: '1', 10: '10', 100: '100', 1000: '1,000' }, `${DEFAULT_USES}`, { id: 'invite-uses' });
-  const hours = select({ 1: '1 hour', 24: '1 day', 168: '1 week', [LINK_HOURS_MAX]: '90 days' }, '24', {});
-
-  const box = h('div', 'contents');
-  const build = () => inviteBox(role.value, Number(uses.value), Number(hours.value));
-  const draw = () => fill(box, later(build));
-  for (const control of [role, uses, hours]) control.onchange = draw;
-  draw();
-
-  dialog('Invite people', ({ close }) => {
-    const setUpWall = () => {
-      close();
-      openWall();
-    };
-    return [
-      box,
-      h(
-        'div',
-        'inline',
-        h('label', 'field', 'Role', role),
-        h('label', 'field', 'People', uses),
-        h('label', 'field', 'Valid for', hours),
-      ),
-      inviteToJam(visit.code, roles, close),
-      'guest' in roles && button('Set up a wall screen', setUpWall, { id: 'open-wall', glyph: 'screen' }),
-    ];
-  });
+  const panel = link(`/j/${visit.code}/people`, 'button', 'Wall screen and other links');
+  panel.id = 'open-party';
+  dialog('Invite people', ({ close }) => [
+    mayInviteGuests() && later(async () => inviteBox(await standingLink())),
+    inviteToJam(visit.code, invitableRoles(), close),
+    !document.getElementById('guest-link') && panel,
+  ]);
 }
 
-function openWall() {
+export function openWall() {
   dialog('Wall screen', ({ signal, close }) =>
     later(async () => {
       const [{ here, elsewhere }, tv, { codeForm }] = await Promise.all([
@@ -147,23 +143,27 @@ export async function checkWall() {
   const key = visit.may('invite') && wallKey();
   if (!key) return fill(wallNotice);
   // A failed check counts as a working link, and the next check tries again.
-  const isWorking = await wallSecret(key).then(Boolean, () => true);
+  const isWorking = await wallInvite(key).then(
+    ({ secret }) => !!secret,
+    () => true,
+  );
   if (isWorking) return fill(wallNotice);
 
   const replace = async () => {
-    await wallSecret(key, true);
+    await wallInvite(key, { create: true });
+    linksChanged();
     fill(wallNotice);
     toast('The wall shows a new link in a few seconds');
   };
-  const forgetWall = () => {
-    keep(`wall.${visit.code}`, '');
+  const dismiss = () => {
+    forgetWall();
     fill(wallNotice);
   };
   fill(
     wallNotice,
     h('p', { role: 'alert' }, 'The link on the wall has ended.'),
     button('Replace it', () => attempt(replace), { id: 'replace-wall-link' }),
-    iconButton('close', 'I no longer use the wall', forgetWall),
+    iconButton('close', 'I no longer use the wall', dismiss),
   );
 }
 
@@ -173,40 +173,4 @@ export function watchWall() {
   }, CHECK_WALL_MS);
   events.addEventListener('room', () => visit.ready.then(checkWall));
   checkWall();
-}
-
-/**
- * The user's open invites, with buttons that withdraw them.
- * @param {string | null} room Null lists the invites for new accounts.
- */
-export const inviteList = (room) =>
-  later(async (reload) => {
-    const { invites } = await nodes.post('/web/account', { action: 'invites' });
-    // The first operator's setup code no longer works once there is an operator.
-    const open = invites.filter((invite) => invite.room === room && invite.purpose !== 'claim');
-    const rows = open.map((invite) => inviteRow(invite, reload));
-    return rows.length > 0 ? h('ul', { id: 'invites' }, rows) : h('p', 'quiet', 'You have no open links.');
-  });
-
-/**
- * @param {import('../../types.js').Invite} invite
- * @param {() => Promise<void>} reload
- */
-function inviteRow({ id, purpose, uses_left: uses, expires_unix: expires }, reload) {
-  const withdraw = async () => {
-    await nodes.post('/web/account', { action: 'withdraw', invite: id });
-    await reload();
-    await checkWall();
-  };
-  const names = lines(
-    `${ROLES[purpose] ?? capital(purpose)} link`,
-    `${counted(uses, 'use')} left`,
-    `until ${dateTime(expires)}`,
-  );
-  return h(
-    'li',
-    'row',
-    names,
-    button('Withdraw', () => attempt(withdraw)),
-  );
 }

@@ -1,78 +1,132 @@
-// The people who are here and how well their devices are in sync, the room's members, and its bans.
+// The people of a room: who is here and how well their devices are in sync, what they have requested, and the bans.
 
-import { changes, nodes, watch } from '../../state/app.js';
+import { changed, changes, nodes, watch } from '../../state/app.js';
+import { attendees } from '../../state/attendance.js';
 import { command } from '../../state/commands.js';
+import { watchOrder } from '../../state/order.js';
+import { titleOf } from '../../state/queue.js';
+import { linksChanged } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
-import { avatar, button, h, iconButton, lines, live, section } from '../../ui/dom.js';
+import { avatar, button, dotted, h, iconButton, lines, live, section } from '../../ui/dom.js';
 import { counted, ROLES } from '../../ui/format.js';
-import { confirm, menu } from '../../ui/overlays.js';
-import { later } from '../../ui/states.js';
-import { banPerson, checkWall } from './invite.js';
-import { headcount, roomTabs, syncLabel } from './status.js';
+import { confirm, menu, toast } from '../../ui/overlays.js';
+import { mayModerate, moderationItem, naming, removeRequests, waitingRequests } from './moderation.js';
+import { headcount, syncLabel } from './status.js';
 
-/** @import {Person} from '../../api.js' */
+/** @import {Listener, Person} from '../../api.js' */
+/** @import {Attendee} from '../../state/attendance.js' */
 /** @typedef {Extract<import('../../wire.js').Command, {kind: 'member'}>['change']} MemberChange */
 /** @import {MenuItem} from '../../ui/overlays.js' */
 
 const OUTDATED = { state: 'out-of-step', text: 'Must upgrade', title: 'This player is too old for live sound' };
+/** A person with several devices is shown in the first of these states that one of them is in. */
+const NOTABLE_STATES = ['out-of-step', 'starved', 'blocked', 'playing', 'paused'];
+const TITLES_SHOWN = 3;
 
-/** @param {import('../../types.js').Context} context */
-export function peopleView({ signal }) {
-  let reload = async () => {};
-  const members = later((reloadMembers) => {
-    reload = reloadMembers;
-    return memberSections(reloadMembers);
-  });
+/** @param {AbortSignal} signal */
+export async function peopleSections(signal) {
+  const loadRoster = () => nodes.post('/web/members', { room: visit.code });
+  let [roster, requests] = await Promise.all([loadRoster(), waitingRequests()]);
 
+  let latestLoad = 0;
+  const reload = async () => {
+    const thisLoad = ++latestLoad;
+    // The shell already shows connection trouble, and the next change loads them again.
+    const loaded = await Promise.all([loadRoster(), waitingRequests()]).catch(() => null);
+    if (!loaded || thisLoad !== latestLoad) return;
+
+    const bansBefore = roster.banned.length;
+    [roster, requests] = loaded;
+    if (roster.banned.length > bansBefore) linksChanged();
+    changed();
+  };
+  watchOrder(signal, reload);
+
+  // A new name does not change the room's revision.
   const isNew = changes();
-  const key = () => [visit.state?.members, visit.room?.you];
-  // The first call only records the key, since the members are loading already.
-  isNew(key());
+  const membership = () => [visit.state?.members, visit.room?.you];
+  isNew(membership());
   watch(signal, () => {
-    if (isNew(key()) && visit.room) reload();
+    if (isNew(membership()) && visit.room) reload();
   });
+
+  const everybody = () => attendees(roster.members, visit.room?.here.listeners ?? [], requests);
+  const key = () => [everybody(), roster.banned, visit.room?.here.total, headcount(), visit.room?.you, !visit.live];
+  const build = () => [memberSections(everybody()), bannedSection(roster.banned, reload)];
+  return live(signal, key, build, h('div', 'contents people'));
+}
+
+/** @param {Attendee[]} everybody */
+function memberSections(everybody) {
+  const present = everybody.filter(({ devices }) => devices.length > 0);
+  const others = everybody.filter(({ devices }) => devices.length === 0);
+  const unlisted = headcount() - present.length;
 
   return h(
     'div',
-    'view narrow',
-    h('h1', 'unseen', 'People'),
-    roomTabs('/people'),
-    live(signal, () => [visit.room?.here, !visit.live], listenerSection),
-    members,
+    { id: 'members' },
+    section(
+      `Here now · ${headcount()}`,
+      null,
+      h('ul', { id: 'listeners' }, present.map(personRow)),
+      unlisted > 0 && h('p', 'quiet', `and ${counted(unlisted, 'other')}`),
+    ),
+    others.length > 0 && section('Other members', null, h('ul', '', others.map(personRow))),
   );
 }
 
-/** @param {() => Promise<void>} reload */
-async function memberSections(reload) {
-  const { members, banned } = await nodes.post('/web/members', { room: visit.code });
-  const memberRows = members.map((member) => memberRow(member, reload));
-  const bannedRow = (/** @type {Person} */ person) => {
+/**
+ * @param {Person[]} banned
+ * @param {() => Promise<void>} reload
+ */
+function bannedSection(banned, reload) {
+  if (!visit.may('manage') || banned.length === 0) return null;
+
+  const rows = banned.map((person) => {
     const unban = () => changeMember(person, 'unban').then(reload);
     return h('li', 'row', avatar(person.name), lines(person.name), button('Lift the ban', unban));
-  };
-
-  return [
-    section('Members', null, h('ul', { id: 'members' }, memberRows)),
-    visit.may('manage') &&
-      banned.length > 0 &&
-      section('Banned', null, h('ul', { id: 'banned' }, banned.map(bannedRow))),
-  ];
+  });
+  return section('Banned', null, h('ul', { id: 'banned' }, rows));
 }
 
-function listenerSection() {
-  const { total = 0, listeners = [] } = visit.room?.here ?? {};
-  const rows = listeners.map(({ user, device, state, bound_ns: boundNs, must_upgrade: isOutdated }) => {
-    const label = isOutdated && visit.live ? OUTDATED : syncLabel(state, boundNs);
-    const badge = h('span', { className: 'state', title: label.title ?? '' }, label.text);
-    badge.dataset.state = label.state;
-    return h('li', 'row', avatar(user), lines(user, device), badge);
-  });
-  return section(
-    `Here now · ${headcount()}`,
-    null,
-    h('ul', { id: 'listeners' }, rows),
-    total > rows.length && h('p', 'quiet', `and ${counted(total - rows.length, 'other')}`),
+/** @param {Attendee} attendee */
+function personRow(attendee) {
+  const { person, role, devices, requests } = attendee;
+  const deviceNames = new Set(devices.map(({ device }) => device));
+  const names = lines(
+    person.name,
+    ROLES[role],
+    visit.room?.isYou(person) && 'you',
+    requests.length > 0 && counted(requests.length, 'request'),
+    [...deviceNames].join(', '),
   );
+  if (requests.length > 0)
+    names.append(h('small', 'quiet titles', dotted(requests.slice(0, TITLES_SHOWN).map(titleOf))));
+
+  const more = (/** @type {MouseEvent} */ event) => menu(event, person.name, personItems(attendee));
+  return h(
+    'li',
+    'row',
+    avatar(person.name),
+    names,
+    devices.length > 0 && syncBadge(devices),
+    !!role &&
+      mayModerate(person, role) &&
+      iconButton('more', `Manage ${person.name}`, more, { id: `manage-${person.id ?? person.name}` }),
+  );
+}
+
+/** @param {Listener[]} devices */
+function syncBadge(devices) {
+  const labels = devices.map(({ state, bound_ns: boundNs, must_upgrade: isOutdated }) =>
+    isOutdated && visit.live ? OUTDATED : syncLabel(state, boundNs),
+  );
+  const notable = NOTABLE_STATES.flatMap((state) => labels.filter((label) => label.state === state));
+  const { state, text, title = '' } = notable[0] ?? labels[0];
+
+  const badge = h('span', { className: 'state', title }, text);
+  badge.dataset.state = state;
+  return badge;
 }
 
 /**
@@ -80,64 +134,38 @@ function listenerSection() {
  * @param {Person} person
  * @param {MemberChange} change
  */
-function changeMember(person, change) {
-  if (change === 'ban') return banPerson(person);
-  return command({ kind: 'member', ...(person.id ? { id: person.id } : { name: person.name }), change });
-}
+const changeMember = (person, change) => command({ kind: 'member', ...naming(person), change });
 
 /**
- * @param {{person: Person, role: string}} member
- * @param {() => unknown} reload
- */
-function memberRow(member, reload) {
-  const { person, role } = member;
-  const isYou = visit.room?.isYou(person);
-  const mayChange = !isYou && (visit.may('manage') || (visit.may('kick') && ['guest', 'listener'].includes(role)));
-  const items = memberItems(member, reload);
-  return h(
-    'li',
-    'row',
-    avatar(person.name),
-    lines(person.name, ROLES[role], isYou && 'you'),
-    mayChange && iconButton('more', `Manage ${person.name}`, (event) => menu(event, person.name, items)),
-  );
-}
-
-/**
- * @param {{person: Person, role: string}} member
- * @param {() => unknown} reload
+ * @param {Attendee} attendee
  * @returns {MenuItem[]}
  */
-function memberItems({ person, role }, reload) {
+function personItems({ person, role, requests }) {
   const { name } = person;
   const isOwner = visit.may('manage');
 
-  const apply = async (/** @type {MemberChange} */ change) => {
-    if (!(await changeMember(person, change))) return;
-    reload();
-    checkWall();
-  };
   const handOver = async () => {
-    if (await confirm(`Hand the room over to ${name}?`, 'You become a DJ.', 'Hand over')) await apply('owner');
+    const isAgreed = await confirm(`Hand the room over to ${name}?`, 'You become a DJ.', 'Hand over');
+    if (isAgreed) await changeMember(person, 'owner');
   };
-  const kick = async () => {
-    if (await confirm(`Remove ${name}?`, 'They can come back with a valid link.', 'Remove')) await apply('kick');
-  };
-  const ban = async () => {
-    const about =
-      'This also ends the link that they came by, and every guest link of the room. ' +
-      'Members stay, and you get a new link.';
-    if (await confirm(`Ban ${name}?`, about, 'Ban')) await apply('ban');
+  const clearRequests = async () => {
+    const about = `${name} stays in the room, and is told.`;
+    if (!(await confirm(`Remove ${counted(requests.length, 'request')}?`, about, 'Remove'))) return;
+    toast(`Removed ${counted(await removeRequests(person), 'request')} of ${name}`);
   };
 
+  const otherRoles = /** @type {const} */ (['dj', 'guest', 'listener']).filter((other) => isOwner && other !== role);
   /** @type {MenuItem[]} */
-  const roles = /** @type {const} */ (['dj', 'guest', 'listener']).map(
-    (other) => isOwner && other !== role && { glyph: 'artist', label: `Make ${ROLES[other]}`, run: () => apply(other) },
-  );
+  const roleItems = otherRoles.map((other) => ({
+    glyph: 'artist',
+    label: `Make ${ROLES[other]}`,
+    run: () => changeMember(person, other),
+  }));
   return [
-    ...roles,
+    ...roleItems,
     isOwner && { glyph: 'people', label: 'Hand the room over', run: handOver },
-    { glyph: 'leave', label: 'Remove from the room', run: kick },
-    isOwner && { glyph: 'warning', label: 'Ban', run: ban },
+    requests.length > 0 &&
+      visit.may('remove') && { glyph: 'close', label: 'Remove their requests', run: clearRequests },
+    moderationItem(person, role),
   ];
 }

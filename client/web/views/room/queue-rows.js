@@ -14,6 +14,7 @@ import { counted, minutes } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
 import { attempt, menu } from '../../ui/overlays.js';
 import { albumLink, artistLinks, openMenu } from '../library/rows.js';
+import { requesterItem } from './moderation.js';
 
 /** @import {Waiting} from '../../state/order.js' */
 /** @import {Heading} from '../../state/sections.js' */
@@ -69,6 +70,7 @@ export function waitingRow(list, item, index, isWhole) {
       mayRemove && { glyph: 'close', label: 'Remove from the queue', run: removeSong },
       mayRemove &&
         group && { glyph: 'close', label: `Remove all of ${group}`, run: () => removeGroup(item.row, group) },
+      requesterItem(item),
     ];
     event.preventDefault();
     if (song.id) openMenu(event, song, { queueing });

@@ -1,6 +1,5 @@
 // The room's queue: the current song, the waiting songs, and how the room continues after them.
 
-import { go } from '../../state/address.js';
 import { changed, changes, isGuest, watch } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { command } from '../../state/commands.js';
@@ -18,7 +17,6 @@ import { VirtualList } from '../../ui/list.js';
 import { attempt, menu } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { newPlaylist } from '../library/menu.js';
-import { callLastSong, openRequests } from '../party/last-song.js';
 import { headingRow, waitingRow } from './queue-rows.js';
 import { roomTabs, soundOrigin } from './status.js';
 
@@ -210,9 +208,6 @@ function queueMenu(event, { list, can_undo_clear: canUndo }, library) {
     visit.isDj && list && { glyph: 'pause', label: 'End the list early', run: endList },
     visit.isDj && { glyph: 'close', label: 'Clear', run: clear },
     visit.isDj && canUndo && { glyph: 'history', label: 'Undo the last clear', run: undoClear },
-    visit.isJam && visit.may('manage') && { glyph: 'song', label: 'Wish list', run: () => go('/wishes') },
-    visit.isDj && visit.isJam && !isClosed() && { glyph: 'moon', label: 'Last song', run: callLastSong },
-    visit.isDj && isClosed() && { glyph: 'add', label: 'Open requests again', run: openRequests },
   ]);
 }
 

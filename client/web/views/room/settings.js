@@ -1,4 +1,4 @@
-// A room's name, rules and links, and the buttons that leave or close it.
+// A room's name and rules, and the buttons that leave or close it.
 
 import { go } from '../../state/address.js';
 import { hasAccount, nodes, rpc } from '../../state/app.js';
@@ -11,8 +11,7 @@ import { counted, ROLES } from '../../ui/format.js';
 import { ask, field, select, setting, toggle } from '../../ui/forms.js';
 import { attempt, confirm } from '../../ui/overlays.js';
 import { editRegions } from '../account/regions.js';
-import { scheduleLink } from '../schedules/links.js';
-import { inviteList } from './invite.js';
+import { alarmsLink, scheduleLink } from '../schedules/links.js';
 import { roomTabs } from './status.js';
 
 /** @import {RoomLibrary} from '../../types.js' */
@@ -32,19 +31,17 @@ const GUESTS_MAY = {
 export async function settingsView({ signal }) {
   const initialLibrary = await rpc('Library/ShowRoom', { room: visit.code });
   const latestLibrary = watchRoomLibrary(signal, () => visit.code, initialLibrary);
-  const links = visit.may('invite') && section('Your links', null, inviteList(visit.code));
 
-  const key = () => [visit.state?.name, visit.state?.settings, visit.room?.you, latestLibrary()];
+  const key = () => [visit.state?.name, visit.state?.settings, visit.room?.you, visit.isJam, latestLibrary()];
   const build = () => {
     const library = latestLibrary() ?? initialLibrary;
     const isOwner = visit.may('manage');
     const names = lines(visit.state?.name, `Code ${visit.code}`);
     return [
       h('div', 'row', names, isOwner && button('Rename', askToRename, { id: 'rename-room' })),
-      isOwner && scheduleLink(),
+      isOwner && (visit.isJam ? scheduleLink() : alarmsLink()),
       ...(isOwner ? ruleSettings(library) : [ruleSummary(library)]),
       regionSetting(initialLibrary.region),
-      links,
       h('div', 'actions', exitButtons()),
     ];
   };
@@ -156,6 +153,12 @@ function choice(name, label, options) {
 
 /** @param {RoomLibrary} library */
 function ruleSettings(library) {
+  const autoplayLabel = visit.isJam ? 'Autoplay songs that suit who is here' : 'Autoplay when the queue ends';
+  const autoplay = libraryFlag(library, 'autoplay', 'setting-autoplay', autoplayLabel);
+  const explicit = libraryFlag(library, 'exclude_explicit', 'setting-explicit', 'Exclude songs tagged explicit');
+  const personal = hasAccount() && flag('personal', 'Personal room, which never expires');
+  if (!visit.isJam) return [group('Queue', autoplay, explicit), group('Room', personal)];
+
   return [
     group(
       'Guests may',
@@ -165,8 +168,8 @@ function ruleSettings(library) {
     ),
     group(
       'Queue',
-      libraryFlag(library, 'autoplay', 'setting-autoplay', 'Autoplay songs that suit who is here'),
-      libraryFlag(library, 'exclude_explicit', 'setting-explicit', 'Exclude songs tagged explicit'),
+      autoplay,
+      explicit,
       flag('fair-turns', 'People take turns'),
       flag('listeners-vote', 'Listeners vote to skip'),
       choice('waiting', 'Waiting songs per guest', {
@@ -188,7 +191,7 @@ function ruleSettings(library) {
       }),
       choice('visitors', 'Role without an invite', { listener: ROLES.listener, guest: ROLES.guest, dj: ROLES.dj }),
       choice('invite', 'Lowest role that may invite', ROLES),
-      hasAccount() && flag('personal', 'Personal room, which never expires'),
+      personal,
     ),
   ];
 }

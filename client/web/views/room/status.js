@@ -86,6 +86,9 @@ function lastActionText({ last_action: action, requests_closed: isClosed }) {
   return `${capital(verb)} by ${visit.nameOf(action.by)}`;
 }
 
+/** The name of the party panel, in which people who cannot invite see only who is here. */
+export const peopleLabel = () => (visit.may('invite') ? 'Party' : 'Who’s here');
+
 /**
  * The tabs of the room's views.
  * @param {string} part The current view's path below the room's, such as `/played`.
@@ -95,7 +98,7 @@ export function roomTabs(part) {
   const labels = {
     [base]: 'Queue',
     [`${base}/played`]: 'Played',
-    [`${base}/people`]: 'Who’s here',
+    ...(visit.isJam && { [`${base}/people`]: peopleLabel() }),
     [`${base}/settings`]: visit.may('manage') ? 'Settings' : 'About',
   };
   return chips(labels, base + part);
@@ -107,6 +110,6 @@ export function roomTabs(part) {
  */
 export function headcount() {
   const { total = 0, people = 0, listeners = [] } = visit.room?.here ?? {};
-  if (people && total > listeners.length) return people;
+  if (people) return people;
   return total - listeners.length + new Set(listeners.map(({ user }) => user)).size;
 }

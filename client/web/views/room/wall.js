@@ -4,10 +4,11 @@ import { isOnLan } from '../../net/lan.js';
 import { linkSecret, roomCode } from '../../state/address.js';
 import { changes, nodes, player } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
-import { preview, publicLink, wallKey, wallSecret } from '../../state/links.js';
+import { preview, publicLink } from '../../state/links.js';
 import { liveProblem, liveRow } from '../../state/live.js';
 import { showOrder, watchOrder } from '../../state/order.js';
 import { titleOf } from '../../state/queue.js';
+import { wallInvite, wallKey } from '../../state/room-links.js';
 import { headings } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
@@ -145,24 +146,25 @@ function topBar(signal) {
 }
 
 /**
- * The URL fragment of the guest link. It is empty if the room needs no invite, and null if no link works. It never
- * grants more than a guest's rights.
+ * The guest link, or null if none works. It never grants more than a guest's rights. Its `secret` is empty if the room
+ * needs no invite, and only the standing link has a short `code`.
  * @param {string} secret The invite with which the wall was opened.
+ * @returns {Promise<{secret: string, code?: string | null} | null>}
  */
-async function guestFragment(secret) {
+async function guestInvite(secret) {
   const keyInAddress = location.hash.match(/&wall=([0-9a-f]{64})/)?.[1];
   if (!keyInAddress && secret) {
     const { invite } = await preview(secret);
-    if (['guest', 'listener'].includes(invite?.role ?? '')) return `#${secret}`;
+    if (['guest', 'listener'].includes(invite?.role ?? '')) return { secret };
   }
 
   const key = keyInAddress ?? wallKey();
   if (key) {
-    const guestSecret = await wallSecret(key);
-    return guestSecret && `#${guestSecret}`;
+    const shown = await wallInvite(key);
+    return shown.secret ? { secret: shown.secret, code: shown.code } : null;
   }
 
-  return nodes.needsLogin || visit.state?.settings.access === 'private' ? null : '';
+  return nodes.needsLogin || visit.state?.settings.access === 'private' ? null : { secret: '' };
 }
 
 /**
@@ -178,12 +180,14 @@ function guestLink(signal, secret) {
   const check = async () => {
     if (signal.aborted) return;
     try {
-      const fragment = await guestFragment(secret);
-      const url = fragment !== null && (await publicLink(`/j/${visit.code}${fragment}`));
+      const invite = await guestInvite(secret);
+      const base = await publicLink('');
+      const fragment = invite?.secret ? `#${invite.secret}` : '';
+      const url = invite && `${base}/j/${visit.code}${fragment}`;
       const caption = url ? 'Scan to join' : 'The guest link has ended. The host can replace it in Jam.';
-      if (isNew(url)) {
+      if (isNew([url, invite?.code])) {
         fill(figure, url && (await qrCode(url)), h('figcaption', '', caption));
-        fill(address, url && howToJoin(url));
+        fill(address, url && (invite.code ? howToJoinByCode(base, invite.code) : howToJoin(url)));
       }
     } catch {
       // The wall already shows connection trouble. Forgetting the URL makes the next check draw again.
@@ -196,10 +200,25 @@ function guestLink(signal, secret) {
   return [figure, address];
 }
 
+/**
+ * A browser assumes `http://`, so nobody has to type it.
+ * @param {string} url
+ */
+const asTyped = (url) => url.replace(/^http:\/\//, '');
+
 /** @param {string} url */
-const howToJoin = (url) => [
-  isOnLan(url) ? 'Join the host’s Wi-Fi first. Then scan the code, or type ' : 'Scan the code, or type ',
-  h('b', '', url.replace(/^http:\/\//, '')),
+const scanAdvice = (url) => (isOnLan(url) ? 'Join the host’s Wi-Fi first. Then scan the QR code' : 'Scan the QR code');
+
+/** @param {string} url */
+const howToJoin = (url) => [`${scanAdvice(url)}, or type `, h('b', '', asTyped(url))];
+
+/**
+ * @param {string} base The app's public URL.
+ * @param {string} code
+ */
+const howToJoinByCode = (base, code) => [
+  `${scanAdvice(base)}, or `,
+  h('span', 'by-code', 'go to ', h('b', '', asTyped(`${base}/join`)), ' and type ', h('b', { id: 'wall-code' }, code)),
 ];
 
 /**

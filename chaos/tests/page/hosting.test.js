@@ -1,0 +1,65 @@
+// What the party panel knows of people, when a host is alone, and the numbers of guests of one name.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isHostAlone } from '../../../client/web/state/alone.js';
+import { attendees, requestsOf } from '../../../client/web/state/attendance.js';
+import { addedNumber } from '../../../client/web/state/numbered-name.js';
+
+const ANN = { id: 'a1', name: 'Ann' };
+const SAM = { id: 'b2', name: 'Sam' };
+const AUTOPLAY = { id: null, name: 'autoplay' };
+
+/** Ann's room. `authors` have added its entries, of which those in `listed` come from the list. */
+function isAlone({ authors = [], listed = [], users = ['Ann'], total = users.length, isClosed = false }) {
+  const entries = authors.map((author, entry) => ({ entry, added_by: author }));
+  const state = { entries, list: { entries: listed }, requests_closed: isClosed };
+  const here = { total, listeners: users.map((user) => ({ user })) };
+  return isHostAlone({ state, here, you: ANN });
+}
+
+test('a host is alone with their own devices, list and autoplay', () => {
+  assert.ok(isAlone({}));
+  assert.ok(isAlone({ authors: [ANN, ANN, AUTOPLAY], listed: [1], users: ['Ann', 'Ann'] }));
+});
+
+test('a host is not alone with a listener, or while the list of listeners is incomplete', () => {
+  assert.ok(!isAlone({ users: ['Ann', 'Sam'] }));
+  assert.ok(!isAlone({ users: [] }));
+  assert.ok(!isAlone({ total: 51 }));
+});
+
+test('a tap cuts off no waiting request, no song of a guest who has left, and no last song', () => {
+  assert.ok(!isAlone({ authors: [ANN, ANN], listed: [0] }));
+  assert.ok(!isAlone({ authors: [SAM] }));
+  assert.ok(!isAlone({ authors: [ANN], isClosed: true }));
+});
+
+test('requests belong to a person by id, and only without a login by name', () => {
+  const requests = [
+    { by: 'Sam', by_id: 'b2' },
+    { by: 'Sam', by_id: 'c3' },
+    { by: 'Sam', by_id: '' },
+  ];
+  assert.deepEqual(requestsOf(SAM, requests), [requests[0]]);
+  assert.deepEqual(requestsOf({ id: null, name: 'Sam' }, requests), [requests[2]]);
+});
+
+test('each person is listed once, with all their devices', () => {
+  const members = [
+    { person: ANN, role: 'owner' },
+    { person: SAM, role: 'guest' },
+  ];
+  const listeners = ['Ann', 'Kim', 'Ann', 'Kim'].map((user) => ({ user }));
+  const summary = attendees(members, listeners, []).map(({ person, devices }) => `${person.name} ${devices.length}`);
+  assert.deepEqual(summary, ['Ann 2', 'Sam 0', 'Kim 2']);
+});
+
+test('a number counts as added only if the guest did not type it', () => {
+  assert.equal(addedNumber('Sam', 'Sam 2'), '2');
+  assert.equal(addedNumber(' Sam  Lee ', 'Sam Lee 12'), '12');
+  assert.equal(addedNumber('x'.repeat(32), `${'x'.repeat(30)} 2`), '2');
+  assert.equal(addedNumber('Sam', 'Sam'), '');
+  assert.equal(addedNumber('Blink 182', 'Blink 182'), '');
+  assert.equal(addedNumber('', 'Sam 2'), '');
+});

@@ -1,0 +1,106 @@
+// The party panel: the guest link, the wall, the wishes, the last song and the people. Guests see only the people.
+
+import { events, isGuest, rpc } from '../../state/app.js';
+import { roomUrl, standingLink } from '../../state/room-links.js';
+import { visit } from '../../state/visit.js';
+import { button, h, lines, link, live } from '../../ui/dom.js';
+import { counted } from '../../ui/format.js';
+import { icon } from '../../ui/icons.js';
+import { attempt } from '../../ui/overlays.js';
+import { qrCode } from '../../ui/share.js';
+import { empty, later } from '../../ui/states.js';
+import { describeLink, mayInviteGuests, openInvite, openWall, replaceStandingLink } from '../room/invite.js';
+import { openOtherLinks } from '../room/other-links.js';
+import { peopleSections } from '../room/people.js';
+import { roomTabs } from '../room/status.js';
+import { callLastSong, openRequests } from './last-song.js';
+
+/** A wish does not change the room, so the panel has to ask. */
+const CHECK_WISHES_MS = 15_000;
+
+/** @param {import('../../types.js').Context} context */
+export async function panelView({ signal }) {
+  if (!visit.state) {
+    return empty('people', 'You are not at a party', 'Start or join one on Home.', link('/', 'button primary', 'Home'));
+  }
+
+  const sharesLink = () => visit.isJam && mayInviteGuests();
+  const card = () => sharesLink() && h('div', { id: 'guest-link' }, linkCard(signal));
+  const wishes = h('span', 'contents');
+  if (!isGuest()) followWishes(signal, wishes);
+
+  const key = () => [visit.isJam, visit.room?.you, visit.state?.requests_closed];
+  const controls = live(signal, key, () => visit.isJam && controlTiles(wishes), h('div', 'party-controls'));
+  return h(
+    'div',
+    'view narrow',
+    h('h1', 'unseen', visit.may('invite') ? 'Party' : 'People'),
+    roomTabs('/people'),
+    live(signal, sharesLink, card),
+    controls,
+    await peopleSections(signal),
+  );
+}
+
+/** @param {AbortSignal} signal */
+function linkCard(signal) {
+  return later(async (reload) => {
+    events.addEventListener('links', reload, { signal });
+    const standing = await standingLink();
+    const code = await qrCode(await roomUrl(standing.secret));
+
+    return [
+      code,
+      h('div', '', h('h2', '', 'Guest link'), h('p', 'quiet small', describeLink(standing))),
+      h(
+        'div',
+        'actions',
+        button('Share', () => attempt(openInvite), { id: 'share-link', className: 'primary' }),
+        visit.may('manage') && button('Replace', () => attempt(replaceStandingLink), { id: 'replace-link' }),
+      ),
+    ];
+  });
+}
+
+/**
+ * @param {string} id
+ * @param {import('../../ui/dom.js').IconName} glyph
+ * @param {HTMLElement} label
+ * @param {() => unknown} run
+ */
+const tile = (id, glyph, label, run) =>
+  h('button', { id, type: 'button', onclick: () => attempt(run) }, icon(glyph), label);
+
+/** @param {HTMLElement} wishes The label of the wish list. */
+function controlTiles(wishes) {
+  const ending = visit.state?.requests_closed
+    ? tile('reopen', 'add', lines('Open requests', 'They are closed'), openRequests)
+    : tile('last-song', 'moon', lines('Last song', 'End the evening'), callLastSong);
+  const wishList = Object.assign(link('/wishes', 'button', icon('song'), wishes), { id: 'open-wish-list' });
+
+  return [
+    mayInviteGuests() && tile('open-wall', 'screen', lines('Wall screen', 'Show it on a TV'), openWall),
+    visit.may('invite') && tile('open-links', 'share', lines('Other links', 'For DJs or listeners'), openOtherLinks),
+    visit.may('manage') && !isGuest() && wishList,
+    visit.isDj && ending,
+  ];
+}
+
+/**
+ * Keeps the number of wishes in a label current.
+ * @param {AbortSignal} signal
+ * @param {HTMLElement} label
+ */
+function followWishes(signal, label) {
+  const load = async () => {
+    if (document.hidden || !visit.may('manage')) return;
+    // The list's own view reports errors.
+    const reply = await rpc('Party/Wishes').catch(() => null);
+    if (reply) label.replaceChildren(lines('Wish list', counted(reply.wishes.length, 'wish', 'wishes')));
+  };
+
+  label.append(lines('Wish list'));
+  const timer = setInterval(load, CHECK_WISHES_MS);
+  signal.addEventListener('abort', () => clearInterval(timer));
+  load();
+}
