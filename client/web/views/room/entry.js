@@ -14,6 +14,7 @@ import { button, h, lines, link } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { field, form } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { attempt } from '../../ui/overlays.js';
 import { gate, loading } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 
@@ -69,7 +70,7 @@ export async function entryView(context) {
     const { loginView } = await lazy.login();
     view.replaceWith(await loginView());
   };
-  const logIn = button('I have an account', showLogin, { id: 'has-account', className: 'plain' });
+  const logIn = button('I have an account', () => attempt(showLogin), { id: 'has-account', className: 'plain' });
   /** @type {HTMLElement} */
   let view;
   if (location.hash && !invite && !knownRoom) {

@@ -1,0 +1,26 @@
+// What the page says when a step of entering or closing a room fails.
+
+import { after, before, test } from 'node:test';
+import { newTab, server, start, stop } from '../pair.js';
+
+before(() => start());
+after(stop);
+
+/** Makes the page's next requests to a path fail, as if the node had refused them. */
+const refuse = (tab, path) =>
+  tab.run((path) => {
+    const send = window.fetch;
+    const refusal = () => new Response('the test refuses this', { status: 400, headers: { 'jam-error': 'invalid' } });
+    window.fetch = async (url, options) => (`${url}`.endsWith(path) ? refusal() : send(url, options));
+  }, path);
+
+test('“I have an account” says why the login form does not appear', async () => {
+  const { room } = server.jam('create', 'Friday');
+  const kim = await newTab('phone');
+  await kim.load(server.jam('invite', room).link);
+  await kim.says('#has-account');
+  await refuse(kim, '/web/preview');
+  await kim.tap('#has-account');
+  await kim.says('#toast', 'The test refuses this');
+  await kim.page.close();
+});
