@@ -1,7 +1,7 @@
 // What the page says when a step of entering or closing a room fails.
 
 import { after, before, test } from 'node:test';
-import { newTab, server, start, stop } from '../pair.js';
+import { ann, newTab, party, server, start, stop } from '../pair.js';
 
 before(() => start());
 after(stop);
@@ -23,4 +23,22 @@ test('“I have an account” says why the login form does not appear', async ()
   await kim.tap('#has-account');
   await kim.says('#toast', 'The test refuses this');
   await kim.page.close();
+});
+
+test('a socket that ends for another reason does not count as a closed room', async () => {
+  const room = await party();
+  await ann.go(`/j/${room}/settings`);
+  await ann.run(async () => {
+    const { room } = (await import('/web/app/state/visit.js')).visit;
+    const { UNANSWERED } = await import('/web/app/net/failure.js');
+    room.send = async () => {
+      room.failure = { code: 'logged_out', message: '', outcome: 'refused' };
+      room.dispatchEvent(new Event('end'));
+      throw UNANSWERED;
+    };
+  });
+  await ann.tap('#close-room');
+  await ann.tap('#confirm');
+  await ann.says('#toast', 'You have been logged out');
+  await ann.says('#as-remote');
 });

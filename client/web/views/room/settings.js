@@ -1,6 +1,6 @@
 // A room's name and rules, and the buttons that leave or close it.
 
-import { go } from '../../state/address.js';
+import { go, reload } from '../../state/address.js';
 import { hasAccount, nodes, rpc } from '../../state/app.js';
 import { command } from '../../state/commands.js';
 import { namesOf, offerNextParty, scheduleOfRoom, speakersOfRoom } from '../../state/next-party.js';
@@ -15,6 +15,9 @@ import { alarmsLink, scheduleLink } from '../schedules/links.js';
 import { roomTabs } from './status.js';
 
 /** @import {RoomLibrary} from '../../types.js' */
+
+/** The codes with which a socket ends once its room is closed, or its user has left for good. */
+const ENDED_AS_ASKED = ['room_closed', 'room_unknown', 'not_member'];
 
 /** The labels of the guests' rights, by the name of their setting. */
 const GUESTS_MAY = {
@@ -243,11 +246,12 @@ async function leaveWith(room, request) {
   const hasEnded = await attempt(() =>
     room.send(request).catch((failure) => {
       // The node may close the socket before the response arrives, which counts as success.
-      if (!room.failure) throw failure;
+      if (!ENDED_AS_ASKED.includes(room.failure?.code ?? '')) throw room.failure ?? failure;
     }),
   );
   visit.endsQuietly = false;
 
   if (hasEnded) leaveRoom();
+  else if (room.failure) reload();
   return hasEnded;
 }
