@@ -16,9 +16,13 @@ export const namesOf = (speakers) => new Intl.ListFormat('en').format(speakers.m
 export const speakersOfRoom = () =>
   sound.speaker?.house.filter((speaker) => speaker.is_yours && speaker.room === visit.code) ?? [];
 
-/** The part of this room's schedule that closing the room would delete. Null if it is empty or cannot be read. */
+/** What closing this room would delete of its schedule, unless that is nothing. It rejects if that is not known. */
 export async function scheduleOfRoom() {
-  const schedule = await rpc('Schedule/Show', { room: visit.code }).catch(() => null);
+  const schedule = await rpc('Schedule/Show', { room: visit.code }).catch((failure) => {
+    // Below feature level 17, no room has a schedule.
+    if (failure.code === 'level_needed') return null;
+    throw failure;
+  });
   if (schedule?.keeps_times) schedule.times = [];
   return schedule?.times.length || schedule?.announcements.length || schedule?.wall_text ? schedule : null;
 }

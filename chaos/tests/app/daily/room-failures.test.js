@@ -42,3 +42,12 @@ test('a socket that ends for another reason does not count as a closed room', as
   await ann.says('#toast', 'You have been logged out');
   await ann.says('#as-remote');
 });
+
+test('a room is not offered for closing while its schedule cannot be read', async () => {
+  const room = await party();
+  await ann.go(`/j/${room}/settings`);
+  await refuse(ann, '/Schedule/Show');
+  await ann.tap('#close-room');
+  await ann.says('#toast', 'The test refuses this');
+  await ann.lacks('dialog');
+});

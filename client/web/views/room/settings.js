@@ -202,7 +202,7 @@ function ruleSettings(library) {
 function exitButtons() {
   const leave = button('Leave for now', leaveRoom, { id: 'leave', glyph: 'leave' });
   if (visit.may('manage')) {
-    return [leave, button('Close the room', closeRoom, { id: 'close-room', className: 'danger' })];
+    return [leave, button('Close the room', () => attempt(closeRoom), { id: 'close-room', className: 'danger' })];
   }
 
   const id = visit.room?.you?.person.id;
