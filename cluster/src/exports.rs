@@ -10,6 +10,7 @@ pub mod api {
             Pages, Range, parse_range, parse_track, router, unknown_path,
         };
     }
+
     pub mod songs {
         pub use jam_api::services::songs::service;
     }
@@ -29,6 +30,7 @@ pub mod disk {
             FILE, Folder, FolderError, Id, Identity, RAFT, Stage, Step, place_of,
         };
     }
+
     pub mod space {
         pub use jam_engine::disk::space::{
             DiskRoom, FLOOR_BYTES, Promise, RoomError, advice_if_full, make_room_to_start,
@@ -46,6 +48,7 @@ pub mod group {
     pub mod formation {
         pub use jam_engine::group::formation::{GroupConfig, HoldsSongs, Local, StartError};
     }
+
     pub mod forward {
         pub use jam_engine::group::forward::{
             Asked, Forwarder, Leader, LeaderEndpoint, RequestKind,
@@ -54,12 +57,14 @@ pub mod group {
             pub use jam_engine::group::forward::answer::{from_wire, to_wire};
         }
     }
+
     pub mod shard {
         pub use jam_engine::group::shard::{
             Group, GroupStatus, Heir, Member, ProposeError, RaiseError, Stamper, TooFewCopies,
             TransferError, raise_when_allowed,
         };
     }
+
     pub mod unique {
         pub use jam_engine::group::unique::{Asker, Unique};
         pub mod evidence {
@@ -78,6 +83,7 @@ pub mod net {
             Message, PIECE_BYTES, attach, attach_pieces, cut, framed, framed_all, put_in_place,
         };
     }
+
     pub mod send_budget {
         pub use jam_engine::net::send_budget::{Line, Lines, Share};
     }
@@ -88,9 +94,11 @@ pub mod people {
     pub mod claim {
         pub use jam_people::claim::{OnClaim, State, advice, propose, state};
     }
+
     pub mod names {
         pub use jam_people::names::{fold, parse};
     }
+
     pub mod tokens {
         pub use jam_people::tokens::{
             Grant, LIFETIME_SECS, LastToken, PREFIX, Payload, SigningKey, TokenError, Verified,
@@ -103,34 +111,42 @@ pub mod raft {
     pub mod addresses {
         pub use jam_engine::raft::addresses::Addresses;
     }
+
     pub mod bounds {
         pub use jam_engine::raft::bounds::{
             Bounds, INDEX_MAX, OutOfBounds, TERM_MAX, TERMS_AHEAD_MAX, TellsTerm, term_of,
         };
     }
+
     pub mod compact {
         pub use jam_engine::raft::compact::compact;
     }
+
     pub mod fault {
         pub use jam_engine::raft::fault::{Done, Health, StoreFault};
     }
+
     pub mod format {
         pub use jam_engine::raft::format::{
             EntryRecord, Format, LogIdRecord, MembershipRecord, SnapshotMetaRecord, VoteRecord,
             deserialize, from_bytes, serialize, to_bytes,
         };
     }
+
     pub mod handle {
         pub use jam_engine::raft::handle::{Handle, Levels, Raft, Timing};
     }
+
     pub mod incoming_snapshot {
         pub use jam_engine::raft::incoming_snapshot::{
             AT_ONE_TIME_MAX, Incoming, IncomingSnapshots, Part, SNAPSHOT_TIMEOUT, check_content,
         };
     }
+
     pub mod journal {
         pub use jam_engine::raft::journal::{FILE_BYTES, Found, Journal, JournalError, Step, read};
     }
+
     pub mod layout {
         pub use jam_engine::raft::layout::{
             COMMITTED, PURGED, SNAPSHOT, VALUE_BYTES_MAX, VOTE, all_chunk_keys, all_keys,
@@ -138,47 +154,60 @@ pub mod raft {
             entry_keys, newer, parse_entry_key,
         };
     }
+
     pub mod levels {
         pub use jam_engine::raft::levels::{Held, MemberLevel, decide};
     }
+
     pub mod link {
         pub use jam_engine::raft::link::{
             HEADER_KEY, Link, MESSAGE_BYTES_MAX, RaftChannels, Traffic, check, header,
         };
     }
+
     pub mod log {
         pub use jam_engine::raft::log::Log;
     }
+
     pub mod machine {
         pub use jam_engine::raft::machine::{Builder, Machine, SharedState, State};
     }
+
     pub mod network {
         pub use jam_engine::raft::network::{Network, OwnTerm, Peer, SnapshotHead, decode, encode};
     }
+
     pub mod observer {
         pub use jam_engine::raft::observer::{AppliedEntry, ApplyObserver, Payload, SongChange};
     }
+
     pub mod read {
         pub use jam_engine::raft::read::{meta, walk};
     }
+
     pub mod recover {
         pub use jam_engine::raft::recover::Opened;
     }
+
     pub mod snapshots {
         pub use jam_engine::raft::snapshots::Snapshots;
     }
+
     pub mod store {
         pub use jam_engine::raft::store::{Store, StoreError};
     }
+
     pub mod stored_snapshot {
         pub use jam_engine::raft::stored_snapshot::load_from;
     }
+
     pub mod types {
         pub use jam_engine::raft::types::{
             Answer, Entry, LogId, PeerNode, Proposal, Snapshot, SnapshotMeta, StoredMembership,
             Types, Vote, after,
         };
     }
+
     pub mod vote_file {
         pub use jam_engine::raft::vote_file::{Promise, VoteFile, VoteFileError};
     }
@@ -199,9 +228,11 @@ pub mod songs {
             UNFINISHED_KEPT, peer_service,
         };
     }
+
     pub mod packs {
         pub use jam_songs::packs::{CutError, Pack, PackStore, Rendition};
     }
+
     pub mod segments {
         pub use jam_songs::segments::{Receipt, Segments, service};
     }
@@ -211,9 +242,11 @@ pub mod time {
     pub mod awake {
         pub use jam_engine::time::awake::Awake;
     }
+
     pub mod clock {
         pub use jam_engine::time::clock::{Learned, NodeClock, SleepWatch};
     }
+
     pub mod saved {
         pub use jam_engine::time::saved::{Files, Leaders, Saved, Unusable};
     }

@@ -5,21 +5,32 @@
 //! them: review the diff before you commit it. After every step, a client that only applies events
 //! and a node that was restored from a snapshot must equal the story's node.
 //!
-//! Steps, times being seconds of shared time:
+//! Times are seconds of shared time. These steps set the scene:
 //!
-//! | step | does |
-//! | --- | --- |
-//! | `track TITLE M:SS[.mmm]\|FRAMESf RATE [ALBUM [LUFS DBTP [ARTIST]]]` · `forget TITLE [SECONDS]` | commits a track, or forgets it if nobody needed it since then |
-//! | `lead SECONDS` | how far ahead commands are announced from here on; 0.4 at first |
-//! | `term N` | the leader's term from here on; 0 at first |
-//! | `in ROOM` | the room that is meant from here on; `kitchen` at first |
-//! | `TIME USER open [from PLACE]` | opens the user's session, for a client at an address that PLACE stands for |
-//! | `TIME USER COMMAND…` | a command with the session's next number: `create NAME`, `enqueue TITLE [next]`, `enqueue TITLE called NAME`, `remove N`, `move N before N`, `move N last`, `clear`, `play N`, `pause N`, `seek N M:SS`, `skip N`, `back N`, `rename NAME`, `jump N`, `shuffle SEED`, `repeat off\|all\|one`; N `-`: none |
-//! | `TIME USER RULE…` | the same: `vote N among PEOPLE`, `note N [WORD…]`, `set SETTING VALUE`, `role USER ROLE`, `kick\|ban\|unban USER`, `close` |
-//! | `TIME USER again` · `TIME USER numbered K COMMAND…` | the last command once more · a command with a number of its own |
-//! | `TIME raise LEVEL` | the leader raises the feature level |
-//! | `TIME epoch N floor SECONDS [term N]` · `TIME unheard REVISION` · `TIME replace PLACE [HOLDER]` · `TIME lost TITLE` · `TIME heard` · `TIME expire REVISION used TIME` | what the leader proposes |
-//! | `sounds TIME` · `queue TIME` · `gains TIME` · `next TIME` · `history [TIME]` · `rules TIME` · `who` · `name` | what anybody can ask of a room |
+//! - `track TITLE M:SS[.mmm]|FRAMESf RATE [ALBUM [LUFS DBTP [ARTIST]]]` commits a track.
+//! - `forget TITLE [SECONDS]` forgets a track if nobody has needed it since then.
+//! - `lead SECONDS` sets how far ahead commands take effect. It is 0.4 at first.
+//! - `term N` sets the leader's term. It is 0 at first.
+//! - `in ROOM` selects the room. It is `kitchen` at first.
+//!
+//! These steps are a user's:
+//!
+//! - `TIME USER open [from PLACE]` opens a session, from an address that PLACE stands for.
+//! - `TIME USER COMMAND…` sends a command with the session's next number. The commands are
+//!   `create NAME`, `enqueue TITLE [next]`, `enqueue TITLE called NAME`, `remove N`,
+//!   `move N before N`, `move N last`, `clear`, `play N`, `pause N`, `seek N M:SS`, `skip N`,
+//!   `back N`, `rename NAME`, `jump N`, `shuffle SEED`, `repeat off|all|one`,
+//!   `vote N among PEOPLE`, `note N [WORD…]`, `set SETTING VALUE`, `role USER ROLE`,
+//!   `kick|ban|unban USER` and `close`. An N of `-` names no entry.
+//! - `TIME USER again` repeats the last command.
+//! - `TIME USER numbered K COMMAND…` sends a command with the number K.
+//!
+//! The leader proposes `TIME raise LEVEL`, `TIME epoch N floor SECONDS [term N]`,
+//! `TIME unheard REVISION`, `TIME replace PLACE [HOLDER]`, `TIME lost TITLE`, `TIME heard` and
+//! `TIME expire REVISION used TIME`.
+//!
+//! The queries of a room are `sounds TIME`, `queue TIME`, `gains TIME`, `next TIME`,
+//! `history [TIME]`, `rules TIME`, `who` and `name`.
 #![allow(clippy::disallowed_methods, clippy::unwrap_used)] // it reads files; a wrong script may panic
 
 mod world;

@@ -83,6 +83,7 @@ pub async fn account(
             let reply = accounts.list_people(call(from, Default::default())).await?;
             json!({"people": Value::from_iter(reply.get_ref().people.iter().map(person))})
         }
+
         Action::Invites => {
             let reply = accounts.list_invites(call(from, Default::default())).await?;
             json!({"invites": Value::from_iter(reply.get_ref().invites.iter().map(invite))})

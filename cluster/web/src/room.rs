@@ -75,6 +75,7 @@ impl Conversation for SentState {
                     }
                 }
                 () = &mut over_budget => {}
+
                 _ = alive.tick() => {
                     visitor.admitted.who.expect_logged_in()?;
                     let stale_ms = web.rooms.group.contact().stale_ms();
@@ -85,6 +86,7 @@ impl Conversation for SentState {
                     }
                     socket.send(encode(&message)).await?;
                 }
+
                 message = socket.receive(), if answering.is_terminated() => {
                     let ask: Ask = parse(&message?)?;
                     visitor.admitted.may_write.clone()?;

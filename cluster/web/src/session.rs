@@ -114,6 +114,7 @@ pub async fn session(
             let credentials = Credentials { password, invite, ..credentials(name, token) };
             (auth.recover(call(&extensions, credentials)).await?, token)
         }
+
         Action::Redeem { secret, attempt } => {
             let token = first_token(attempt);
             let invite = secret.to_vec();

@@ -227,6 +227,7 @@ impl Forwarder {
     {
         let unavailable_until = deadline.min(Instant::now() + UNAVAILABLE_TIMEOUT);
         let mut statuses = self.group.status_changes();
+
         loop {
             let (known, leader) = {
                 let status = statuses.borrow_and_update();
@@ -241,6 +242,7 @@ impl Forwarder {
                     () = leader_changed(&mut statuses, known) => Err(ApiError::Unknown),
                 },
             };
+
             let refusal = match tried {
                 Ok(done) => return Ok(done),
                 Err(refusal) => refusal,

@@ -87,6 +87,7 @@ impl Batch {
                     self.changes.push(Change::Append(entry.log_id(), layout::encode_entry(entry)?));
                 }
             }
+
             #[cfg(feature = "planted")]
             Op::SaveVote { done, .. } if jam_proto::planted::Bug::ForgottenVote.is_planted() => {
                 self.waiting.push(Waiting::Other(done));
@@ -99,6 +100,7 @@ impl Batch {
                 self.changes.push(Change::Truncate { from, last });
                 self.waiting.push(Waiting::Other(done));
             }
+
             Op::Purge { upto } => self.changes.push(Change::Purge(upto)),
             Op::Committed(committed) => self.changes.push(Change::Committed(committed)),
             Op::Close(done) => self.closing = Some(done),

@@ -66,6 +66,7 @@ impl Local {
                 let mut client = self.links.client(address, Traffic::Quick)?;
                 client.adopt(self.links.request(request.clone(), ASK_TIMEOUT)).await
             };
+
             match tokio::time::timeout(ASK_TIMEOUT, attempt).await {
                 Ok(Ok(reply)) => {
                     let reply = reply.into_inner();
