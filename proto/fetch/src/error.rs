@@ -34,12 +34,14 @@ pub enum Error {
         why: String,
     },
     /// The answer has an error status.
-    #[error("{host} answered with HTTP status {status}; {}", advice(*.status))]
+    #[error("{host} answered with HTTP status {status}; {advice}")]
     Status {
         /// The host of the request that failed.
         host: String,
         /// The HTTP status code.
         status: u16,
+        /// What to do.
+        advice: &'static str,
     },
     /// The request or its answer can't be used. The message says what to do.
     #[error("{0}")]
@@ -61,18 +63,8 @@ impl Error {
     }
 }
 
-fn is_temporary_status(status: u16) -> bool {
+pub(crate) fn is_temporary_status(status: u16) -> bool {
     status == StatusCode::REQUEST_TIMEOUT.as_u16()
         || status == StatusCode::TOO_MANY_REQUESTS.as_u16()
         || status >= StatusCode::INTERNAL_SERVER_ERROR.as_u16()
-}
-
-fn advice(status: u16) -> &'static str {
-    if status == StatusCode::UNAUTHORIZED.as_u16() || status == StatusCode::FORBIDDEN.as_u16() {
-        "check the password or the token"
-    } else if is_temporary_status(status) {
-        "try again later"
-    } else {
-        "check the address"
-    }
 }

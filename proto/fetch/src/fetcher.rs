@@ -3,6 +3,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,6 +14,7 @@ use hyper_util::rt::TokioIo;
 use jam_link::first_success;
 use jam_link::tls::Trust;
 use jam_world::{Stream, World};
+use rustls::AlertDescription::{HandshakeFailure, InsufficientSecurity, ProtocolVersion};
 use rustls::pki_types::ServerName;
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
@@ -83,6 +85,7 @@ impl Fetcher {
             let Some(link) = response.header("location") else { return Ok(response) };
 
             let next = address::resolve(&response.url, &String::from_utf8_lossy(link))?;
+            request.cookies.store(&response.url, response.inner.headers());
             request.redirect(next)?;
         }
 
@@ -97,7 +100,9 @@ impl Fetcher {
         let message = request.to_http()?;
         let stream = self.connect(url).await?;
         let (reader, writer) = tokio::io::split(stream);
-        let stream = TokioIo::new(tokio::io::join(IcyAsHttp::new(reader), writer));
+        let is_icy = Arc::new(AtomicBool::new(false));
+        let reader = IcyAsHttp::new(reader, is_icy.clone());
+        let stream = TokioIo::new(tokio::io::join(reader, writer));
         let broken = |error: hyper::Error| match error.is_parse() {
             true => Error::unreachable(url, "it does not answer in HTTP; check the address"),
             false => Error::unreachable(url, "it closed the connection; try again later"),
@@ -115,7 +120,13 @@ impl Fetcher {
         // An error of the connection also reaches the response or its body.
         task.spawn(async move { drop(connection.await) });
         let inner = sender.send_request(message).await.map_err(broken)?;
-        Ok(Response { url: url.clone(), inner, _connection: task })
+        Ok(Response {
+            url: url.clone(),
+            inner,
+            is_icy: is_icy.load(Ordering::Relaxed),
+            had_credentials: request.has_credentials(),
+            _connection: task,
+        })
     }
 
     /// Connects to the first address of the URL's host that accepts, and starts TLS unless the
@@ -192,6 +203,24 @@ fn explain_tls(error: &std::io::Error) -> &'static str {
         Some(rustls::Error::InvalidCertificate(_)) => {
             "its certificate has expired, is for another name or is not trusted; check the address"
         }
+        Some(
+            rustls::Error::PeerIncompatible(_)
+            | rustls::Error::AlertReceived(HandshakeFailure | InsufficientSecurity | ProtocolVersion),
+        ) => {
+            "it seems to offer only old ciphers or TLS versions, which Jam does not use; ffmpeg may read it, and can pipe a station to `jam live -`"
+        }
         _ => "the TLS handshake failed; check whether the address should start with http://",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_handshake_without_a_common_cipher_is_explained() {
+        let error = std::io::Error::other(rustls::Error::AlertReceived(HandshakeFailure));
+        assert!(explain_tls(&error).contains("old ciphers"));
+        assert!(explain_tls(&std::io::ErrorKind::UnexpectedEof.into()).contains("http://"));
     }
 }

@@ -3,13 +3,14 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use http::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONNECTION, HOST, USER_AGENT};
+use http::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONNECTION, COOKIE, HOST, USER_AGENT};
 use http::{HeaderValue, Method};
 use http_body_util::Full;
 use percent_encoding::percent_decode_str;
 use url::{Position, Url};
 
 use crate::Error;
+use crate::cookies::Cookies;
 
 /// A GET or POST request. A user name and password in its URL are sent as basic authentication, and
 /// only to that origin.
@@ -19,6 +20,7 @@ pub struct Request {
     headers: Vec<Header>,
     /// `None` makes it a GET.
     body: Option<Bytes>,
+    pub(crate) cookies: Cookies,
 }
 
 #[derive(Clone)]
@@ -31,7 +33,7 @@ struct Header {
 impl Request {
     /// A GET, which follows redirects to any host that may be fetched.
     pub fn get(url: Url) -> Self {
-        Self { url, headers: Vec::new(), body: None }
+        Self { url, headers: Vec::new(), body: None, cookies: Cookies::default() }
     }
 
     /// A POST. Its body may hold credentials, so a redirect to another origin is an error.
@@ -47,6 +49,13 @@ impl Request {
             ["authorization", "cookie"].iter().any(|secret| secret.eq_ignore_ascii_case(name));
         self.headers.push(Header { name, value: value.into(), is_secret });
         self
+    }
+
+    /// Whether it carries a password or a token. The body of a POST may hold one.
+    pub(crate) fn has_credentials(&self) -> bool {
+        self.body.is_some()
+            || basic_credentials(&self.url).is_some()
+            || self.headers.iter().any(|header| header.is_secret)
     }
 
     /// Follows a redirect.
@@ -75,6 +84,9 @@ impl Request {
             .header(HOST, &url[Position::BeforeHost..Position::AfterPort]);
         for header in &self.headers {
             request = request.header(header.name, header.value.as_str());
+        }
+        if let Some(cookies) = self.cookies.header(url) {
+            request = request.header(COOKIE, cookies);
         }
         let body = Full::new(self.body.clone().unwrap_or_default());
         let mut request = request.body(body).map_err(|_| {

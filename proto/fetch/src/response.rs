@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use http::StatusCode;
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use tokio::task::JoinSet;
@@ -10,6 +11,7 @@ use tokio::time::timeout;
 use url::Url;
 
 use crate::Error;
+use crate::error::is_temporary_status;
 
 const STALL_MAX: Duration = Duration::from_secs(20);
 
@@ -17,6 +19,10 @@ const STALL_MAX: Duration = Duration::from_secs(20);
 pub struct Response {
     pub(crate) url: Url,
     pub(crate) inner: http::Response<Incoming>,
+    /// Whether the status line started with `ICY`, as that of Shoutcast 1 does.
+    pub(crate) is_icy: bool,
+    /// Whether the request carried a password or a token.
+    pub(crate) had_credentials: bool,
     /// The task that reads from the connection.
     pub(crate) _connection: JoinSet<()>,
 }
@@ -50,7 +56,25 @@ impl Response {
             return Ok(self);
         }
         let host = self.url.host_str().unwrap_or_default().to_owned();
-        Err(Error::Status { host, status: self.status() })
+        Err(Error::Status { host, status: self.status(), advice: self.advice() })
+    }
+
+    /// What to do about an error status. Icecast answers 403 when it is full. Shoutcast 1 answers
+    /// 400 then, and 401 while it has no source.
+    fn advice(&self) -> &'static str {
+        let status = self.inner.status();
+        let is_refusal = status == StatusCode::UNAUTHORIZED || status == StatusCode::FORBIDDEN;
+        let involves_password = self.had_credentials || self.header("www-authenticate").is_some();
+
+        if is_refusal && involves_password {
+            "check the password or the token"
+        } else if is_refusal || (self.is_icy && status == StatusCode::BAD_REQUEST) {
+            "it may be full, off the air or not public, so try again later"
+        } else if is_temporary_status(status.as_u16()) {
+            "try again later"
+        } else {
+            "check the address"
+        }
     }
 
     /// The next bytes of the body, or `None` at its end. Fails after 20 s without any. Cancelling

@@ -182,3 +182,40 @@ async fn failures_say_what_to_do_and_name_only_the_host() {
         assert_eq!(error.is_temporary(), is_temporary, "{error}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_password_is_mentioned_only_if_one_was_asked_for_or_sent() {
+    for (user, answer, advice) in [
+        ("", "ICY 401 Service Unavailable", "try again later"),
+        ("", "ICY 400 Server Full", "try again later"),
+        ("", "HTTP/1.0 403 Forbidden", "try again later"),
+        ("", "HTTP/1.0 400 Bad Request", "check the address"),
+        ("", "HTTP/1.0 401 No\r\nWWW-Authenticate: Basic", "check the password or the token"),
+        ("ann:word@", "HTTP/1.0 403 Forbidden", "check the password or the token"),
+    ] {
+        let (fetcher, _) = network(&[&format!("{answer}\r\n\r\n")], &[]);
+        let sent = fetcher.send(get(&format!("http://{user}a.example/"))).await;
+        let error = text(sent).await.expect_err(answer).to_string();
+        assert!(error.ends_with(advice), "{answer}: {error}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_cookies_of_a_redirect_return_only_to_their_origin() {
+    let answers = [
+        redirect("/2\r\nSet-Cookie: pass=old; Path=/\r\nSet-Cookie: seen=1"),
+        redirect("//b.example/3\r\nSet-Cookie: pass=new; Domain=example"),
+        redirect("//a.example/4"),
+    ];
+    let (fetcher, internet) = network(&[&answers[0], &answers[1], &answers[2], OK, OK], &[]);
+    for _ in 0..2 {
+        text(fetcher.send(get("http://a.example/")).await).await.expect("an answer");
+    }
+
+    let requests = internet.requests();
+    let mut cookies = Vec::new();
+    for request in &requests {
+        cookies.push(request.lines().find_map(|line| line.strip_prefix("Cookie: ")));
+    }
+    assert_eq!(cookies, [None, Some("pass=old; seen=1"), None, Some("seen=1; pass=new"), None]);
+}
