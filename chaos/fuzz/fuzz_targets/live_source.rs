@@ -20,6 +20,7 @@ fuzz_target!(|bytes: &[u8]| {
     Icy::new(bytes, piece, |_: &str| {}).read_to_end(&mut sound).expect("a slice can be read");
     assert!(sound.len() <= bytes.len());
 
+    stream::sniff(bytes);
     if let Ok(Opened::Decoder(mut decoder)) = stream::open(Box::new(Cursor::new(bytes.to_vec()))) {
         let mut stereo = Vec::new();
         while let Ok(Some(_)) = decoder.read(&mut stereo) {

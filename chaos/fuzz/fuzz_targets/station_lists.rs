@@ -1,4 +1,4 @@
-//! M3U and PLS files of radio stations, of any bytes.
+//! Lists and titles of radio stations, of any bytes.
 #![no_main]
 
 use jam_files::stations;
@@ -6,6 +6,7 @@ use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
     stations::is_list("", bytes);
+    assert!(!stations::readable(&String::from_utf8_lossy(bytes)).contains(char::is_control));
     let Ok(list) = stations::parse(bytes) else { return };
     assert!(!list.stations.is_empty());
     for station in list.stations {

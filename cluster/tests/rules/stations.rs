@@ -96,7 +96,7 @@ async fn bad_input_is_named_and_saves_nothing() {
         ("Save", json!({"url": "radio.example"}), "http:// or https://"),
         ("Save", json!({"url": format!("{JAZZ}{}", "z".repeat(2048))}), "2048 bytes"),
         ("Save", json!({"url": JAZZ, "name": "a\u{1b}[2J"}), "control characters"),
-        ("Import", file("<html>"), "not an M3U or PLS file"),
+        ("Import", file("<html>"), "not an M3U, PLS, XSPF or ASX file"),
         ("Import", file(&many), "limit of 500 stations"),
     ] {
         let said = post(&site, 1, &site.operator, method, message).await;

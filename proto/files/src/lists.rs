@@ -1,7 +1,7 @@
 //! Playlists as other players write them.
 
 pub mod itunes;
-mod xml;
+pub(crate) mod xml;
 mod xspf;
 
 use std::collections::BTreeMap;
@@ -167,16 +167,25 @@ fn m3u(text: &str) -> Result<List, ListError> {
 }
 
 /// The title in an `#EXTINF` line: the text after the first comma outside quotation marks. Some
-/// lists have quoted properties before it.
+/// lists have quoted properties before that comma, and some between it and a second one.
 fn extinf_title(info: &str) -> &str {
+    let title = after_unquoted_comma(info).unwrap_or_default();
+    let is_key = |key: &str| key.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+    match title.trim_start().split_once("=\"") {
+        Some((key, _)) if is_key(key) => after_unquoted_comma(title).unwrap_or(title),
+        _ => title,
+    }
+}
+
+fn after_unquoted_comma(text: &str) -> Option<&str> {
     let mut is_quoted = false;
-    let parts = info.split_once(|letter| {
+    let parts = text.split_once(|letter| {
         if letter == '"' {
             is_quoted = !is_quoted;
         }
         letter == ',' && !is_quoted
     });
-    parts.map_or("", |(_, title)| title)
+    parts.map(|(_, after)| after)
 }
 
 /// Parses a PLS playlist. The number in a key, as in `File2`, says which entry it describes, and

@@ -1,15 +1,21 @@
-//! M3U and PLS files of radio stations: one station with its mirrors, or a collection.
+//! Lists of radio stations: one station with its mirrors, or a collection.
+
+mod markup;
+mod titles;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use jam_media::decode_text;
 
-use crate::lists::{self, Entry, Format, ListError};
+use crate::lists::{self, Entry, Format, List, ListError};
+pub use titles::readable;
 
 /// The size limit of a file. A thousand stations with their logos' addresses take a quarter of it.
 pub const FILE_BYTES_MAX: usize = 1 << 20;
 /// How many bytes of a response are examined to detect a list.
 const DETECT_BYTES: usize = 16;
+/// How many relative addresses of a list are resolved. Each may grow by the length of its base.
+const RELATIVE_MAX: usize = 64;
 
 /// The stations of a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -41,12 +47,14 @@ pub enum StationListError {
         "it is an HLS stream, which Jam does not fetch; use the station's MP3, AAC or Ogg address, or pipe it from ffmpeg to `jam live`"
     )]
     Hls,
-    /// A web page, XML or binary data.
-    #[error("it is not an M3U or PLS file; look for the station's M3U, PLS or stream link")]
+    /// A web page, other XML or binary data.
+    #[error(
+        "it is not an M3U, PLS, XSPF or ASX file; look for one of those, or for the stream's link"
+    )]
     OtherFormat,
     /// A list of songs, or an empty one.
     #[error(
-        "it has no address that starts with http:// or https://; choose a station's M3U or PLS file"
+        "it has no address that starts with http:// or https://; choose another of the station's lists"
     )]
     NoAddress,
 }
@@ -55,32 +63,55 @@ pub enum StationListError {
 pub fn is_list(media_type: &str, start: &[u8]) -> bool {
     let text =
         decode_text(&start[..start.len().min(DETECT_BYTES)]).trim_start().to_ascii_lowercase();
-    ["mpegurl", "scpls", "/pls"].iter().any(|part| media_type.contains(part))
-        || ["#ext", "[playlist]", "http://", "https://"]
+    ["mpegurl", "scpls", "/pls", "xspf", "asx"].iter().any(|part| media_type.contains(part))
+        || ["#ext", "[playlist]", "[reference]", "<asx", "http://", "https://"]
             .iter()
             .any(|prefix| text.starts_with(prefix))
 }
 
-/// Parses an M3U or PLS file in any encoding.
+/// Parses a list in any encoding. Relative addresses are skipped.
 pub fn parse(bytes: &[u8]) -> Result<StationList, StationListError> {
+    parse_served(bytes, |_| None)
+}
+
+/// As [`parse`], for a list that a server has sent. `resolve` makes a relative address
+/// absolute, if it can.
+pub fn parse_served(
+    bytes: &[u8],
+    resolve: impl Fn(&str) -> Option<String>,
+) -> Result<StationList, StationListError> {
     if bytes.len() > FILE_BYTES_MAX {
         return Err(StationListError::TooLarge);
     }
+
     let text = decode_text(bytes);
-    if text.trim_start().starts_with('<') {
-        return Err(StationListError::OtherFormat);
+    let is_markup = text.trim_start().starts_with('<');
+    let is_pls = text.split(['\r', '\n']).any(is_pls_entry);
+    let mut list = if is_markup {
+        markup::parse(&text).ok_or(StationListError::OtherFormat)?
+    } else if let Some(list) = references(&text) {
+        list
+    } else {
+        let format = if is_pls { Format::Pls } else { Format::M3u };
+        lists::parse(format, &text).map_err(|error| match error {
+            ListError::Stream => StationListError::Hls,
+            _ => StationListError::OtherFormat,
+        })?
+    };
+
+    for entry in &mut list.entries {
+        entry.title = readable(&entry.title);
+    }
+    let is_relative =
+        |entry: &&mut Entry| !entry.location.is_empty() && address(&entry.location).is_none();
+    for entry in list.entries.iter_mut().filter(is_relative).take(RELATIVE_MAX) {
+        entry.location = resolve(&entry.location).unwrap_or_default();
     }
 
-    let format = if text.split(['\r', '\n']).any(is_pls_entry) { Format::Pls } else { Format::M3u };
-    let list = lists::parse(format, &text).map_err(|error| match error {
-        ListError::Stream => StationListError::Hls,
-        _ => StationListError::OtherFormat,
-    })?;
-
-    let mut found = group(&list.entries, format);
+    let mut found = group(&list.entries, is_markup || is_pls);
     match found.stations.as_mut_slice() {
         [] => return Err(StationListError::NoAddress),
-        [only] if only.name.is_empty() => only.name = list.title,
+        [only] if only.name.is_empty() => only.name = readable(&list.title),
         _ => {}
     }
     Ok(found)
@@ -93,9 +124,28 @@ fn is_pls_entry(line: &str) -> bool {
     key.strip_prefix("file").is_some_and(|number| number.parse::<u64>().is_ok())
 }
 
-/// Groups entries into stations. Entries of the same name are mirrors if they are numbered, or in a
-/// PLS file. A collection in M3U can have two stations of the same name.
-fn group(entries: &[Entry], format: Format) -> StationList {
+/// Reads a `[Reference]` file of Windows Media, or an `[InternetShortcut]`. Returns `None` for any
+/// other text.
+fn references(text: &str) -> Option<List> {
+    let mut lines = text.trim_start().split(['\r', '\n']);
+    let prefix = match lines.next()?.trim().to_ascii_lowercase().as_str() {
+        "[reference]" => "ref",
+        "[internetshortcut]" => "url",
+        _ => return None,
+    };
+
+    let mut list = List::default();
+    for (key, value) in lines.filter_map(|line| line.split_once('=')) {
+        if key.trim().to_ascii_lowercase().starts_with(prefix) {
+            list.entries.push(Entry { location: value.trim().to_owned(), ..Entry::default() });
+        }
+    }
+    Some(list)
+}
+
+/// Groups entries into stations. Entries of the same name are mirrors if they are numbered, or if
+/// `names_are_unique`. A collection in M3U can have two stations of the same name.
+fn group(entries: &[Entry], names_are_unique: bool) -> StationList {
     let mut list = StationList::default();
     let mut seen = BTreeSet::new();
     // The index of each station that may have mirrors, by name.
@@ -111,8 +161,7 @@ fn group(entries: &[Entry], format: Format) -> StationList {
         }
 
         let unnumbered = without_mirror_number(&entry.title);
-        let has_mirrors =
-            unnumbered.is_some() || (format == Format::Pls && !entry.title.is_empty());
+        let has_mirrors = unnumbered.is_some() || (names_are_unique && !entry.title.is_empty());
         let name = unnumbered.unwrap_or_else(|| entry.title.clone());
 
         let next = list.stations.len();

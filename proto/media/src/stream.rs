@@ -6,6 +6,8 @@
 
 mod chain;
 mod frames;
+mod sniff;
+mod titles;
 
 use std::io::{self, Cursor, Read};
 
@@ -16,6 +18,8 @@ use crate::codec;
 use crate::downmix::Downmix;
 use chain::Chain;
 use frames::Frames;
+pub use sniff::{Content, sniff};
+pub use titles::{TitleDecoder, undo_double_encoding};
 
 /// The bytes of a stream. Reads may block.
 pub type Bytes = Box<dyn Read + Send + Sync>;

@@ -30,7 +30,7 @@ fn utf16(bytes: &[u8]) -> Option<&'static Encoding> {
 
 /// The encoding of 8-bit text. Detection is unreliable on a few letters, so short text that is
 /// plausible as Windows-1252 is read as that.
-fn code_page(bytes: &[u8]) -> &'static Encoding {
+pub(crate) fn code_page(bytes: &[u8]) -> &'static Encoding {
     if std::str::from_utf8(bytes).is_ok() {
         return UTF_8;
     }

@@ -24,6 +24,11 @@ pub enum SourceError {
     /// A station's codec needs ffmpeg, which is not installed.
     #[error("its codec needs ffmpeg; install that on every node")]
     NeedsFfmpeg,
+    /// A station's container, which is named, is not played.
+    #[error(
+        "its format is {0}; use the station's MP3, AAC or Ogg address, or pipe it from ffmpeg to `jam live -`"
+    )]
+    Container(&'static str),
     /// Reading failed.
     #[error("the sound could not be read: {0}")]
     Read(#[from] io::Error),

@@ -150,7 +150,7 @@ impl Feed {
     /// Sets the title of the following sound, as plain text within the limit. A closed feed ignores
     /// it.
     pub(crate) fn set_title(&self, title: &str) {
-        let title = clean_text(&jam_media::clean(title));
+        let title = clean_text(&jam_files::stations::readable(title));
         if let Ok(mut state) = self.state() {
             // Servers may repeat a title, which must not postpone it.
             if state.title == state.chunk_title {

@@ -8,9 +8,11 @@
 use std::io::{self, Read};
 use std::num::NonZeroUsize;
 
+use jam_media::stream::TitleDecoder;
+
 const TITLE_START: &str = "StreamTitle='";
 /// The length byte counts blocks of this size.
-const BLOCK_BYTES: usize = 16;
+pub(crate) const BLOCK_BYTES: usize = 16;
 
 /// Reads a stream's sound, and reports each title on the way.
 pub struct Icy<R, F> {
@@ -18,13 +20,14 @@ pub struct Icy<R, F> {
     interval: NonZeroUsize,
     /// The bytes of sound before the next text.
     left: usize,
+    titles: TitleDecoder,
     on_title: F,
 }
 
 impl<R: Read, F: FnMut(&str)> Icy<R, F> {
     /// `interval` is the value of `icy-metaint`.
     pub fn new(stream: R, interval: NonZeroUsize, on_title: F) -> Self {
-        Self { stream, interval, left: interval.get(), on_title }
+        Self { stream, interval, left: interval.get(), titles: TitleDecoder::default(), on_title }
     }
 
     fn read_text(&mut self) -> io::Result<()> {
@@ -34,7 +37,7 @@ impl<R: Read, F: FnMut(&str)> Icy<R, F> {
         self.stream.read_exact(&mut text)?;
 
         let unpadded = text.split(|byte| *byte == 0).next().unwrap_or_default();
-        if let Some(title) = title_in(&jam_media::decode_text(unpadded)) {
+        if let Some(title) = title_in(&self.titles.decode(unpadded)) {
             (self.on_title)(title);
         }
         Ok(())

@@ -23,6 +23,7 @@ mod pcm;
 mod resample;
 mod sender;
 mod station;
+mod trial;
 
 pub use encoder::Encoder;
 pub use error::{EncodeError, SourceError};
@@ -31,3 +32,4 @@ pub use icy::Icy;
 pub use pcm::{Block, Format, Pcm};
 pub use sender::{POLL_INTERVAL, Sender, Sound};
 pub use station::Decoding;
+pub use trial::has_sound;

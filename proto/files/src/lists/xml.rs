@@ -10,7 +10,7 @@ use crate::error::ListError;
 pub(super) const DEPTH_MAX: usize = 64;
 
 /// Appends the text of an event, if it has any. An unknown entity stays as it is written.
-pub(super) fn append_text(event: &Event, text: &mut String) {
+pub(crate) fn append_text(event: &Event, text: &mut String) {
     match event {
         Event::Text(part) => *text += &String::from_utf8_lossy(part),
         Event::CData(part) => *text += &String::from_utf8_lossy(part),

@@ -61,6 +61,48 @@ fn other_files_are_refused_with_the_reason() {
 }
 
 #[test]
+fn lists_in_xml_and_those_of_windows_are_read() {
+    let xspf = "<?xml version=\"1.0\"?><playlist><title/><trackList><track>\
+        <location>http://a/1?x&amp;y</location><location>http://a/2</location><title>A song</title>\
+        <annotation>Stream Title: Jazz\nBitrate: 128</annotation></track></trackList></playlist>";
+    assert_eq!(read(xspf), ["Jazz=http://a/1?x&y http://a/2"]);
+    let asx = "<ASX version=\"3.0\"><Entry><Title>R & B</TITLE><REF HREF=\"mms://a/\"/>\
+        <Ref href = \"http://a/1?x=1&copy=2\"></entry><EntryRef href='http://a/2'/></asx>";
+    assert_eq!(read(asx), ["R & B=http://a/1?x=1&copy=2", "=http://a/2"]);
+    let smil =
+        "<smil><head><title>Dub</title></head><body><audio src=\"http://a/\"/></body></smil>";
+    assert_eq!(read(smil), ["Dub=http://a/"]);
+    assert_eq!(read("[Reference]\r\nRef1=http://a/?x=1\r\n"), ["=http://a/?x=1"]);
+}
+
+#[test]
+fn a_served_list_may_have_relative_addresses() {
+    let list = parse_served(b"# Jazz\nlive\n", |link| Some(format!("http://a/{link}")));
+    assert_eq!(list.expect("stations").stations[0].addresses, ["http://a/live"]);
+}
+
+#[test]
+fn properties_are_no_part_of_a_name() {
+    assert_eq!(read("#EXTINF:-1, group-title=\"A,B\",One, Two\nhttp://a/"), ["One, Two=http://a/"]);
+}
+
+#[test]
+fn garbled_titles_are_repaired_and_correct_ones_stay() {
+    for (sent, meant) in [
+        ("Ada &amp; Bo - Don&amp;#8217;t Go", "Ada & Bo - Don’t Go"),
+        ("Die MÃ¶wen - Donâ€™t", "Die Möwen - Don’t"),
+        ("Owls - text=\"The \"Slow\" Tide\" song_spot=\"M\" id=\"1\"", "Owls - The \"Slow\" Tide"),
+        ("title=\"Tide\",artist=\"Owls\",url=\"song_spot=\"F\"\"", "Owls - Tide"),
+        ("a&#10;b", "a b"),
+    ] {
+        assert_eq!(readable(sent), meant);
+    }
+    for correct in ["R&B; Soul", "CAFÉ’S", "SÃO PAULO", "Björk", "风"] {
+        assert_eq!(readable(correct), correct);
+    }
+}
+
+#[test]
 fn a_list_is_distinguished_from_audio() {
     assert!(is_list("audio/x-scpls", b"") && is_list("text/plain", b"\xef\xbb\xbf#EXTM3U\n"));
     assert!(!is_list("audio/mpeg", b"\xff\xfb\x90\x00") && !is_list("", b"OggS"));
@@ -81,6 +123,20 @@ proptest! {
             expected.push(format!("{name}{number}=http://a/{number}"));
         }
         prop_assert_eq!(read(text), expected);
+    }
+
+    #[test]
+    fn any_markup_gives_clean_stations_or_an_error(text in r#"<asx>(</?entry>|</?title>|<ref href="http://a|"/>|&#10;|&|<|\PC){0,30}"#) {
+        for station in parse(text.as_bytes()).unwrap_or_default().stations {
+            prop_assert!(!station.name.contains(char::is_control) && !station.addresses.is_empty());
+            prop_assert!(station.addresses.iter().all(|it| it.starts_with("http") && !it.contains(char::is_control)));
+        }
+    }
+
+    #[test]
+    fn a_title_that_was_encoded_twice_is_repaired(title in "[a-zéßЖ风]{0,20}") {
+        let garbled: String = title.bytes().map(char::from).collect();
+        prop_assert_eq!(readable(&garbled), title);
     }
 
     #[test]
