@@ -23,8 +23,11 @@ use crate::live::station_client::receive::receive;
 use crate::live::watchdog::RECONNECTING;
 
 const INTERVAL: Duration = Duration::from_millis(500);
-/// A dead mirror should not hold up the next one for long.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
+/// This leaves time for all addresses of a list.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long a station that has not played yet is retried, whatever it answers. It has passed its
+/// trial, and a host that limits its rate may refuse the connection that follows with a web page.
+const GRACE: Duration = Duration::from_secs(15);
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(500);
 /// A connection that has lasted this long also resets the pause.
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(8);
@@ -91,22 +94,18 @@ impl Fetching {
     /// Once a station has played, any failure may be temporary: servers answer with 404 while their
     /// source reconnects. The watchdog ends a station that stays silent.
     async fn stay_connected(&self, station: &Station, sender: &Sender) -> String {
+        let started = Instant::now();
         let mut pause = RETRY_PAUSE_MIN;
         loop {
             let began = Instant::now();
-            let problem = match connect(&self.fetcher, &station.url, ANSWER_TIMEOUT).await {
+            let problem = match connect(&self.fetcher, &station.url, CONNECT_TIMEOUT).await {
                 Ok(stream) => receive(stream, sender).await,
                 Err(problem) => problem,
             };
 
+            let may_give_up = sender.written_frames() == 0 && started.elapsed() >= GRACE;
             match problem {
-                Problem::FileEnded => {
-                    // Its last chunks are still to be heard.
-                    sleep(Duration::from_millis(station.delay_ms.into()) * 3 / 2).await;
-                    return "the address is a file, which has ended; `jam add URL` queues files"
-                        .to_owned();
-                }
-                Problem::Permanent(why) if sender.written_frames() == 0 => return why,
+                Problem::Permanent(why) if may_give_up => return why,
                 Problem::Permanent(why) | Problem::Temporary(why) => {
                     tracing::debug!(stream = station.stream.0, why, "reconnecting to a station");
                     // The advice after the cause is for somebody who has just typed the address.

@@ -41,6 +41,8 @@ struct Served {
     open: usize,
     /// Streams up to this number break off.
     broken: usize,
+    /// The request of this number is refused.
+    refused: usize,
 }
 
 struct Station {
@@ -84,8 +86,20 @@ async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> i
     served.send_modify(|served| served.requests += 1);
     let request = String::from_utf8_lossy(&request).to_lowercase();
 
-    let body = match request.split(' ').nth(1).unwrap_or_default() {
-        "/stream" if request.contains("icy-metadata: 1") => {
+    let now = *served.borrow();
+    if now.requests == now.refused {
+        return connection.write_all(b"HTTP/1.0 403 Forbidden\r\n\r\n").await;
+    }
+
+    let path = request.split(' ').nth(1).unwrap_or_default();
+    match path {
+        "/slow" => sleep(Duration::from_secs(6)).await,
+        "/dead" => sleep(Duration::from_secs(600)).await,
+        _ => {}
+    }
+
+    let body = match path {
+        "/stream" | "/slow" if request.contains("icy-metadata: 1") => {
             served.send_modify(|served| {
                 served.streams += 1;
                 served.open += 1;
@@ -106,6 +120,21 @@ async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> i
         "/file" => {
             return connection.write_all(b"HTTP/1.0 200 OK\r\ncontent-length: 3\r\n\r\nID3").await;
         }
+        "/webm" | "/unknown" => {
+            let signature: &[u8] = if path == "/webm" { b"\x1a\x45\xdf\xa3" } else { b"????" };
+            connection.write_all(&[&b"ICY 200 OK\r\n\r\n"[..], signature].concat()).await?;
+            loop {
+                connection.write_all(&[0; 1000]).await?;
+                sleep(Duration::from_millis(100)).await;
+            }
+        }
+        "/jingle" => {
+            let sound = [&[0xff_u8, 0xfb, 0x18, 0xc0][..], &[0; 140]].concat().repeat(20);
+            return connection.write_all(&[&b"HTTP/1.0 200 OK\r\n\r\n"[..], &sound].concat()).await;
+        }
+        "/text" => "The stream is offline".to_owned(),
+        "/obstacles" => "# Jazz\njingle\nfile\ntext\nwebm\ndead\nasx\n".to_owned(),
+        "/asx" => format!("<ASX><Entry><Ref href=\"{}\"/></Entry></ASX>", url("/stream")),
         "/loop" => url("/loop"),
         // The node's own port, which the operator has not allowed.
         "/inside" => format!("http://{}/readyz\n", address(1)),
@@ -197,6 +226,22 @@ async fn a_station_outlasts_its_connection_and_its_node_and_is_left_while_nobody
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_station_plays_past_bad_entries_a_slow_answer_and_a_refusal_after_its_trial() {
+    let allowed = format!("--allow-fetch={}", address(CLIENT));
+    for (path, refused) in [("/obstacles", 0), ("/slow", 0), ("/stream", 2)] {
+        let cluster = Cluster::start(1, &[allowed.as_str()]).await;
+        let station = Station::start(&cluster).await;
+        station.served.send_modify(|served| served.refused = refused);
+        let mut session = Session::open(&cluster, 1, 1).await;
+        let room = create(&cluster, &mut session, 1).await;
+        let _listener = listen(&at(&cluster, 1), &room, 1);
+
+        let stream = start(&cluster, &room, path).await;
+        assert_eq!(title(&cluster, 1, &room, stream, 0).await, "Ann - Blue", "{path}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_address_without_a_stream_is_refused_and_leaves_the_room_alone() {
     let allowed = format!("--allow-fetch={}", address(CLIENT));
     let cluster = Cluster::start(1, &[allowed.as_str()]).await;
@@ -216,6 +261,9 @@ async fn an_address_without_a_stream_is_refused_and_leaves_the_room_alone() {
         ("/page", "it is a web page", 1),
         ("/file", "`jam add URL`", 1),
         ("/gone", "HTTP status 404", 1),
+        ("/webm", "its format is WebM", 1),
+        ("/unknown", "no MP3, AAC or Ogg sound", 1),
+        ("/text", "no MP3, AAC or Ogg sound", 1),
         ("/inside", "--allow-fetch 127.0.0.1:7701", 1),
         ("/loop", "its list leads to no stream", 8),
     ] {

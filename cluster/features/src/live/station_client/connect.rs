@@ -1,18 +1,28 @@
-//! Opens a station's stream, also behind M3U and PLS files. Every address goes through the
-//! [`Fetcher`] and its rules.
+//! Opens a station's stream, also behind lists. Every address goes through the [`Fetcher`] and its
+//! rules.
 
 use std::collections::VecDeque;
 use std::fmt::Display;
 use std::time::Duration;
 
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use jam_fetch::{Fetcher, Request, Response, Url, address};
-use jam_files::stations::{self, FILE_BYTES_MAX};
-use tokio::time::timeout;
+use jam_files::stations::{self, StationListError};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::body::{self, Body};
 
 /// How many addresses one attempt may request: lists, nested lists, and mirrors.
 const REQUESTS_MAX: usize = 8;
-/// Enough to tell a list from sound.
-const START_BYTES: usize = 16;
+/// The time that each address has to answer, and to show what it sends.
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
+/// After this, the next address is asked too. So a dead mirror holds up no other, and a slow one
+/// keeps its whole time.
+const MIRROR_DELAY: Duration = Duration::from_millis(1500);
+
+const NO_STREAM: &str = "its list leads to no stream; use the stream's address";
+const NO_SOUND: &str = "it sends no MP3, AAC or Ogg sound; check the address, or try again later";
 
 /// Why a station has no connection. Every member sees the text, so it has at most the host of an
 /// address.
@@ -20,8 +30,6 @@ pub(crate) enum Problem {
     /// Another attempt may succeed.
     Temporary(String),
     Permanent(String),
-    /// The address is that of a file, not of a station.
-    FileEnded,
 }
 
 impl Problem {
@@ -32,7 +40,8 @@ impl Problem {
 
 impl From<jam_fetch::Error> for Problem {
     fn from(error: jam_fetch::Error) -> Self {
-        if error.is_temporary() {
+        // A host that is full or limits its rate may answer with any status.
+        if error.is_temporary() || matches!(error, jam_fetch::Error::Status { .. }) {
             Self::Temporary(error.to_string())
         } else {
             Self::Permanent(error.to_string())
@@ -53,6 +62,7 @@ struct Candidate {
     url: Url,
     /// What a list calls it. It may be empty.
     listed_name: String,
+    is_listed: bool,
 }
 
 enum Answer {
@@ -60,55 +70,103 @@ enum Answer {
     List(Vec<Candidate>),
 }
 
-/// Takes the first address that answers with something other than a list. Each has `answer_timeout`
-/// for its first bytes.
+/// Takes the first address that sends a playable stream within `time_max`.
 pub(crate) async fn connect(
     fetcher: &Fetcher,
     url: &str,
-    answer_timeout: Duration,
+    time_max: Duration,
 ) -> Result<Stream, Problem> {
-    let first = Candidate { url: address::parse(url)?, listed_name: String::new() };
+    let deadline = Instant::now() + time_max;
+    let url = address::parse(url)?;
+    let first = Candidate { url, listed_name: String::new(), is_listed: false };
     let mut waiting = VecDeque::from([first]);
-    let mut problem = Problem::unplayable("its list leads to no stream; use the stream's address");
+    let mut asking = FuturesUnordered::new();
+    let mut requests = 0;
+    let mut problem = Problem::unplayable(NO_STREAM);
 
-    for _ in 0..REQUESTS_MAX {
-        let Some(candidate) = waiting.pop_front() else { break };
-        let silent = Problem::Temporary("the station does not answer".to_owned());
-        match timeout(answer_timeout, ask(fetcher, candidate)).await.unwrap_or(Err(silent)) {
-            Ok(Answer::Stream(stream)) => return Ok(*stream),
-            Ok(Answer::List(listed)) => waiting = listed.into_iter().chain(waiting).collect(),
+    loop {
+        if requests < REQUESTS_MAX
+            && let Some(candidate) = waiting.pop_front()
+        {
+            requests += 1;
+            let own_deadline = deadline.min(Instant::now() + ANSWER_TIMEOUT);
+            asking.push(ask(fetcher, candidate, !waiting.is_empty(), own_deadline));
+        }
+
+        let Ok(next) = timeout(MIRROR_DELAY, asking.next()).await else { continue };
+        match next {
+            None => return Err(problem),
+            Some(Ok(Answer::Stream(stream))) => return Ok(*stream),
+            Some(Ok(Answer::List(listed))) => waiting = listed.into_iter().chain(waiting).collect(),
             // One mirror that may come back is a reason to try again.
-            Err(_) if matches!(problem, Problem::Temporary(_)) => {}
-            Err(newer) => problem = newer,
+            Some(Err(_)) if matches!(problem, Problem::Temporary(_)) => {}
+            Some(Err(newer)) => problem = newer,
         }
     }
-    Err(problem)
 }
 
-/// Requests one address, and reads enough of the body to tell a stream from a list.
+/// Requests one address, and reads enough of the body to tell what it is. `has_successor` says
+/// whether another address is waiting.
 async fn ask(
     fetcher: &Fetcher,
-    Candidate { url, listed_name }: Candidate,
+    candidate: Candidate,
+    has_successor: bool,
+    deadline: Instant,
 ) -> Result<Answer, Problem> {
+    let Candidate { url, listed_name, is_listed } = candidate;
     let request = Request::get(url).header("icy-metadata", "1");
-    let mut response = fetcher.send(request).await?.success()?;
-    let mut start = Vec::new();
-    while start.len() < START_BYTES {
-        let Some(bytes) = response.chunk().await? else { break };
-        start.extend_from_slice(&bytes);
-    }
+    let Ok(sent) = timeout_at(deadline, fetcher.send(request)).await else {
+        return Err(Problem::Temporary("the station does not answer".to_owned()));
+    };
+    let mut response = sent?.success()?;
 
-    if !stations::is_list(&response.media_type(), &start) {
-        if response.media_type() == "text/html" {
+    let mut start = Vec::new();
+    let Ok(examined) = timeout_at(deadline, body::examine(&mut response, &mut start)).await else {
+        return Err(Problem::Temporary(NO_SOUND.to_owned()));
+    };
+
+    match examined? {
+        Body::Other => read_list(&response, &start, is_listed),
+        _ if body::is_file(&response) => Err(file_problem(is_listed)),
+        Body::Unplayable(why) => Err(Problem::unplayable(why)),
+        Body::Sound => {
+            if has_successor && body::is_jingle(&mut response, &mut start).await {
+                return Err(file_problem(is_listed));
+            }
+            Ok(Answer::Stream(Box::new(Stream { response, start, listed_name })))
+        }
+    }
+}
+
+/// Reads a whole body without sound as a list, or says what else it is.
+fn read_list(response: &Response, bytes: &[u8], is_listed: bool) -> Result<Answer, Problem> {
+    let base = response.url();
+    let media_type = response.media_type();
+    // Any line of text is a valid relative address, so those count only in what claims to be a
+    // list.
+    let claims_list = stations::is_list(&media_type, bytes)
+        || bytes.trim_ascii_start().starts_with(b"#")
+        || [".m3u", ".m3u8", ".pls", ".xspf", ".asx"].iter().any(|end| base.path().ends_with(end));
+    let resolve = |link: &str| match claims_list {
+        true => address::resolve(base, link).ok().map(String::from),
+        false => None,
+    };
+
+    let list = match stations::parse_served(bytes, resolve) {
+        Ok(list) => list,
+        Err(StationListError::Hls) => return Err(Problem::unplayable(StationListError::Hls)),
+        Err(_) if media_type == "text/html" => {
             let why = "it is a web page; look there for the station's M3U, PLS or stream link";
             return Err(Problem::unplayable(why));
         }
-        return Ok(Answer::Stream(Box::new(Stream { response, start, listed_name })));
-    }
-
-    let base = response.url().clone();
-    start.extend(response.bytes(FILE_BYTES_MAX).await?);
-    let list = stations::parse(&start).map_err(Problem::unplayable)?;
+        Err(error) if claims_list || bytes.trim_ascii_start().starts_with(b"<") => {
+            return Err(Problem::unplayable(error));
+        }
+        Err(_) if body::is_file(response) && !media_type.starts_with("text/") => {
+            return Err(file_problem(is_listed));
+        }
+        Err(_) => return Err(Problem::unplayable(NO_SOUND)),
+    };
 
     let links = list
         .stations
@@ -116,8 +174,16 @@ async fn ask(
         .flat_map(|station| station.addresses.iter().map(move |link| (link, &station.name)));
     // A link that can't be resolved is skipped, since another one may work.
     let candidates = links.filter_map(|(link, name)| {
-        let url = address::resolve(&base, link).ok()?;
-        Some(Candidate { url, listed_name: name.clone() })
+        let url = address::resolve(base, link).ok()?;
+        Some(Candidate { url, listed_name: name.clone(), is_listed: true })
     });
     Ok(Answer::List(candidates.take(REQUESTS_MAX).collect()))
+}
+
+/// `jam add` takes no list by its address, so it is suggested only for the address that was typed.
+fn file_problem(is_listed: bool) -> Problem {
+    match is_listed {
+        true => Problem::unplayable(NO_STREAM),
+        false => Problem::unplayable("the address is a file; `jam add URL` queues files"),
+    }
 }

@@ -3,29 +3,24 @@
 
 use std::time::Duration;
 
-use jam_fetch::{Fetcher, Response, Url};
-use jam_media::{clean, decode_text};
+use jam_fetch::{Fetcher, Url};
+use jam_files::stations::readable;
+use jam_media::decode_text;
 use jam_proto::live::{Kind, NAME_BYTES_MAX};
 use jam_sender::{POLL_INTERVAL, Sender};
 use tokio::time::{sleep, timeout};
 
-use super::connect::{Problem, Stream, connect};
-use super::receive::{numeric_header, receive};
+use super::connect::{ANSWER_TIMEOUT, Problem, Stream, connect};
+use super::receive::receive;
 
-/// Together with [`SOUND_TIMEOUT`], this is within the time that clients wait for an answer.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(7);
-/// The timeout for each address. It leaves time for a mirror.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);
+/// Together with [`ANSWER_TIMEOUT`], this is within the time that clients wait for an answer.
 const SOUND_TIMEOUT: Duration = Duration::from_secs(1);
-/// Some servers give an endless stream a length above this.
-const FILE_BYTES_MAX: usize = 1_000_000_000;
 
 /// Returns the name that the station announces, which may be long or empty, or the reason why it
 /// does not play.
 pub(crate) async fn name(fetcher: &Fetcher, url: &Url) -> Result<String, String> {
     ask(fetcher, url).await.map_err(|problem| match problem {
         Problem::Temporary(why) | Problem::Permanent(why) => why,
-        Problem::FileEnded => "the address is a file; `jam add URL` queues files".to_owned(),
     })
 }
 
@@ -38,28 +33,17 @@ pub(crate) fn name_or_host(name: &str, url: &Url) -> String {
 }
 
 async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, Problem> {
-    let connecting = timeout(CONNECT_TIMEOUT, connect(fetcher, url.as_str(), ANSWER_TIMEOUT));
-    let silent = |_| Problem::Temporary("the station does not answer".to_owned());
-    let stream = connecting.await.map_err(silent)??;
-    if is_file(&stream.response) {
-        return Err(Problem::FileEnded);
-    }
-
+    let stream = connect(fetcher, url.as_str(), ANSWER_TIMEOUT).await?;
     let name = match stream.listed_name.as_str() {
-        "" => clean(&decode_text(stream.response.header("icy-name").unwrap_or_default())),
+        "" => readable(&decode_text(stream.response.header("icy-name").unwrap_or_default())),
         listed => listed.to_owned(),
     };
     expect_sound(stream).await?;
     Ok(name)
 }
 
-fn is_file(response: &Response) -> bool {
-    numeric_header(response, "content-length").is_some_and(|bytes| bytes < FILE_BYTES_MAX)
-        && ["icy-name", "icy-metaint"].iter().all(|name| response.header(name).is_none())
-}
-
-/// Fails if the stream ends or breaks before its first sound. A stream that is only slow to decode
-/// passes.
+/// Fails if the stream ends or breaks before its first sound. Its format is known to be playable,
+/// so a stream that is only slow to decode passes.
 async fn expect_sound(stream: Stream) -> Result<(), Problem> {
     let sender = Sender::new(Kind::Station, Kind::Station.default_delay_ms(&[]));
     let first_sound = async {

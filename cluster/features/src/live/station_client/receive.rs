@@ -1,12 +1,12 @@
 //! Passes one connection's bytes to the decoder, within limits.
 
-use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use jam_fetch::Response;
 use jam_sender::{Decoding, Sender};
 use tokio::time::sleep;
 
+use super::body::title_interval;
 use super::connect::{Problem, Stream};
 
 /// This is above FLAC at 192 kHz. It bounds the work for a server that sends anything but sound.
@@ -25,9 +25,7 @@ pub(crate) async fn receive(stream: Stream, sender: &Sender) -> Problem {
 /// Decodes a station's stream until it ends, and returns why it ended. A response with a length is
 /// a file, whose end is no temporary failure.
 async fn decode(Stream { mut response, start, .. }: Stream, sender: &Sender) -> Problem {
-    let title_interval = numeric_header(&response, "icy-metaint").and_then(NonZeroUsize::new);
-    let is_file = numeric_header(&response, "content-length").is_some();
-    let decoding = match Decoding::start(sender.feed(), title_interval) {
+    let decoding = match Decoding::start(sender.feed(), title_interval(&response)) {
         Ok(decoding) => decoding,
         Err(error) => {
             return Problem::Temporary(format!("the node can't start a decoder: {error}"));
@@ -39,7 +37,6 @@ async fn decode(Stream { mut response, start, .. }: Stream, sender: &Sender) -> 
     match (transferred, decoded) {
         (Err(error), _) => error.into(),
         (Ok(()), Err(error)) => Problem::unplayable(error),
-        (Ok(()), Ok(())) if is_file => Problem::FileEnded,
         (Ok(()), Ok(())) => Problem::Temporary("the station closed the connection".to_owned()),
     }
 }
@@ -70,8 +67,4 @@ async fn silence(sender: &Sender) {
             return;
         }
     }
-}
-
-pub(super) fn numeric_header(response: &Response, header: &str) -> Option<usize> {
-    std::str::from_utf8(response.header(header)?).ok()?.trim().parse().ok()
 }
