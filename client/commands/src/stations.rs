@@ -9,6 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use clap::{Args, Subcommand};
 use jam_fetch::Url;
 use jam_files::location::is_web_address;
+use jam_files::stations::{FILE_BYTES_MAX, StationList};
 use jam_listener::error::{Failure, malformed};
 use jam_listener::net::connection::ClusterConnection;
 use jam_listener::options::Options;
@@ -16,6 +17,7 @@ use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::live::{NAME_BYTES_MAX, URL_BYTES_MAX};
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::stations_client::StationsClient;
 use jam_screen::commands::JobKind;
@@ -26,7 +28,7 @@ use crate::common::run::{Context, Run};
 use crate::common::stations::{best, is_named, label, matching, play, unknown};
 
 /// The largest file of stations that fits into one request in base64.
-const FILE_BYTES_MAX: usize = 45 << 10;
+const PART_BYTES_MAX: usize = 45 << 10;
 
 /// Save internet radio stations, and play them in a room
 #[derive(Args, Debug)]
@@ -47,7 +49,7 @@ pub(crate) enum StationVerb {
         /// Only those with these words in their name
         words: Vec<String>,
     },
-    /// Save a station by its address, or those of an M3U or PLS file
+    /// Save a station by its address, or those of an M3U, PLS, XSPF or ASX file
     #[command(
         after_help = "Examples:\n  jam station add https://radio.example/jazz.mp3 \"Night Jazz\"\n  jam station add stations.m3u"
     )]
@@ -163,14 +165,15 @@ async fn save(options: &Options, url: String, name: String, output: Output) -> R
 /// Sends a file of stations to the cluster, and prints how many were saved, known already or
 /// skipped.
 async fn import(options: &Options, path: &Path, output: Output) -> Result<(), Failure> {
-    let file = STANDARD.encode(read(path)?);
-    let asked = wire::ImportStationsRequest { file, user: options.user()?, request: String::new() };
+    let Parts { files, skipped } = Parts::read(path)?;
+    let mut reply = wire::ImportStationsReply { added: 0, known: 0, skipped };
     let cluster = &mut options.find().await?;
-    let saving = once::change(options, cluster, "the stations", &asked, async |node, request| {
-        let asked = wire::ImportStationsRequest { request, ..asked.clone() };
-        node.service(StationsClient::new).import(asked).await
-    });
-    let reply = saving.await?;
+    for file in files {
+        let part = import_part(options, cluster, &file).await?;
+        reply.added += part.added;
+        reply.known += part.known;
+        reply.skipped += part.skipped;
+    }
 
     let added = text::count(reply.added as usize, "station");
     let known = match reply.known {
@@ -187,7 +190,61 @@ async fn import(options: &Options, path: &Path, output: Output) -> Result<(), Fa
     Ok(())
 }
 
-/// Reads a file of stations, and refuses one that is too large.
+async fn import_part(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    file: &[u8],
+) -> Result<wire::ImportStationsReply, Failure> {
+    let file = STANDARD.encode(file);
+    let asked = wire::ImportStationsRequest { file, user: options.user()?, request: String::new() };
+    let saving = once::change(options, cluster, "the stations", &asked, async |node, request| {
+        let asked = wire::ImportStationsRequest { request, ..asked.clone() };
+        node.service(StationsClient::new).import(asked).await
+    });
+    saving.await
+}
+
+/// A file of stations, in parts that each fit into a request.
+struct Parts {
+    files: Vec<Vec<u8>>,
+    /// How many entries are in no part.
+    skipped: u32,
+}
+
+impl Parts {
+    fn read(path: &Path) -> Result<Self, Failure> {
+        let bytes = read(path)?;
+        if bytes.len() <= PART_BYTES_MAX {
+            return Ok(Self { files: vec![bytes], skipped: 0 });
+        }
+
+        let list = jam_files::stations::parse(&bytes).map_err(|why| {
+            Failure::refused(ErrorCode::Limit, format!("can't use {}: {why}", text::path(path)))
+        })?;
+        Ok(Self::of(&list))
+    }
+
+    /// Writes only names and addresses, as M3U.
+    fn of(list: &StationList) -> Self {
+        let mut parts = Self { files: Vec::new(), skipped: list.skipped as u32 };
+        for station in &list.stations {
+            let Some(url) = station.addresses.iter().find(|url| url.len() <= URL_BYTES_MAX) else {
+                parts.skipped += 1;
+                continue;
+            };
+
+            let name: String = station.name.chars().take(NAME_BYTES_MAX).collect();
+            let entry = format!("#EXTINF:-1,{name}\n{url}\n").into_bytes();
+            match parts.files.last_mut() {
+                Some(file) if file.len() + entry.len() <= PART_BYTES_MAX => file.extend(entry),
+                _ => parts.files.push(entry),
+            }
+        }
+        parts
+    }
+}
+
+/// Reads a file of stations, up to just past the limit.
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {
     let name = text::path(path);
     let unreadable = |error: std::io::Error| {
@@ -199,13 +256,6 @@ fn read(path: &Path) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     // One byte more than the limit shows whether the file exceeds it.
     file.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).map_err(unreadable)?;
-
-    if bytes.len() > FILE_BYTES_MAX {
-        let kib = FILE_BYTES_MAX >> 10;
-        let why =
-            format!("{name} is larger than {kib} KiB, the limit for a file of stations; split it");
-        return Err(Failure::refused(ErrorCode::Limit, why));
-    }
     Ok(bytes)
 }
 
@@ -283,6 +333,21 @@ fn without_password(url: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_list_is_sent_in_parts_that_keep_every_station() {
+        let filler = "x".repeat(100);
+        let entry = |n| format!("#EXTINF:-1 logo=\"{filler}\",Jazz {n}\nhttp://a/{filler}{n}\n");
+        let text = Vec::from_iter((0..500_u32).map(entry)).concat();
+        let list = jam_files::stations::parse(text.as_bytes()).expect("stations");
+
+        let mut sent = Vec::new();
+        for file in Parts::of(&list).files {
+            assert!(file.len() <= PART_BYTES_MAX);
+            sent.extend(jam_files::stations::parse(&file).expect("a part").stations);
+        }
+        assert_eq!(sent, list.stations);
+    }
 
     #[test]
     fn a_list_shows_no_password() {

@@ -11,6 +11,8 @@ import { addressField, stationRow } from './rows.js';
 
 /** A file of this size still fits into one request once it is encoded as base64. */
 const FILE_KIB_MAX = 45;
+/** A larger file is not read. */
+const READ_BYTES_MAX = 1 << 20;
 
 export function stationsView() {
   if (isGuest()) return h('div', 'view', empty('radio', 'Stations need an account', 'Ask the host to play one.'));
@@ -74,13 +76,15 @@ function askAddress(warning, reload) {
  * @param {File} file
  */
 async function importFile(file) {
-  if (file.size > FILE_KIB_MAX * 1024) {
-    throw new Error(`the file is larger than ${FILE_KIB_MAX} KiB, the limit for stations; split it`);
+  const bytes = new Uint8Array(await file.slice(0, READ_BYTES_MAX).arrayBuffer());
+  const content = withoutProperties(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
+  if (file.size > READ_BYTES_MAX || content.length > FILE_KIB_MAX * 1024) {
+    throw new Error(
+      `the file is larger than ${FILE_KIB_MAX} KiB, the limit for stations; split it, or use \`jam station add\``,
+    );
   }
 
-  const bytes = new Uint8Array(await file.arrayBuffer());
-  const encoded = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
-  const { added, known, skipped } = await rpc('Stations/Import', { file: encoded });
+  const { added, known, skipped } = await rpc('Stations/Import', { file: btoa(content) });
 
   const parts = [
     `Saved ${counted(added, 'station')}`,
@@ -88,4 +92,12 @@ async function importFile(file) {
     skipped > 0 && `skipped ${counted(skipped, 'entry', 'entries')} without a web address`,
   ];
   toast(parts.filter(Boolean).join(' · '));
+}
+
+/**
+ * Removes logos and other properties from an M3U file, where they take most of the space.
+ * @param {string} content One character for each byte.
+ */
+function withoutProperties(content) {
+  return content.replace(/^(#EXTINF:-?\d+),?(?: +[\w-]+="[^"\r\n]*")+ *,/gm, '$1,');
 }
