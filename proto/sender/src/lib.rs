@@ -17,6 +17,7 @@
 mod encoder;
 mod error;
 mod feed;
+pub mod hls;
 mod icy;
 mod pacing;
 mod pcm;

@@ -1,5 +1,7 @@
 //! Simulates hours of sound from different sources, counting only frames.
 
+mod hls;
+
 use super::*;
 
 const RATE: f64 = 48_000.0;
