@@ -44,7 +44,7 @@ pub enum StationListError {
     TooLarge,
     /// The playlist of an HLS stream.
     #[error(
-        "it is an HLS stream, which Jam does not fetch; use the station's MP3, AAC or Ogg address, or pipe it from ffmpeg to `jam live`"
+        "it is the playlist of an HLS stream, not a list of stations; save the address that it came from"
     )]
     Hls,
     /// A web page, other XML or binary data.

@@ -13,4 +13,4 @@ pub use playlist::{ByteRange, Media, PLAYLIST_BYTES_MAX, Playlist, Resource, Seg
 pub use position::Position;
 #[cfg(test)]
 pub(crate) use position::tests::window;
-pub use segment::{Demuxer, SEGMENT_BYTES_MAX, aac_format, has_frames};
+pub use segment::{Demuxer, SEGMENT_BYTES_MAX, aac_format};

@@ -2,5 +2,7 @@
 
 mod body;
 pub(crate) mod connect;
+mod hls;
 pub(crate) mod probe;
+pub(crate) mod problem;
 pub(crate) mod receive;

@@ -3,6 +3,8 @@
 //! Its decoder is a real thread, which simulated time may outrun. The node then reconnects, so
 //! connections are not counted exactly.
 
+mod hls;
+
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;

@@ -7,14 +7,10 @@ mod mp4;
 mod tests;
 mod transport;
 
-use std::io::Cursor;
-
 use super::error::HlsError;
 
 /// The size limit of a segment. It allows for video beside the sound.
 pub const SEGMENT_BYTES_MAX: usize = 16 << 20;
-/// How much sound is searched for frames.
-const SEARCH_BYTES: usize = 64 << 10;
 /// The size of an ID3v2 tag's header, and of its optional footer.
 const ID3_HEADER_BYTES: usize = 10;
 const ID3_HAS_FOOTER: u8 = 0x10;
@@ -45,12 +41,6 @@ impl Demuxer {
             Ok(bytes.to_vec())
         }
     }
-}
-
-/// Whether the decoder would find its frames in what [`Demuxer::read`] returned.
-pub fn has_frames(sound: &[u8]) -> bool {
-    let start = sound[..sound.len().min(SEARCH_BYTES)].to_vec();
-    jam_media::stream::open(Box::new(Cursor::new(start))).is_ok()
 }
 
 /// The profile, rate and channels of the ADTS frame with which `sound` starts, for comparisons.

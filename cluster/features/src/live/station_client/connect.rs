@@ -2,7 +2,6 @@
 //! rules.
 
 use std::collections::VecDeque;
-use std::fmt::Display;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -12,6 +11,8 @@ use jam_files::stations::{self, StationListError};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::body::{self, Body};
+use super::hls::Hls;
+use super::problem::Problem;
 
 /// How many addresses one attempt may request: lists, nested lists, and mirrors.
 const REQUESTS_MAX: usize = 8;
@@ -24,37 +25,21 @@ const MIRROR_DELAY: Duration = Duration::from_millis(1500);
 const NO_STREAM: &str = "its list leads to no stream; use the stream's address";
 const NO_SOUND: &str = "it sends no MP3, AAC or Ogg sound; check the address, or try again later";
 
-/// Why a station has no connection. Every member sees the text, so it has at most the host of an
-/// address.
-pub(crate) enum Problem {
-    /// Another attempt may succeed.
-    Temporary(String),
-    Permanent(String),
-}
-
-impl Problem {
-    pub(crate) fn unplayable(why: impl Display) -> Self {
-        Self::Permanent(why.to_string())
-    }
-}
-
-impl From<jam_fetch::Error> for Problem {
-    fn from(error: jam_fetch::Error) -> Self {
-        // A host that is full or limits its rate may answer with any status.
-        if error.is_temporary() || matches!(error, jam_fetch::Error::Status { .. }) {
-            Self::Temporary(error.to_string())
-        } else {
-            Self::Permanent(error.to_string())
-        }
-    }
-}
-
 pub(crate) struct Stream {
-    pub response: Response,
-    /// What has been read of the body.
-    pub start: Vec<u8>,
+    pub source: Source,
     /// What a list calls it. It may be empty.
     pub listed_name: String,
+}
+
+/// Where the decoder's bytes come from.
+pub(crate) enum Source {
+    /// One endless response.
+    Http {
+        response: Box<Response>,
+        /// What has been read of the body.
+        start: Vec<u8>,
+    },
+    Hls(Box<Hls>),
 }
 
 /// An address to try.
@@ -66,8 +51,13 @@ struct Candidate {
 }
 
 enum Answer {
-    Stream(Box<Stream>),
+    Stream(Stream),
     List(Vec<Candidate>),
+}
+
+enum List {
+    Addresses(Vec<Candidate>),
+    Hls,
 }
 
 /// Takes the first address that sends a playable stream within `time_max`.
@@ -96,7 +86,7 @@ pub(crate) async fn connect(
         let Ok(next) = timeout(MIRROR_DELAY, asking.next()).await else { continue };
         match next {
             None => return Err(problem),
-            Some(Ok(Answer::Stream(stream))) => return Ok(*stream),
+            Some(Ok(Answer::Stream(stream))) => return Ok(stream),
             Some(Ok(Answer::List(listed))) => waiting = listed.into_iter().chain(waiting).collect(),
             // One mirror that may come back is a reason to try again.
             Some(Err(_)) if matches!(problem, Problem::Temporary(_)) => {}
@@ -126,20 +116,32 @@ async fn ask(
     };
 
     match examined? {
-        Body::Other => read_list(&response, &start, is_listed),
+        Body::Other => {
+            let list = read_list(&response, &start, is_listed)?;
+            if let List::Addresses(candidates) = list {
+                return Ok(Answer::List(candidates));
+            }
+
+            let opening = Hls::open(fetcher, response.url().clone(), &start);
+            let Ok(opened) = timeout_at(deadline, opening).await else {
+                return Err(Problem::Temporary("the station does not answer".to_owned()));
+            };
+            Ok(Answer::Stream(Stream { source: Source::Hls(Box::new(opened?)), listed_name }))
+        }
         _ if body::is_file(&response) => Err(file_problem(is_listed)),
         Body::Unplayable(why) => Err(Problem::unplayable(why)),
         Body::Sound => {
             if has_successor && body::is_jingle(&mut response, &mut start).await {
                 return Err(file_problem(is_listed));
             }
-            Ok(Answer::Stream(Box::new(Stream { response, start, listed_name })))
+            let source = Source::Http { response: Box::new(response), start };
+            Ok(Answer::Stream(Stream { source, listed_name }))
         }
     }
 }
 
 /// Reads a whole body without sound as a list, or says what else it is.
-fn read_list(response: &Response, bytes: &[u8], is_listed: bool) -> Result<Answer, Problem> {
+fn read_list(response: &Response, bytes: &[u8], is_listed: bool) -> Result<List, Problem> {
     let base = response.url();
     let media_type = response.media_type();
     // Any line of text is a valid relative address, so those count only in what claims to be a
@@ -154,7 +156,7 @@ fn read_list(response: &Response, bytes: &[u8], is_listed: bool) -> Result<Answe
 
     let list = match stations::parse_served(bytes, resolve) {
         Ok(list) => list,
-        Err(StationListError::Hls) => return Err(Problem::unplayable(StationListError::Hls)),
+        Err(StationListError::Hls) => return Ok(List::Hls),
         Err(_) if media_type == "text/html" => {
             let why = "it is a web page; look there for the station's M3U, PLS or stream link";
             return Err(Problem::unplayable(why));
@@ -177,7 +179,7 @@ fn read_list(response: &Response, bytes: &[u8], is_listed: bool) -> Result<Answe
         let url = address::resolve(base, link).ok()?;
         Some(Candidate { url, listed_name: name.clone(), is_listed: true })
     });
-    Ok(Answer::List(candidates.take(REQUESTS_MAX).collect()))
+    Ok(List::Addresses(candidates.take(REQUESTS_MAX).collect()))
 }
 
 /// `jam add` takes no list by its address, so it is suggested only for the address that was typed.

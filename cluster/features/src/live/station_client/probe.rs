@@ -7,10 +7,12 @@ use jam_fetch::{Fetcher, Url};
 use jam_files::stations::readable;
 use jam_media::decode_text;
 use jam_proto::live::{Kind, NAME_BYTES_MAX};
+use jam_sender::hls::Position;
 use jam_sender::{POLL_INTERVAL, Sender};
 use tokio::time::{sleep, timeout};
 
-use super::connect::{ANSWER_TIMEOUT, Problem, Stream, connect};
+use super::connect::{ANSWER_TIMEOUT, Source, Stream, connect};
+use super::problem::Problem;
 use super::receive::receive;
 
 /// Together with [`ANSWER_TIMEOUT`], this is within the time that clients wait for an answer.
@@ -34,9 +36,11 @@ pub(crate) fn name_or_host(name: &str, url: &Url) -> String {
 
 async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, Problem> {
     let stream = connect(fetcher, url.as_str(), ANSWER_TIMEOUT).await?;
-    let name = match stream.listed_name.as_str() {
-        "" => readable(&decode_text(stream.response.header("icy-name").unwrap_or_default())),
-        listed => listed.to_owned(),
+    let name = match &stream.source {
+        Source::Http { response, .. } if stream.listed_name.is_empty() => {
+            readable(&decode_text(response.header("icy-name").unwrap_or_default()))
+        }
+        _ => stream.listed_name.clone(),
     };
     expect_sound(stream).await?;
     Ok(name)
@@ -46,6 +50,7 @@ async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, Problem> {
 /// so a stream that is only slow to decode passes.
 async fn expect_sound(stream: Stream) -> Result<(), Problem> {
     let sender = Sender::new(Kind::Station, Kind::Station.default_delay_ms(&[]));
+    let mut position = Position::default();
     let first_sound = async {
         while sender.written_frames() == 0 {
             sleep(POLL_INTERVAL).await;
@@ -53,7 +58,7 @@ async fn expect_sound(stream: Stream) -> Result<(), Problem> {
     };
 
     tokio::select! {
-        problem = receive(stream, &sender) => match sender.written_frames() {
+        problem = receive(stream, &sender, &mut position) => match sender.written_frames() {
             0 => Err(problem),
             _ => Ok(()),
         },

@@ -3,28 +3,42 @@
 use std::time::Duration;
 
 use jam_fetch::Response;
+use jam_sender::hls::Position;
 use jam_sender::{Decoding, Sender};
 use tokio::time::sleep;
 
 use super::body::title_interval;
-use super::connect::{Problem, Stream};
+use super::connect::{Source, Stream};
+use super::problem::Problem;
 
 /// This is above FLAC at 192 kHz. It bounds the work for a server that sends anything but sound.
 const BYTES_PER_SEC_MAX: f64 = 1_048_576.0;
 /// A connection is given up after between one and two of these without sound.
 const SOUND_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Returns why the connection has ended.
-pub(crate) async fn receive(stream: Stream, sender: &Sender) -> Problem {
+/// Returns why the connection has ended. An HLS station goes on from `position`.
+pub(crate) async fn receive(stream: Stream, sender: &Sender, position: &mut Position) -> Problem {
+    let check_interval = match &stream.source {
+        Source::Http { .. } => SOUND_CHECK_INTERVAL,
+        Source::Hls(hls) => SOUND_CHECK_INTERVAL + hls.longest_pause(),
+    };
+    let decoding = async {
+        match stream.source {
+            Source::Http { response, start } => decode(*response, start, sender).await,
+            Source::Hls(hls) => hls.decode(sender, position).await,
+        }
+    };
+
     tokio::select! {
-        problem = decode(stream, sender) => problem,
-        () = silence(sender) => Problem::Temporary("the station sends no sound".to_owned()),
+        problem = decoding => problem,
+        () = silence(sender, check_interval) => {
+            Problem::Temporary("the station sends no sound".to_owned())
+        }
     }
 }
 
-/// Decodes a station's stream until it ends, and returns why it ended. A response with a length is
-/// a file, whose end is no temporary failure.
-async fn decode(Stream { mut response, start, .. }: Stream, sender: &Sender) -> Problem {
+/// Decodes a station's stream until it ends, and returns why it ended.
+async fn decode(mut response: Response, start: Vec<u8>, sender: &Sender) -> Problem {
     let decoding = match Decoding::start(sender.feed(), title_interval(&response)) {
         Ok(decoding) => decoding,
         Err(error) => {
@@ -59,10 +73,10 @@ async fn transfer(
 }
 
 /// Returns when a whole check interval has passed without new sound.
-async fn silence(sender: &Sender) {
+async fn silence(sender: &Sender, check_interval: Duration) {
     loop {
         let before = sender.written_frames();
-        sleep(SOUND_CHECK_INTERVAL).await;
+        sleep(check_interval).await;
         if sender.written_frames() == before {
             return;
         }

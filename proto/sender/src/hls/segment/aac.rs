@@ -47,8 +47,9 @@ impl Adts {
         if object == OBJECT_ESCAPE {
             return Err(HlsError::Codec("xHE-AAC or another extension of AAC"));
         }
-        let fits_header =
-            (1..=4).contains(&object) && rate_index <= RATE_INDEX_MAX && (1..=7).contains(&channels);
+        let fits_header = (1..=4).contains(&object)
+            && rate_index <= RATE_INDEX_MAX
+            && (1..=7).contains(&channels);
         if !fits_header || has_short_frames {
             return Err(HlsError::Codec("an unusual profile of AAC"));
         }

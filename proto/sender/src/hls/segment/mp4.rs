@@ -67,7 +67,8 @@ impl Track {
 
     /// The track's samples in all fragments of a segment, as frames.
     pub(super) fn frames(&self, segment: &[u8]) -> Result<Vec<u8>, HlsError> {
-        let mut samples = Samples { adts: self.adts, frames: Vec::new(), bytes_left: segment.len() };
+        let mut samples =
+            Samples { adts: self.adts, frames: Vec::new(), bytes_left: segment.len() };
         for fragment in boxes(segment).filter(|found| found.kind == b"moof") {
             for track_fragment in children(fragment.body, "traf") {
                 self.read_fragment(track_fragment, &segment[fragment.offset..], &mut samples)?;

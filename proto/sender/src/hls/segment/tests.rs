@@ -33,7 +33,6 @@ fn demuxed(options: &str) -> Result<Vec<u8>, HlsError> {
 fn each_container_yields_the_frames_that_went_into_it() {
     let aac = encoded("-c:a aac -f adts");
     let mp3 = encoded("-c:a libmp3lame -write_xing 0 -id3v2_version 0 -f mp3");
-    assert!(has_frames(&aac) && has_frames(&mp3));
     assert!(aac_format(&aac).is_some() && aac_format(&mp3).is_none());
 
     for muxer in ["-f mpegts", FRAGMENTED] {
@@ -64,7 +63,6 @@ fn a_segment_may_continue_the_previous_one() {
 fn other_codecs_are_named() {
     assert_eq!(demuxed("-c:a ac3 -f mpegts"), Err(HlsError::Codec("Dolby Digital")));
     assert_eq!(demuxed(&format!("-c:a libopus {FRAGMENTED}")), Err(HlsError::Codec("Opus")));
-    assert!(!has_frames(b"<html>Not found</html>"));
 }
 
 #[test]

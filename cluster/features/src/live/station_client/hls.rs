@@ -1,0 +1,246 @@
+//! Fetches an HLS station's segments, and passes their sound to the decoder. Every playlist and
+//! segment is requested through the [`Fetcher`] and its rules.
+
+mod requests;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_fetch::{Fetcher, Url};
+use jam_sender::hls::{self, Demuxer, HlsError, Playlist, Position, Resource, Segment};
+use jam_sender::{Decoding, Sender, has_sound};
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::problem::Problem;
+use requests::{Loaded, Requests};
+
+/// Each request is made this often, while the sound that was fetched ahead plays on.
+const ATTEMPTS: u32 = 3;
+const RETRY_PAUSE: Duration = Duration::from_millis(700);
+/// A request may take this much longer than a segment plays.
+const REQUEST_GRACE: Duration = Duration::from_secs(4);
+/// These two bound the work for a playlist of huge or of countless segments.
+const BYTES_PER_SEC_MAX: f64 = 2_097_152.0;
+const SEGMENT_PAUSE_MIN: Duration = Duration::from_millis(50);
+/// How much of the first segment's sound is searched for frames.
+const EXAMINED_BYTES: usize = 64 << 10;
+
+/// A live media playlist whose sound can be decoded.
+pub(crate) struct Hls {
+    requests: Requests,
+    playlist: Loaded,
+    demuxer: Demuxer,
+    /// The initialisation section that the demuxer has read.
+    map: Option<Arc<Resource>>,
+    /// The segment that was examined at the start, which need not be fetched again.
+    examined: Option<Sound>,
+}
+
+/// The frames of one segment.
+struct Sound {
+    sequence: u64,
+    frames: Vec<u8>,
+    is_discontinuity: bool,
+}
+
+impl Sound {
+    /// Fails unless this machine can decode it.
+    fn checked(self) -> Result<Self, Problem> {
+        let start = &self.frames[..self.frames.len().min(EXAMINED_BYTES)];
+        if has_sound(start, None).map_err(Problem::unplayable)? {
+            Ok(self)
+        } else {
+            Err(HlsError::NoSound.into())
+        }
+    }
+}
+
+impl From<HlsError> for Problem {
+    fn from(error: HlsError) -> Self {
+        match error {
+            HlsError::Damaged => Self::Temporary(error.to_string()),
+            _ => Self::unplayable(error),
+        }
+    }
+}
+
+impl Hls {
+    /// Opens the playlist `text`, which came from `url`. Of a master playlist, it takes the first
+    /// variant that can be played.
+    pub(super) async fn open(fetcher: &Fetcher, url: Url, text: &[u8]) -> Result<Self, Problem> {
+        let requests = Requests(fetcher.clone());
+        let links = match hls::parse(text)? {
+            Playlist::Media(media) => {
+                let playlist = Loaded { base: url.clone(), url, media, at: Instant::now() };
+                return Self::examine(requests, playlist).await;
+            }
+            Playlist::Master(links) => links,
+        };
+
+        let mut problem = None;
+        for link in links {
+            match Self::open_variant(requests.clone(), &url, &link).await {
+                Ok(opened) => return Ok(opened),
+                // One variant that may come back is a reason to try again.
+                Err(newer @ Problem::Temporary(_)) => problem = Some(newer),
+                Err(newer) => problem = problem.or(Some(newer)),
+            }
+        }
+        Err(problem.unwrap_or_else(|| HlsError::NoSound.into()))
+    }
+
+    async fn open_variant(requests: Requests, base: &Url, link: &str) -> Result<Self, Problem> {
+        let url = jam_fetch::address::resolve(base, link)?;
+        let playlist = requests.playlist(&url).await?;
+        Self::examine(requests, playlist).await
+    }
+
+    /// Fetches the segment with which playback starts, because only that shows the codec.
+    async fn examine(requests: Requests, playlist: Loaded) -> Result<Self, Problem> {
+        if playlist.media.has_ended {
+            let why = "its HLS stream has ended, or is a recording; pipe a recording from ffmpeg to `jam live`";
+            return Err(Problem::unplayable(why));
+        }
+
+        let mut opened =
+            Self { requests, playlist, demuxer: Demuxer::default(), map: None, examined: None };
+        let mut position = Position::default();
+        let mut problem = Problem::Temporary("its HLS playlist has no segments".to_owned());
+        for _ in 0..ATTEMPTS {
+            let Some(segment) = position.advance(&opened.playlist.media) else { break };
+            match opened.fetch(&segment).await.and_then(Sound::checked) {
+                Ok(sound) => {
+                    opened.examined = Some(sound);
+                    return Ok(opened);
+                }
+                Err(newer) => problem = newer,
+            }
+        }
+        Err(problem)
+    }
+
+    /// How long the sound may pause although the station works.
+    pub(super) fn longest_pause(&self) -> Duration {
+        self.playlist.media.longest_segment()
+    }
+
+    /// Plays from `position` on, and returns why that has ended.
+    pub(super) async fn decode(mut self, sender: &Sender, position: &mut Position) -> Problem {
+        let mut first = self.next_sound(position).await;
+        loop {
+            let sound = match first {
+                Ok(sound) => sound,
+                Err(problem) => return problem,
+            };
+            let decoding = match Decoding::start(sender.feed(), None) {
+                Ok(decoding) => decoding,
+                Err(error) => {
+                    return Problem::Temporary(format!("the node can't start a decoder: {error}"));
+                }
+            };
+
+            first = self.transfer(sound, &decoding, position).await;
+            if let Err(error) = decoding.finish().await {
+                return Problem::unplayable(error);
+            }
+        }
+    }
+
+    /// Returns the first sound in another format, which may need ffmpeg or no longer suit it.
+    ///
+    /// The decoder takes whole segments: one that plays and one that waits. So the next one is
+    /// fetched long before it is due.
+    async fn transfer(
+        &mut self,
+        mut sound: Sound,
+        decoding: &Decoding,
+        position: &mut Position,
+    ) -> Result<Sound, Problem> {
+        let format = hls::aac_format(&sound.frames);
+        while decoding.push(sound.frames).await {
+            sound = self.next_sound(position).await?;
+            if sound.is_discontinuity && hls::aac_format(&sound.frames) != format {
+                return Ok(sound);
+            }
+        }
+        Err(Problem::Temporary("the station's sound can't be decoded".to_owned()))
+    }
+
+    /// One segment that can't be had is left out. A second one is a problem.
+    async fn next_sound(&mut self, position: &mut Position) -> Result<Sound, Problem> {
+        let segment = self.next_segment(position).await?;
+        if let Some(sound) = self.examined.take()
+            && sound.sequence == segment.sequence
+        {
+            return Ok(sound);
+        }
+        if let Ok(sound) = self.fetch_with_retries(&segment).await {
+            return Ok(sound);
+        }
+
+        let mut following = self.next_segment(position).await?;
+        following.is_discontinuity = true;
+        self.fetch_with_retries(&following).await
+    }
+
+    /// Reloads the playlist until it has a new segment.
+    async fn next_segment(&mut self, position: &mut Position) -> Result<Segment, Problem> {
+        let mut failures = 0;
+        loop {
+            let media = &self.playlist.media;
+            if let Some(segment) = position.advance(media) {
+                return Ok(segment);
+            }
+            if media.has_ended {
+                return Err(Problem::Temporary("the station has ended its stream".to_owned()));
+            }
+
+            sleep_until(self.playlist.at + media.reload_interval()).await;
+            let reloading = self.requests.playlist(&self.playlist.url);
+            let reloaded = requests::within(REQUEST_GRACE, reloading).await;
+            match reloaded {
+                Ok(playlist) => {
+                    self.playlist = playlist;
+                    failures = 0;
+                }
+                Err(problem) => {
+                    failures += 1;
+                    if failures == ATTEMPTS {
+                        return Err(problem);
+                    }
+                    sleep(RETRY_PAUSE).await;
+                }
+            }
+        }
+    }
+
+    /// Any failure may pass: a cache answers with 404 until it has a new segment.
+    async fn fetch_with_retries(&mut self, segment: &Segment) -> Result<Sound, Problem> {
+        let limit = segment.duration + REQUEST_GRACE;
+        for _ in 1..ATTEMPTS {
+            if let Ok(sound) = requests::within(limit, self.fetch(segment)).await {
+                return Ok(sound);
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+        requests::within(limit, self.fetch(segment)).await
+    }
+
+    async fn fetch(&mut self, segment: &Segment) -> Result<Sound, Problem> {
+        // A restarted encoder may write another initialisation section to the same address.
+        if segment.is_discontinuity || segment.map != self.map {
+            if let Some(map) = &segment.map {
+                let bytes = self.requests.resource(&self.playlist.base, map).await?;
+                self.demuxer.read(&bytes)?;
+            }
+            self.map.clone_from(&segment.map);
+        }
+
+        let bytes = self.requests.resource(&self.playlist.base, &segment.resource).await?;
+        let pause = Duration::from_secs_f64(bytes.len() as f64 / BYTES_PER_SEC_MAX);
+        sleep(pause.max(SEGMENT_PAUSE_MIN)).await;
+
+        let frames = self.demuxer.read(&bytes)?;
+        Ok(Sound { sequence: segment.sequence, frames, is_discontinuity: segment.is_discontinuity })
+    }
+}

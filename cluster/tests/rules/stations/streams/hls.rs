@@ -1,0 +1,184 @@
+//! HLS stations, here with bare MP3 segments of 1.8 s.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_proto::command::Command;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::live_client::LiveClient;
+use jam_world::Stream;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+use super::{start, start_request, title};
+use crate::calls::{Session, create, wait};
+use crate::cluster::Cluster;
+use crate::listeners::{at, listen};
+use crate::network::{CLIENT, address};
+
+const SEGMENT_MS: u128 = 1800;
+const SEGMENT_FRAMES: usize = 50;
+const WINDOW_SEGMENTS: u128 = 8;
+/// The playlist names this segment, but the server does not have it.
+const MISSING: u128 = 7;
+
+struct Served {
+    began: Instant,
+    /// When the encoder stopped.
+    stopped: Option<Instant>,
+    /// The numbers of the segments that were requested.
+    segments: Vec<u128>,
+}
+
+struct Station {
+    served: Arc<watch::Sender<Served>>,
+    _accepting: JoinSet<()>,
+}
+
+impl Station {
+    async fn start(cluster: &Cluster) -> Self {
+        let listener = cluster.listen_as(CLIENT).await;
+        let served = Served { began: Instant::now(), stopped: None, segments: Vec::new() };
+        let served = Arc::new(watch::Sender::new(served));
+        let shared = served.clone();
+        let mut accepting = JoinSet::new();
+        accepting.spawn(async move {
+            while let Ok((connection, _)) = listener.accept().await {
+                tokio::spawn(answer(connection, shared.clone()));
+            }
+        });
+        Self { served, _accepting: accepting }
+    }
+
+    fn newest_requested(&self) -> u128 {
+        self.served.borrow().segments.iter().copied().max().unwrap_or_default()
+    }
+
+    async fn wait_for_request(&self, number: u128) {
+        wait("a segment", async || (self.newest_requested() >= number).then_some(())).await;
+    }
+}
+
+async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> io::Result<()> {
+    let mut request: Vec<u8> = Vec::new();
+    while !request.ends_with(b"\r\n\r\n") {
+        request.push(connection.read_u8().await?);
+    }
+
+    let request = String::from_utf8_lossy(&request).into_owned();
+    let response = match body(request.split(' ').nth(1).unwrap_or_default(), &served) {
+        Some(body) => {
+            let head = format!("HTTP/1.0 200 OK\r\ncontent-length: {}\r\n\r\n", body.len());
+            [head.into_bytes(), body].concat()
+        }
+        None => b"HTTP/1.0 404 Not Found\r\n\r\n".to_vec(),
+    };
+    connection.write_all(&response).await
+}
+
+fn body(path: &str, served: &watch::Sender<Served>) -> Option<Vec<u8>> {
+    if let Some(number) = path.strip_prefix("/live/").and_then(|name| name.parse::<u128>().ok()) {
+        served.send_modify(|served| served.segments.push(number));
+        return (number != MISSING).then(segment);
+    }
+
+    // The node's own port, which the operator has not allowed.
+    let inside = format!("http://{}/readyz", address(1));
+    let lines = match path {
+        "/master" => {
+            "#EXT-X-STREAM-INF:BANDWIDTH=2\ngone\n#EXT-X-STREAM-INF:BANDWIDTH=1\nlive/list"
+                .to_owned()
+        }
+        "/live/list" => window(&served.borrow()),
+        "/encrypted" => "#EXT-X-KEY:METHOD=AES-128,URI=\"key\"\nlive/0".to_owned(),
+        "/recording" => "live/0\n#EXT-X-ENDLIST".to_owned(),
+        "/text" => "#EXTINF:2,\ntext".to_owned(),
+        "/local" => "#EXTINF:2,\nfile:///nowhere.aac".to_owned(),
+        "/inside-variant" => format!("#EXT-X-STREAM-INF:BANDWIDTH=1\n{inside}"),
+        "/inside-map" => format!("#EXT-X-MAP:URI=\"{inside}\"\nlive/0"),
+        "/inside-segment" => inside,
+        _ => return None,
+    };
+    Some(format!("#EXTM3U\n#EXT-X-VERSION:6\n{lines}\n").into_bytes())
+}
+
+fn window(served: &Served) -> String {
+    let now = served.stopped.unwrap_or_else(Instant::now);
+    let first = (now - served.began).as_millis() / SEGMENT_MS;
+    let mut lines = format!("#EXT-X-TARGETDURATION:2\n#EXT-X-MEDIA-SEQUENCE:{first}\n");
+    for number in first..first + WINDOW_SEGMENTS {
+        if number % 5 == 0 {
+            lines += "#EXT-X-DISCONTINUITY\n";
+        }
+        lines += &format!("#EXTINF:1.8,\n{number}\n");
+    }
+    lines
+}
+
+/// An empty ID3 tag, and silent MP3 at 32 kHz.
+fn segment() -> Vec<u8> {
+    let frame = [&[0xff_u8, 0xfb, 0x18, 0xc0][..], &[0; 140]].concat();
+    [b"ID3\x04\0\0\0\0\0\0".to_vec(), frame.repeat(SEGMENT_FRAMES)].concat()
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_hls_station_outlasts_a_missing_segment_and_its_node_and_does_not_loop_when_it_stops() {
+    let allowed = format!("--allow-fetch={}", address(CLIENT));
+    let mut cluster = Cluster::start(3, &[allowed.as_str()]).await;
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    let (leader, _) = cluster.leader().await;
+    let follower = leader % 3 + 1;
+    let _listener = listen(&at(&cluster, follower), &room, 1);
+    let station = Station::start(&cluster).await;
+    let stream = start(&cluster, &room, "/master").await;
+    station.wait_for_request(MISSING + 2).await;
+    title(&cluster, follower, &room, stream, 0).await;
+
+    cluster.kill(leader);
+    station.wait_for_request(station.newest_requested() + 2).await;
+    // The dead node has sent nothing that is more than 8 s ahead.
+    title(&cluster, follower, &room, stream, 17).await;
+
+    station.served.send_modify(|served| served.stopped = Some(Instant::now()));
+    let before = station.served.borrow().segments.len();
+    sleep(Duration::from_secs(55)).await;
+    // Each new connection examines one segment. Playing the backlog again would reach the newest.
+    let newest = station.newest_requested();
+    let since = station.served.borrow().segments[before..].to_vec();
+    assert!(since.iter().filter(|number| **number == newest).count() <= 1, "{since:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_hls_stream_that_cannot_or_may_not_be_played_is_refused_with_the_cause() {
+    let allowed = format!("--allow-fetch={}", address(CLIENT));
+    let cluster = Cluster::start(1, &[allowed.as_str()]).await;
+    let station = Station::start(&cluster).await;
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+
+    // A station that plays shows that the node is ready. It is paused, so that it fetches nothing.
+    start(&cluster, &room, "/master").await;
+    session.send_until_known(&cluster, &room, Command::Pause { entry: None }).await;
+    sleep(Duration::from_secs(2)).await;
+    station.served.send_modify(|served| served.segments.clear());
+
+    let mut node = LiveClient::new(cluster.channel(1));
+    for (path, why) in [
+        ("/encrypted", "encrypted with AES-128"),
+        ("/recording", "is a recording"),
+        ("/text", "no AAC or MP3 sound"),
+        ("/local", "only addresses that start with http://"),
+        ("/inside-variant", "--allow-fetch 127.0.0.1:7701"),
+        ("/inside-map", "--allow-fetch 127.0.0.1:7701"),
+        ("/inside-segment", "--allow-fetch 127.0.0.1:7701"),
+    ] {
+        let refusal = node.start(start_request(&room, path)).await.expect_err(path);
+        assert_eq!(ErrorCode::of(&refusal), Some(ErrorCode::FetchFailed), "{refusal}");
+        assert!(refusal.message().contains(why), "{path}: {refusal}");
+    }
+    assert!(station.served.borrow().segments.is_empty());
+}
