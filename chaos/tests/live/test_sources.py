@@ -11,6 +11,7 @@ from pathlib import Path
 import heard
 import numpy as np
 from case import LiveCase
+from hls import Hls
 from icecast import Icecast
 from page import Page
 from piped import FFMPEG, Pipe, delay_secs, spawn
@@ -118,6 +119,31 @@ class Sources(LiveCase):
             death_ns = taken_over[0] - TAKEOVER_SECS * SEC_NS
             gap_ms = heard.longest_gap_ms(heard.sounding(recordings[0].runs), death_ns, taken_over[0])
             print(f"terminal: the longest gap of the takeover was {gap_ms:.0f} ms")
+
+    def expect_hls_outlives_the_leader(self, container: str) -> None:
+        with self.running(3, NOISE_SECS) as rig:
+            rig.open_room()
+            rig.join("terminal")
+            self.wait_for_listeners(1)
+            rig.cluster.command("live", Hls(rig, self.station_port, container).url)
+            self.wait_for_live(kind="station")
+            self.wait_for_sound("terminal")
+            self.record(SETTLE_SECS)
+            # Each span crosses the borders of several segments.
+            before = self.record(6)
+            self.kill_node(self.leader())
+            self.record(TAKEOVER_SECS)
+            after = self.record(6)
+            self.wait_for_live(kind="station", problem=None)
+        with self.recordings("terminal") as [terminal]:
+            terminal.expect_unbroken(*before)
+            terminal.expect_unbroken(*after)
+
+    def test_hls_in_mpeg_ts_outlives_the_leader(self) -> None:
+        self.expect_hls_outlives_the_leader("mpegts")
+
+    def test_hls_in_fragmented_mp4_outlives_the_leader(self) -> None:
+        self.expect_hls_outlives_the_leader("fmp4")
 
     def play_station(self, encoding: str) -> Icecast:
         """Until one terminal hears it."""
