@@ -12,9 +12,11 @@ use libfuzzer_sys::fuzz_target;
 fuzz_target!(|bytes: &[u8]| {
     let piece = NonZeroUsize::MIN.saturating_add(bytes.last().copied().unwrap_or(0).into());
 
-    let mut pcm = Pcm::new(None);
-    let blocks = bytes.chunks(piece.get()).map_while(|piece| pcm.push(piece).ok()).flatten();
-    assert!(blocks.map(|block| block.stereo.len()).sum::<usize>() <= 2 * bytes.len());
+    for format in ["", "48000:24:2", "48000:24in32:1"] {
+        let mut pcm = Pcm::new(format.parse().ok());
+        let blocks = bytes.chunks(piece.get()).map_while(|piece| pcm.push(piece).ok()).flatten();
+        assert!(blocks.map(|block| block.stereo.len()).sum::<usize>() <= 2 * bytes.len());
+    }
 
     let mut sound = Vec::new();
     Icy::new(bytes, piece, |_: &str| {}).read_to_end(&mut sound).expect("a slice can be read");

@@ -2,6 +2,8 @@
 //! station.
 
 pub mod args;
+#[cfg(unix)]
+mod fifo;
 mod follow;
 mod push;
 mod send;

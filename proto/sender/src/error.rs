@@ -15,6 +15,21 @@ pub enum SourceError {
     /// A WAV header that is damaged, or describes other samples than [`Format`](crate::Format) can.
     #[error("the WAV header {0}; convert the sound with `ffmpeg -i SOURCE -ac 2 -f wav -`")]
     Header(&'static str),
+    /// Raw samples were stated, but the bytes have this container's signature.
+    #[error(
+        "the sound is {0}, not raw samples; leave out --format, and convert it with `ffmpeg -i SOURCE -ac 2 -f wav -`"
+    )]
+    Container(&'static str),
+    /// Samples of three bytes were stated, but every fourth byte is padding.
+    #[error(
+        "the samples have four bytes each, but 24 in --format means three; write 24in32 for the 24 bits of MPD and Snapcast, or else 32"
+    )]
+    Padded,
+    /// Padded samples were stated, but the padding holds sound.
+    #[error(
+        "the samples are not 24 bits padded to four bytes, as 24in32 in --format means; try 24, 32 or 16"
+    )]
+    NotPadded,
     /// A sample rate outside the limits.
     #[error("its sample rate of {0} Hz is not between 8000 and 384000 Hz")]
     Rate(u32),

@@ -4,9 +4,12 @@
 //! so that files which follow each other play without noise. A WAV library would not do, because it
 //! needs one header with a true length.
 
+mod mismatch;
+
 use std::io::{ErrorKind, Read};
 use std::str::FromStr;
 
+use self::mismatch::{Padding, Signature, may_match};
 use crate::error::SourceError;
 use crate::feed::{Feed, RATES};
 
@@ -20,8 +23,8 @@ const READ_BYTES: usize = 4096;
 /// A RIFF chunk starts with a name and a length, of four bytes each.
 const CHUNK_HEADER_BYTES: usize = 8;
 
-/// The layout of interleaved little-endian samples. As text it is `RATE:BITS:CHANNELS`, as in
-/// Snapcast.
+/// The layout of interleaved little-endian samples. As text it is `RATE:BITS:CHANNELS`. The bits
+/// `24` take three bytes, and `24in32` take four, which is what MPD and Snapcast mean by 24.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Format {
     rate: u32,
@@ -34,6 +37,8 @@ enum Sample {
     U8,
     I16,
     I24,
+    /// The low three bytes of four.
+    I24In32,
     I32,
     F32,
 }
@@ -52,9 +57,10 @@ impl FromStr for Format {
         let sample = match bits {
             "16" => Sample::I16,
             "24" => Sample::I24,
+            "24in32" => Sample::I24In32,
             "32" => Sample::I32,
             "f32" => Sample::F32,
-            _ => return Err("the bits must be 16, 24, 32 or f32"),
+            _ => return Err("the bits must be 16, 24, 24in32, 32 or f32"),
         };
 
         let channels = channels.parse::<usize>().ok().filter(|count| matches!(count, 1 | 2));
@@ -133,7 +139,7 @@ impl Sample {
             Self::U8 => 1,
             Self::I16 => 2,
             Self::I24 => 3,
-            Self::I32 | Self::F32 => 4,
+            Self::I24In32 | Self::I32 | Self::F32 => 4,
         }
     }
 
@@ -143,6 +149,7 @@ impl Sample {
         word[4 - bytes.len()..].copy_from_slice(bytes);
         match self {
             Self::F32 => f32::from_le_bytes(word),
+            Self::I24In32 => (i32::from_le_bytes(word) << 8) as f32 / 2_147_483_648.0,
             Self::U8 => f32::from(word[3]) / 128.0 - 1.0,
             _ => i32::from_le_bytes(word) as f32 / 2_147_483_648.0,
         }
@@ -165,12 +172,30 @@ pub struct Pcm {
     /// The bytes of sound that the header still promises, if it states a length. Tags may follow
     /// them.
     left: Option<usize>,
+    /// Whether the format is the user's, which may be wrong, and not that of a header.
+    is_raw: bool,
+    /// Whether any sound has been taken.
+    has_begun: bool,
+    /// It is set for raw samples of 24 bits.
+    padding: Option<Padding>,
 }
 
 impl Pcm {
     /// `raw` is the format of the samples before the first WAV header.
     pub fn new(raw: Option<Format>) -> Self {
-        Self { pending: Vec::new(), format: raw, left: None }
+        let padding = match raw.map(|format| format.sample) {
+            Some(Sample::I24) => Some(Padding::new(false)),
+            Some(Sample::I24In32) => Some(Padding::new(true)),
+            _ => None,
+        };
+        Self {
+            pending: Vec::new(),
+            format: raw,
+            left: None,
+            is_raw: raw.is_some(),
+            has_begun: false,
+            padding,
+        }
     }
 
     /// Writes everything up to the reader's end to `feed`.
@@ -199,15 +224,15 @@ impl Pcm {
     /// Returns the sound that these bytes complete.
     ///
     /// # Errors
-    /// If the format is unknown, or a header is unusable.
+    /// If the format is unknown or provably wrong, or a header is unusable.
     pub fn push(&mut self, bytes: &[u8]) -> Result<Vec<Block>, SourceError> {
         self.pending.extend_from_slice(bytes);
         let mut blocks = Vec::new();
         loop {
             // Bytes at the end that may be the start of a header stay pending until more arrive.
-            let next = (0..self.pending.len()).find(|at| may_be_header(&self.pending[*at..]));
-            let sound_bytes = next.unwrap_or(self.pending.len());
-            let is_header = self.pending.len() - sound_bytes >= SIGNATURE.len();
+            let sound_bytes = self.bytes_before_header()?;
+            let rest = &self.pending[sound_bytes..];
+            let is_header = rest.len() >= SIGNATURE.len() && may_match(rest, SIGNATURE);
 
             if sound_bytes > 0 {
                 blocks.extend(self.take_sound(sound_bytes, is_header)?);
@@ -218,14 +243,38 @@ impl Pcm {
         }
     }
 
+    /// Counts the pending bytes up to the first that may start a header. Fails if it is the header
+    /// of another container than WAV, where raw samples were stated.
+    fn bytes_before_header(&self) -> Result<usize, SourceError> {
+        for at in 0..self.pending.len() {
+            let rest = &self.pending[at..];
+            if may_match(rest, SIGNATURE) {
+                return Ok(at);
+            }
+
+            let is_start = at == 0 && !self.has_begun;
+            if self.is_raw
+                && let Some(signature) = Signature::matching(rest, is_start)
+            {
+                let is_whole = rest.len() >= signature.pattern.len();
+                return if is_whole { Err(SourceError::Container(signature.name)) } else { Ok(at) };
+            }
+        }
+        Ok(self.pending.len())
+    }
+
     /// Takes the whole frames among the first `count` pending bytes. The rest of a frame is dropped
     /// if a header follows.
     fn take_sound(&mut self, count: usize, is_last: bool) -> Result<Option<Block>, SourceError> {
         let format = self.format.ok_or(SourceError::NoHeader)?;
         let whole = count - count % format.frame_bytes();
         let sound = self.left.map_or(whole, |left| left.min(whole));
+        if let Some(padding) = &mut self.padding {
+            padding.check(&self.pending[..sound])?;
+        }
         let stereo = format.to_stereo(&self.pending[..sound]);
 
+        self.has_begun |= sound > 0;
         self.left = self.left.map(|left| left - sound);
         self.pending.drain(..if is_last { count } else { whole });
         Ok((!stereo.is_empty()).then_some(Block { rate: format.rate, stereo }))
@@ -241,6 +290,8 @@ impl Pcm {
             if chunk.starts_with(b"data") {
                 self.format = Some(format.ok_or(SourceError::Header("states no format"))?);
                 self.left = (1..STATED_BYTES_MAX).contains(&length).then_some(length as usize);
+                self.is_raw = false;
+                self.padding = None;
                 self.pending.drain(..body);
                 return Ok(true);
             }
@@ -258,11 +309,6 @@ impl Pcm {
         }
         Ok(false)
     }
-}
-
-/// Whether the bytes match the signature as far as they go.
-fn may_be_header(bytes: &[u8]) -> bool {
-    bytes.iter().zip(SIGNATURE).all(|(byte, wanted)| byte == wanted || *wanted == b'?')
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use jam_sender::Format;
 /// Play a pipe, a capture device or a radio station in a room
 #[derive(Args, Debug)]
 #[command(
-    after_help = "Examples:\n  jam live https://example.org/radio.mp3\n  ffmpeg -i film.mkv -ac 2 -f wav - | jam live -\n  jam live /tmp/shairport-sync-audio --format 44100:16:2\n  jam live --input jam.monitor\n  jam live --stop\n\nThe room's queue waits, and goes on when the live sound ends or is skipped."
+    after_help = "Examples:\n  jam live https://example.org/radio.mp3\n  ffmpeg -i film.mkv -ac 2 -f wav - | jam live -\n  jam live /tmp/mpd.fifo --format 44100:16:2\n  jam live --input jam.monitor\n  jam live --stop\n\nThe room's queue waits, and goes on when the live sound ends or is skipped."
 )]
 pub struct LiveArgs {
     /// `-` for standard input, a FIFO, a WAV file, or a station's URL. A room may come first
@@ -23,8 +23,8 @@ pub struct LiveArgs {
     /// List the capture devices
     #[arg(long, conflicts_with_all = ["words", "stop"])]
     pub(crate) inputs: bool,
-    /// The format of raw little-endian samples, such as 44100:16:2. BITS is 16, 24, 32 or f32. WAV
-    /// needs none
+    /// The format of raw little-endian samples, such as 44100:16:2. BITS is 16, 24, 24in32, 32 or
+    /// f32. WAV needs none
     #[arg(long, value_name = "RATE:BITS:CHANNELS")]
     format: Option<String>,
     /// What the room calls it

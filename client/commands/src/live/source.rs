@@ -140,14 +140,13 @@ fn read_path(
     format: Option<Format>,
     mut feed: Feed,
 ) -> Result<(), SourceError> {
-    let mut file = File::open(path)?;
-    loop {
-        Pcm::new(format).copy(&file, &mut feed)?;
-        if !is_fifo {
-            return feed.finish();
+    match is_fifo {
+        #[cfg(unix)]
+        true => super::fifo::copy(path, format, feed),
+        _ => {
+            Pcm::new(format).copy(File::open(path)?, &mut feed)?;
+            feed.finish()
         }
-        // The old handle stays open meanwhile, so a writer never finds the FIFO without a reader.
-        file = File::open(path)?;
     }
 }
 

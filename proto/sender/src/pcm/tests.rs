@@ -35,10 +35,12 @@ fn parse(raw: Option<Format>, bytes: &[u8], piece: usize) -> Result<Vec<(u32, f3
 
 #[test]
 fn raw_samples_are_read_in_the_stated_format() {
-    let cases: [(&str, &[u8], [f32; 2]); 5] = [
+    let cases: [(&str, &[u8], [f32; 2]); 7] = [
         ("44100:16:2", &[0, 0x40, 0, 0xc0], [0.5, -0.5]),
         ("44100:16:1", &[0, 0x40], [0.5, 0.5]),
         ("44100:24:2", &[0, 0, 0x40, 0, 0, 0x80], [0.5, -1.0]),
+        ("44100:24in32:2", &[0, 0, 0x40, 0, 0, 0, 0xc0, 0xff], [0.5, -0.5]),
+        ("44100:24in32:1", &[0, 0, 0xc0, 0], [-0.5, -0.5]),
         ("44100:32:1", &[0, 0, 0, 0xe0], [-0.25, -0.25]),
         ("44100:f32:1", &[0, 0, 0, 0x3f], [0.5, 0.5]),
     ];
@@ -67,6 +69,64 @@ fn a_header_overrides_the_stated_format_also_after_half_a_frame() {
     assert_eq!(samples, [(44_100, 0.5), (44_100, 0.5), (48_000, -0.5), (48_000, -0.5)]);
 }
 
+/// A stereo tone of 24 bits, as the bytes that `layout` makes of each sample.
+fn tone(levels: [f64; 2], step: f64, layout: impl Fn(i32) -> Vec<u8>) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for frame in 0..2000 {
+        for level in levels {
+            let value = (level * (step * f64::from(frame)).sin()).clamp(-1.0, 1.0);
+            bytes.extend(layout((value * 8_388_607.0) as i32));
+        }
+    }
+    bytes
+}
+
+fn packed(sample: i32) -> Vec<u8> {
+    sample.to_le_bytes()[..3].to_vec()
+}
+
+#[test]
+fn wrong_padding_is_refused_before_any_sound() {
+    let refusal =
+        |format: &str, bytes: &[u8]| Pcm::new(format.parse().ok()).push(&bytes[..READ_BYTES]);
+    let paddings: [fn(i32) -> i32; 3] =
+        [|sample| sample, |sample| sample & 0xff_ffff, |sample| sample << 8];
+    for pad in paddings {
+        for levels in [[0.001, 0.001], [0.9, 0.9], [0.5, 0.0]] {
+            let bytes = tone(levels, 0.13, |sample| pad(sample).to_le_bytes().to_vec());
+            assert!(
+                matches!(refusal("48000:24:2", &bytes), Err(SourceError::Padded)),
+                "{levels:?}"
+            );
+        }
+    }
+
+    let bytes = tone([0.5, 0.5], 0.13, packed);
+    assert!(matches!(refusal("48000:24in32:2", &bytes), Err(SourceError::NotPadded)));
+}
+
+#[test]
+fn a_container_is_refused_by_name_although_raw_samples_were_stated() {
+    let ogg = b"OggS\0\x02\0\0\0\0\0\0\0\0serial";
+    let after_samples = [&[1_u8; 9][..], &ogg[..]].concat();
+    let cases: [(&[u8], &str); 4] = [
+        (ogg, "Ogg"),
+        (after_samples.as_slice(), "Ogg"),
+        (b"ID3\x04\0\0\0\0\0\x23", "MP3"),
+        (b"\0\0\0\x1cftypM4A ", "MP4"),
+    ];
+    for (bytes, name) in cases {
+        for piece in [1, 5, 64] {
+            let refusal = parse("44100:16:2".parse().ok(), bytes, piece).expect_err(name);
+            assert!(refusal.to_string().contains(name), "{refusal}");
+        }
+    }
+
+    // Short signatures occur in music by chance.
+    let samples = parse("44100:16:1".parse().ok(), b"\x01\x01ID3\x04\0\x01", 1);
+    assert_eq!(samples.expect("it is sound").len(), 8);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
@@ -88,6 +148,27 @@ proptest! {
         // Last bytes that look like the start of a header wait for what follows.
         bytes.extend(wav(48_000, 2, &[], true));
         prop_assert_eq!(parse(None, &bytes, piece).ok(), Some(expected));
+    }
+
+    #[test]
+    fn sound_in_the_stated_format_is_never_refused(
+        levels in prop::array::uniform2(prop::sample::select(vec![0.0, 0.000_01, 0.003, 0.5, 1.0, 50.0])),
+        step in 0.001..3.0_f64,
+        unused_bits in prop::sample::select(vec![0_u32, 8, 16]),
+        piece in 1..5000_usize,
+    ) {
+        let coarse = |sample: i32| (sample >> unused_bits) << unused_bits;
+        let bytes = tone(levels, step, |sample| packed(coarse(sample)));
+        prop_assert!(parse("48000:24:2".parse().ok(), &bytes, piece).is_ok());
+        let bytes = tone(levels, step, |sample| coarse(sample).to_le_bytes().to_vec());
+        prop_assert!(parse("48000:24in32:2".parse().ok(), &bytes, piece).is_ok());
+    }
+
+    #[test]
+    fn noise_at_full_scale_is_never_refused(bytes in prop::collection::vec(any::<u8>(), 0..4000)) {
+        for format in ["48000:16:2", "48000:24:2", "48000:32:1"] {
+            prop_assert!(parse(format.parse().ok(), &bytes, 512).is_ok());
+        }
     }
 
     #[test]
