@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use chrono::{Datelike, NaiveDate};
 use jam_media::clean;
 use serde_json::Value;
+use unicode_normalization::char::is_combining_mark;
 
 use super::Rule;
 
@@ -51,8 +52,7 @@ pub(super) fn translate(operator: &str, field: &str, value: &Value) -> Option<Ru
     let rule =
         |operator: &'static str, value: String| Rule { field, operator, value, rules: Vec::new() };
     let number = |value: &Value| integer(value).map(|number| number.to_string());
-    // In SQL's `LIKE`, `%` is a wildcard.
-    let part = || text(value).filter(|part| !part.contains('%'));
+    let part = || words(value);
     let days = || integer(value).filter(|days| *days >= 0).map(|days| days.to_string());
 
     Some(match (kind, operator) {
@@ -96,7 +96,7 @@ pub(super) fn translate(operator: &str, field: &str, value: &Value) -> Option<Ru
 pub(super) fn accepted(field: &str) -> Option<&'static str> {
     Some(match find(field)?.kind {
         Kind::Text => {
-            "is, isNot, contains, notContains, startsWith or endsWith, with a text that has no wildcard"
+            "is or isNot with any text, and contains, notContains, startsWith or endsWith with words that have no wildcard, punctuation or outer space"
         }
         Kind::Number => "is, isNot, gt, lt or inTheRange, with whole numbers",
         Kind::Date => {
@@ -126,6 +126,16 @@ pub(super) fn text(value: &Value) -> Option<String> {
         _ => return None,
     };
     (!text.is_empty()).then_some(text)
+}
+
+/// Reads a text of letters and digits, with single spaces between its words. Jam's rules ignore all
+/// else, so that `(Live` would be found in "Alive". This also leaves out the wildcards of SQL.
+fn words(value: &Value) -> Option<String> {
+    let text = text(value)?;
+    let is_letter = |letter: char| letter.is_alphanumeric() || is_combining_mark(letter);
+    let is_word = |word: &str| !word.is_empty() && word.chars().all(is_letter);
+    let is_plain = value.as_str().unwrap_or(&text).split(' ').all(is_word);
+    is_plain.then_some(text)
 }
 
 /// Reads a whole number, also from `30.0` and `"30"`.

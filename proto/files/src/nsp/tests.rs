@@ -54,6 +54,23 @@ fn each_operator_becomes_the_rule_that_means_the_same() {
 }
 
 #[test]
+fn a_part_of_a_text_is_refused_if_its_punctuation_would_be_lost() {
+    let parse_rule = |operator: &str, text: &str| {
+        parse(&format!(r#"{{"all": [{{"{operator}": {{"title": "{text}"}}}}]}}"#))
+    };
+    for operator in ["contains", "notContains", "startsWith", "endsWith"] {
+        for text in ["(Live", "[live]", " Live", "Mix ", "?", "R&B", "I'll", "a_b"] {
+            let outcome = parse_rule(operator, text);
+            assert!(matches!(outcome, Err(NspError::Unsupported(_))), "{operator} {text}");
+        }
+        for text in ["Live at 5", "Björk", "हिन्दी"] {
+            assert!(parse_rule(operator, text).is_ok(), "{operator} {text}");
+        }
+    }
+    assert!(parse_rule("is", "Ebb (Live)").is_ok());
+}
+
+#[test]
 fn a_descending_order_reverses_each_field() {
     for (keys, expected) in [
         (r#""sort": "lastPlayed", "order": "desc""#, "-played"),
