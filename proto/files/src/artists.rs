@@ -39,6 +39,13 @@ pub fn is_picture(name: &OsStr) -> bool {
     names::is_picture(name) && stem.is_some_and(|stem| stem.eq_ignore_ascii_case("artist"))
 }
 
+/// Whether a file is a `folder.jpg` or the like. Lidarr names an artist's picture so, but beside
+/// songs it is an album's cover.
+pub fn is_folder_picture(name: &OsStr) -> bool {
+    let stem = Path::new(name).file_stem();
+    names::is_picture(name) && stem.is_some_and(|stem| stem.eq_ignore_ascii_case("folder"))
+}
+
 /// Whether a file is an `artist.nfo`, in any letter case.
 pub fn is_nfo(name: &OsStr) -> bool {
     name.eq_ignore_ascii_case("artist.nfo")

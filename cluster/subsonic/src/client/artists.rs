@@ -8,6 +8,7 @@ use super::{Client, Error};
 
 /// Bounds the work on a biography's markup.
 const BIOGRAPHY_CHARS_MAX: usize = 100_000;
+const STOCK_IMAGE_BYTES_MAX: usize = 1 << 20;
 
 /// An artist of a song.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,10 +27,30 @@ impl Client {
         Ok(artists(&song))
     }
 
-    /// The id of an artist's picture, for [`Self::cover`].
+    /// The id of an artist's picture, for [`Self::cover`]. A stock image does not count.
     pub async fn artist_cover(&self, artist: &str) -> Result<Option<String>, Error> {
         let artist = self.fetch_if_known("getArtist", artist, "artist").await?;
-        Ok(id(&artist["coverArt"]))
+        let Some(cover) = id(&artist["coverArt"]) else { return Ok(None) };
+        if is_navidromes(&cover) && self.is_stock_image(&cover).await? {
+            return Ok(None);
+        }
+        Ok(Some(cover))
+    }
+
+    /// Navidrome answers for an artist without a picture with a stock image. It scales every
+    /// picture to the size that is asked for, except that one.
+    async fn is_stock_image(&self, cover: &str) -> Result<bool, Error> {
+        let small = self.thumbnail(cover, "16").await?;
+        Ok(small.is_some() && small == self.thumbnail(cover, "32").await?)
+    }
+
+    async fn thumbnail(&self, cover: &str, size: &str) -> Result<Option<Vec<u8>>, Error> {
+        match self.binary("getCoverArt", &[("id", cover), ("size", size)]).await {
+            // One that is too large for a stock image, or breaks off, proves nothing.
+            Ok(body) => Ok(body.collect(STOCK_IMAGE_BYTES_MAX).await.ok()),
+            Err(error) if error.is_refusal() => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// An artist's biography as the server wrote it, which may be HTML. It is empty if there is
@@ -47,6 +68,12 @@ impl Client {
             answer => answer,
         }
     }
+}
+
+/// Whether the id of an artist's picture has Navidrome's form, `ar-ID_TIME`. Other servers may
+/// scale no picture at all.
+fn is_navidromes(cover: &str) -> bool {
+    cover.starts_with("ar-") && cover.contains('_')
 }
 
 fn artists(song: &Value) -> Vec<Artist> {
