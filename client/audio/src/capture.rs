@@ -9,7 +9,7 @@ use cpal::traits::{DeviceTrait, HostTrait, StreamTrait};
 use cpal::{ErrorKind, FromSample, I24, SampleFormat, SizedSample, StreamConfig};
 
 use super::alsa;
-use super::cpal_device::{OutputInfo, RATES, choose, is_silent, open_host};
+use super::cpal_device::{OutputInfo, choose, is_silent, open_host, preferred_rates};
 
 /// 100 ms. A device holds little more than one buffer, so a long one outlasts a busy machine.
 const BUFFER_FRAMES: u32 = 4800;
@@ -63,7 +63,8 @@ impl Capture {
             let device = &devices[index];
 
             let offered = device.supported_input_configs()?;
-            let (config, format) = choose(offered, &RATES, wanted, BUFFER_FRAMES)
+            let rates = preferred_rates(|| device.default_input_config().ok());
+            let (config, format) = choose(offered, &rates, wanted, BUFFER_FRAMES)
                 .map_err(|_| CaptureError::NoFormat)?;
 
             let stream = match format {

@@ -49,7 +49,7 @@ const BUFFER_FRAMES: u32 = 1024;
 /// of the buffer for its sink.
 const LONG_BUFFER_FRAMES: u32 = 2 * BUFFER_FRAMES;
 const BUFFER_RATE: u32 = 48_000;
-pub(super) const RATES: [u32; 2] = [48_000, 44_100];
+const RATES: [u32; 2] = [48_000, 44_100];
 /// The first few stamps of a card after a start or an underrun are wrong by milliseconds.
 const CARD_SETTLES: u32 = 4;
 /// Whether cpal's streams go to a mixer in another process, as they do with WASAPI.
@@ -156,7 +156,7 @@ fn start_cpal(
 ) -> Result<(CpalStream, RingWriter), AudioError> {
     let failed = |source| AudioError::Open { device: name.to_owned(), source };
     let offered: Vec<_> = device.supported_output_configs().map_err(failed)?.collect();
-    let rates = preferred_rates(device);
+    let rates = preferred_rates(|| device.default_output_config().ok());
     let start = |buffer_frames| {
         let (config, format) = choose(offered.iter().copied(), &rates, name, buffer_frames)?;
         CpalStream::start(machine.clone(), device, config, format, gain).map_err(failed)
@@ -178,9 +178,10 @@ fn start_cpal(
 
 /// The sample rates to ask for, best first. On macOS, cpal switches the device to the stream's rate
 /// for all programs and leaves it there, so the rate that it has comes first.
-fn preferred_rates(device: &cpal::Device) -> Vec<u32> {
-    let current =
-        if cfg!(target_os = "macos") { device.default_output_config().ok() } else { None };
+pub(super) fn preferred_rates(
+    current_config: impl FnOnce() -> Option<cpal::SupportedStreamConfig>,
+) -> Vec<u32> {
+    let current = if cfg!(target_os = "macos") { current_config() } else { None };
     current.map(|config| config.sample_rate()).into_iter().chain(RATES).collect()
 }
 
