@@ -5,6 +5,7 @@
 //! with the keys of app passwords.
 
 mod answer;
+mod budget;
 mod client;
 mod lastfm;
 mod listenbrainz;
@@ -29,6 +30,7 @@ use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
 use self::answer::Failure;
+pub use self::budget::Budget;
 pub use self::client::ScrobbleClient;
 use self::client::change;
 use self::lastfm::LastFm;

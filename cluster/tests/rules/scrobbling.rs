@@ -113,6 +113,20 @@ async fn a_bad_listen_in_a_batch_holds_up_no_other() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_paused_account_keeps_its_token_and_its_plays() {
+    let home = Home::connected(1).await;
+    home.service.state().is_paused = true;
+    let all = times(1);
+    home.hear_offline(&all).await;
+    let shown = home.shows("the reason", |it| it.problem.contains("the account is paused")).await;
+    assert_ne!(shown.state, "needs_token");
+
+    home.service.state().is_paused = false;
+    home.shows("the play", |it| it.sent == 1).await;
+    assert_eq!(home.service.state().listens, all);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_refused_token_is_shown_and_its_plays_wait_for_the_next_one() {
     let home = Home::connected(1).await;
     assert_eq!(home.report_room().await, "");

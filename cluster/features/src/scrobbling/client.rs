@@ -11,6 +11,7 @@ use jam_proto::wire::log::v1::{
 };
 
 use super::answer::Failure;
+use super::budget::Budget;
 use super::lastfm::LastFm;
 use super::listenbrainz;
 use crate::app_passwords::AppPasswords;
@@ -23,6 +24,7 @@ pub struct ScrobbleClient {
     /// The keys of app passwords also encrypt the tokens of services.
     pub passwords: Arc<AppPasswords>,
     pub fetcher: Fetcher,
+    pub budget: Budget,
 }
 
 impl ScrobbleClient {

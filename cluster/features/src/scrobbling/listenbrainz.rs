@@ -39,7 +39,20 @@ pub(super) async fn submit(
     let url = address::parse(&format!("{root}/1/submit-listens"))?;
     let request = Request::post(url, "application/json", submission(listen).to_string());
     let answer = call(fetcher, request, token).await?;
-    outcome(answer)
+    let reason = match outcome(answer) {
+        Err(Failure::Refused(reason)) => reason,
+        other => return other,
+    };
+
+    // An account that is paused, or whose e-mail address is not verified, gets the same status as
+    // a wrong token. A new token would not help it.
+    Err(match user_of(fetcher, root, token).await {
+        Ok(_) => Failure::Unavailable(format!(
+            "the service knows the token, but takes no plays from this account ({reason})"
+        )),
+        Err(Failure::Refused(_)) => Failure::Refused(reason),
+        Err(other) => other,
+    })
 }
 
 async fn call(fetcher: &Fetcher, request: Request, token: &str) -> Result<Answer, Failure> {

@@ -16,6 +16,7 @@ use jam_proto::wire::log::v1::{ItemDetails, Listen};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
+use super::budget::FOR_NOW_PLAYING;
 use super::client::{ScrobbleClient, keeps_history};
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -61,6 +62,7 @@ impl NowPlaying {
 async fn send(client: ScrobbleClient, person: PersonId, listen: Listen) {
     let mut own = client.changes.group.read(|state| state.scrobbling().of(person).to_vec());
     own.retain(|scrobbler| scrobbler.stored.problem.is_empty() && scrobbler.takes(&listen));
+    own.retain(|scrobbler| client.budget.take(&scrobbler.stored, FOR_NOW_PLAYING));
 
     let mut requests = Vec::new();
     for scrobbler in &own {

@@ -1,8 +1,8 @@
 //! The leader sends the listens that wait, and commits each answer.
 //!
 //! A request has one listen. Servers differ in what they keep of a batch with a duplicate or a bad
-//! listen: Maloja drops the rest and reports success. One a second is also within the rate limits
-//! of both services.
+//! listen: Maloja drops the rest and reports success. A connection sends one a second,
+//! as far as the budget of its server allows.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,6 +17,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::answer::Failure;
+use super::budget::FOR_LISTENS;
 use super::client::{ScrobbleClient, change};
 use super::pace::Pace;
 use crate::changes::{NO_CALLER, operation};
@@ -99,9 +100,12 @@ impl Job for SendListens {
 
         // The longest wait comes first, so that no backlog starves the others.
         due.sort_by_key(|(since, _)| *since);
-        due.truncate(REQUESTS_MAX.saturating_sub(self.attempts.len()));
         for (_, scrobbler) in due {
-            self.start(scrobbler);
+            if self.attempts.len() < REQUESTS_MAX
+                && self.client.budget.take(&scrobbler.stored, FOR_LISTENS)
+            {
+                self.start(scrobbler);
+            }
         }
     }
 }

@@ -6,7 +6,7 @@ use jam_api::calls::routes::Routes;
 use jam_features::app_passwords::AppPasswords;
 use jam_features::changes::Changes;
 use jam_features::scrobbling::{
-    AnnounceSongs, NowPlaying, ScrobbleClient, ScrobblingService, SendListens,
+    AnnounceSongs, Budget, NowPlaying, ScrobbleClient, ScrobblingService, SendListens,
 };
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use tokio::task::JoinSet;
@@ -27,6 +27,7 @@ impl Parts {
             changes: changes.clone(),
             passwords: passwords.clone(),
             fetcher: self.fetcher.clone(),
+            budget: Budget::default(),
         };
 
         let leader = self.leader(&changes.group);

@@ -34,6 +34,8 @@ pub struct State {
     pub token: String,
     pub fault: Fault,
     pub is_allowed: bool,
+    /// The account's token is valid, but its listens are refused.
+    pub is_paused: bool,
     /// Timestamps that it does not take, with the status of its answer.
     pub bad: BTreeMap<i64, u16>,
     pub limited_until: Option<Instant>,
@@ -118,6 +120,9 @@ impl State {
         assert!(head.starts_with("POST /1/submit-listens "), "{head}");
         if !is_valid {
             return (401, json!({"code": 401, "error": format!("bad: {authorization}")}));
+        }
+        if self.is_paused {
+            return (401, json!({"code": 401, "error": "the account is paused"}));
         }
         let body: Value = body.parse().expect("JSON");
         let listen = &body["payload"][0];
