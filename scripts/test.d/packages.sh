@@ -26,7 +26,7 @@ debian_packages() {
     unit | compute) say ffmpeg lame python3; fault_debs; node_debs ;;
     changed) say ffmpeg lame ;;
     journeys) say curl ffmpeg python3 ;;
-    processes) say age curl dbus-bin dbus-daemon ffmpeg git python3 xz-utils; fault_debs; node_debs ;;
+    processes) say age curl dbus-bin dbus-daemon ffmpeg git python3 xz-utils; fault_debs; node_debs; pip_debs ;;
     app-journey) say ffmpeg python3; browser_debs ;;
     app | daily) say ffmpeg libfaketime python3; browser_debs ;;
     subsonic) say ffmpeg; npm_debs; pip_debs ;;
@@ -43,6 +43,14 @@ debian_packages() {
 }
 
 need_numpy() { python_packages numpy==2.2.6; }
+
+# Only this program joins the PATH, and not the environment's Python.
+need_yt_dlp() {
+    python_packages yt-dlp==2026.12.12
+    mkdir -p "${venv:?}/yt-dlp"
+    ln -sf "$venv/bin/yt-dlp" "$venv/yt-dlp/yt-dlp"
+    export PATH=$venv/yt-dlp:$PATH
+}
 
 need_sound_servers() {
     unpack_server pipewire-pulse pipewire-bin pipewire-pulse
@@ -64,7 +72,7 @@ need_tools() {
     case $1 in
     check) need_linters; need_cargo_deny ;;
     build | only | changed | unit | compute | plans | journeys) need_nextest ;;
-    processes) need_nextest; unpack_server caddy; unpack_server nginx; unpack_server pebble ;;
+    processes) need_nextest; need_yt_dlp; unpack_server caddy; unpack_server nginx; unpack_server pebble ;;
     app-journey) need_puppeteer ;;
     app | daily) need_puppeteer; need_oidc_provider; unpack_server nginx ;;
     subsonic) need_subsonic_software ;;

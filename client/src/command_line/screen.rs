@@ -93,13 +93,13 @@ fn interpret(matches: &ArgMatches) -> Result<JamCommand, clap::Error> {
 }
 
 fn add_files(words: Vec<PathBuf>, next: bool) -> Job {
-    let args = AddArgs { words, next, dry_run: false, flags: ItemFlags::default() };
+    let args = AddArgs { words, next, dry_run: false, yt_dlp: false, flags: ItemFlags::default() };
     job(JamCommand::Add(args), JobKind::AddFiles)
 }
 
 fn add_items(ids: Vec<String>, next: bool) -> Job {
     let flags = ItemFlags { item: ids, ..ItemFlags::default() };
-    let args = AddArgs { words: Vec::new(), next, dry_run: false, flags };
+    let args = AddArgs { words: Vec::new(), next, dry_run: false, yt_dlp: false, flags };
     job(JamCommand::Add(args), JobKind::AddItems)
 }
 

@@ -77,3 +77,4 @@ mod traces;
 mod upgraded;
 mod upgrading;
 mod volume;
+mod yt_dlp;

@@ -1,12 +1,13 @@
 //! The arguments of `jam add`. Other commands that queue songs use them too.
 
+use std::fmt;
 use std::path::PathBuf;
 
 use clap::Args;
 
 /// A request to queue songs. Its `Debug` output is the key of the saved request id of a command
 /// whose outcome is unknown, so that output must not change.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct AddItems {
     pub room: Option<String>,
     /// Files, ids or search words, which may follow a room. They apply without `--find`, `--item`
@@ -14,7 +15,21 @@ pub(crate) struct AddItems {
     pub words: Vec<PathBuf>,
     pub next: bool,
     pub dry_run: bool,
+    pub yt_dlp: bool,
     pub flags: ItemFlags,
+}
+
+impl fmt::Debug for AddItems {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter
+            .debug_struct("AddItems")
+            .field("room", &self.room)
+            .field("words", &self.words)
+            .field("next", &self.next)
+            .field("dry_run", &self.dry_run)
+            .field("flags", &self.flags)
+            .finish()
+    }
 }
 
 #[derive(Args, Debug, Default)]

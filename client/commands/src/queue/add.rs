@@ -40,6 +40,9 @@ pub struct AddArgs {
     /// Only print what would be added, and how much of it would be sent
     #[arg(long)]
     pub dry_run: bool,
+    /// Take the song of each link from its web page, with the program yt-dlp
+    #[arg(long)]
+    pub yt_dlp: bool,
     #[command(flatten)]
     pub flags: ItemFlags,
 }
@@ -79,14 +82,14 @@ impl Run for AddArgs {
 }
 
 impl From<AddArgs> for AddItems {
-    fn from(AddArgs { words, next, dry_run, flags }: AddArgs) -> Self {
+    fn from(AddArgs { words, next, dry_run, yt_dlp, flags }: AddArgs) -> Self {
         if flags.selections() == 0 {
-            return Self { room: None, words, next, dry_run, flags };
+            return Self { room: None, words, next, dry_run, yt_dlp, flags };
         }
 
         // A flag names the songs, so a word can only be the room.
         let room = words.first().map(|word| word.to_string_lossy().into_owned());
-        Self { room, words: Vec::new(), next, dry_run, flags }
+        Self { room, words: Vec::new(), next, dry_run, yt_dlp, flags }
     }
 }
 

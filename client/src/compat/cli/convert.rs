@@ -80,7 +80,7 @@ impl Verb {
 impl AddArgs {
     fn into_current(self) -> add::AddArgs {
         let Self { words, next, dry_run } = self;
-        add::AddArgs { words, next, dry_run, flags: Default::default() }
+        add::AddArgs { words, next, dry_run, yt_dlp: false, flags: Default::default() }
     }
 }
 

@@ -91,7 +91,7 @@ pub(super) async fn add_files(
     let view = View::of(&mut target).await?;
     let albums = Albums::new(files, args, &view);
 
-    let mut downloads = Downloads::fetch(&mut plan, files, &target, output).await?;
+    let mut downloads = Downloads::fetch(&mut plan, files, &target, args.yt_dlp, output).await?;
     if args.dry_run
         && let Some((_, failure)) = downloads.failed.pop_first()
     {

@@ -1,6 +1,9 @@
 //! `jam add URL`: this machine downloads the file, and uploads it like one of its own. No node
 //! fetches anything.
 
+mod names;
+mod yt_dlp;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -15,7 +18,6 @@ use jam_listener::songs::playlist;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::limits::SONG_BYTES_MAX;
 use jam_world::World;
-use percent_encoding::percent_decode_str;
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
@@ -32,8 +34,6 @@ const STREAM_HEADERS: [&str; 5] =
     ["icy-name", "icy-br", "icy-pub", "icy-metaint", "ice-audio-info"];
 const UTF8_BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// This many characters fit into a file name, even in UTF-8.
-const NAME_CHARS_MAX: usize = 60;
 const AS_STATION: &str = "play it with `jam live URL`, or save it with `jam station add URL`";
 
 /// The downloaded files, which are deleted when this is dropped.
@@ -51,6 +51,7 @@ impl Downloads {
         plan: &mut Plan,
         typed: &[PathBuf],
         target: &Target,
+        with_yt_dlp: bool,
         output: Output,
     ) -> Result<Self, Failure> {
         let mut downloads = Self::default();
@@ -64,15 +65,22 @@ impl Downloads {
 
             let folder = tempfile::tempdir().map_err(unwritable)?;
             // The inner folder keeps the search for a cover away from other programs' files.
-            let file = folder.path().join(index.to_string()).join(file_name(&url));
+            let inner = folder.path().join(index.to_string());
+            std::fs::create_dir(&inner).map_err(unwritable)?;
             let host = url.host_str().unwrap_or_default().to_owned();
-            output.remark(&format!("downloading {} from {host}", file_name(&url)));
 
-            // The user has named this host, so it may be on their own network. One that it
-            // redirects to may not.
-            let fetcher = Fetcher::new(&World::real(), &[host]);
-            match download(&fetcher, url, &file, SONG_BYTES_MAX).await {
-                Ok(()) => *path = file,
+            let downloaded = if with_yt_dlp {
+                output.remark(&format!("downloading from {host} with yt-dlp"));
+                yt_dlp::download(&url, &inner, SONG_BYTES_MAX).await
+            } else {
+                output.remark(&format!("downloading {} from {host}", names::of_url(&url)));
+                // The user has named this host, so it may be on their own network. One that it
+                // redirects to may not.
+                let fetcher = Fetcher::new(&World::real(), &[host]);
+                download(&fetcher, url, &inner, SONG_BYTES_MAX).await
+            };
+            match downloaded {
+                Ok(file) => *path = file,
                 Err(failure) => {
                     downloads.failed.insert(index, failure);
                 }
@@ -83,9 +91,15 @@ impl Downloads {
     }
 }
 
-/// Saves the song at `url` as `file`, within limits of size and time. A radio stream is refused.
-async fn download(fetcher: &Fetcher, url: Url, file: &Path, bytes_max: u64) -> Result<(), Failure> {
-    let response = fetcher.send(Request::get(url)).await.and_then(Response::success);
+/// Saves the song at `url` in `folder`, within limits of size and time, and returns its path. A
+/// radio stream is refused.
+async fn download(
+    fetcher: &Fetcher,
+    url: Url,
+    folder: &Path,
+    bytes_max: u64,
+) -> Result<PathBuf, Failure> {
+    let response = fetcher.send(Request::get(url.clone())).await.and_then(Response::success);
     let mut response = response.map_err(failure)?;
     if STREAM_HEADERS.iter().any(|name| response.header(name).is_some()) {
         return Err(not_a_song(format!(
@@ -99,9 +113,12 @@ async fn download(fetcher: &Fetcher, url: Url, file: &Path, bytes_max: u64) -> R
         return Err(too_large(bytes_max));
     }
 
+    let disposition = response.header("content-disposition").unwrap_or_default();
+    let file = folder.join(names::of_response(disposition, response.url(), &url));
+
     let time_max = if length.is_some() { TIME_MAX } else { UNKNOWN_LENGTH_TIME_MAX };
     let secs = time_max.as_secs();
-    timeout(time_max, copy(&mut response, file, bytes_max)).await.map_err(|_| match length {
+    timeout(time_max, copy(&mut response, &file, bytes_max)).await.map_err(|_| match length {
         Some(_) => {
             let why = format!("the download took more than {secs} s, the limit; save the file, and add that");
             Failure::refused(ErrorCode::Limit, why)
@@ -109,13 +126,13 @@ async fn download(fetcher: &Fetcher, url: Url, file: &Path, bytes_max: u64) -> R
         None => not_a_song(format!(
             "this address states no length and has not ended after {secs} s; if it is a file, save it and add that; if it is a stream, {AS_STATION}"
         )),
-    })?
+    })??;
+    Ok(file)
 }
 
 /// Writes the response's body to `file`. It fails if the first chunk is not sound, or if the body
 /// exceeds `bytes_max`.
 async fn copy(response: &mut Response, file: &Path, bytes_max: u64) -> Result<(), Failure> {
-    tokio::fs::create_dir_all(file.parent().unwrap_or(file)).await.map_err(unwritable)?;
     let mut out = tokio::fs::File::create(file).await.map_err(unwritable)?;
 
     let mut bytes = 0;
@@ -138,7 +155,7 @@ fn expect_sound(media_type: &str, start: &[u8]) -> Result<(), Failure> {
     let content = start.strip_prefix(UTF8_BYTE_ORDER_MARK).unwrap_or(start);
     if content.trim_ascii_start().starts_with(b"<") {
         return Err(not_a_song(
-            "this address is a web page, not a song; use the link of the audio file itself"
+            "this address is a web page, not a song; use the link of the audio file itself, or install yt-dlp and use `jam add --yt-dlp LINK`"
                 .to_owned(),
         ));
     }
@@ -148,16 +165,6 @@ fn expect_sound(media_type: &str, start: &[u8]) -> Result<(), Failure> {
         )));
     }
     Ok(())
-}
-
-/// The last segment of the URL's path, as a safe file name. It becomes the title of a song without
-/// tags, so it leaves out the query, which may hold a token.
-fn file_name(url: &Url) -> String {
-    let last = url.path().trim_end_matches('/').rsplit('/').next().unwrap_or_default();
-    let name = text::clean(&percent_decode_str(last).decode_utf8_lossy());
-    let name = name.replace(['/', '\\', ':', '*', '?', '"', '<', '>', '|'], " ");
-    let name: String = name.trim_matches(['.', ' ']).chars().take(NAME_CHARS_MAX).collect();
-    if name.is_empty() { "download".to_owned() } else { name }
 }
 
 fn failure(error: jam_fetch::Error) -> Failure {
@@ -232,9 +239,8 @@ mod tests {
         let world = World { net: Arc::new(Server(answer)), ..World::real() };
         let fetcher = Fetcher::new(&world, &["a.example".to_owned()]);
         let folder = tempfile::tempdir().expect("a folder");
-        let file = folder.path().join("0/song.mp3");
         let url = address::parse("http://a.example/song.mp3").expect("a URL");
-        download(&fetcher, url, &file, bytes_max).await?;
+        let file = download(&fetcher, url, folder.path(), bytes_max).await?;
         Ok(std::fs::read(file).expect("the download"))
     }
 
@@ -263,18 +269,6 @@ mod tests {
         ] {
             let failure = fetch(answer, bytes_max).await.expect_err(answer).to_string();
             assert!(failure.contains(expected), "{failure}");
-        }
-    }
-
-    #[test]
-    fn a_file_is_named_after_the_path_and_stays_in_its_folder() {
-        for (path, name) in [
-            ("a/Caf%C3%A9%20Noir.mp3?token=1", "Café Noir.mp3"),
-            ("..%2F..%2Fsong%1B.mp3", "song .mp3"),
-            ("", "download"),
-        ] {
-            let url = address::parse(&format!("http://a.example/{path}")).expect(path);
-            assert_eq!(file_name(&url), name);
         }
     }
 }

@@ -1,0 +1,57 @@
+//! `jam add --yt-dlp` with the real program, and a page on loopback.
+
+use std::io::{self, BufRead, BufReader, Write};
+use std::net::{TcpListener, TcpStream};
+use std::process::Command;
+use std::thread;
+
+use crate::cluster::Cluster;
+use crate::jam::Jam;
+
+const PAGE: &[u8] = b"<!doctype html><title>Slow Tide</title><audio src=\"1234.wav\"></audio>";
+/// The header of 32,000 bytes of mono sound, at 8 kHz and 16 bits.
+const WAV_HEADER: &[u8] =
+    b"RIFF\x24\x7d\0\0WAVEfmt \x10\0\0\0\x01\0\x01\0\x40\x1f\0\0\x80\x3e\0\0\x02\0\x10\0data\0\x7d\0\0";
+
+fn answer(mut stream: &TcpStream) -> io::Result<()> {
+    let mut head = String::new();
+    let mut reader = BufReader::new(stream);
+    while reader.read_line(&mut head)? > "\r\n".len() {}
+
+    let is_song = head.contains(" /1234.wav ");
+    let kind = if is_song { "audio/wav" } else { "text/html" };
+    let body = if is_song { [WAV_HEADER, &[1; 32_000][..]].concat() } else { PAGE.to_vec() };
+    write!(
+        stream,
+        "HTTP/1.0 200 OK\r\nContent-Type: {kind}\r\nContent-Length: {}\r\n\r\n",
+        body.len()
+    )?;
+    stream.write_all(&body)
+}
+
+#[tokio::test]
+async fn a_song_is_taken_from_a_page_only_with_the_flag() {
+    if Command::new("yt-dlp").arg("--version").output().is_err() {
+        jam_testkit::not_run("jam add --yt-dlp", "yt-dlp");
+        return;
+    }
+
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let link = format!("http://{}/page", listener.local_addr().expect("an address"));
+    thread::spawn(move || {
+        for stream in listener.incoming().flatten() {
+            // A client may hang up once it has seen the first bytes.
+            let _ = answer(&stream);
+        }
+    });
+
+    let cluster = Cluster::start(1, &[]).await;
+    let jam = Jam::at(&cluster, &[1]);
+    jam.done(&["create", "Kitchen"]).await;
+
+    let (_, advice) = jam.refusal(&["add", &link]);
+    assert!(advice.contains("--yt-dlp"), "{advice}");
+
+    let added = jam.done(&["add", "--yt-dlp", &link]).await;
+    assert!(added.to_string().contains("Slow Tide"), "{added}");
+}
