@@ -52,6 +52,11 @@ async fn a_song_is_taken_from_a_page_only_with_the_flag() {
     let (_, advice) = jam.refusal(&["add", &link]);
     assert!(advice.contains("--yt-dlp"), "{advice}");
 
-    let added = jam.done(&["add", "--yt-dlp", &link]).await;
-    assert!(added.to_string().contains("Slow Tide"), "{added}");
+    let mut add = jam.command(&["add", "--yt-dlp", &link]);
+    add.env("PATH", std::env::var_os("PATH").expect("a PATH"));
+    let added = add.output().expect("it runs");
+    assert!(added.status.success(), "{added:?}");
+
+    let queue = jam.run(&["queue", "--all"]).stdout;
+    assert!(queue.contains("Slow Tide"), "{queue}");
 }
