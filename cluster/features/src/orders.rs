@@ -206,6 +206,11 @@ fn prepare(
     let row = row_id(&view, &asked.row)?;
     let before = row_id(&view, &asked.before)?;
     let kind = action(asked, row, before)?;
+    let in_force = view.state.level();
+    if matches!(kind, Kind::RemoveRequests(_)) && in_force < FeatureLevel::PARTY {
+        let needed = FeatureLevel::PARTY;
+        return Err(ApiError::LevelNeeded { command: "removing all requests", needed, in_force });
+    }
 
     // The state holds only an excerpt of the list. A new shuffle needs a new one, and so does an
     // edit that names songs of the list.
