@@ -2,13 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { webcrypto } from 'node:crypto';
-import { test } from 'node:test';
+import { beforeEach, test } from 'node:test';
+import { keep } from '../../../client/web/kept.js';
 import { previewImport } from '../../../client/web/net/imports.js';
 import { partsOf, savePart } from '../../../client/web/state/imports.js';
 import { listsAmong } from '../../../client/web/state/list-files.js';
 import { addWishes, missingCsv, missingSongs, planWishes } from '../../../client/web/state/missing-songs.js';
 
 globalThis.crypto ??= webcrypto;
+beforeEach(() => keep('imports', ''));
 
 const numbers = (count) => Array.from({ length: count }, (_, index) => index);
 
@@ -81,6 +83,20 @@ test('a second import adds only what the playlist lacks, and the first row becom
   const likes = recorder();
   await savePart({ ...listOf(1_000), choice: 'likes' }, likes.rpc);
   assert.equal(likes.calls.at(-1).ids[0], 'song-0');
+});
+
+test('a second import brings back no song that was removed since the first', async () => {
+  const ids = (...indexes) => indexes.map((index) => `song-${index}`);
+  const again = (count, lacking) => listOf(count, { id: 'playlist-1', add: ids(...lacking) });
+  await savePart(listOf(3), recorder().rpc);
+
+  const longer = again(5, [1, 3, 4]);
+  assert.deepEqual(longer.earlier.add, ids(3, 4));
+  await assert.rejects(savePart(longer, recorder(0).rpc));
+  assert.deepEqual(again(5, [1, 3, 4]).earlier.add, ids(3, 4));
+
+  await savePart(longer, recorder().rpc);
+  assert.deepEqual(again(6, [1, 4, 5]).earlier.add, ids(5));
 });
 
 test('ratings go in batches of one run, and replace an earlier import only if that is chosen', async () => {

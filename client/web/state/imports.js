@@ -1,6 +1,7 @@
 // What the previews of imported files hold, and the requests that save it. The node has parsed and matched the files.
 
 import { randomHex } from '../net/random.js';
+import { recordImport, songsToAdd } from './import-records.js';
 
 /** @import {ImportPreview, ImportedSong} from '../calls.js' */
 /** @import {ImportedRecord} from '../wire.js' */
@@ -35,9 +36,10 @@ const RECORDS_MAX = 300;
  * @returns {Part[]}
  */
 export function partsOf({ songs, lists, smart, ratings }) {
-  const parts = lists.map(({ name, songs: indexes, earlier }) => {
+  const parts = lists.map(({ name, songs: indexes, earlier: saved }) => {
     const own = indexes.map((index) => songs[index]);
     const missing = own.filter(({ found }) => !found).map(({ listed }) => listed);
+    const earlier = saved && { id: saved.id, add: songsToAdd(saved.id, foundIds(own), saved.add) };
     /** @type {Choice[]} */
     const choices = earlier ? ['update', 'new', 'likes'] : ['new', 'likes'];
     return newPart(name, missing.length < own.length ? choices : [], { songs: own, missing, earlier });
@@ -73,6 +75,9 @@ const newPart = (name, choices, more) => ({
   ...more,
 });
 
+/** @param {ImportedSong[]} songs */
+const foundIds = (songs) => songs.flatMap((song) => song.found?.id ?? []);
+
 /** @param {Part} part */
 export const isDue = ({ choice, state }) => choice !== 'skip' && state !== 'saved';
 
@@ -89,6 +94,8 @@ export async function savePart(part, rpc) {
       await steps[part.stepsDone](`${part.request}-${part.stepsDone}`);
     }
     part.state = 'saved';
+    const isPlaylist = !part.smart && (part.choice === 'new' || part.choice === 'update');
+    if (isPlaylist) recordImport(part.playlist, foundIds(part.songs));
   } catch (failure) {
     const isRefused = /** @type {{outcome?: string}} */ (failure).outcome === 'refused';
     // Nothing was changed, so the person may choose again.
@@ -116,7 +123,7 @@ function stepsOf(part, rpc) {
     return [(request) => rpc('Playlists/SaveSmart', { ...settings, request }).then(remember)];
   }
 
-  const found = part.songs.flatMap((song) => song.found?.id ?? []);
+  const found = foundIds(part.songs);
   if (choice === 'likes') {
     part.playlist = 'likes';
     // The first song of the file becomes the newest like.

@@ -55,11 +55,11 @@ function summary({ songs, missing, smart, ratings }) {
 /** @param {Part} part */
 function remarks({ state, earlier, smart, ratings, songs }) {
   const isSaved = state === 'saved';
-  const lacks = earlier?.add.length ? `An update adds ${counted(earlier.add.length, 'song')}.` : 'It lacks no song.';
+  const added = earlier?.add.length ? counted(earlier.add.length, 'song') : 'no song';
   const isAllStreams = songs.length > 0 && songs.every(({ listed, found }) => !found && /^https?:/.test(listed.path));
 
   const all = [
-    earlier && !isSaved && `You have this playlist already. ${lacks}`,
+    earlier && !isSaved && `You have this playlist already. An update adds ${added}.`,
     smart?.request.playlist && !isSaved && 'An update replaces the rules of your smart playlist of this name.',
     smart?.request.visibility === 'public' && 'The file makes it public.',
     smart?.unknown_keys.length && `These keys have no effect: ${smart.unknown_keys.join(', ')}.`,
