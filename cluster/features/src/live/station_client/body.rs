@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jam_fetch::Response;
 use jam_sender::{SourceError, has_sound};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 
 /// The decoder searches this far for the first frame. It is also the limit for a list.
 const START_BYTES_MAX: usize = 1 << 20;
@@ -43,11 +43,17 @@ pub(super) async fn examine(
 }
 
 /// Whether sound without a stated length ends at once. Appends what it reads to `start`.
-pub(super) async fn is_jingle(response: &mut Response, start: &mut Vec<u8>) -> bool {
+pub(super) async fn is_jingle(
+    response: &mut Response,
+    start: &mut Vec<u8>,
+    deadline: Instant,
+) -> bool {
     if has_icy_headers(response) {
         return false;
     }
-    let read = timeout(JINGLE_TIMEOUT, read_to(START_BYTES_MAX, response, start)).await;
+
+    let deadline = deadline.min(Instant::now() + JINGLE_TIMEOUT);
+    let read = timeout_at(deadline, read_to(START_BYTES_MAX, response, start)).await;
     matches!(read, Ok(Ok(true)))
 }
 

@@ -131,7 +131,7 @@ async fn ask(
         _ if body::is_file(&response) => Err(file_problem(is_listed)),
         Body::Unplayable(why) => Err(Problem::unplayable(why)),
         Body::Sound => {
-            if has_successor && body::is_jingle(&mut response, &mut start).await {
+            if has_successor && body::is_jingle(&mut response, &mut start, deadline).await {
                 return Err(file_problem(is_listed));
             }
             let source = Source::Http { response: Box::new(response), start };

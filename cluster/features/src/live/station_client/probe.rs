@@ -9,13 +9,14 @@ use jam_media::decode_text;
 use jam_proto::live::{Kind, NAME_BYTES_MAX};
 use jam_sender::hls::Position;
 use jam_sender::{POLL_INTERVAL, Sender};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::connect::{ANSWER_TIMEOUT, Source, Stream, connect};
 use super::problem::Problem;
 use super::receive::receive;
 
-/// Together with [`ANSWER_TIMEOUT`], this is within the time that clients wait for an answer.
+/// The whole trial takes at most [`ANSWER_TIMEOUT`], including this. That leaves time for the
+/// commit within the 10 s that clients wait for an answer.
 const SOUND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns the name that the station announces, which may be long or empty, or the reason why it
@@ -35,6 +36,7 @@ pub(crate) fn name_or_host(name: &str, url: &Url) -> String {
 }
 
 async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, Problem> {
+    let deadline = Instant::now() + ANSWER_TIMEOUT;
     let stream = connect(fetcher, url.as_str(), ANSWER_TIMEOUT).await?;
     let name = match &stream.source {
         Source::Http { response, .. } if stream.listed_name.is_empty() => {
@@ -42,13 +44,14 @@ async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, Problem> {
         }
         _ => stream.listed_name.clone(),
     };
-    expect_sound(stream).await?;
+
+    expect_sound(stream, deadline.min(Instant::now() + SOUND_TIMEOUT)).await?;
     Ok(name)
 }
 
 /// Fails if the stream ends or breaks before its first sound. Its format is known to be playable,
 /// so a stream that is only slow to decode passes.
-async fn expect_sound(stream: Stream) -> Result<(), Problem> {
+async fn expect_sound(stream: Stream, deadline: Instant) -> Result<(), Problem> {
     let sender = Sender::new(Kind::Station, Kind::Station.default_delay_ms(&[]));
     let mut position = Position::default();
     let first_sound = async {
@@ -63,6 +66,6 @@ async fn expect_sound(stream: Stream) -> Result<(), Problem> {
             _ => Ok(()),
         },
         // Both the first sound and the timeout count as success.
-        _ = timeout(SOUND_TIMEOUT, first_sound) => Ok(()),
+        _ = timeout_at(deadline, first_sound) => Ok(()),
     }
 }
