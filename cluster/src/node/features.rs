@@ -63,7 +63,7 @@ impl Parts {
         let plays = self.open_plays(&changes, blobs, routes, tasks);
         let app_passwords = app_passwords::open(&changes, keys, routes, tasks);
         let relay = self.open_song_relay(&changes, &sources, routes, tasks);
-        let stations = self.open_stations(&changes, live_relay, routes, tasks);
+        let stations = self.open_stations(&changes, live_relay.clone(), routes, tasks);
         let now_playing = self.open_scrobbling(&changes, &app_passwords, routes, tasks);
 
         // The features that queue songs of the library.
@@ -71,7 +71,7 @@ impl Parts {
         let recommender = Recommender::new(queueing.clone());
         self.open_radio(joined, &changes, &recommender, routes, tasks);
         self.open_orders(&queueing, routes, tasks);
-        self.open_schedules(&queueing, &recommender, routes, tasks);
+        self.open_schedules(&queueing, &recommender, live_relay, routes, tasks);
         self.open_library(&queueing, blobs, routes, tasks);
 
         // The services that combine features.

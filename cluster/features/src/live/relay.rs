@@ -178,6 +178,11 @@ impl Relay {
         Ok(buffer.wait(asked.epoch, asked.from).await)
     }
 
+    /// Whether any sound of a stream has reached this node.
+    pub(crate) fn has_had_sound(&self, room: &RoomCode, stream: EntryId) -> bool {
+        self.activity(&Key { room: room.clone(), stream }).new_chunk_at.is_some()
+    }
+
     pub(super) fn activity(&self, key: &Key) -> SenderActivity {
         self.lock().get(key).map(|buffer| buffer.activity()).unwrap_or_default()
     }

@@ -26,6 +26,7 @@ use super::follow::open_start_steps;
 use super::music::ScheduledMusic;
 use crate::changes::{Changes, NO_CALLER, operation};
 use crate::library::queueing::{Queueing, is_temporary};
+use crate::live::relay::Relay;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a failure that may be temporary.
@@ -44,6 +45,7 @@ const BORROWED_RETURN_SECS: i64 = 36;
 pub struct RunSchedules {
     music: ScheduledMusic,
     presence: Arc<Presence>,
+    relay: Arc<Relay>,
     tasks: JoinSet<()>,
     running: BTreeMap<RoomCode, AbortHandle>,
     /// When the times were last checked. They become due only at full minutes.
@@ -66,10 +68,11 @@ struct Leadership {
 }
 
 impl RunSchedules {
-    pub fn new(music: ScheduledMusic, presence: Arc<Presence>) -> Self {
+    pub fn new(music: ScheduledMusic, presence: Arc<Presence>, relay: Arc<Relay>) -> Self {
         Self {
             music,
             presence,
+            relay,
             tasks: JoinSet::new(),
             running: BTreeMap::new(),
             checked: None,
@@ -112,7 +115,7 @@ impl Job for RunSchedules {
         let changes = self.music.queueing.changes.clone();
         let clips = state.schedules().due_clips(state.core(), state.evenings(), leader.clock.now());
         let now_unix = changes.people.now_unix();
-        let steps = open_start_steps(&state, &self.presence, now_unix);
+        let steps = open_start_steps(&state, &self.presence, &self.relay, now_unix);
 
         let checked = Some(Checked { term, minute: now_unix.div_euclid(60) });
         if self.checked != checked {

@@ -29,7 +29,9 @@ const INTERVAL: Duration = Duration::from_millis(500);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a station that has not played yet is retried, whatever it answers. It has passed its
 /// trial, and a host that limits its rate may refuse the connection that follows with a web page.
-const GRACE: Duration = Duration::from_secs(15);
+/// This outlasts the 20 s after which an alarm that nobody has heard is reported. A station that
+/// ended earlier would look like an alarm that was turned off.
+const GRACE: Duration = Duration::from_secs(30);
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(500);
 /// A connection that has lasted this long also resets the pause.
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(8);

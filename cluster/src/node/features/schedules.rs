@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
 use jam_features::library::queueing::Queueing;
+use jam_features::live::relay::Relay;
 use jam_features::radio::Recommender;
 use jam_features::schedules::ScheduleService;
 use jam_features::schedules::music::ScheduledMusic;
@@ -18,6 +19,7 @@ impl Parts {
         &self,
         queueing: &Queueing,
         recommender: &Recommender,
+        relay: Arc<Relay>,
         routes: &mut Routes,
         tasks: &mut JoinSet<()>,
     ) {
@@ -26,7 +28,7 @@ impl Parts {
             recommender: recommender.clone(),
             fetcher: self.fetcher.clone(),
         };
-        let running = RunSchedules::new(music.clone(), self.presence.clone());
+        let running = RunSchedules::new(music.clone(), self.presence.clone(), relay);
         tasks.spawn(self.leader(&queueing.changes.group).repeat(running));
 
         let service = Arc::new(ScheduleService { queueing: queueing.clone(), music });

@@ -45,6 +45,8 @@ struct Served {
     broken: usize,
     /// The request of this number is refused.
     refused: usize,
+    /// Every request after the first gets a web page.
+    is_limited: bool,
 }
 
 struct Station {
@@ -93,7 +95,8 @@ async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> i
         return connection.write_all(b"HTTP/1.0 403 Forbidden\r\n\r\n").await;
     }
 
-    let path = request.split(' ').nth(1).unwrap_or_default();
+    let asked_path = request.split(' ').nth(1).unwrap_or_default();
+    let path = if now.is_limited && now.requests > 1 { "/page" } else { asked_path };
     match path {
         "/slow" => sleep(Duration::from_secs(6)).await,
         "/dead" => sleep(Duration::from_secs(600)).await,
@@ -326,4 +329,51 @@ async fn an_alarm_starts_a_station_and_is_reported_if_that_stays_down() {
     let mut node = LiveClient::new(cluster.channel(1));
     let live = node.show(ShowLiveRequest { room: room.to_string() }).await;
     assert_ne!(live.expect("an answer").into_inner().stream, 0);
+}
+
+/// Sets a daily alarm with a saved station, and moves the date to when it is due.
+async fn ring_alarm(cluster: &Cluster, room: &RoomCode, station_id: String) {
+    let due = (cluster.date() / 60 + 2) * 60;
+    let time = Some(WeeklyTime {
+        days: (1..=7).collect(),
+        minute: (due / 60 % 1440) as u32,
+        zone: "UTC".into(),
+        action: "start".into(),
+        list: station_id,
+        ..Default::default()
+    });
+
+    let user = "user 1".to_owned();
+    let request = hex::encode("alarm");
+    let asked = SaveTimeRequest { room: room.to_string(), time, request, user };
+    let schedule = ScheduleClient::new(cluster.channel(1));
+    settled(async || schedule.clone().save_time(asked.clone()).await).await.expect("a time");
+    cluster.set_date(due as u64);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_alarm_is_missed_if_its_station_passes_the_trial_and_then_stays_refused() {
+    let allowed = format!("--allow-fetch={}", address(CLIENT));
+    let cluster = Cluster::start(1, &[allowed.as_str()]).await;
+    let station = Station::start(&cluster).await;
+    station.served.send_modify(|served| served.is_limited = true);
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    let _listener = listen(&at(&cluster, 1), &room, 1);
+
+    let user = "user 1".to_owned();
+    let asked =
+        SaveStationRequest { url: url("/stream"), user: user.clone(), ..Default::default() };
+    let stations = StationsClient::new(cluster.channel(1));
+    let saved = settled(async || stations.clone().save(asked.clone()).await).await;
+    ring_alarm(&cluster, &room, saved.expect("an answer").station.expect("a station").id).await;
+    station.wait_for("a refusal", |served| served.requests > 1).await;
+    sleep(Duration::from_secs(90)).await;
+
+    let asked = ShowScheduleRequest { room: room.to_string(), user };
+    let schedule = ScheduleClient::new(cluster.channel(1));
+    let shown = settled(async || schedule.clone().show(asked.clone()).await).await;
+    let shown = shown.expect("the schedule");
+    assert_eq!(shown.times[0].fired_unix, 0);
+    assert!(shown.misses.len() == 1 && !shown.misses[0].partly, "{:?}", shown.misses);
 }
