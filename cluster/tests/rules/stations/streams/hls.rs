@@ -7,17 +7,20 @@ use std::time::Duration;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::live_client::LiveClient;
+use jam_proto::wire::v1::stations_client::StationsClient;
+use jam_proto::wire::v1::{SaveStationRequest, ShowLiveRequest};
 use jam_world::Stream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use super::{start, start_request, title};
+use super::{ring_alarm, start, start_request, title, url};
 use crate::calls::{Session, create, wait};
 use crate::cluster::Cluster;
 use crate::listeners::{at, listen};
 use crate::network::{CLIENT, address};
+use crate::site::settled;
 
 const SEGMENT_MS: u128 = 1800;
 const SEGMENT_FRAMES: usize = 50;
@@ -181,4 +184,30 @@ async fn an_hls_stream_that_cannot_or_may_not_be_played_is_refused_with_the_caus
         assert!(refusal.message().contains(why), "{path}: {refusal}");
     }
     assert!(station.served.borrow().segments.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_hls_station_is_saved_without_a_warning_and_plays_as_an_alarm() {
+    let allowed = format!("--allow-fetch={}", address(CLIENT));
+    let cluster = Cluster::start(1, &[allowed.as_str()]).await;
+    let _station = Station::start(&cluster).await;
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    let _listener = listen(&at(&cluster, 1), &room, 1);
+
+    let user = "user 1".to_owned();
+    let asked = SaveStationRequest { url: url("/master"), user, check: true, ..Default::default() };
+    let stations = StationsClient::new(cluster.channel(1));
+    let saved = settled(async || stations.clone().save(asked.clone()).await).await;
+    let saved = saved.expect("an answer");
+    assert_eq!(saved.warning, "");
+
+    ring_alarm(&cluster, &room, saved.station.expect("a station").id).await;
+    let stream = wait("the alarm", async || {
+        let asked = ShowLiveRequest { room: room.to_string() };
+        let shown = LiveClient::new(cluster.channel(1)).show(asked).await.ok()?.into_inner();
+        (shown.stream != 0).then_some(shown.stream)
+    })
+    .await;
+    assert_eq!(title(&cluster, 1, &room, stream, 0).await, "");
 }
