@@ -1,6 +1,7 @@
 // The user's radio stations, and saving more of them from an address or from an M3U or PLS file.
 
 import { isGuest, rpc } from '../../state/app.js';
+import { stationParts } from '../../state/station-files.js';
 import { button, fill, h, heading, iconButton } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
@@ -9,10 +10,7 @@ import { empty, later } from '../../ui/states.js';
 import { libraryTabs } from '../library/browse.js';
 import { addressField, stationRow } from './rows.js';
 
-/** A file of this size still fits into one request once it is encoded as base64. */
-const FILE_KIB_MAX = 45;
-/** A larger file is not read. */
-const READ_BYTES_MAX = 1 << 20;
+const FILE_BYTES_MAX = 1 << 20;
 
 export function stationsView() {
   if (isGuest()) return h('div', 'view', empty('radio', 'Stations need an account', 'Ask the host to play one.'));
@@ -25,7 +23,7 @@ export function stationsView() {
   picker.onchange = () => {
     const files = [...(picker.files ?? [])];
     picker.value = '';
-    for (const file of files) attempt(() => importFile(file).then(reload));
+    for (const file of files) attempt(() => importFile(file).finally(reload));
   };
 
   const list = later(async (reloadList) => {
@@ -76,15 +74,20 @@ function askAddress(warning, reload) {
  * @param {File} file
  */
 async function importFile(file) {
-  const bytes = new Uint8Array(await file.slice(0, READ_BYTES_MAX).arrayBuffer());
-  const content = withoutProperties(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
-  if (file.size > READ_BYTES_MAX || content.length > FILE_KIB_MAX * 1024) {
-    throw new Error(
-      `the file is larger than ${FILE_KIB_MAX} KiB, the limit for stations; split it, or use \`jam station add\``,
-    );
+  if (file.size > FILE_BYTES_MAX) {
+    throw new Error('the file is larger than 1 MiB, the limit for a list of stations; split it');
   }
 
-  const { added, known, skipped } = await rpc('Stations/Import', { file: btoa(content) });
+  const list = stationParts(new Uint8Array(await file.arrayBuffer()));
+  let added = 0;
+  let known = 0;
+  let skipped = list.skipped;
+  for (const part of list.parts) {
+    const reply = await rpc('Stations/Import', { file: btoa(part) });
+    added += reply.added;
+    known += reply.known;
+    skipped += reply.skipped;
+  }
 
   const parts = [
     `Saved ${counted(added, 'station')}`,
@@ -92,12 +95,4 @@ async function importFile(file) {
     skipped > 0 && `skipped ${counted(skipped, 'entry', 'entries')} without a web address`,
   ];
   toast(parts.filter(Boolean).join(' · '));
-}
-
-/**
- * Removes logos and other properties from an M3U file, where they take most of the space.
- * @param {string} content One character for each byte.
- */
-function withoutProperties(content) {
-  return content.replace(/^(#EXTINF:-?\d+),?(?: +[\w-]+="[^"\r\n]*")+ *,/gm, '$1,');
 }
