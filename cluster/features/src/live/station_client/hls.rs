@@ -91,7 +91,8 @@ impl Hls {
 
     async fn open_variant(requests: Requests, base: &Url, link: &str) -> Result<Self, Problem> {
         let url = jam_fetch::address::resolve(base, link)?;
-        let playlist = requests.playlist(&url).await?;
+        // A variant that does not answer must leave time for the next one.
+        let playlist = requests::within(REQUEST_GRACE, requests.playlist(&url)).await?;
         Self::examine(requests, playlist).await
     }
 

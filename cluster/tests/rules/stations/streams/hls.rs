@@ -72,7 +72,12 @@ async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> i
     }
 
     let request = String::from_utf8_lossy(&request).into_owned();
-    let response = match body(request.split(' ').nth(1).unwrap_or_default(), &served) {
+    let path = request.split(' ').nth(1).unwrap_or_default();
+    if path == "/dead" {
+        sleep(Duration::from_secs(600)).await;
+    }
+
+    let response = match body(path, &served) {
         Some(body) => {
             let head = format!("HTTP/1.0 200 OK\r\ncontent-length: {}\r\n\r\n", body.len());
             [head.into_bytes(), body].concat()
@@ -93,6 +98,10 @@ fn body(path: &str, served: &watch::Sender<Served>) -> Option<Vec<u8>> {
     let lines = match path {
         "/master" => {
             "#EXT-X-STREAM-INF:BANDWIDTH=2\ngone\n#EXT-X-STREAM-INF:BANDWIDTH=1\nlive/list"
+                .to_owned()
+        }
+        "/backup" => {
+            "#EXT-X-STREAM-INF:BANDWIDTH=1\ndead\n#EXT-X-STREAM-INF:BANDWIDTH=1\nlive/list"
                 .to_owned()
         }
         "/live/list" => window(&served.borrow()),
@@ -196,7 +205,7 @@ async fn an_hls_station_is_saved_without_a_warning_and_plays_as_an_alarm() {
     let _listener = listen(&at(&cluster, 1), &room, 1);
 
     let user = "user 1".to_owned();
-    let asked = SaveStationRequest { url: url("/master"), user, check: true, ..Default::default() };
+    let asked = SaveStationRequest { url: url("/backup"), user, check: true, ..Default::default() };
     let stations = StationsClient::new(cluster.channel(1));
     let saved = settled(async || stations.clone().save(asked.clone()).await).await;
     let saved = saved.expect("an answer");
