@@ -19,7 +19,7 @@ pub enum SourceError {
     #[error(
         "the sound is {0}, not raw samples; leave out --format, and convert it with `ffmpeg -i SOURCE -ac 2 -f wav -`"
     )]
-    Container(&'static str),
+    NotRaw(&'static str),
     /// Samples of three bytes were stated, but every fourth byte is padding.
     #[error(
         "the samples have four bytes each, but 24 in --format means three; write 24in32 for the 24 bits of MPD and Snapcast, or else 32"
@@ -50,6 +50,13 @@ pub enum SourceError {
     /// The sender is gone, or has another source.
     #[error("the sound is no longer wanted")]
     Closed,
+}
+
+impl SourceError {
+    /// Whether the bytes prove that they are not raw samples of the stated format.
+    pub fn is_wrong_format(&self) -> bool {
+        matches!(self, Self::NotRaw(_) | Self::Padded | Self::NotPadded)
+    }
 }
 
 /// A failure of libopus. No sound can cause one.

@@ -6,7 +6,7 @@
 
 mod mismatch;
 
-use std::io::{ErrorKind, Read};
+use std::io::{self, ErrorKind, Read};
 use std::str::FromStr;
 
 use self::mismatch::{Padding, Signature, may_match};
@@ -20,6 +20,8 @@ const HEADER_BYTES_MAX: usize = 1 << 20;
 /// Programs that write to a pipe don't know the length. They state 0, or about 2 or 4 GiB.
 const STATED_BYTES_MAX: u32 = 0x7fff_0000;
 const READ_BYTES: usize = 4096;
+/// How many frames of a muted pipe are discarded at once.
+const MUTED_FRAMES: u64 = 1024;
 /// A RIFF chunk starts with a name and a length, of four bytes each.
 const CHUNK_HEADER_BYTES: usize = 8;
 
@@ -70,6 +72,24 @@ impl FromStr for Format {
 }
 
 impl Format {
+    /// Discards everything up to the reader's end, and writes as much silence to `feed`. So a
+    /// writer that is as fast as its reader keeps its pace.
+    ///
+    /// # Errors
+    /// As [`Feed::write`], or if reading fails.
+    pub fn copy_muted(self, mut reader: impl Read, feed: &mut Feed) -> Result<(), SourceError> {
+        let frame_bytes = self.frame_bytes() as u64;
+        loop {
+            let mut piece = reader.by_ref().take(MUTED_FRAMES * frame_bytes);
+            let count = io::copy(&mut piece, &mut io::sink())?;
+            if count == 0 {
+                return Ok(());
+            }
+            let frames = (count / frame_bytes) as usize;
+            feed.write(self.rate, &vec![0.0; 2 * frames])?;
+        }
+    }
+
     /// Parses the body of a `fmt ` chunk.
     fn of_wav(body: &[u8]) -> Result<Self, SourceError> {
         const INTEGER: u16 = 1;
@@ -257,7 +277,7 @@ impl Pcm {
                 && let Some(signature) = Signature::matching(rest, is_start)
             {
                 let is_whole = rest.len() >= signature.pattern.len();
-                return if is_whole { Err(SourceError::Container(signature.name)) } else { Ok(at) };
+                return if is_whole { Err(SourceError::NotRaw(signature.name)) } else { Ok(at) };
             }
         }
         Ok(self.pending.len())
