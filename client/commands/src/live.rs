@@ -5,6 +5,7 @@ pub mod args;
 #[cfg(unix)]
 mod fifo;
 mod follow;
+mod mute;
 mod push;
 mod send;
 mod source;
@@ -169,12 +170,14 @@ impl LiveCommand<'_> {
         self.show_start(stream, kind, delay_ms, &done);
 
         let pusher = Pusher::new(nodes, &self.target.room, stream, self.options.user()?);
+        let mute_reason = source.mute_reason();
         let sent = tokio::select! {
             sent = clock.send(&sender, &pusher) => sent,
             failure = source.failure() => Err(failure),
             () = signals.recv() => Ok(()),
             ending = room.ending(stream) => return self.show_end(stream, ending?),
             never = pusher.run(self.output) => match never {},
+            never = pusher.report_muting(mute_reason, self.output) => match never {},
         };
 
         // A signal at this point stops the wait for the cluster.

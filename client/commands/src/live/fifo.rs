@@ -4,15 +4,17 @@
 //! and an idle FIFO is opened again by its path.
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::Path;
 use std::thread::sleep;
 use std::time::Duration;
 
-use jam_sender::{Feed, Format, Pcm, SourceError};
+use jam_sender::{Feed, Format, SourceError};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{Mode, OFlags};
+
+use super::mute::{self, MuteReason};
 
 /// How long a FIFO is idle before its path is looked up again.
 const IDLE_TIME: Timespec = Timespec { tv_sec: 0, tv_nsec: 250_000_000 };
@@ -21,10 +23,21 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 const RETRIES_MAX: usize = 200;
 
 /// Copies the sound of each writer into `feed`. Returns only if that fails.
-pub(super) fn copy(path: &Path, format: Option<Format>, mut feed: Feed) -> Result<(), SourceError> {
+pub(super) fn copy(
+    path: &Path,
+    format: Option<Format>,
+    mut feed: Feed,
+    reason: &MuteReason,
+) -> Result<(), SourceError> {
     let mut fifo = Fifo::open(path)?;
     loop {
-        Pcm::new(format).copy(&mut fifo, &mut feed)?;
+        let mut writer = BufReader::new(&mut fifo);
+        if !writer.fill_buf()?.is_empty() {
+            // Only the writer that was wrong is muted.
+            reason.send_replace(String::new());
+            mute::copy(writer, format, &mut feed, reason)?;
+        }
+
         // The old handle stays open meanwhile, so a writer never finds the FIFO without a reader.
         fifo = Fifo::open(path)?;
     }
@@ -70,7 +83,10 @@ impl Read for Fifo<'_> {
     fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
         loop {
             let mut watched = [PollFd::new(&self.file, PollFlags::IN)];
-            let is_ready = poll(&mut watched, Some(&IDLE_TIME))? > 0;
+            let is_ready = match poll(&mut watched, Some(&IDLE_TIME)) {
+                Err(rustix::io::Errno::INTR) => continue,
+                count => count? > 0,
+            };
 
             match self.file.read(bytes) {
                 // A system may report a FIFO that never had a writer as ready, again and again.

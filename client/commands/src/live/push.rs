@@ -15,7 +15,7 @@ use jam_listener::net::connection::nodes::{NodeDirectory, Ranked};
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_proto::ids::{EntryId, RoomCode};
-use jam_proto::live::chunk::{PUSHED_MAX, number_at};
+use jam_proto::live::chunk::{PUSHED_MAX, clean_text, number_at};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::live_chunks_client::LiveChunksClient;
 use jam_proto::wire::v1::{LiveChunk, PushChunksRequest};
@@ -41,6 +41,8 @@ pub(super) struct Pusher {
     /// When a node last acknowledged a push.
     acknowledged: Cell<Instant>,
     last_error: RefCell<String>,
+    /// Why the source is muted, which the room shows.
+    problem: RefCell<String>,
 }
 
 /// Identifies a chunk within a stream.
@@ -65,6 +67,7 @@ impl Pusher {
             lanes: RefCell::default(),
             acknowledged: Cell::new(Instant::now()),
             last_error: RefCell::default(),
+            problem: RefCell::default(),
         }
     }
 
@@ -82,6 +85,25 @@ impl Pusher {
             never = self.run_lane(1) => match never {},
             never = self.warn_while_unacknowledged(output) => match never {},
         }
+    }
+
+    /// Tells the user and the room why the source is muted, whenever that changes.
+    pub(super) async fn report_muting(
+        &self,
+        mut reasons: watch::Receiver<String>,
+        output: Output,
+    ) -> Infallible {
+        while reasons.changed().await.is_ok() {
+            let reason = reasons.borrow_and_update().clone();
+            if reason.is_empty() {
+                self.problem.borrow_mut().clear();
+            } else {
+                let problem = format!("muted: {reason}");
+                output.warn(&problem);
+                self.problem.replace(clean_text(&problem));
+            }
+        }
+        std::future::pending().await
     }
 
     async fn run_lane(&self, lane: usize) -> Infallible {
@@ -129,7 +151,8 @@ impl Pusher {
             if let Some(chunk) = chunks.last() {
                 last = Some(ChunkId { epoch: chunk.epoch, number: chunk.number });
             }
-            let request = PushChunksRequest { chunks, ..self.template.clone() };
+            let problem = self.problem.borrow().clone();
+            let request = PushChunksRequest { chunks, problem, ..self.template.clone() };
             let answer =
                 timeout(ANSWER_TIMEOUT, client.push(request)).await.map_err(|_| no_answer())?;
             answer.map_err(|status| CallError::of(&status).message)?;

@@ -11,12 +11,13 @@ use jam_listener::error::Failure;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
-use jam_sender::{Feed, Format, Pcm, Sender, SourceError};
+use jam_sender::{Feed, Format, Sender, SourceError};
 use serde_json::json;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
 
 use super::args::LiveSource;
+use super::mute::{self, MuteReason};
 
 /// How long the start waits for the first sound. A FIFO may have no writer for hours.
 const FIRST_SOUND_TIMEOUT: Duration = Duration::from_secs(1);
@@ -27,6 +28,7 @@ const ID_COLUMNS: usize = 32;
 /// A source that is feeding a [`Sender`].
 pub(super) struct Source {
     failures: mpsc::Receiver<Failure>,
+    mute_reason: watch::Receiver<String>,
     _capture: Option<Capture>,
 }
 
@@ -35,7 +37,9 @@ impl Source {
     /// does not interrupt the room.
     pub(super) async fn open(wanted: &LiveSource, sender: &Sender) -> Result<Self, Failure> {
         let (fail, failures) = mpsc::channel(1);
-        let mut source = Self { failures, _capture: start(wanted, sender.feed(), fail)? };
+        let (reason, mute_reason) = watch::channel(String::new());
+        let capture = start(wanted, sender.feed(), fail, reason)?;
+        let mut source = Self { failures, mute_reason, _capture: capture };
 
         let first_sound = async {
             while sender.written_frames() == 0 && !sender.is_finished() {
@@ -48,10 +52,19 @@ impl Source {
             _ = timeout(FIRST_SOUND_TIMEOUT, first_sound) => {}
         }
 
+        let reason = source.mute_reason.borrow_and_update().clone();
+        if !reason.is_empty() {
+            return Err(Failure::refused(ErrorCode::Audio, reason));
+        }
         if sender.is_finished() && sender.written_frames() == 0 {
             return Err(Failure::refused(ErrorCode::Audio, "the source ended without any sound"));
         }
         Ok(source)
+    }
+
+    /// Follows why the source is muted. The text is empty while it plays.
+    pub(super) fn mute_reason(&self) -> watch::Receiver<String> {
+        self.mute_reason.clone()
     }
 
     /// Returns only if the source fails.
@@ -85,6 +98,7 @@ fn start(
     wanted: &LiveSource,
     mut feed: Feed,
     fail: mpsc::Sender<Failure>,
+    reason: MuteReason,
 ) -> Result<Option<Capture>, Failure> {
     match *wanted {
         LiveSource::Stdin(_) if io::stdin().is_terminal() => {
@@ -93,10 +107,9 @@ fn start(
             Err(Failure::Usage(advice.to_owned()))
         }
 
-        LiveSource::Stdin(format) => spawn(fail, move || {
-            Pcm::new(format).copy(io::stdin().lock(), &mut feed)?;
-            feed.finish()
-        }),
+        LiveSource::Stdin(format) => {
+            spawn(fail, move || read_to_end(io::stdin().lock(), format, feed, &reason))
+        }
 
         LiveSource::Path(ref path, format) => {
             let is_fifo = is_named_fifo(path).map_err(|error| {
@@ -106,7 +119,7 @@ fn start(
                 )
             })?;
             let path = path.clone();
-            spawn(fail, move || read_path(&path, is_fifo, format, feed))
+            spawn(fail, move || read_path(&path, is_fifo, format, feed, &reason))
         }
 
         LiveSource::Capture(ref device) => {
@@ -138,15 +151,26 @@ fn read_path(
     path: &Path,
     is_fifo: bool,
     format: Option<Format>,
-    mut feed: Feed,
+    feed: Feed,
+    reason: &MuteReason,
 ) -> Result<(), SourceError> {
     match is_fifo {
         #[cfg(unix)]
-        true => super::fifo::copy(path, format, feed),
-        _ => {
-            Pcm::new(format).copy(File::open(path)?, &mut feed)?;
-            feed.finish()
-        }
+        true => super::fifo::copy(path, format, feed, reason),
+        _ => read_to_end(File::open(path)?, format, feed, reason),
+    }
+}
+
+/// Copies a source that has one writer. If that was muted, the reason is the outcome.
+fn read_to_end(
+    reader: impl io::Read,
+    format: Option<Format>,
+    mut feed: Feed,
+    reason: &MuteReason,
+) -> Result<(), SourceError> {
+    match mute::copy(reader, format, &mut feed, reason)? {
+        Some(error) => Err(error),
+        None => feed.finish(),
     }
 }
 
@@ -203,5 +227,16 @@ mod tests {
             }
         }
         assert!(!sender.is_finished());
+    }
+
+    #[tokio::test]
+    async fn a_source_that_is_wrong_from_its_start_is_refused() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(file.path(), [1_u8, 2, 3, 0].repeat(100_000)).expect("it is written");
+        let sender = Sender::new(Kind::Pipe, 2500);
+        let wanted = LiveSource::Path(file.path().to_owned(), "48000:24:2".parse().ok());
+
+        let opened = Source::open(&wanted, &sender).await;
+        assert!(opened.is_err_and(|failure| failure.to_string().contains("24in32")));
     }
 }
