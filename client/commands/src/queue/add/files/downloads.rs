@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use jam_fetch::{Fetcher, Request, Response, Url, address};
+use jam_files::stations::{self, StationListError};
 use jam_listener::error::Failure;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
@@ -153,16 +154,20 @@ async fn copy(response: &mut Response, file: &Path, bytes_max: u64) -> Result<()
 /// page is recognised by its first bytes.
 fn expect_sound(media_type: &str, start: &[u8]) -> Result<(), Failure> {
     let content = start.strip_prefix(UTF8_BYTE_ORDER_MARK).unwrap_or(start);
-    if content.trim_ascii_start().starts_with(b"<") {
+    let is_markup = content.trim_ascii_start().starts_with(b"<");
+    let is_markup_list =
+        is_markup && matches!(stations::parse(start), Ok(_) | Err(StationListError::NoAddress));
+
+    if is_markup_list || stations::is_list(media_type, start) {
+        return Err(not_a_song(format!(
+            "this address is a playlist, not a song; if it is a station's, {AS_STATION}"
+        )));
+    }
+    if is_markup {
         return Err(not_a_song(
             "this address is a web page, not a song; use the link of the audio file itself, or install yt-dlp and use `jam add --yt-dlp LINK`"
                 .to_owned(),
         ));
-    }
-    if jam_files::stations::is_list(media_type, start) {
-        return Err(not_a_song(format!(
-            "this address is a playlist, not a song; if it is a station's, {AS_STATION}"
-        )));
     }
     Ok(())
 }
@@ -261,6 +266,8 @@ mod tests {
             ("200 OK\r\n\r\n+", 99, "has not ended after 30 s"),
             ("200 OK\r\n\r\n\n<!doctype html>", 99, "a web page"),
             ("200 OK\r\n\r\n#EXTM3U\n/home/ann/song.mp3", 99, "a playlist"),
+            ("200 OK\r\n\r\n<?xml version='1.0'?><playlist><trackList>", 99, "a playlist"),
+            ("200 OK\r\n\r\n<?xml version='1.0'?><html>", 99, "a web page"),
             ("200 OK\r\nContent-Length: 100\r\n\r\n+", 99, "the limit for a song"),
             ("200 OK\r\n\r\n+", 5, "the limit for a song"),
             ("200 OK\r\nContent-Length: 9\r\n\r\nID3", 99, "broke off"),
