@@ -46,6 +46,37 @@ impl Drop for Running {
     }
 }
 
+/// A process group that is killed when this is dropped, with all that yt-dlp has started.
+///
+/// Ctrl-C does not reach another group. So its leader is a shell that kills it at the end of its
+/// standard input, which also comes if `jam` itself is killed.
+#[cfg(unix)]
+struct ProcessGroup(Child);
+
+#[cfg(unix)]
+impl ProcessGroup {
+    /// Starts a group, which the command will join.
+    fn start(command: &mut Command) -> std::io::Result<Self> {
+        use std::os::unix::process::CommandExt;
+
+        let mut shell = Command::new("/bin/sh");
+        shell.args(["-c", "read line; kill -s KILL 0"]).process_group(0);
+        shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+        let group = Self(shell.spawn()?);
+
+        command.process_group(i32::try_from(group.0.id()).map_err(std::io::Error::other)?);
+        Ok(group)
+    }
+}
+
+#[cfg(unix)]
+impl Drop for ProcessGroup {
+    fn drop(&mut self) {
+        // This closes the shell's standard input first. Its status does not matter.
+        let _ = self.0.wait();
+    }
+}
+
 /// Downloads the song of a page into the empty `folder`, and returns its path.
 pub(super) async fn download(url: &Url, folder: &Path, bytes_max: u64) -> Result<PathBuf, Failure> {
     let mut command = command(url, bytes_max);
@@ -93,6 +124,9 @@ fn command(url: &Url, bytes_max: u64) -> Command {
 
 /// Runs a command within the limits on time and on the size of each file in `folder`.
 async fn run(mut command: Command, folder: &Path, bytes_max: u64) -> Result<ExitStatus, Failure> {
+    #[cfg(unix)]
+    let _group = ProcessGroup::start(&mut command)
+        .map_err(|error| Failure::local("can't run /bin/sh, which supervises yt-dlp", error))?;
     let mut running = Running(command.spawn().map_err(|error| match error.kind() {
         ErrorKind::NotFound => {
             Failure::local("can't run yt-dlp; install it, and put it on the PATH", error)
@@ -163,5 +197,17 @@ mod tests {
             let failure = run(endless, folder.path(), bytes_max).await.expect_err("it is stopped");
             assert!(failure.to_string().contains(expected), "{failure}");
         }
+    }
+
+    #[tokio::test]
+    async fn the_children_of_a_program_are_stopped_with_it() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let (reader, writer) = std::io::pipe().expect("a pipe");
+        let mut parent = Command::new("sh");
+        parent.args(["-c", "(sleep 20; echo survived) & echo large > song.part; wait"]);
+        parent.current_dir(folder.path()).stdout(writer);
+
+        run(parent, folder.path(), 1).await.expect_err("it is stopped");
+        assert_eq!(std::io::read_to_string(reader).expect("its output"), "");
     }
 }
