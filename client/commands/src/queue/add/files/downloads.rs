@@ -1,6 +1,7 @@
 //! `jam add URL`: this machine downloads the file, and uploads it like one of its own. No node
 //! fetches anything.
 
+mod disposition;
 mod names;
 mod yt_dlp;
 
