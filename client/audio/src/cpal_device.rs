@@ -182,6 +182,10 @@ pub(super) fn preferred_rates(
     current_config: impl FnOnce() -> Option<cpal::SupportedStreamConfig>,
 ) -> Vec<u32> {
     let current = if cfg!(target_os = "macos") { current_config() } else { None };
+    rates_starting_with(current)
+}
+
+fn rates_starting_with(current: Option<cpal::SupportedStreamConfig>) -> Vec<u32> {
     current.map(|config| config.sample_rate()).into_iter().chain(RATES).collect()
 }
 
@@ -313,6 +317,17 @@ mod tests {
     use cpal::I24;
 
     use super::*;
+
+    #[test]
+    fn an_input_or_output_keeps_its_rate_where_a_stream_would_switch_it() {
+        let buffer = cpal::SupportedBufferSize::Unknown;
+        let current =
+            || Some(cpal::SupportedStreamConfig::new(2, 96_000, buffer, SampleFormat::F32));
+        assert_eq!(rates_starting_with(current()), [96_000, 48_000, 44_100]);
+
+        let first = if cfg!(target_os = "macos") { 96_000 } else { 48_000 };
+        assert_eq!(preferred_rates(current)[0], first);
+    }
 
     #[test]
     fn stereo_fits_on_any_channels() {
