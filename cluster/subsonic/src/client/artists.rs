@@ -82,3 +82,60 @@ fn artists(song: &Value) -> Vec<Artist> {
     let listed = listed.filter_map(|artist| read(&artist["id"], &artist["name"]));
     listed.chain(read(&song["artistId"], &song["artist"])).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::{self, BufRead, BufReader, Write};
+    use std::net::{TcpListener, TcpStream};
+    use std::thread;
+
+    use serde_json::json;
+
+    use super::super::Account;
+    use super::*;
+
+    /// An artist's picture has the artist's id. Only those named `scaled` depend on the size.
+    fn answer(mut stream: &TcpStream) -> io::Result<()> {
+        let mut head = String::new();
+        let mut reader = BufReader::new(stream);
+        while reader.read_line(&mut head)? > "\r\n".len() {}
+        let parameter = |name: &str| {
+            let mut words = head.split(['?', '&', ' ']);
+            words.find_map(|word| word.strip_prefix(name)).unwrap_or_default()
+        };
+
+        let id = parameter("id=");
+        let is_picture = head.contains("getCoverArt");
+        let kind = if is_picture { "image/png" } else { "application/json" };
+        let body = if !is_picture {
+            json!({"subsonic-response": {"status": "ok", "artist": {"coverArt": id}}}).to_string()
+        } else if id.contains("scaled") {
+            format!("PNG of size {}", parameter("size="))
+        } else {
+            "PNG of one size".to_owned()
+        };
+
+        let length = body.len();
+        write!(
+            stream,
+            "HTTP/1.0 200 OK\r\nContent-Type: {kind}\r\nContent-Length: {length}\r\n\r\n{body}"
+        )
+    }
+
+    #[tokio::test]
+    async fn navidromes_stock_image_is_no_picture_of_an_artist() {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+        let url = format!("http://ann@{}", listener.local_addr().expect("an address"));
+        thread::spawn(move || {
+            for stream in listener.incoming().flatten() {
+                answer(&stream).expect("the client reads the answer");
+            }
+        });
+        let client = Client::new(Account::new(&url, None, "secret".to_owned()).expect("valid"), 1);
+
+        for (id, is_kept) in [("ar-stock_0", false), ("ar-scaled_0", true), ("other", true)] {
+            let cover = client.artist_cover(id).await.expect(id);
+            assert_eq!(cover.as_deref(), is_kept.then_some(id));
+        }
+    }
+}
