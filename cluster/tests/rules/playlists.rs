@@ -70,3 +70,13 @@ async fn an_id_never_becomes_the_name_of_a_smart_playlist() {
     assert_eq!(ann.row(&change_rules(&id)).await["title"], "Stripes");
     assert_eq!(ann.column("title", "playlist show Stripes").await, ["Harbour"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_playlists_link_begins_with_the_public_url() {
+    let stage = Stage::start(&["--public-url=http://jam.example.net:7701", "--open-access"]).await;
+    let ann = stage.person("ann");
+    ann.done("playlist create Road zebra").await;
+
+    let link = ann.text("playlist share road link").await;
+    assert!(link.starts_with("http://jam.example.net:7701/playlist/"), "{link}");
+}

@@ -130,7 +130,16 @@ impl NodeClient {
     /// Fetches what the node serves at an HTTP path, such as a cover. Returns `None` if the node
     /// does not answer, refuses, or sends more than `bytes_max`.
     pub async fn page(&self, path: &str, bytes_max: usize) -> Option<Bytes> {
-        let request = Request::get(path).body(Body::empty()).ok()?;
+        self.body_of(Request::get(path).body(Body::empty()).ok()?, bytes_max).await
+    }
+
+    /// As [`Self::page`], for a route that is served only by POST.
+    #[doc(hidden)]
+    pub async fn post(&self, path: &str, bytes_max: usize) -> Option<Bytes> {
+        self.body_of(Request::post(path).body(Body::empty()).ok()?, bytes_max).await
+    }
+
+    async fn body_of(&self, request: Request<Body>, bytes_max: usize) -> Option<Bytes> {
         let response = self.http(request).await?;
         if !response.status().is_success() {
             return None;
