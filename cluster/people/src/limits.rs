@@ -182,6 +182,7 @@ impl Limits {
         self.device.limiter.retain_recent();
         self.account.limiter.retain_recent();
         self.commands.limiter.retain_recent();
+        self.library.limiter.retain_recent();
         self.reactions.limiter.retain_recent();
         self.own_walks.limiter.retain_recent();
         self.guesses.limiter.retain_recent();
