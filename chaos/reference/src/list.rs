@@ -13,8 +13,8 @@ pub struct List {
     pub is_endless: bool,
     pub is_over: bool,
     pub seed: u64,
-    /// Where the shuffle began.
     /// The song at which the shuffle began.
+    pub first: Option<Key>,
     /// The song that began last.
     pub at: Option<Key>,
     /// Played by this round of the shuffle, or turned into a request.
