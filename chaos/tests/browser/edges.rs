@@ -8,7 +8,9 @@ use jam_chaos::sound::alignment::listen;
 use jam_chaos::sound::card::Card;
 use rustix::process::Signal;
 
-use super::{Chromium, Party, SETTLING_NS, build_card, excuses, wait_for_modules, without_bends};
+use super::{
+    Chromium, Party, SETTLING_NS, build_card, excuses, wait_for_modules, without_rate_changes,
+};
 
 #[test]
 #[ignore = "waits for a page to return to its edge: scripts/test --web"]
@@ -51,7 +53,7 @@ fn a_slow_stopped_or_dead_edge_causes_no_gap() -> Result<()> {
 
     let ((recording, underruns), stalls) = (page.close()?, stalls.stop());
     let is_excused = excuses(&underruns, &stalls)?;
-    let heard = without_bends(listen(&party.reference()?, recording));
+    let heard = without_rate_changes(listen(&party.reference()?, recording));
     ensure!(
         heard.span_ns().is_some_and(|(_, end_ns)| end_ns > until_ns - SETTLING_NS),
         "it fell silent"

@@ -16,7 +16,7 @@ use jam_chaos::sound::card::Card;
 use serde_json::Value;
 
 use super::chromium::{Chromium, Group};
-use super::{SETTLING_NS, build_card, excuses, without_bends};
+use super::{SETTLING_NS, build_card, excuses, without_rate_changes};
 
 /// Set for the run of a test inside its namespace.
 const INSIDE: &str = "HOSTING_TEST_INSIDE";
@@ -68,7 +68,7 @@ fn a_guest_hears_no_gap_when_the_first_of_three_laptops_dies() -> Result<()> {
     let ((recording, underruns), stalls) = (phone.close()?, stalls.stop());
     let is_excused = excuses(&underruns, &stalls)?;
     let songs = songs.iter().map(|path| read_song(path)).collect::<Result<_, _>>()?;
-    let heard = without_bends(listen(&Reference::new(songs, RATE), recording));
+    let heard = without_rate_changes(listen(&Reference::new(songs, RATE), recording));
     let mut faults = broken(&heard, began_ns);
     faults.retain(|fault| (began_ns..ended_ns).contains(&fault.at_ns));
     println!("{} faults before excuses, {} underruns of the card", faults.len(), underruns.len());

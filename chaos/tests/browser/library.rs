@@ -13,7 +13,7 @@ use jam_chaos::sound::card::Card;
 
 use super::chromium::Chromium;
 use super::party::Party;
-use super::{SETTLING_NS, build_card, excuses, wait_for_modules, without_bends};
+use super::{SETTLING_NS, build_card, excuses, wait_for_modules, without_rate_changes};
 
 #[test]
 fn a_guest_hears_a_misspelled_song_through_the_loss_of_its_folder() -> Result<()> {
@@ -70,7 +70,8 @@ fn find_and_hear(song: &Path, typed: &str, title: &str) -> Result<()> {
 
     let ((recording, underruns), stalls) = (page.close()?, stalls.stop());
     let is_excused = excuses(&underruns, &stalls)?;
-    let heard = without_bends(listen(&Reference::new(vec![read_song(song)?], 48_000), recording));
+    let heard =
+        without_rate_changes(listen(&Reference::new(vec![read_song(song)?], 48_000), recording));
     let (from_ns, until_ns) = heard.span_ns().context("it played nothing")?;
     ensure!(from_ns < killed_ns && ended_ns < until_ns, "it played from {from_ns} to {until_ns}");
     let mut faults = broken(&heard, killed_ns);

@@ -238,7 +238,9 @@ impl Jam {
     fn run_for(&mut self, ns: i64) {
         self.stage.run_until(self.stage.now_ns() + ns);
         let heard = self.listening.0.lock().expect("nobody panicked").0.heard();
-        heard.iter().for_each(|stretch| self.check_sound(stretch));
+        for stretch in heard.iter() {
+            self.check_sound(stretch);
+        }
         let long_ago = self.stage.now_ns() - 1000 * MS;
         // The last earlier change determines what has played since.
         while self.changes.get(1).is_some_and(|change| change.heard_ns < long_ago) {

@@ -17,7 +17,9 @@ async fn start(size: usize) -> (Cluster, Jam, TempDir) {
     let mut cluster = Cluster::of_nodes(size, &["--renditions=none"]);
     cluster.set_flags(size, &[&format!("--music=tunes={}", music.path().display())]);
     let nodes: Vec<_> = (1..=size).collect();
-    nodes.iter().for_each(|node| cluster.run(*node));
+    for node in nodes.iter() {
+        cluster.run(*node);
+    }
     let jam = Jam::at(&cluster, &nodes);
     jam.done(&["create", "Kitchen"]).await;
     states(&jam, "indexed indexed indexed indexed").await;

@@ -21,7 +21,9 @@ async fn a_node_without_the_peer_token_reports_it() {
         cluster.set_flags(node, &["--peer-token-file", &file]);
         cluster.stop(node);
     }
-    [1, 2].into_iter().for_each(|node| cluster.run(node));
+    for node in [1, 2] {
+        cluster.run(node);
+    }
     wait("a sentence in the log", async || {
         let log = cluster.log(3);
         let said = log.contains("another node refuses this node's calls")

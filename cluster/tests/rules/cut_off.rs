@@ -59,7 +59,9 @@ async fn is_cut_off(cluster: &Cluster, node: usize, session: &mut Session, bits:
         wait(answer, page).await;
     };
 
-    peers.iter().for_each(|peer| cluster.isolate(*peer));
+    for peer in peers.iter() {
+        cluster.isolate(*peer);
+    }
     ready("[-] quorum: no leader with a lease was heard for ").await;
     assert!(cluster.page(node, "/readyz").await.starts_with("HTTP/1.1 503"));
     assert!(cluster.page(node, "/metrics").await.contains("\njam_leader_heard 0\n"));
@@ -69,7 +71,9 @@ async fn is_cut_off(cluster: &Cluster, node: usize, session: &mut Session, bits:
     assert_eq!(cluster.status(node).await.expect("it says what it knows").leader, 0);
     assert!(stale(cluster, node, &room).await.is_some_and(|ms| ms >= 1000), "it says how old");
 
-    peers.iter().for_each(|peer| cluster.reconnect(*peer));
+    for peer in peers.iter() {
+        cluster.reconnect(*peer);
+    }
     ready("[+] quorum").await;
     until_marked(&mut stream, false).await;
     let reply = session.send_until_known(cluster, &room, Command::Play { entry: None }).await;

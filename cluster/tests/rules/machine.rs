@@ -90,7 +90,7 @@ impl Work for Inline {
         let woken = wake.clone();
         let task = tokio::spawn(async move {
             while let Some(pause) = turn() {
-                timeout(pause.max(TICK), woken.notified()).await.ok();
+                let _ = timeout(pause.max(TICK), woken.notified()).await;
             }
         });
         Ok(Box::new(PacedTask { wake, task }))

@@ -95,7 +95,7 @@ impl Machine {
 
     /// Ends the node as SIGTERM does, and waits for the exit.
     pub async fn terminate(&mut self) {
-        self.node.take().expect("a running node").stop().await.ok();
+        let _ = self.node.take().expect("a running node").stop().await;
     }
 
     /// Disturbs the machine's network. `None` restores it.

@@ -72,7 +72,9 @@ async fn one_node_becomes_five_and_another_one_is_left_with_everything() {
             let add = format!("cluster add {node}");
             assert_eq!(jam.done(&add).await, jam.done(&add).await);
         }
-        pair.into_iter().for_each(|node| cluster.run(node));
+        for node in pair {
+            cluster.run(node);
+        }
         expect_voters(&jam, &Vec::from_iter(1..=pair[1])).await;
     }
     assert_eq!(jam.done("cluster transfer 4").await["place"], leader(&jam).await);

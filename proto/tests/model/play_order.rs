@@ -119,7 +119,7 @@ impl Run {
         let expected = self.player.after(by, control);
         let answer = self.jam.control(by, control, random.one_in(2));
         assert_eq!(answer.is_ok(), expected.is_some(), "the room answered {answer:?}");
-        for player in expected {
+        if let Some(player) = expected {
             self.player = player;
         }
         if self.jam.order().is_switching() {

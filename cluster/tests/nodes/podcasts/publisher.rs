@@ -30,13 +30,13 @@ impl Publisher {
                 let head = BufReader::new(&stream).lines().map_while(Result::ok);
                 let head: String = head.take_while(|line| !line.is_empty()).collect();
                 let name = head.split(['/', '?']).nth(1).unwrap_or_default();
-                seen.send(name.to_owned()).ok();
+                let _ = seen.send(name.to_owned());
                 let answer = match fs::read(root.join(name)) {
                     Ok(whole) if whole.starts_with(b"HTTP/") => whole,
                     Ok(body) => [&b"HTTP/1.0 200 OK\r\n\r\n"[..], &body[..]].concat(),
                     Err(_) => b"HTTP/1.0 404 Not Found\r\n\r\n".to_vec(),
                 };
-                stream.write_all(&answer).ok();
+                let _ = stream.write_all(&answer);
             }
         });
         Self { address, folder, requests }

@@ -59,9 +59,13 @@ async fn a_list_replaces_the_entry_that_it_has_queued_ahead() {
 #[tokio::test]
 async fn a_half_copied_file_stays_one_song_also_if_its_tags_come_last() {
     let (music, files) = (Music::new(), [("plain.wav", 1, ""), ("late.wav", 2, "TIT2=Tagged")]);
-    files.iter().for_each(|(path, sound, _)| music.put(path, *sound, ""));
+    for (path, sound, _) in files.iter() {
+        music.put(path, *sound, "");
+    }
     let node = Node::start(&[&music.flag()]).await;
-    files.iter().for_each(|(path, sound, tags)| music.write(path, &song(*sound, 9, tags)));
+    for (path, sound, tags) in files.iter() {
+        music.write(path, &song(*sound, 9, tags));
+    }
     let status = node.scan().await;
     assert_eq!((status.items, status.missing), (2, 0));
 }

@@ -22,12 +22,18 @@ async fn an_id_and_its_date_survive_retags_moves_swaps_and_new_encodings() {
 
     let music = Music::new();
     music.put("0 stays.wav", 0, "");
-    changes.iter().for_each(|((path, sound, tags), _)| music.put(path, *sound, tags));
+    for ((path, sound, tags), _) in changes.iter() {
+        music.put(path, *sound, tags);
+    }
     let node = Node::start(&[&music.flag()]).await;
     let before = node.items();
 
-    changes.iter().for_each(|((path, ..), _)| music.remove(path));
-    changes.iter().for_each(|(_, (path, sound, tags))| music.put(path, *sound, tags));
+    for ((path, ..), _) in changes.iter() {
+        music.remove(path);
+    }
+    for (_, (path, sound, tags)) in changes.iter() {
+        music.put(path, *sound, tags);
+    }
     let (status, after) = (node.scan().await, node.items());
 
     for ((old, ..), (new, ..)) in changes {

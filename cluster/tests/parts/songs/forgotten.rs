@@ -16,7 +16,9 @@ impl Nodes {
         let made = track.derived.iter().map(|one| ContentHash::from_wire(&one.id).expect("a hash"));
         let gone: Vec<ContentHash> = std::iter::once(id.into()).chain(made).collect();
         for blobs in self.registry.nodes.lock().expect("no panic").iter() {
-            gone.iter().for_each(|id| blobs.forget(id));
+            for id in gone.iter() {
+                blobs.forget(id);
+            }
         }
         gone
     }

@@ -128,7 +128,9 @@ impl Checker {
                 far.push(format!("{reign:?} is {error_ns} ns off {of:?}, not {bound_ns} at most"));
             }
         }
-        far.into_iter().for_each(|what| self.fault(true_ns, what));
+        for what in far {
+            self.fault(true_ns, what);
+        }
     }
 
     /// Checks that the stamps in the log increase.
