@@ -175,6 +175,33 @@ async fn the_wall_replaces_a_standing_link_whose_maker_was_removed_from_the_room
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_wall_that_is_withdrawn_after_a_ban_gets_no_further_link() {
+    let site = Site::start(1, &[]).await;
+    let owner = Caller::owner(&site, 1);
+    let ban = async |name: &str| {
+        site.invite(name, Purpose::Room(site.room.clone(), Role::Guest)).await;
+        let people = owner.post("/web/account", json!({"action": "people"})).await.expect("a list");
+        let people = people["people"].as_array().expect("people").clone();
+        let guest = people.iter().find(|person| person["name"] == name).expect("the guest");
+        let id = hex::decode(text(&guest["id"])).expect("hex");
+        let person = Author::from_wire(&id, name).expect("a person");
+        let command = Command::Member { person, change: MemberChange::Ban };
+        assert_eq!(site.send(&site.operator, &site.room, command).await, Ok(()));
+    };
+    owner.wall(true).await;
+    ban("Sam").await;
+    assert_ne!(owner.wall(false).await["secret"], Value::Null);
+
+    for link in owner.open_links().await.iter().filter(|link| link["kind"] == "wall") {
+        owner.withdraw(link).await.expect("a withdrawal");
+    }
+    ban("Kim").await;
+    owner.standing_link().await;
+
+    assert_eq!(owner.wall(false).await["secret"], Value::Null);
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_code_on_a_wall_works_at_every_node_for_ten_to_twenty_minutes() {
     let site = Site::start(3, &[]).await;
     let wall = Caller::owner(&site, 1).wall(true).await;

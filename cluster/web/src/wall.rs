@@ -6,8 +6,8 @@
 //! its permit is open, a wall gets the standing link. Where the cluster does not store that yet,
 //! the permit itself is the guest link.
 //!
-//! A ban ends the permit too. The wall then gets the new standing link, for as long as the permit
-//! would have lasted and its maker may invite.
+//! A ban ends the permit too. The wall then gets a new one, for as long as the first would have
+//! lasted and its maker may invite.
 
 use std::sync::Arc;
 
@@ -210,22 +210,29 @@ async fn link_after_ban(
     permits: &Permits,
 ) -> Result<Option<InviteSecret>, ApiError> {
     let Some(ended) = permits.latest else { return Ok(None) };
-    // Below this level the link is not stored, and its secret must be one that the wall finds
-    // again.
-    let secret = if web.rooms.group.read(Shard::level) < FeatureLevel::PARTY {
-        permits.unused
-    } else {
-        Some(InviteSecret(rand::random()))
-    };
-    let Some(secret) = secret else { return Ok(None) };
-
+    let Some(unused) = permits.unused else { return Ok(None) };
     let now_unix = web.accounts.directory.now_unix();
     let Some(terms) = web.rooms.group.read(|state| terms_at_ban(state, ended, now_unix)) else {
         return Ok(None);
     };
 
-    let link = NewLink::standing(room.clone(), secret, terms.lifetime_secs, terms.uses);
-    replace_unless_lapsed(web, terms.maker, link).await
+    // Below this level the link is not stored, and its secret must be one that the wall finds
+    // again.
+    let mut link = NewLink::standing(room.clone(), unused, terms.lifetime_secs, terms.uses);
+    if web.rooms.group.read(Shard::level) < FeatureLevel::PARTY {
+        return replace_unless_lapsed(web, terms.maker, link).await;
+    }
+
+    // The owner can withdraw only an open permit, so the wall gets a new one.
+    link.kind = LinkKind::Wall;
+    match web.accounts.links.create(terms.maker, &link).await {
+        Err(ApiError::Denied(_)) => return Ok(None),
+        created => created?,
+    }
+
+    let secret = InviteSecret(rand::random());
+    let standing = NewLink::standing(room.clone(), secret, STANDING_LINK_SECS, terms.uses);
+    replace_unless_lapsed(web, terms.maker, standing).await
 }
 
 /// What was left of an invite when a ban ended it.

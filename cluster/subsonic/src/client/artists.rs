@@ -123,6 +123,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[allow(clippy::disallowed_methods, reason = "the mock server needs a thread of its own")]
     async fn navidromes_stock_image_is_no_picture_of_an_artist() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let url = format!("http://ann@{}", listener.local_addr().expect("an address"));
