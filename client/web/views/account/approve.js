@@ -79,7 +79,7 @@ export function codeForm(signal, done, { wallOnly = false } = {}) {
 
     if (wallOnly && !device.is_wall) throw new Error('this code asks for your whole account, not for a wall screen');
     if (device.is_wall && !(visit.isJam && visit.may('invite'))) {
-      throw new Error('this is the code of a wall screen; open a jam that you host, and enter it under Invite');
+      throw new Error('this is the code of a wall screen; in a jam that you host, choose Party, then “Wall screen”');
     }
     confirmDevice(code, device, done);
   };

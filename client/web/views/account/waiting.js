@@ -21,7 +21,7 @@ export async function tvView({ signal, query }) {
   if (wall && !signal.aborted) go(wall, { replace: true });
   if (wall || signal.aborted) return loading();
 
-  const about = 'In your jam, choose Invite, then “Set up a wall screen”, and enter this code.';
+  const about = 'In your jam, choose Party, then “Wall screen”, and enter this code.';
   const view = gate('Show a jam on this screen', about, codeBox(signal, { is_wall: true }));
   view.classList.add('tv');
   return view;
