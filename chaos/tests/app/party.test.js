@@ -144,7 +144,7 @@ test('the wall fits, controls nothing, shows votes, and gets a new link by one t
   await ann.tap('#tab-people');
   await ann.waitFor('two listeners', () => document.querySelectorAll('#listeners [data-state=paused]').length === 2);
   await ann.says('#members li', 'Kim\nGuest');
-  await ann.says('#members li', 'Wall screen\nListener');
+  await ann.says('#walls li', 'Wall screen\nRemove');
   await sam.run(async () => (await import('/web/app/state/commands.js')).control('vote'));
   await wall.says('.news', '1 of 2 votes to skip: Sam');
   await ann.says('#activity', '1 of 2 votes to skip: Sam');

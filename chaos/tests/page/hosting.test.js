@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isHostAlone } from '../../../client/web/state/alone.js';
-import { attendees, requestsOf } from '../../../client/web/state/attendance.js';
+import { attendees, isWall, requestsOf } from '../../../client/web/state/attendance.js';
 import { addedNumber } from '../../../client/web/state/numbered-name.js';
 
 const ANN = { id: 'a1', name: 'Ann' };
@@ -62,4 +62,12 @@ test('a number counts as added only if the guest did not type it', () => {
   assert.equal(addedNumber('Sam', 'Sam'), '');
   assert.equal(addedNumber('Blink 182', 'Blink 182'), '');
   assert.equal(addedNumber('', 'Sam 2'), '');
+});
+
+test('a wall is a listener with the name of a wall, which may be numbered', () => {
+  const member = (name, role) => ({ person: { id: '1', name }, role });
+  assert.ok(isWall(member('Wall screen', 'listener')));
+  assert.ok(isWall(member('Wall screen 2', 'listener')));
+  assert.ok(!isWall(member('Wall screen', 'guest')));
+  assert.ok(!isWall(member('Kim', 'listener')));
 });

@@ -11,6 +11,15 @@
  * @property {Waiting[]} requests
  */
 
+/** The name under which a wall enters a room. */
+export const WALL_NAME = 'Wall screen';
+
+/**
+ * A node does not mark walls, so they are known by their role and their name, which the node may have numbered.
+ * @param {{person: Person, role: string}} member
+ */
+export const isWall = ({ person, role }) => role === 'listener' && person.name.replace(/ \d+$/, '') === WALL_NAME;
+
 /**
  * Without a login, a person has no id and is known by name.
  * @param {Person} person

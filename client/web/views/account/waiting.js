@@ -4,6 +4,7 @@ import { keep, recall } from '../../kept.js';
 import { randomHex } from '../../net/random.js';
 import { go } from '../../state/address.js';
 import { nodes } from '../../state/app.js';
+import { WALL_NAME } from '../../state/attendance.js';
 import { HOME, poll, proceed } from '../../state/logins.js';
 import { listRooms } from '../../state/rooms.js';
 import { explain } from '../../texts.js';
@@ -129,7 +130,7 @@ function codeBox(signal, request, fail) {
  */
 async function showWall(path) {
   const [, invite] = path.split(/[#&]/);
-  if (!nodes.person) await nodes.enter('Wall screen', invite);
+  if (!nodes.person) await nodes.enter(WALL_NAME, invite);
   keep('tv', path);
   go(path, { replace: true });
 }

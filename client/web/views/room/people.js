@@ -1,7 +1,7 @@
 // The people of a room: who is here and how well their devices are in sync, what they have requested, and the bans.
 
 import { changed, changes, nodes, watch } from '../../state/app.js';
-import { attendees } from '../../state/attendance.js';
+import { attendees, isWall } from '../../state/attendance.js';
 import { command } from '../../state/commands.js';
 import { watchOrder } from '../../state/order.js';
 import { titleOf } from '../../state/queue.js';
@@ -9,7 +9,8 @@ import { linksChanged } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
 import { avatar, button, dotted, h, iconButton, lines, live, section } from '../../ui/dom.js';
 import { counted, ROLES } from '../../ui/format.js';
-import { confirm, menu, toast } from '../../ui/overlays.js';
+import { icon } from '../../ui/icons.js';
+import { attempt, confirm, menu, toast } from '../../ui/overlays.js';
 import { mayModerate, moderationItem, naming, removeRequests, waitingRequests } from './moderation.js';
 import { headcount, syncLabel } from './status.js';
 
@@ -58,20 +59,26 @@ export async function peopleSections(signal) {
 
 /** @param {Attendee[]} everybody */
 function memberSections(everybody) {
-  const present = everybody.filter(({ devices }) => devices.length > 0);
-  const others = everybody.filter(({ devices }) => devices.length === 0);
-  const unlisted = headcount() - present.length;
+  const walls = everybody.filter(isWall);
+  const people = everybody.filter((attendee) => !isWall(attendee));
+  const present = people.filter(({ devices }) => devices.length > 0);
+  const others = people.filter(({ devices }) => devices.length === 0);
+
+  // The room counts a wall while it plays sound.
+  const peopleHere = headcount() - walls.filter(({ devices }) => devices.length > 0).length;
+  const unlisted = peopleHere - present.length;
 
   return h(
     'div',
     { id: 'members' },
     section(
-      `Here now · ${headcount()}`,
+      `Here now · ${peopleHere}`,
       null,
       h('ul', { id: 'listeners' }, present.map(personRow)),
       unlisted > 0 && h('p', 'quiet', `and ${counted(unlisted, 'other')}`),
     ),
     others.length > 0 && section('Other members', null, h('ul', '', others.map(personRow))),
+    walls.length > 0 && section('Screens', null, h('ul', { id: 'walls' }, walls.map(wallRow))),
   );
 }
 
@@ -113,6 +120,23 @@ function personRow(attendee) {
     !!role &&
       mayModerate(person, role) &&
       iconButton('more', `Manage ${person.name}`, more, { id: `manage-${person.id ?? person.name}` }),
+  );
+}
+
+/** @param {Attendee} wall */
+function wallRow({ person, role, devices }) {
+  const remove = async () => {
+    const about = 'It can come back with its link, until you withdraw that under “Other links”.';
+    if (await confirm(`Remove ${person.name}?`, about, 'Remove')) await changeMember(person, 'kick');
+  };
+
+  return h(
+    'li',
+    'row',
+    icon('screen'),
+    lines(person.name),
+    devices.length > 0 && syncBadge(devices),
+    mayModerate(person, role) && button('Remove', () => attempt(remove), { ariaLabel: `Remove ${person.name}` }),
   );
 }
 

@@ -3,6 +3,7 @@
 import { isOnLan } from '../../net/lan.js';
 import { linkSecret, roomCode } from '../../state/address.js';
 import { changes, nodes, player } from '../../state/app.js';
+import { WALL_NAME } from '../../state/attendance.js';
 import { asRow } from '../../state/catalog.js';
 import { preview, publicLink } from '../../state/links.js';
 import { liveProblem, liveRow } from '../../state/live.js';
@@ -33,7 +34,7 @@ export async function wallView({ signal, id }) {
   const secret = linkSecret();
   // A member needs no invite, so a failure is ignored, and the room decides when the page connects.
   if (secret && nodes.person) await nodes.post('/web/accept', { invite: secret }).catch(() => {});
-  else if (secret && nodes.needsLogin) await nodes.enter('Wall screen', secret);
+  else if (secret && nodes.needsLogin) await nodes.enter(WALL_NAME, secret);
   await visit.open(roomCode(id), { isWall: true });
 
   const root = h('div', { id: 'wall', className: 'bare' });
