@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HEADINGS_MAX, withHeadings } from '../../../client/web/state/sections.js';
+import { HEADINGS_MAX, publicTitle, searchTitle, withHeadings } from '../../../client/web/state/sections.js';
 
 const range = (from, count) => Array.from({ length: Math.max(0, count) }, (_, index) => from + index);
 
@@ -28,3 +28,8 @@ test('the end of 100,000 songs needs only its own rows', () =>
   assert.deepEqual(page([2, 100_000, 1], 100_003, 60), [[100_001, 'Autoplay', 100_002], 100_006]));
 
 test('entries alone have no headings', () => assert.deepEqual(page([5, 0, 0], 4, 60, false), [[4], 5]));
+
+test('a public title leaves out the words of a search', () => {
+  assert.equal(publicTitle(searchTitle('lanturn')), 'a search');
+  assert.equal(publicTitle('All songs'), 'All songs');
+});

@@ -7,6 +7,19 @@
  */
 
 export const HEADINGS_MAX = 3;
+const SEARCH_PREFIX = 'Search: ';
+
+/**
+ * The title of the list that plays a search's results.
+ * @param {string} words
+ */
+export const searchTitle = (words) => SEARCH_PREFIX + words;
+
+/**
+ * A list's title for a screen that everybody sees. It leaves out what somebody typed into the search.
+ * @param {string} title
+ */
+export const publicTitle = (title) => (title.startsWith(SEARCH_PREFIX) ? 'a search' : title);
 
 /** @param {Order} order */
 export const songCount = (order) => order.requests + order.from_list + order.picks;

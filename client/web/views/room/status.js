@@ -41,11 +41,14 @@ export function syncLabel(state, boundNs) {
   return { state, text: sound.inStep, title };
 }
 
-/** Where the current song or the live sound comes from. */
-export function soundOrigin() {
+/**
+ * Where the current song or the live sound comes from.
+ * @param {(title: string) => string} listName What to call a list of that title.
+ */
+export function soundOrigin(listName = (title) => title) {
   const { current, live, state } = visit;
   if (live) return `live, started by ${visit.nameOf(live.by)}`;
-  if (current && state?.list?.entries.includes(current.entry)) return `from ${state.list.title}`;
+  if (current && state?.list?.entries.includes(current.entry)) return `from ${listName(state.list.title)}`;
   return current && visit.isJam ? `added by ${visit.nameOf(current.added_by)}` : '';
 }
 

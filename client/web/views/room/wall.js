@@ -10,7 +10,7 @@ import { liveProblem, liveRow } from '../../state/live.js';
 import { showOrder, watchOrder } from '../../state/order.js';
 import { titleOf } from '../../state/queue.js';
 import { wallInvite, wallKey } from '../../state/room-links.js';
-import { headings } from '../../state/sections.js';
+import { headings, publicTitle } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { avatar, button, fill, h, lines, live, write } from '../../ui/dom.js';
@@ -70,7 +70,7 @@ const currentRow = () => liveRow() ?? (visit.current ? asRow(visit.current) : { 
 function currentSong(signal) {
   const news = () =>
     [visit.state?.requests_closed && 'Last song', liveProblem(), activity()].filter(Boolean).join(' · ');
-  const remarks = () => [soundOrigin(), visit.playing.entry?.note].filter(Boolean).join(' · ');
+  const remarks = () => [soundOrigin(publicTitle), visit.playing.entry?.note].filter(Boolean).join(' · ');
   return h(
     'div',
     'song',
@@ -91,7 +91,8 @@ function upNext(signal) {
   const load = async () => {
     const thisLoad = ++latestLoad;
     const order = await showOrder(0, NEXT_SONGS);
-    const titles = order.isWhole ? headings(order) : [{ title: 'Up next', at: 0 }];
+    const list = order.list && { ...order.list, title: publicTitle(order.list.title) };
+    const titles = order.isWhole ? headings({ ...order, list }) : [{ title: 'Up next', at: 0 }];
     if (thisLoad !== latestLoad || !isNew([order.rows, titles])) return;
 
     const items = order.rows.map((row) => {
