@@ -110,7 +110,8 @@ type AccountCall =
   | Call<{ action: 'invite'; purpose: Purpose; secret: string; lifetime_secs: number }, { invite: Invite }>
   | Call<{ action: 'withdraw'; invite: string }>;
 
-export type ImportedSong = { listed: ListedSong; found: { id: string; title: string; artist: string } | null };
+export type ImportedSong = {
+  has_lost_letters: boolean; listed: ListedSong; found: { id: string; title: string; artist: string } | null };
 /** The reply of `/web/import`, whose request is a file. */
 export type ImportPreview = {
   songs: ImportedSong[];

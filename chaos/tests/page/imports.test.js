@@ -139,3 +139,13 @@ test('wishes leave room for guests, skip those on the list, and fit 200 bytes', 
   const stopped = await addWishes(texts, recorder(2, 'refused').rpc, () => {});
   assert.deepEqual(stopped, { ids: [1, 2], failure: { outcome: 'refused' } });
 });
+
+test('a song that has lost letters is missing, but becomes no wish', () => {
+  const songs = [
+    { listed: { title: '????', artist: '??' }, found: null, has_lost_letters: true },
+    { listed: { title: 'Why?', artist: 'Ann' }, found: null, has_lost_letters: false },
+  ];
+  const missing = missingSongs(partsOf({ songs, lists: [{ name: 'Mix', songs: [0, 1] }] }));
+  assert.equal(missing.length, 2);
+  assert.deepEqual(planWishes(missing, []).texts, ['Ann - Why?']);
+});

@@ -7,7 +7,18 @@ import { recordImport, songsToAdd } from './import-records.js';
 /** @import {ImportedRecord} from '../wire.js' */
 /** @typedef {typeof import('./app.js').rpc} Rpc */
 /** @typedef {'new' | 'update' | 'likes' | 'ratings' | 'skip'} Choice */
-/** @typedef {{title: string, artist: string, album?: string, isrc?: string, length_ms?: number, path?: string}} Listed */
+
+/**
+ * A song as a file lists it.
+ * @typedef {object} Listed
+ * @property {string} title
+ * @property {string} artist
+ * @property {string} [album]
+ * @property {string} [isrc]
+ * @property {number} [length_ms]
+ * @property {string} [path]
+ * @property {boolean} [hasLostLetters] The file has question marks in place of some letters.
+ */
 
 /**
  * A playlist, a smart playlist, or the ratings of a file.
@@ -38,7 +49,7 @@ const RECORDS_MAX = 300;
 export function partsOf({ songs, lists, smart, ratings }) {
   const parts = lists.map(({ name, songs: indexes, earlier: saved }) => {
     const own = indexes.map((index) => songs[index]);
-    const missing = own.filter(({ found }) => !found).map(({ listed }) => listed);
+    const missing = own.filter(({ found }) => !found).map(asMissing);
     const earlier = saved && { id: saved.id, add: songsToAdd(saved.id, foundIds(own), saved.add) };
     /** @type {Choice[]} */
     const choices = earlier ? ['update', 'new', 'likes'] : ['new', 'likes'];
@@ -74,6 +85,12 @@ const newPart = (name, choices, more) => ({
   state: 'chosen',
   ...more,
 });
+
+/**
+ * @param {ImportedSong} song
+ * @returns {Listed}
+ */
+const asMissing = (song) => (song.has_lost_letters ? { ...song.listed, hasLostLetters: true } : song.listed);
 
 /** @param {ImportedSong[]} songs */
 const foundIds = (songs) => songs.flatMap((song) => song.found?.id ?? []);

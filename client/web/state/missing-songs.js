@@ -48,14 +48,14 @@ export function missingCsv(songs) {
 }
 
 /**
- * The texts to add to a wish list, and how many songs it has no room for.
+ * The texts to add to a wish list, and how many songs it has no room for. Songs that have lost letters are skipped.
  * @param {Listed[]} songs
  * @param {string[]} wished The texts that the list has already.
  */
 export function planWishes(songs, wished) {
   const known = new Set(wished.map((text) => text.toLowerCase()));
   const texts = [];
-  for (const text of songs.map(wishText)) {
+  for (const text of songs.filter((song) => !song.hasLostLetters).map(wishText)) {
     if (text && !known.has(text.toLowerCase())) texts.push(text);
     known.add(text.toLowerCase());
   }

@@ -156,6 +156,18 @@ pub fn name_for(title: &str, file: &Path) -> String {
         .collect()
 }
 
+/// Whether the song's title or artist seems to have question marks in place of letters, as a
+/// spreadsheet writes them for those that its code page lacks. A question mark that ends a word is
+/// taken for a real one.
+pub fn has_lost_letters(song: &ListedSong) -> bool {
+    let is_damaged = |word: &str| {
+        let is_all_lost = word.contains("??") && !word.contains(char::is_alphabetic);
+        is_all_lost || word.split('?').skip(1).any(|rest| rest.starts_with(char::is_alphabetic))
+    };
+    let mut words = song.title.split_whitespace().chain(song.artist.split_whitespace());
+    song.path.is_empty() && words.any(is_damaged)
+}
+
 /// The song with its location turned into a plain path.
 pub fn with_plain_path(song: &ListedSong) -> ListedSong {
     // Removing quotes, `file:` and percent escapes shortens a path, so the shortest is the
@@ -198,6 +210,21 @@ fn encoded_size(song: &ListedSong) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn lost_letters_are_told_from_questions() {
+        for (title, is_lost) in [
+            ("????", true),
+            ("Dvo?ák", true),
+            ("?ódka", true),
+            ("Why?", false),
+            ("Who? Me??", false),
+            ("?", false),
+        ] {
+            let song = ListedSong { title: title.to_owned(), ..ListedSong::default() };
+            assert_eq!(has_lost_letters(&song), is_lost, "{title}");
+        }
+    }
 
     #[test]
     fn a_table_that_would_fill_the_memory_is_refused() {

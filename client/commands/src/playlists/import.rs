@@ -4,7 +4,9 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use jam_files::{lists, location};
-use jam_import::lists::{List, first_batch, fits_request, name_for, parse, with_plain_path};
+use jam_import::lists::{
+    List, first_batch, fits_request, has_lost_letters, name_for, parse, with_plain_path,
+};
 use jam_listener::error::{Failure, malformed};
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
@@ -58,6 +60,17 @@ impl Service<'_> {
             };
             self.show_imported(&list, found, songs.len());
             has_imported = true;
+        }
+
+        let is_damaged = parsed
+            .songs
+            .iter()
+            .zip(&song_ids)
+            .any(|(song, id)| id.is_empty() && has_lost_letters(song));
+        if is_damaged {
+            self.output.warn(&format!(
+                "{path} seems to have lost letters, which are now '?'; import the original file, or save that as \"CSV UTF-8\""
+            ));
         }
 
         if !has_imported {

@@ -50,7 +50,9 @@ async function wishFor(songs) {
   const { texts, leftOut } = planWishes(songs, wished);
   const limit = `An import fills your wish list up to ${WISHES_MAX} wishes, so that guests can still add theirs.`;
   if (texts.length === 0) {
-    write(status, leftOut > 0 ? `${limit} Download the list instead.` : 'Your wish list has them all.');
+    const hasLostLetters = songs.some((song) => song.hasLostLetters);
+    const done = hasLostLetters ? 'Songs that have lost letters do not become wishes.' : 'Your wish list has them all.';
+    write(status, leftOut > 0 ? `${limit} Download the list instead.` : done);
     return;
   }
 

@@ -10,6 +10,9 @@ import { select } from '../../ui/forms.js';
 /** @import {Child} from '../../ui/dom.js' */
 
 const PAGE_ROWS = 50;
+const LOST_LETTERS =
+  'This file seems to have lost letters, which are now “?”. Songs with such names may be in the library, and do not ' +
+  'become wishes. Import the original file, or save that as “CSV UTF-8”.';
 
 /** @type {Record<Choice, string>} */
 const LABELS = {
@@ -53,12 +56,13 @@ function summary({ songs, missing, smart, ratings }) {
 }
 
 /** @param {Part} part */
-function remarks({ state, earlier, smart, ratings, songs }) {
+function remarks({ state, earlier, smart, ratings, songs, missing }) {
   const isSaved = state === 'saved';
   const added = earlier?.add.length ? counted(earlier.add.length, 'song') : 'no song';
   const isAllStreams = songs.length > 0 && songs.every(({ listed, found }) => !found && /^https?:/.test(listed.path));
 
   const all = [
+    missing.some(({ hasLostLetters }) => hasLostLetters) && LOST_LETTERS,
     earlier && !isSaved && `You have this playlist already. An update adds ${added}.`,
     smart?.request.playlist && !isSaved && 'An update replaces the rules of your smart playlist of this name.',
     smart?.request.visibility === 'public' && 'The file makes it public.',

@@ -17,6 +17,8 @@ pub(super) struct Song {
     pub listed: ListedSong,
     /// `None` if the library lacks the song.
     pub found: Option<Found>,
+    /// Whether the file seems to have question marks in place of some of its letters.
+    pub has_lost_letters: bool,
 }
 
 /// A song as the library has it.

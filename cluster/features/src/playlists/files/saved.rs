@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_files::nsp;
-use jam_import::lists::{Lists, found_ids, name_for};
+use jam_import::lists::{Lists, found_ids, has_lost_letters, name_for};
 use jam_import::plan::{Candidate, Plan, Record};
 use jam_import::smart;
 use jam_proto::library::{ItemId, PlaylistId};
@@ -32,8 +32,12 @@ pub(super) fn lists(reader: &Reader, parsed: Lists, ids: &[String], file: &str) 
     }
 
     let songs = parsed.songs.into_iter().zip(ids);
-    let songs = songs.map(|(listed, id)| Song { listed, found: found(reader, id) }).collect();
-    Preview { songs, lists, ..Preview::default() }
+    let songs = songs.map(|(listed, id)| Song {
+        has_lost_letters: has_lost_letters(&listed),
+        listed,
+        found: found(reader, id),
+    });
+    Preview { songs: songs.collect(), lists, ..Preview::default() }
 }
 
 /// The preview of a smart playlist, which replaces the caller's of the same name.
