@@ -149,3 +149,17 @@ test('a song that has lost letters is missing, but becomes no wish', () => {
   assert.equal(missing.length, 2);
   assert.deepEqual(planWishes(missing, []).texts, ['Ann - Why?']);
 });
+
+test('an ISRC is missing once, and not at all if another file has found it', () => {
+  const song = (title, isrc) => ({ title, artist: 'Ann', isrc });
+  const damaged = { ...song('????', 'USAAA0000001'), hasLostLetters: true };
+  const songs = missingSongs([
+    { name: 'A', missing: [damaged, song('Two', 'USAAA0000002')] },
+    { name: 'B', missing: [song('One', 'us-aaa-00-00001'), song('One (Remaster)', 'USAAA0000001')] },
+    { name: 'C', missing: [], songs: [{ listed: song('2', 'USAAA0000002'), found: { id: 'song-2' } }] },
+  ]);
+  assert.deepEqual(
+    songs.map(({ title, lists }) => [title, ...lists]),
+    [['One', 'A', 'B']],
+  );
+});

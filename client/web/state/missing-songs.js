@@ -16,22 +16,47 @@ const WISH_BYTES_MAX = 200;
 export const titleOf = ({ title, path = '', isrc = '' }) => title || path.split(/[\\/]/).at(-1) || path || isrc;
 
 /**
- * Each missing song once, with the names of the lists that have it.
- * @param {Pick<Part, 'name' | 'missing'>[]} parts
+ * Each missing song once, with the names of the lists that have it. A song is not missing if any list has found its ISRC.
+ * @param {(Pick<Part, 'name' | 'missing'> & Partial<Pick<Part, 'songs'>>)[]} parts
  */
 export function missingSongs(parts) {
-  /** @type {Map<string, Missing>} */
+  const found = parts.flatMap(({ songs = [] }) => songs.filter((song) => song.found));
+  const foundIsrcs = new Set(found.map(({ listed }) => isrcOf(listed)));
+
+  /** A song is here under its names and under its ISRC. @type {Map<string, Missing>} */
   const byKey = new Map();
   for (const { name, missing } of parts) {
     for (const song of missing) {
-      // Without a title, only the whole path tells "01.mp3" of one album from that of another.
-      const key = JSON.stringify([song.title || song.path || song.isrc, song.artist]).toLowerCase();
-      const known = byKey.get(key) ?? { ...song, lists: new Set() };
+      const isrc = isrcOf(song);
+      if (isrc && foundIsrcs.has(isrc)) continue;
+
+      const keys = keysOf(song);
+      const known = keys.map((key) => byKey.get(key)).find(Boolean) ?? { ...song, lists: new Set() };
+      if (known.hasLostLetters && !song.hasLostLetters) Object.assign(known, song, { hasLostLetters: false });
       known.lists.add(name);
-      byKey.set(key, known);
+      for (const key of keys) byKey.set(key, byKey.get(key) ?? known);
     }
   }
-  return [...byKey.values()];
+  return [...new Set(byKey.values())];
+}
+
+/**
+ * The song's ISRC in one spelling. It is empty if the file has none, or a placeholder.
+ * @param {Listed} song
+ */
+function isrcOf({ isrc = '' }) {
+  const code = isrc.replace(/[\s-]/g, '').toUpperCase();
+  return code.length === 12 ? code : '';
+}
+
+/** @param {Listed} song */
+function keysOf(song) {
+  // Without a title, only the whole path tells "01.mp3" of one album from that of another.
+  const names = JSON.stringify([song.title || song.path || song.isrc, song.artist]).toLowerCase();
+  const isrc = isrcOf(song);
+  if (!isrc) return [names];
+  // Different songs look alike once they have lost their letters.
+  return song.hasLostLetters ? [isrc] : [isrc, names];
 }
 
 /**
