@@ -6,7 +6,7 @@ import { nodes, userName } from '../../state/app.js';
 import { h } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
-import { toast } from '../../ui/overlays.js';
+import { dialog } from '../../ui/overlays.js';
 import { download } from '../../ui/share.js';
 
 /** @param {Pick<import('../../wire.js').Row, 'id' | 'title'>} row */
@@ -22,6 +22,15 @@ export function exportPlaylist({ id, title }) {
     keep('export-prefix', prefix);
 
     download(`${title}.m3u8`, new Blob([text], { type: 'audio/x-mpegurl' }));
-    if (leftOut > 0) toast(`Left out ${counted(leftOut, 'song')} that you cannot play`);
+    if (leftOut > 0) showLeftOut(leftOut);
   });
+}
+
+/**
+ * A toast would expire behind the browser's own prompt for the download.
+ * @param {number} count
+ */
+function showLeftOut(count) {
+  const about = `The file leaves out ${counted(count, 'song')} that you cannot play.`;
+  dialog('The export is incomplete', () => h('p', { id: 'export-left-out' }, about));
 }
