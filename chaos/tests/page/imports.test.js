@@ -163,3 +163,7 @@ test('an ISRC is missing once, and not at all if another file has found it', () 
     [['One', 'A', 'B']],
   );
 });
+
+test('a ZIP archive is refused before it is sent', async () => {
+  await assert.rejects(previewImport(null, { size: 1 }, 'spotify_playlists.ZIP', ''), /unpack it/);
+});

@@ -20,6 +20,7 @@ const TRIES = 3;
  * @returns {Promise<ImportPreview>}
  */
 export async function previewImport(nodes, file, path, user) {
+  if (/\.zip$/i.test(path)) throw new Error('it is a ZIP archive; unpack it, and import the files in it');
   if (file.size > FILE_BYTES_MAX) throw new Error('it is larger than 64 MiB; split it');
   // A file that has changed since it was chosen can't be read, which `fetch` would report as a network error.
   await file.slice(0, 1).arrayBuffer().catch(unreadable);

@@ -14,6 +14,9 @@ const isLoose = ({ path }) => !path.slice(1).includes('/');
 /** @param {Found} found */
 const isSong = ({ file }) => isAudioExtension(file.name.split('.').at(-1) ?? '');
 
+/** @param {Found} found */
+export const isZip = ({ file }) => /\.zip$/i.test(file.name);
+
 /**
  * The files to import as playlists, likes or ratings. Workbooks are among them, so that the node says how to save one.
  * @param {Found[]} all

@@ -130,6 +130,7 @@ async fn a_file_that_is_no_list_is_refused_with_the_reason() {
         ("empty.m3u", "#EXTM3U", "it lists no songs"),
         ("notes.txt", "milk\neggs", "it has no header row"),
         ("book.xlsx", "PK\x03\x04\0\0sheet", "save a workbook as CSV"),
+        ("all.zip", "PK\x03\x04\0\0lists", "unpack it"),
         ("a.nsp", "{", "it is not JSON"),
     ] {
         let response = send(&stage, name, content).await;

@@ -34,6 +34,10 @@ pub struct List {
 /// Detects the format and parses the file. With `as_one_list`, the playlists of a CSV file are
 /// merged, and an iTunes library may have only one.
 pub fn parse(path: &Path, content: &str, as_one_list: bool) -> Result<Lists, String> {
+    if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("zip")) {
+        return Err("it is a ZIP archive; unpack it, and import the files in it".to_owned());
+    }
+
     let parsed = if itunes::detect(content) {
         parse_itunes(content, as_one_list)?
     } else if let Some(format) = Format::detect(content).or_else(|| Format::of(path)) {

@@ -7,7 +7,7 @@ import { currentPath, reload } from '../../state/address.js';
 import { isAdmitted, isGuest, nodes, rpc } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { AlbumOrder, findFiles, songsAmong } from '../../state/folders.js';
-import { listsAmong } from '../../state/list-files.js';
+import { isZip, listsAmong } from '../../state/list-files.js';
 import { enqueue } from '../../state/queueing.js';
 import { ensureRoom } from '../../state/rooms.js';
 import { visit } from '../../state/visit.js';
@@ -65,7 +65,12 @@ export async function uploadAll(dropped, toLibrary) {
   const lists = listsAmong(files);
   const listFiles = new Set(lists.map(({ file }) => file));
   const songs = songsAmong(files).filter(({ file }) => !listFiles.has(file));
-  if (lists.length > 0 && songs.length === 0) return (await lazy.imports()).importFiles(lists);
+  const archives = songs.filter(isZip);
+  if (archives.length === songs.length) {
+    // The import says of each archive that it must be unpacked.
+    if (lists.length > 0) return (await lazy.imports()).importFiles([...lists, ...archives]);
+    if (archives.length > 0) throw new Error('unpack the ZIP archive, and then add the songs or playlists in it');
+  }
 
   if (!toLibrary && !mayAdd()) throw new Error('you may not add songs in this room');
   if (songs.length === 0) throw new Error('there are no songs among these files');
