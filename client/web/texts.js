@@ -66,6 +66,7 @@ export function explain(failure) {
   const isBan = code === 'not_member' && message.includes('banned');
   // The node's words name a command line.
   if (message.startsWith('requests are closed')) return 'Requests are closed, because the last song was called.';
+  if (message.includes('only an operator may do this')) return 'Only an operator may do this.';
   return (!isBan && failures[code]) || `${capital(message)}.`;
 }
 

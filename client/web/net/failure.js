@@ -18,6 +18,9 @@ const TOO_LARGE = 'this is larger than the server or its proxy accepts; ask the 
 /** The codes after which a new access token helps. @param {Failure} failure */
 export const needsToken = ({ code }) => code === 'token_expired';
 
+/** Other refusals have the same code, so this goes by the message. @param {{message?: string}} failure */
+export const needsOperator = ({ message = '' }) => message.includes('only an operator may do this');
+
 /**
  * The failure that an answer over HTTP tells of. One without a code comes from a proxy, or from a node that is not ready.
  * @param {number} status

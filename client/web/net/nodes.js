@@ -2,7 +2,7 @@
 
 import { keep, recall } from '../kept.js';
 import { BASE } from './base.js';
-import { PROXY_LOGIN, UNANSWERED, failureOf, needsToken } from './failure.js';
+import { PROXY_LOGIN, UNANSWERED, failureOf, needsOperator, needsToken } from './failure.js';
 import { randomHex } from './random.js';
 
 /** @import {Failure, Person} from '../api.js' */
@@ -49,6 +49,8 @@ export class Nodes {
   token = '';
   /** Null without a login. @type {Person | null} */
   person = null;
+  /** Called when a node refuses a request that only an operator may make. */
+  onNeedsOperator = () => {};
   isLapsed = false;
   needsLogin = true;
   /** Nodes refuse the token, and no new one has come. */
@@ -172,6 +174,7 @@ export class Nodes {
         return JSON.parse(new TextDecoder().decode(bytes));
       } catch (caught) {
         const failure = /** @type {Failure} */ (caught);
+        if (needsOperator(failure)) this.onNeedsOperator();
         const isFinal = (failure.outcome === 'refused' && !needsToken(failure)) || (failure.wait_ms ?? 0) > 2_000;
         if (isFinal || tries === POST_TRIES) throw failure;
         await new Promise((resolve) => setTimeout(resolve, Math.max(failure.wait_ms ?? 0, RETRY_MS)));

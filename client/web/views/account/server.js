@@ -1,7 +1,7 @@
 // For operators: the overview, the library's scans, and the people.
 
 import { reload } from '../../state/address.js';
-import { nodes, rpc } from '../../state/app.js';
+import { changed, nodes, rpc } from '../../state/app.js';
 import { avatar, button, chips, fill, h, heading, iconButton, lines, link, section } from '../../ui/dom.js';
 import { capital, counted, dateTime } from '../../ui/format.js';
 import { ask, field, setting, toggle } from '../../ui/forms.js';
@@ -35,6 +35,7 @@ export async function serverView({ signal, id }) {
     );
   }
 
+  nodes.onNeedsOperator = () => leaveIfDemoted(signal);
   await loadStyles('server');
   const tabs = chips(
     { '/server': 'Overview', '/server/library': 'Library', '/server/people': 'People', '/server/regions': 'Regions' },
@@ -42,6 +43,19 @@ export async function serverView({ signal, id }) {
   );
   const content = await tabContent(id, signal);
   return h('div', 'view narrow', heading('Server'), tabs, content);
+}
+
+/**
+ * Replaces the view if another operator has made the user an ordinary account.
+ * @param {AbortSignal} signal That of the view.
+ */
+async function leaveIfDemoted(signal) {
+  // A renewal brings the user's current rights. If it fails, the next refusal tries again.
+  await nodes.renew(true).catch(() => {});
+  if (nodes.person?.kind === 'operator') return;
+
+  changed();
+  if (!signal.aborted) reload();
 }
 
 /**
