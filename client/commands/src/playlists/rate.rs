@@ -11,12 +11,14 @@ use serde_json::Value;
 use super::args::Page;
 use super::names::phrases;
 use super::service::{PAGE_BYTES_MAX, Service, pages};
+use crate::common::catalog::is_id;
 use crate::common::once;
 use crate::common::run::{Context, Run};
 use crate::common::table::show_rows;
 
 /// The rating of something that is not rated.
 const UNRATED: u32 = 0;
+const STARS_MAX: u32 = 5;
 
 /// Give a song, an album or an artist one to five stars, or list your ratings
 #[derive(Args, Debug)]
@@ -25,7 +27,7 @@ const UNRATED: u32 = 0;
 )]
 pub struct RateArgs {
     /// From 1 to 5, or 0 for no rating
-    #[arg(value_name = "STARS", value_parser = clap::value_parser!(u32).range(0..=5))]
+    #[arg(value_name = "STARS", value_parser = parse_stars)]
     stars: Option<u32>,
     /// Ids, or words [default: the current song]
     #[arg(value_name = "ID")]
@@ -64,6 +66,15 @@ impl Service<'_> {
             found.push(self.current(&args.kind).await?);
         }
         for phrase in phrases(&args.ids) {
+            // The catalog omits a song that was hidden or deleted, but it can still lose its
+            // rating.
+            if rating == UNRATED && is_id(&phrase) {
+                let mut rated = self.ratings(vec![phrase.clone()]).await?;
+                if let Some(row) = rated.pop().and_then(|rated| rated.row) {
+                    found.push(row);
+                    continue;
+                }
+            }
             found.push(self.catalog.resolve(&phrase, &args.kind).await?);
         }
 
@@ -86,10 +97,11 @@ impl Service<'_> {
         Ok(())
     }
 
-    async fn list_ratings(&mut self) -> Result<(), Failure> {
+    /// The user's ratings of these ids, or all of them if there are no ids.
+    async fn ratings(&mut self, ids: Vec<String>) -> Result<Vec<RatedRow>, Failure> {
         let listing = pages(Page::default(), async |offset, limit| {
             let request =
-                ListRatingsRequest { ids: Vec::new(), offset, limit, user: self.user.clone() };
+                ListRatingsRequest { ids: ids.clone(), offset, limit, user: self.user.clone() };
             self.catalog.cluster.extend(self.options.deadline);
             let asked = self.catalog.cluster.ask("your ratings", async |node, _| {
                 let client = node.service(RatingsClient::new);
@@ -97,7 +109,11 @@ impl Service<'_> {
             });
             Ok(asked.await?.rows)
         });
-        let mut rated = listing.await?;
+        listing.await
+    }
+
+    async fn list_ratings(&mut self) -> Result<(), Failure> {
+        let mut rated = self.ratings(Vec::new()).await?;
 
         // The listing also has what was imported with only a play count.
         rated.retain(|rated| rated.rating != UNRATED);
@@ -118,6 +134,15 @@ impl Service<'_> {
             cells,
         );
         Ok(())
+    }
+}
+
+fn parse_stars(word: &str) -> Result<u32, String> {
+    match word.parse::<u32>() {
+        Ok(stars) if stars <= STARS_MAX => Ok(stars),
+        _ => Err(format!(
+            "give a whole number from 0 to {STARS_MAX} first, as in `jam rate 4 blue monday`"
+        )),
     }
 }
 
