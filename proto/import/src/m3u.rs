@@ -44,7 +44,29 @@ pub fn file_location(entry: &PlaylistEntry, prefix: &Path) -> Option<String> {
         return None;
     }
 
-    let path = prefix.join(&entry.path).to_string_lossy().replace(char::is_control, "?");
+    let path = join(prefix, &entry.path).replace(char::is_control, "?");
     // Players take a leading `#` for a comment, and trim a leading space.
     Some(if path.starts_with(['#', ' ']) { format!("./{path}") } else { path })
+}
+
+/// Continues a folder with its own separator, since it may be on another system than this one.
+fn join(folder: &Path, relative: &str) -> String {
+    let text = folder.to_string_lossy();
+    if text.contains('\\') && !text.contains('/') {
+        return format!("{}\\{}", text.trim_end_matches('\\'), relative.replace('/', "\\"));
+    }
+    folder.join(relative).to_string_lossy().into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_windows_folder_is_continued_with_backslashes() {
+        for folder in [r"C:\Music", r"C:\Music\"] {
+            assert_eq!(join(Path::new(folder), "Ann/01.mp3"), r"C:\Music\Ann\01.mp3");
+        }
+        assert_eq!(join(Path::new("/music/"), "Ann/01.mp3"), "/music/Ann/01.mp3");
+    }
 }
