@@ -167,3 +167,12 @@ test('an ISRC is missing once, and not at all if another file has found it', () 
 test('a ZIP archive is refused before it is sent', async () => {
   await assert.rejects(previewImport(null, { size: 1 }, 'spotify_playlists.ZIP', ''), /unpack it/);
 });
+
+test('the liked songs of Spotify become likes unless the person chooses otherwise', () => {
+  const songs = [{ listed: { title: 'One', artist: 'Ann' }, found: { id: 'song-1' } }];
+  const lists = ['Liked_Songs', 'Songs I liked'].map((name) => ({ name, songs: [0] }));
+  assert.deepEqual(
+    partsOf({ songs, lists }).map(({ choice }) => choice),
+    ['likes', 'new'],
+  );
+});

@@ -24,6 +24,7 @@ import { recordImport, songsToAdd } from './import-records.js';
  * A playlist, a smart playlist, or the ratings of a file.
  * @typedef {object} Part
  * @property {string} name
+ * @property {string} [file] The path of its file, from the folder that was dropped.
  * @property {ImportedSong[]} songs
  * @property {Listed[]} missing
  * @property {{id: string, add: string[]} | null} [earlier] The playlist of an earlier import.
@@ -41,6 +42,8 @@ import { recordImport, songsToAdd } from './import-records.js';
 /** This many fit into a request of 64 KiB, even with the longest ids. */
 const IDS_MAX = 800;
 const RECORDS_MAX = 300;
+/** What exports of Spotify call the liked songs. */
+const LIKES_NAME = /^liked[ _]songs$/i;
 
 /**
  * @param {ImportPreview} preview
@@ -52,7 +55,9 @@ export function partsOf({ songs, lists, smart, ratings }) {
     const missing = own.filter(({ found }) => !found).map(asMissing);
     const earlier = saved && { id: saved.id, add: songsToAdd(saved.id, foundIds(own), saved.add) };
     /** @type {Choice[]} */
-    const choices = earlier ? ['update', 'new', 'likes'] : ['new', 'likes'];
+    const fresh = LIKES_NAME.test(name) ? ['likes', 'new'] : ['new', 'likes'];
+    /** @type {Choice[]} */
+    const choices = earlier ? ['update', ...fresh] : fresh;
     return newPart(name, missing.length < own.length ? choices : [], { songs: own, missing, earlier });
   });
 

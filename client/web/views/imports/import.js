@@ -88,6 +88,7 @@ async function readAll() {
     draw();
     try {
       const parts = partsOf(await previewImport(nodes, source.file, source.path, nodes.person ? '' : userName()));
+      for (const part of parts) part.file = source.path;
       // Each import of ratings replaces the last one, so only one is chosen.
       const hasRatings = allParts().some(({ choice }) => choice === 'ratings');
       source.parts = parts.map((part) => (hasRatings && part.ratings ? { ...part, choice: 'skip' } : part));

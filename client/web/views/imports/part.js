@@ -56,12 +56,13 @@ function summary({ songs, missing, smart, ratings }) {
 }
 
 /** @param {Part} part */
-function remarks({ state, earlier, smart, ratings, songs, missing }) {
+function remarks({ state, earlier, smart, ratings, songs, missing, file }) {
   const isSaved = state === 'saved';
   const added = earlier?.add.length ? counted(earlier.add.length, 'song') : 'no song';
   const isAllStreams = songs.length > 0 && songs.every(({ listed, found }) => !found && /^https?:/.test(listed.path));
 
   const all = [
+    file?.includes('/') && `From ${file}`,
     missing.some(({ hasLostLetters }) => hasLostLetters) && LOST_LETTERS,
     earlier && !isSaved && `You have this playlist already. An update adds ${added}.`,
     smart?.request.playlist && !isSaved && 'An update replaces the rules of your smart playlist of this name.',
