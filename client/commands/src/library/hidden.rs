@@ -27,7 +27,13 @@ pub(super) async fn restore(
 ) -> Result<(), Failure> {
     let mut cluster = options.find_for_operator().await?;
     let hidden = read(options, &mut cluster).await?;
-    let ids = names.iter().map(|name| resolve(&hidden, name)).collect::<Result<_, _>>()?;
+    let separate: Result<Vec<String>, Failure> =
+        names.iter().map(|name| resolve(&hidden, name)).collect();
+    let ids = match separate {
+        Ok(ids) => ids,
+        // The words may be one title without quotes.
+        Err(failure) => vec![resolve(&hidden, &names.join(" ")).map_err(|_| failure)?],
+    };
 
     let request = RestoreSongsRequest { ids };
     let sending = once::send(options, &mut cluster, "the change of the library", async |node| {

@@ -56,7 +56,8 @@ pub(super) async fn change(
     word: &str,
     change: MemberChange,
 ) -> Result<MemberChanged, Failure> {
-    let mut editor = Editor::open(options, room, options.output()).await?;
+    let opened = Editor::open(options, room, options.output()).await;
+    let mut editor = opened.map_err(|failure| suggest_quotes(failure, room, word))?;
     check_user_name(word)?;
 
     let found = RefCell::new(Author::from(word));
@@ -85,6 +86,17 @@ pub(super) async fn change(
 
     let json = edit_json(&editor.target.room, &settled);
     Ok(MemberChanged { room: settled.room, person: found.take(), reply: settled.reply, json, done })
+}
+
+/// The first word of a name without quotes is taken for a room.
+fn suggest_quotes(failure: Failure, room: Option<&str>, person: &str) -> Failure {
+    match (failure, room) {
+        (Failure::Usage(why), Some(room)) if why.starts_with("you have no room called") => {
+            let name = text::clean(&format!("{room} {person}"));
+            Failure::Usage(format!("{why}; if the person is called \"{name}\", put that in quotes"))
+        }
+        (other, _) => other,
+    }
 }
 
 /// Finds the person whom a word names. A name that the room does not list is passed on, and the
