@@ -95,8 +95,10 @@ pub(super) async fn request(
         return Err(Failure::Unknown { what: "adding the folder".to_owned(), last });
     };
 
+    // A machine may run several parties.
+    let party = format!("the party that runs in {}", text::clean(&data.to_string_lossy()));
     match answered.map_err(|error| unusable(data, error))?.outcome {
-        Ok(added) => options.output().show(|| json!({"added": added}), || summary(&added)),
+        Ok(added) => options.output().show(|| json!({"added": added}), || summary(&added, &party)),
         Err(Refusal::Usage(why)) => return Err(Failure::Usage(why)),
         Err(Refusal::Failed(why)) => return Err(Failure::refused(ErrorCode::Local, why)),
     }
@@ -145,7 +147,7 @@ pub(super) async fn serve(local: &Options, folder: &Folder, mut pipe: MusicPipe)
         if let Ok(added) = &answer.outcome
             && !added.is_empty()
         {
-            banner::notice(local, "folder_added", &summary(added)).await;
+            banner::notice(local, "folder_added", &summary(added, "the running party")).await;
         }
     }
 }
@@ -165,12 +167,12 @@ async fn add(
     Ok(additions.iter().map(name).collect())
 }
 
-fn summary(added: &[String]) -> String {
+fn summary(added: &[String], party: &str) -> String {
     if added.is_empty() {
-        return "The running party already has this music.".to_owned();
+        return format!("This music is already in {party}.");
     }
     let names = text::clean(&added.join(", "));
-    format!("Added {names} to the running party. `jam library status` shows the scan.")
+    format!("Added {names} to {party}. `jam library status` shows the scan.")
 }
 
 /// Returns `None` if there is no such message, which is the usual case.

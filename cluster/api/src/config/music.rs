@@ -137,12 +137,13 @@ impl MusicFlags {
 /// Refuses folders that are too many, overlap, or have the same name.
 fn check_folders(folders: &[MusicFolder]) -> Result<(), String> {
     if folders.len() > SOURCES_MAX {
-        return Err(format!("a cluster may have {SOURCES_MAX} --music folders; use fewer"));
+        return Err(format!("a cluster may have {SOURCES_MAX} music folders; use fewer"));
     }
 
     for (index, one) in folders.iter().enumerate() {
         for other in &folders[..index] {
-            let both = format!("--music {} and {}", other.path.display(), one.path.display());
+            let both =
+                format!("the music folders {} and {}", other.path.display(), one.path.display());
             if one.path.starts_with(&other.path) || other.path.starts_with(&one.path) {
                 return Err(format!("{both} overlap; give only the outer folder"));
             }
