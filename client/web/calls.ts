@@ -111,7 +111,10 @@ type AccountCall =
   | Call<{ action: 'withdraw'; invite: string }>;
 
 export type ImportedSong = {
-  has_lost_letters: boolean; listed: ListedSong; found: { id: string; title: string; artist: string } | null };
+  has_lost_letters: boolean;
+  listed: ListedSong;
+  found: { id: string; title: string; artist: string } | null;
+};
 /** The reply of `/web/import`, whose request is a file. */
 export type ImportPreview = {
   songs: ImportedSong[];
