@@ -12,11 +12,23 @@ const PAGE: &[u8] = b"<!doctype html><title>Slow Tide</title><audio src=\"1234.w
 /// The header of 32,000 bytes of mono sound, at 8 kHz and 16 bits.
 const WAV_HEADER: &[u8] =
     b"RIFF\x24\x7d\0\0WAVEfmt \x10\0\0\0\x01\0\x01\0\x40\x1f\0\0\x80\x3e\0\0\x02\0\x10\0data\0\x7d\0\0";
+/// A page with live HLS, which yt-dlp does not mark as live.
+const LIVE: [(&str, &str); 2] = [
+    (
+        " /radio ",
+        "Content-Type: text/html\r\n\r\n<title>Radio</title><audio src=\"a.m3u8\"></audio>",
+    ),
+    (" /a.m3u8 ", "\r\n#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXTINF:2,\n1234.wav\n"),
+];
 
 fn answer(mut stream: &TcpStream) -> io::Result<()> {
     let mut head = String::new();
     let mut reader = BufReader::new(stream);
     while reader.read_line(&mut head)? > "\r\n".len() {}
+
+    if let Some((_, reply)) = LIVE.iter().find(|(path, _)| head.contains(path)) {
+        return write!(stream, "HTTP/1.0 200 OK\r\n{reply}");
+    }
 
     let is_song = head.contains(" /1234.wav ");
     let kind = if is_song { "audio/wav" } else { "text/html" };
@@ -59,4 +71,10 @@ async fn a_song_is_taken_from_a_page_only_with_the_flag() {
 
     let queue = jam.run(&["queue", "--all"]).stdout;
     assert!(queue.contains("Slow Tide"), "{queue}");
+
+    let mut add = jam.command(&["add", "--yt-dlp", &link.replace("/page", "/radio")]);
+    add.env("PATH", std::env::var_os("PATH").expect("a PATH"));
+    let refused = add.output().expect("it runs");
+    assert!(!refused.status.success(), "{refused:?}");
+    assert!(format!("{refused:?}").contains("leads to a live stream"), "{refused:?}");
 }

@@ -1,6 +1,7 @@
 //! `jam add URL`: this machine downloads the file, and uploads it like one of its own. No node
 //! fetches anything.
 
+mod broadcast;
 mod disposition;
 mod names;
 mod yt_dlp;
@@ -70,15 +71,19 @@ impl Downloads {
             let inner = folder.path().join(index.to_string());
             std::fs::create_dir(&inner).map_err(unwritable)?;
             let host = url.host_str().unwrap_or_default().to_owned();
+            // The user has named this host, so it may be on their own network. One that it
+            // redirects to may not.
+            let fetcher = Fetcher::new(&World::real(), std::slice::from_ref(&host));
 
             let downloaded = if with_yt_dlp {
-                output.remark(&format!("downloading from {host} with yt-dlp"));
-                yt_dlp::download(&url, &inner, SONG_BYTES_MAX).await
+                let size = text::bytes(SONG_BYTES_MAX);
+                let minutes = TIME_MAX.as_secs() / 60;
+                output.remark(&format!(
+                    "downloading from {host} with yt-dlp, up to {size} and for at most {minutes} minutes"
+                ));
+                yt_dlp::download(&fetcher, &url, &inner, SONG_BYTES_MAX).await
             } else {
                 output.remark(&format!("downloading {} from {host}", names::of_url(&url)));
-                // The user has named this host, so it may be on their own network. One that it
-                // redirects to may not.
-                let fetcher = Fetcher::new(&World::real(), &[host]);
                 download(&fetcher, url, &inner, SONG_BYTES_MAX).await
             };
             match downloaded {
@@ -103,7 +108,7 @@ async fn download(
 ) -> Result<PathBuf, Failure> {
     let response = fetcher.send(Request::get(url.clone())).await.and_then(Response::success);
     let mut response = response.map_err(failure)?;
-    if STREAM_HEADERS.iter().any(|name| response.header(name).is_some()) {
+    if is_radio_stream(&response) {
         return Err(not_a_song(format!(
             "this address is a radio stream, not a file; {AS_STATION}"
         )));
@@ -130,6 +135,10 @@ async fn download(
         )),
     })??;
     Ok(file)
+}
+
+fn is_radio_stream(response: &Response) -> bool {
+    STREAM_HEADERS.iter().any(|name| response.header(name).is_some())
 }
 
 /// Writes the response's body to `file`. It fails if the first chunk is not sound, or if the body

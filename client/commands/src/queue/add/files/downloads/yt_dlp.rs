@@ -9,14 +9,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
-use jam_fetch::Url;
+use jam_fetch::{Fetcher, Url};
 use jam_listener::error::Failure;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
 
-use super::{TIME_MAX, names, not_a_song, too_large, unwritable};
+use super::{TIME_MAX, broadcast, names, not_a_song, too_large, unwritable};
 
 /// Jam decodes Opus in WebM and AAC in MP4, so nothing needs converting.
 const FORMATS: &str = "bestaudio[ext=webm]/bestaudio[ext=m4a]/bestaudio/best";
@@ -24,6 +24,9 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// The files that take yt-dlp's standard output and standard error.
 const REPORT_FILE: &str = "report";
 const LOG_FILE: &str = "log";
+/// `jam live` does not read web pages.
+const AS_LIVE: &str =
+    "give the stream's own address to `jam live`; `yt-dlp --get-url LINK` prints it";
 
 /// What yt-dlp prints about a finished download.
 #[derive(Deserialize)]
@@ -78,13 +81,26 @@ impl Drop for ProcessGroup {
 }
 
 /// Downloads the song of a page into the empty `folder`, and returns its path.
-pub(super) async fn download(url: &Url, folder: &Path, bytes_max: u64) -> Result<PathBuf, Failure> {
+pub(super) async fn download(
+    fetcher: &Fetcher,
+    url: &Url,
+    folder: &Path,
+    bytes_max: u64,
+) -> Result<PathBuf, Failure> {
     let mut command = command(url, bytes_max);
     command.current_dir(folder).stdin(Stdio::null());
     command.stdout(File::create(folder.join(REPORT_FILE)).map_err(unwritable)?);
     command.stderr(File::create(folder.join(LOG_FILE)).map_err(unwritable)?);
 
-    let status = run(command, folder, bytes_max).await?;
+    let live = || not_a_song(format!("this link leads to a live stream, not a song; {AS_LIVE}"));
+    let status = tokio::select! {
+        status = run(command, folder, bytes_max) => status?,
+        () = broadcast::detected(fetcher, folder) => return Err(live()),
+    };
+    if broadcast::is_fragment(fetcher, folder).await {
+        return Err(live());
+    }
+
     let read =
         |name: &str| jam_media::decode_text(&fs::read(folder.join(name)).unwrap_or_default());
     if !status.success() {
@@ -101,7 +117,7 @@ pub(super) async fn download(url: &Url, folder: &Path, bytes_max: u64) -> Result
     // yt-dlp succeeds without a report if it skips the download.
     let report: Report = serde_json::from_str(&read(REPORT_FILE)).map_err(|_| {
         let limit = text::bytes(bytes_max);
-        not_a_song(format!("yt-dlp has found no song at this link; it skips live streams, and files larger than {limit}"))
+        not_a_song(format!("yt-dlp has found no song at this link; it skips files larger than {limit}, and live streams; if it is live, {AS_LIVE}"))
     })?;
 
     let song = folder.join(report.file_name());
@@ -115,6 +131,7 @@ fn command(url: &Url, bytes_max: u64) -> Command {
     command.args(["--format", FORMATS, "--output", "song.%(ext)s"]);
     command.args(["--no-simulate", "--no-progress"]);
     command.args(["--print", "after_move:%(.{filepath,title,track,artist})j"]);
+    command.args(["--print-to-file", broadcast::SOURCE_TEMPLATE, broadcast::SOURCE_FILE]);
     command.args(["--match-filter", "!is_live", "--max-filesize", &bytes_max.to_string()]);
     // `--no-playlist` does not apply to a link that is only a list.
     command.args(["--playlist-items", "1"]);
