@@ -4,6 +4,7 @@
 mod broadcast;
 mod disposition;
 mod names;
+mod scratch;
 mod yt_dlp;
 
 use std::collections::BTreeMap;
@@ -21,10 +22,10 @@ use jam_listener::songs::playlist;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::limits::SONG_BYTES_MAX;
 use jam_world::World;
-use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
+use self::scratch::Scratch;
 use crate::common::locations::item_at;
 
 /// The time limit of a download, which is the same as for an episode.
@@ -42,7 +43,7 @@ const AS_STATION: &str = "play it with `jam live URL`, or save it with `jam stat
 /// The downloaded files, which are deleted when this is dropped.
 #[derive(Default)]
 pub(super) struct Downloads {
-    folders: Vec<TempDir>,
+    folder: Option<Scratch>,
     /// The failed downloads, by their index in the plan.
     pub failed: BTreeMap<usize, Failure>,
 }
@@ -66,7 +67,10 @@ impl Downloads {
                 continue;
             }
 
-            let folder = tempfile::tempdir().map_err(unwritable)?;
+            let folder = match downloads.folder.take() {
+                Some(folder) => folder,
+                None => Scratch::new().map_err(unwritable)?,
+            };
             // The inner folder keeps the search for a cover away from other programs' files.
             let inner = folder.path().join(index.to_string());
             std::fs::create_dir(&inner).map_err(unwritable)?;
@@ -92,7 +96,7 @@ impl Downloads {
                     downloads.failed.insert(index, failure);
                 }
             }
-            downloads.folders.push(folder);
+            downloads.folder = Some(folder);
         }
         Ok(downloads)
     }
