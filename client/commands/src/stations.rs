@@ -165,7 +165,7 @@ async fn save(options: &Options, url: String, name: String, output: Output) -> R
 /// Sends a file of stations to the cluster, and prints how many were saved, known already or
 /// skipped.
 async fn import(options: &Options, path: &Path, output: Output) -> Result<(), Failure> {
-    let Parts { files, skipped } = Parts::read(path)?;
+    let Parts { files, skipped, with_mirrors } = Parts::read(path)?;
     let mut reply = wire::ImportStationsReply { added: 0, known: 0, skipped };
     let cluster = &mut options.find().await?;
     for file in files {
@@ -185,6 +185,12 @@ async fn import(options: &Options, path: &Path, output: Output) -> Result<(), Fa
         let count = reply.skipped;
         output.warn(&format!(
             "skipped {count} of the file's entries: a station needs an http or https address"
+        ));
+    }
+    if with_mirrors > 0 {
+        let stations = text::count(with_mirrors, "station");
+        output.warn(&format!(
+            "kept only the first address of {stations} with mirrors, without trying it; to keep all mirrors, give the list's URL to `jam station add`"
         ));
     }
     Ok(())
@@ -209,16 +215,21 @@ struct Parts {
     files: Vec<Vec<u8>>,
     /// How many entries are in no part.
     skipped: u32,
+    /// How many stations have several addresses, of which only one is saved.
+    with_mirrors: usize,
 }
 
 impl Parts {
     fn read(path: &Path) -> Result<Self, Failure> {
         let bytes = read(path)?;
+        let parsed = jam_files::stations::parse(&bytes);
         if bytes.len() <= PART_BYTES_MAX {
-            return Ok(Self { files: vec![bytes], skipped: 0 });
+            // The node explains what is wrong with a file that does not parse.
+            let with_mirrors = parsed.as_ref().map_or(0, count_with_mirrors);
+            return Ok(Self { files: vec![bytes], skipped: 0, with_mirrors });
         }
 
-        let list = jam_files::stations::parse(&bytes).map_err(|why| {
+        let list = parsed.map_err(|why| {
             Failure::refused(ErrorCode::Limit, format!("can't use {}: {why}", text::path(path)))
         })?;
         Ok(Self::of(&list))
@@ -226,7 +237,8 @@ impl Parts {
 
     /// Writes only names and addresses, as M3U.
     fn of(list: &StationList) -> Self {
-        let mut parts = Self { files: Vec::new(), skipped: list.skipped as u32 };
+        let with_mirrors = count_with_mirrors(list);
+        let mut parts = Self { files: Vec::new(), skipped: list.skipped as u32, with_mirrors };
         for station in &list.stations {
             let Some(url) = station.addresses.iter().find(|url| url.len() <= URL_BYTES_MAX) else {
                 parts.skipped += 1;
@@ -242,6 +254,10 @@ impl Parts {
         }
         parts
     }
+}
+
+fn count_with_mirrors(list: &StationList) -> usize {
+    list.stations.iter().filter(|station| station.addresses.len() > 1).count()
 }
 
 /// Reads a file of stations, up to just past the limit.
@@ -347,6 +363,15 @@ mod tests {
             sent.extend(jam_files::stations::parse(&file).expect("a part").stations);
         }
         assert_eq!(sent, list.stations);
+    }
+
+    #[test]
+    fn stations_with_mirrors_are_counted() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        let text =
+            "[playlist]\nFile1=http://a/\nTitle1=(#1) Jazz\nFile2=http://b/\nTitle2=(#2) Jazz\n";
+        std::fs::write(file.path(), text).expect("a list");
+        assert_eq!(Parts::read(file.path()).expect("its parts").with_mirrors, 1);
     }
 
     #[test]
