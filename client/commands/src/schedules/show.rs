@@ -7,6 +7,8 @@ use jam_proto::wire::v1::{Announcement, RoomSchedule, WeeklyTime};
 use jiff::Timestamp;
 use serde_json::json;
 
+use crate::common::stations;
+
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 
 /// One line for each time, each announcement and the wall's text.
@@ -47,7 +49,11 @@ pub(super) fn all(schedule: &RoomSchedule, output: Output) {
 pub(super) fn warnings(time: &WeeklyTime, schedule: &RoomSchedule) -> Vec<String> {
     let id = time.id;
     if schedule.without_music.contains(&id) {
-        let advice = "remove the time, and set a new one, or see `jam playlist deleted`";
+        let advice = if stations::is_id(&time.list) {
+            "its station was removed, so remove the time, and set a new one"
+        } else {
+            "remove the time, and set a new one, or see `jam playlist deleted`"
+        };
         return vec![format!("the music of time {id} is gone; {advice}")];
     }
 
