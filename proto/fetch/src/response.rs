@@ -68,6 +68,8 @@ impl Response {
 
         if is_refusal && involves_password {
             "check the password or the token"
+        } else if status == StatusCode::UNAUTHORIZED && !self.is_icy {
+            "it may need a password; if it is only full or off the air, try again later"
         } else if is_refusal || (self.is_icy && status == StatusCode::BAD_REQUEST) {
             "it may be full, off the air or not public, so try again later"
         } else if is_temporary_status(status.as_u16()) {

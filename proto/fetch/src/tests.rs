@@ -184,11 +184,12 @@ async fn failures_say_what_to_do_and_name_only_the_host() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_password_is_mentioned_only_if_one_was_asked_for_or_sent() {
+async fn a_password_is_blamed_only_if_one_was_asked_for_or_sent() {
     for (user, answer, advice) in [
         ("", "ICY 401 Service Unavailable", "try again later"),
         ("", "ICY 400 Server Full", "try again later"),
         ("", "HTTP/1.0 403 Forbidden", "try again later"),
+        ("", "HTTP/1.0 401 No", "a password; if it is only full or off the air, try again later"),
         ("", "HTTP/1.0 400 Bad Request", "check the address"),
         ("", "HTTP/1.0 401 No\r\nWWW-Authenticate: Basic", "check the password or the token"),
         ("ann:word@", "HTTP/1.0 403 Forbidden", "check the password or the token"),
