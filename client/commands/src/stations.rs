@@ -25,7 +25,7 @@ use serde_json::json;
 
 use crate::common::once;
 use crate::common::run::{Context, Run};
-use crate::common::stations::{best, is_named, label, matching, play, unknown};
+use crate::common::stations::{best, is_named, label, matching, play, same_name, unknown};
 
 /// The largest file of stations that fits into one request in base64.
 const PART_BYTES_MAX: usize = 45 << 10;
@@ -329,8 +329,7 @@ async fn find_exactly(
     let mut found = matching(options, cluster, "").await?;
     found.retain(|station| is_named(station, words));
     if found.len() > 1 {
-        let ids = Vec::from_iter(found.iter().map(|station| text::clean(&station.id))).join(", ");
-        return Err(Failure::Usage(format!("several stations have this name; give one of {ids}")));
+        return Err(same_name(found.iter()));
     }
     found.pop().ok_or_else(|| unknown(words))
 }

@@ -68,6 +68,7 @@ pub(crate) fn choose<'a>(
     match candidates[..] {
         [] => Err(unknown(words)),
         [only] => Ok(only),
+        [first, ..] if is_named(first, words) => Err(same_name(candidates.iter().copied())),
         _ => {
             let choices =
                 Vec::from_iter(candidates.iter().copied().take(CHOICES_MAX).map(label)).join(", ");
@@ -114,6 +115,14 @@ pub(crate) fn unknown(words: &str) -> Failure {
     Failure::refused(ErrorCode::ItemUnknown, why)
 }
 
+/// The error for a name that several stations share.
+pub(crate) fn same_name<'a>(stations: impl Iterator<Item = &'a wire::Station>) -> Failure {
+    let ids = Vec::from_iter(stations.map(|station| text::clean(&station.id))).join(", ");
+    Failure::Usage(format!(
+        "several stations have this name; give one of {ids}; `jam station` shows their addresses"
+    ))
+}
+
 pub(crate) fn label(station: &wire::Station) -> String {
     text::clean(&format!("{} ({})", station.name, station.id))
 }
@@ -129,5 +138,16 @@ mod tests {
         assert_eq!(choose(&found, "jazz").ok(), Some(&found[1]));
         assert_eq!(choose(&found[..1], "jaz").ok(), Some(&found[0]));
         assert!(choose(&found, "jaz").is_err());
+    }
+
+    #[test]
+    fn stations_of_one_name_are_listed_by_id() {
+        let found = ["station-1", "station-2"].map(|id| wire::Station {
+            id: id.into(),
+            name: "nas".into(),
+            ..Default::default()
+        });
+        let error = choose(&found, "nas").expect_err("two match").to_string();
+        assert!(error.contains("give one of station-1, station-2"), "{error}");
     }
 }
