@@ -82,6 +82,12 @@ async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<
     let sources = Sources::ask(&args, &last_state)?;
 
     if let Some(data) = add_music::running_host(typed, &args)? {
+        let ignored = args.typed_startup_flags().join(", ");
+        if !ignored.is_empty() {
+            typed.output().warn(&format!(
+                "ignoring {ignored}: a running party only takes folders, and other flags need a restart"
+            ));
+        }
         return add_music::request(typed, &data, &sources).await;
     }
 

@@ -160,6 +160,25 @@ impl HostArgs {
         self.choices = Choices::new(sources, self.volume, self.cache_mb, &self.channel);
     }
 
+    /// The typed flags that take effect only when a party starts.
+    pub(crate) fn typed_startup_flags(&self) -> Vec<&'static str> {
+        const FLAGS: [(&str, &str); 11] = [
+            ("listen", "--listen"),
+            ("backup_folder", "--backup-folder"),
+            ("encrypt_to", "--encrypt-to"),
+            ("on_quit", "--on-quit"),
+            ("public_url", "--public-url"),
+            ("allow_fetch", "--allow-fetch"),
+            ("output", "--output"),
+            ("host", "--host"),
+            ("volume", "--volume"),
+            ("stay", "--for"),
+            ("cache_mb", "--cache-mb"),
+        ];
+        let typed = FLAGS.into_iter().filter(|(field, _)| self.sources.is_typed(field));
+        typed.map(|(_, flag)| flag).collect()
+    }
+
     /// Whether IPv6 is accepted in addition to `--listen`. An explicit address is used exactly as
     /// given.
     pub(crate) fn local_ipv6(&self) -> bool {
