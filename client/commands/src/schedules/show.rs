@@ -49,8 +49,9 @@ pub(super) fn all(schedule: &RoomSchedule, output: Output) {
 pub(super) fn warnings(time: &WeeklyTime, schedule: &RoomSchedule) -> Vec<String> {
     let id = time.id;
     if schedule.without_music.contains(&id) {
-        let advice = if stations::is_id(&time.list) {
-            "its station was removed, so remove the time, and set a new one"
+        // The id is shown only to the person who chose the music.
+        let advice = if time.list.is_empty() || stations::is_id(&time.list) {
+            "remove the time, and set a new one"
         } else {
             "remove the time, and set a new one, or see `jam playlist deleted`"
         };
