@@ -14,7 +14,17 @@ use crate::sender::Sound;
 const BITS_PER_SECOND: u32 = 160_000;
 
 /// The encoder of one stream.
-pub struct Encoder(opusic_c::Encoder);
+pub struct Encoder {
+    opus: opusic_c::Encoder,
+    /// The chunk that would continue the last one.
+    next: Option<ChunkId>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct ChunkId {
+    epoch: u64,
+    number: i64,
+}
 
 impl Encoder {
     /// Creates the encoder for a new stream.
@@ -26,7 +36,7 @@ impl Encoder {
             opusic_c::Encoder::new(Channels::Stereo, SampleRate::Hz48000, Application::Audio)?;
         encoder.set_bitrate(Bitrate::Value(BITS_PER_SECOND))?;
         encoder.set_signal(Signal::Music)?;
-        Ok(Self(encoder))
+        Ok(Self { opus: encoder, next: None })
     }
 
     /// Encodes one chunk, which takes several milliseconds.
@@ -34,11 +44,19 @@ impl Encoder {
     /// # Errors
     /// If libopus fails.
     pub fn encode(&mut self, sound: &Sound) -> Result<LiveChunk, EncodeError> {
+        // After a gap, players start a new decoder. It would play the old sound that is left in the
+        // look-ahead as a loud click, because Opus codes levels relative to the previous packet.
+        let id = ChunkId { epoch: sound.epoch, number: sound.number };
+        if self.next != Some(id) {
+            self.opus.reset()?;
+        }
+        self.next = Some(ChunkId { number: id.number + 1, ..id });
+
         let mut packets = Vec::with_capacity(PACKETS);
         for samples in sound.samples.chunks_exact(2 * PACKET_FRAMES) {
             // libopus stays within the buffer, so the chunk stays within its limit.
             let mut packet = [0; BYTES_MAX / PACKETS];
-            let length = self.0.encode_float_to_slice(samples, &mut packet)?;
+            let length = self.opus.encode_float_to_slice(samples, &mut packet)?;
             packets.push(packet[..length].to_vec());
         }
 

@@ -163,6 +163,34 @@ mod tests {
     }
 
     #[test]
+    fn silence_after_a_gap_does_not_begin_with_a_click() {
+        let sound = |epoch, number, samples| Sound {
+            epoch,
+            number,
+            samples,
+            title: String::new(),
+            is_gap: false,
+        };
+
+        // Chunks are skipped, or the clock epoch changes.
+        for (epoch, number) in [(1, 18), (2, 11)] {
+            let mut encoder = Encoder::new().expect("an encoder");
+            let stereo = (0..FRAMES).flat_map(|n| [tone(n as f64 / 48_000.0); 2]).collect();
+            encoder.encode(&sound(1, 10, stereo)).expect("it is encoded");
+            let silence = sound(epoch, number, vec![0.0; 2 * FRAMES]);
+            let chunk = encoder.encode(&silence).expect("it is encoded");
+
+            let mut decoder =
+                Decoder::new(Channels::Stereo, SampleRate::Hz48000).expect("a decoder");
+            let mut samples = [0.0_f32; 2 * PACKET_FRAMES];
+            let first_packet = &chunk.packets[0];
+            decoder.decode_float_to_slice(first_packet, &mut samples, false).expect("it is Opus");
+            let peak = samples.into_iter().map(f32::abs).fold(0.0, f32::max);
+            assert!(peak < 0.001, "chunk {number} of epoch {epoch} reaches {peak}");
+        }
+    }
+
+    #[test]
     fn a_title_begins_with_its_sound() {
         let sender = Sender::new(Kind::Pipe, 2500);
         let mut feed = sender.feed();
