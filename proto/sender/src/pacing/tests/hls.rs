@@ -50,22 +50,32 @@ impl Fetching {
     }
 }
 
-#[test]
-fn an_hls_station_plays_for_a_day_without_a_gap_or_a_growing_delay() {
-    for segment_secs in [2.0, 6.0, 10.0] {
-        for speed in [1.0 - 100e-6, 1.0 + 100e-6] {
-            let fetching = RefCell::new(Fetching { segment_secs, speed, ..Fetching::default() });
-            let source = |secs: f64, read: f64| fetching.borrow_mut().frames_by(secs, read);
-            let mut rig = Rig::new(Kind::Station, 8000);
-            rig.run(5.0, source);
+fn play(segment_secs: f64, hours: u32) {
+    for speed in [1.0 - 100e-6, 1.0 + 100e-6] {
+        let fetching = RefCell::new(Fetching { segment_secs, speed, ..Fetching::default() });
+        let source = |secs: f64, read: f64| fetching.borrow_mut().frames_by(secs, read);
+        let mut rig = Rig::new(Kind::Station, 8000);
+        rig.run(5.0, source);
 
-            for hour in 0..24 {
-                let heard = rig.run(HOUR_SECS, source);
-                let elapsed_secs = rig.ms as f64 / 1000.0 * speed;
-                let case = format!("{segment_secs} s at {speed}, hour {hour}");
-                assert_eq!(heard.gaps, 0, "{case}");
-                assert!(rig.read / RATE > elapsed_secs, "{case}: the backlog has grown");
-            }
+        for hour in 0..hours {
+            let heard = rig.run(HOUR_SECS, source);
+            let elapsed_secs = rig.ms as f64 / 1000.0 * speed;
+            let case = format!("{segment_secs} s at {speed}, hour {hour}");
+            assert_eq!(heard.gaps, 0, "{case}");
+            assert!(rig.read / RATE > elapsed_secs, "{case}: the backlog has grown");
         }
+    }
+}
+
+#[test]
+fn an_hls_station_plays_for_hours_without_a_gap_or_a_growing_delay() {
+    play(2.0, 8);
+}
+
+#[test]
+#[ignore = "six simulated days take minutes"]
+fn an_hls_station_plays_for_a_day_whatever_the_length_of_its_segments() {
+    for segment_secs in [2.0, 6.0, 10.0] {
+        play(segment_secs, 24);
     }
 }
