@@ -143,7 +143,7 @@ mod tests {
     }
 
     /// The rows of the web app's list of shortcuts. Each is one line, such as
-    /// `N: ['Next song', …],`.
+    /// `N: { label: 'Next song', … },`.
     fn web_shortcuts() -> String {
         let script = include_str!("../../../web/views/player/shortcuts.js");
         let (_, rest) = script.split_once("const SHORTCUTS = {\n").expect("the list");
@@ -151,7 +151,7 @@ mod tests {
 
         let mut rows = String::new();
         for line in list.lines() {
-            let (key, rest) = line.split_once(": ['").expect("a key");
+            let (key, rest) = line.split_once(": { label: '").expect("a key");
             let (label, _) = rest.split_once("', ").expect("a label");
             rows += &format!("| `{}` | {label} |\n", key.trim().trim_matches('\''));
         }
