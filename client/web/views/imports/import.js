@@ -7,7 +7,7 @@ import { findFiles } from '../../state/folders.js';
 import { isDue, partsOf, savePart } from '../../state/imports.js';
 import { listsAmong } from '../../state/list-files.js';
 import { explain } from '../../texts.js';
-import { button, fill, h, heading, lines, write } from '../../ui/dom.js';
+import { button, fill, h, heading, lines, section, write } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
@@ -38,6 +38,7 @@ let isReading = false;
 let isSaving = false;
 /** A card is kept until its part changes, so that its lists stay open. @type {WeakMap<Part, HTMLElement>} */
 const cards = new WeakMap();
+const introduction = h('p', 'quiet', ABOUT);
 const status = h('p', { id: 'import-status', role: 'status' });
 const body = h('div', 'contents');
 
@@ -144,13 +145,16 @@ function draw() {
     cards.set(part, card);
     return card;
   };
+  const list = h('ul', { id: 'import-parts', inert: isSaving }, parts.map(cardOf));
 
+  // On a phone, it would push what was found off the screen.
+  introduction.hidden = parts.length > 0;
   fill(
     body,
     sources.length > 0 && actions(parts),
     failed.length > 0 && h('ul', { id: 'import-problems' }, failed.map(problemRow)),
     !isReading && missingSection(parts),
-    h('ul', { id: 'import-parts', inert: isSaving }, parts.map(cardOf)),
+    parts.length > 0 && section('What was found', null, list),
   );
 }
 
@@ -201,5 +205,5 @@ function pickers() {
     };
     return [button(isFolder ? 'Choose a folder' : 'Choose files', () => input.click(), { glyph: 'upload' }), input];
   };
-  return h('div', 'contents', h('p', 'quiet', ABOUT), h('div', 'actions', picker(false), picker(true)));
+  return h('div', 'contents', introduction, h('div', 'actions', picker(false), picker(true)));
 }

@@ -52,7 +52,7 @@ async function hiddenPage(offsets, load) {
   };
   const songs = rows.map((song) => hiddenRow(song, load));
   return [
-    h('p', 'quiet', `${counted(total, 'song')} that nobody sees in the library. Jam never deletes their files.`),
+    h('p', 'quiet', `${counted(total, 'song is', 'songs are')} hidden from everybody. Hiding never deletes a file.`),
     h('ul', { id: 'hidden-songs' }, songs),
     offset > 0 && button('Previous page', previous),
     offset + rows.length < total && button('Next page', next),
