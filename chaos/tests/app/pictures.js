@@ -23,7 +23,9 @@ const REQUESTS = [
 ];
 const PLAYLISTS = ['Kitchen dancing', 'Late trains', 'Slow Sunday'];
 const TV = { width: 1440, height: 810 };
-const PARTY = { width: 1600, height: 760 };
+const SHEETS = { party: { width: 1600, height: 760 }, panel: { width: 1100, height: 760 } };
+/** The radius of a device's corners, in pixels. */
+const CORNERS = { tv: 16, phone: 38 };
 /** Toasts and the wall's news last for eight seconds. */
 const NOTICES_MS = 9_000;
 
@@ -41,14 +43,11 @@ try {
   server.jam('room', room, 'guests-search', 'on');
   server.jam('room', room, 'fair-turns', 'on');
   server.jam('add', room, '--find', 'Velvet Gardens');
-  const { pathname, hash } = new URL(server.jam('invite', room).link);
-  const link = server.url + pathname + hash;
+  const link = onLoopback(server.jam('invite', room).link);
 
   const people = { Ann: await openHost(link), Sam: await openGuest(link, 'Sam'), Kim: await openGuest(link, 'Kim') };
   for (const [name, title] of REQUESTS) await request(people[name], title);
-  const wall = await openTab(TV);
-  await wall.load(`${server.url}${pathname}/screen${hash}`);
-  await wall.says('#wall .qr');
+  const wall = await openWall(people.Ann);
 
   await people.Ann.go('/library');
   await people.Sam.tap('#tab-queue');
@@ -58,15 +57,22 @@ try {
   await setTimeout(NOTICES_MS);
 
   await people.Sam.says('#step', 'In sync');
-  await saveParty(await capture(wall), await capture(people.Sam));
+  await saveSideBySide('party', [await capture(wall, 'tv'), await capture(people.Sam, 'phone')]);
   await people.Ann.says('#step', 'In sync');
   await save(people.Ann, 'web');
+  await savePanel(people.Ann);
   assert.deepEqual(
     [wall, ...Object.values(people)].flatMap((tab) => tab.problems),
     [],
   );
 } finally {
   await Promise.all([browser.close(), server.remove()]);
+}
+
+/** @param {string} link A link with the public address. */
+function onLoopback(link) {
+  const { pathname, hash } = new URL(link);
+  return server.url + pathname + hash;
 }
 
 /**
@@ -109,6 +115,24 @@ async function openGuest(link, name) {
 }
 
 /**
+ * Only a wall that a host has set up shows the short code.
+ * @param {Tab} host
+ * @returns {Promise<Tab>}
+ */
+async function openWall(host) {
+  await host.go('/party');
+  await host.tap('#open-wall');
+  await host.tap('#wall-link summary');
+  const link = await host.takeLink();
+
+  const wall = await openTab(TV);
+  await wall.load(onLoopback(link));
+  await wall.says('#wall .qr');
+  await wall.says('#wall-code');
+  return wall;
+}
+
+/**
  * @param {Tab} tab
  * @param {string} title
  */
@@ -119,13 +143,15 @@ async function request(tab, title) {
 }
 
 /**
- * A screenshot as a data URL.
+ * A screenshot as an HTML image in the shape of the device.
  * @param {Tab} tab
+ * @param {keyof typeof CORNERS} device
  * @returns {Promise<string>}
  */
-async function capture(tab) {
+async function capture(tab, device) {
   await waitForImages(tab);
-  return `data:image/png;base64,${await tab.page.screenshot({ encoding: 'base64' })}`;
+  const png = await tab.page.screenshot({ encoding: 'base64' });
+  return `<img src="data:image/png;base64,${png}" style="border-radius: ${CORNERS[device]}px">`;
 }
 
 /** @param {Tab} tab */
@@ -145,19 +171,34 @@ async function save(tab, name) {
 }
 
 /**
- * Puts two screenshots side by side, as a TV and a phone.
- * @param {string} wall
- * @param {string} phone
+ * The party panel on the host's phone, and the removal of a guest.
+ * @param {Tab} host
  */
-async function saveParty(wall, phone) {
-  const tab = await openTab(PARTY);
+async function savePanel(host) {
+  await host.page.setViewport(SIZES.phone);
+  await host.go('/party');
+  await host.says('#guest-link .qr');
+  await host.says('#open-wish-list', '0 wishes');
+  const panel = await capture(host, 'phone');
+
+  await host.choose('Manage Kim', 'Remove or ban');
+  await host.point('#ban');
+  await host.run(() => Promise.allSettled(document.getAnimations().map(({ finished }) => finished)));
+  await saveSideBySide('panel', [panel, await capture(host, 'phone')]);
+}
+
+/**
+ * @param {keyof typeof SHEETS} name
+ * @param {string[]} images From `capture`.
+ */
+async function saveSideBySide(name, images) {
+  const tab = await openTab(SHEETS[name]);
   await tab.page.setContent(`
     <style>
       body { display: flex; gap: 36px; align-items: center; justify-content: center; height: 100vh; margin: 0 }
       body { background: linear-gradient(135deg, #e9e4f2, #cfd6e6) }
       img { height: 660px; border: 10px solid #0b0b0e; box-shadow: 0 14px 36px #0005 }
     </style>
-    <img src="${wall}" style="border-radius: 16px">
-    <img src="${phone}" style="border-radius: 38px">`);
-  await save(tab, 'party');
+    ${images.join('')}`);
+  await save(tab, name);
 }
