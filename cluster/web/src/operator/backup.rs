@@ -86,7 +86,9 @@ pub(super) async fn download(
         (http::HeaderName::from_static("x-accel-buffering"), "no"),
     ];
     let length = [(header::CONTENT_LENGTH, bytes.to_string())];
-    Ok((headers, length, Body::from_stream(body)).into_response())
+    // Without a strong validator, Chromium takes a download that broke off for a complete one.
+    let tag = [(header::ETAG, format!("\"{:032x}\"", rand::random::<u128>()))];
+    Ok((headers, length, tag, Body::from_stream(body)).into_response())
 }
 
 async fn admit(
