@@ -27,6 +27,8 @@ pub(super) const SYNONYMS: jam_cli::Synonyms = &[
     ("qr", &["invite"]),
     ("quieter", &["volume -10"]),
     ("random", &["shuffle"]),
+    ("rating", &["rate"]),
+    ("ratings", &["rate"]),
     ("recover", &["host --recover"]),
     ("refresh", &["library scan", "podcast refresh"]),
     ("request", &["add"]),
@@ -37,9 +39,11 @@ pub(super) const SYNONYMS: jam_cli::Synonyms = &[
     ("show", &["status", "queue"]),
     ("signin", &["login"]),
     ("signup", &["register"]),
+    ("stars", &["rate"]),
     ("start", &["play"]),
     ("stop", &["pause"]),
     ("switch", &["use"]),
+    ("timer", &["sleep"]),
     ("undo", &["clear --undo", "vote --undo", "upvote ENTRY --undo"]),
     ("unmute", &["volume unmute"]),
     ("unpause", &["play"]),
@@ -69,9 +73,6 @@ fn advice(error: &clap::Error, jam: &Command, line: &[OsString]) -> Option<Strin
     let command = words.find_map(|word| jam.find_subcommand(word)).map(Command::get_name);
     let first = words.next().unwrap_or_default();
 
-    if let Some(ContextValue::String(word)) = error.get(ContextKind::InvalidSubcommand) {
-        return for_unknown_command(word).map(str::to_owned);
-    }
     match (error.kind(), error.get(ContextKind::InvalidArg)?) {
         (_, ContextValue::String(flag)) if flag == "--domain" => Some(DOMAIN.to_owned()),
         (ErrorKind::UnknownArgument, ContextValue::String(word)) => {
@@ -90,19 +91,6 @@ fn advice(error: &clap::Error, jam: &Command, line: &[OsString]) -> Option<Strin
         {
             Some("say where to with --before ENTRY, --after ENTRY or --to-end".to_owned())
         }
-        _ => None,
-    }
-}
-
-/// Advice for features that have no command.
-fn for_unknown_command(word: &str) -> Option<&'static str> {
-    match word {
-        "rate" | "rating" | "ratings" | "stars" => {
-            Some("ratings have no command; rate songs in the web app, or use `jam like`")
-        }
-        "sleep" | "timer" => Some(
-            "the sleep timer is in the web app; in a shell, run `sleep 1800 && jam pause`, or start a player with `--for 30m`",
-        ),
         _ => None,
     }
 }
