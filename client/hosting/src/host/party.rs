@@ -15,6 +15,7 @@ use jam_listener::print::output::Output;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
 use jam_proto::people::Purpose;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::rules::{Role, Setting, Switch};
@@ -86,7 +87,9 @@ impl<'a> Party<'a> {
         if state.is_joined {
             party.repeat_link().await?;
         }
-        party.adopt_link().await?;
+        if !folder.state().is_visiting {
+            party.adopt_link().await?;
+        }
         Ok(party)
     }
 
@@ -116,6 +119,15 @@ impl<'a> Party<'a> {
     /// Returns the secret of the room's standing link, and how many uses it has left if that is
     /// known. The walls and the person who issued a ban show the same link.
     async fn new_link(&self, purpose: &Purpose) -> Result<(InviteSecret, Option<u32>), Failure> {
+        // The link of a friend's machine must end when that machine is removed, so it is not the
+        // party's standing link.
+        if self.folder.state().is_visiting {
+            let level = self.admin.find_for_operator().await?.status().level;
+            if level >= FeatureLevel::PARTY.0 {
+                return self.new_own_link(purpose).await;
+            }
+        }
+
         let request = wire::InviteRequest {
             secret: Vec::new(),
             purpose: Some(purpose.to_wire()),
@@ -134,12 +146,20 @@ impl<'a> Party<'a> {
             }
             // A node of an earlier release has no shared links.
             Err(failure) if failure.code() == ErrorCode::Invalid => {
-                let secret = InviteSecret(rand::random());
-                account::invite(&self.admin, secret, purpose, LINK_LIFETIME, LINK_USES).await?;
-                Ok((secret, None))
+                self.new_own_link(purpose).await
             }
             Err(failure) => Err(failure),
         }
+    }
+
+    /// Makes a link that only this machine shows.
+    async fn new_own_link(
+        &self,
+        purpose: &Purpose,
+    ) -> Result<(InviteSecret, Option<u32>), Failure> {
+        let secret = InviteSecret(rand::random());
+        account::invite(&self.admin, secret, purpose, LINK_LIFETIME, LINK_USES).await?;
+        Ok((secret, None))
     }
 
     /// Where commands on this machine reach the node.
