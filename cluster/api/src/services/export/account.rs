@@ -146,6 +146,7 @@ fn invite_record(invite: &wire::Invite) -> Value {
         "room": room,
         "uses": invite.uses_left,
         "expires_unix": invite.expires_unix,
+        "name": invite.name,
     })
 }
 
