@@ -2,6 +2,8 @@
 
 use jam_engine::time::presence::Presence;
 use jam_proto::ids::RoomCode;
+use jam_proto::playing::Playing;
+use jam_proto::room::Room;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::FollowStart;
 
@@ -23,7 +25,13 @@ pub(super) fn open_start_steps(
         let live = state.room(room).and_then(|found| found.live());
         let awaits_sound =
             live.is_some_and(|live| live.hold.is_none() && !relay.has_had_sound(room, live.stream));
-        let playing = if awaits_sound { 0 } else { presence.playing(room) };
+        // A player's report may also lag behind a station that has failed and left the room silent.
+        let is_silent = |found: &Room| {
+            !found.is_sounding() || !Playing::settled(found, state.last_stamp()).has_sound()
+        };
+        let has_failed = state.live().live_failure(room).is_some()
+            && state.room(room).is_some_and(|found| is_silent(found.as_ref()));
+        let playing = if awaits_sound || has_failed { 0 } else { presence.playing(room) };
 
         let seen = FollowStart {
             due_unix: start.due_unix,
