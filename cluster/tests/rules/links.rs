@@ -38,6 +38,9 @@ impl<'a> Caller<'a> {
         let response =
             self.site.cluster.http(self.node, &request, &headers, &body.to_string()).await;
 
+        if response.is_empty() {
+            return Err("the node is still starting".to_owned());
+        }
         match response.lines().find_map(|line| line.strip_prefix("jam-error: ")) {
             Some(code) => Err(code.to_owned()),
             None => Ok(json_of(&response)),
@@ -225,7 +228,7 @@ async fn guessing_codes_is_limited_before_a_code_is_checked() {
     }
 
     let code = text(&wall["code"]);
-    assert_eq!(redeem(&site, 1, code).await, Err("rate_limited".to_owned()));
+    assert_eq!(redeem(&site, 1, code).await, Err("too_fast".to_owned()));
     sleep(MINUTE).await;
     assert_eq!(redeem(&site, 1, code).await, Ok(wall["secret"].clone()));
 }

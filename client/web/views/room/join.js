@@ -11,7 +11,7 @@ const WRONG_CODE = 'this code is wrong or has expired. Type the one that the scr
 const REFUSALS = {
   invalid: 'a code has eight letters, such as BCDF-GHJK',
   invite_void: WRONG_CODE,
-  rate_limited: 'too many codes were tried. Wait a moment, or scan the QR code',
+  too_fast: 'too many codes were tried. Wait a moment, or scan the QR code',
 };
 
 export function joinView() {
