@@ -17,6 +17,8 @@ SERDE_TYPE = (
     rf"({ATTRIBUTES}){VISIBILITY}(?:struct|enum) [^{{;]*\{{"
 )
 SINGLE_KEY = r'\["(\w+)"\] =\s|\(\s*"(\w+)",\s*json!|\.insert\(\s*"(\w+)"\.'
+# Crates whose code has moved out of a folder, which still writes their JSON.
+MOVED_CRATES = {"client": ["proto/import"]}
 
 
 def record() -> set[str]:
@@ -43,7 +45,7 @@ def missing(entries: list[str]) -> list[str]:
 
 
 def objects(part: str) -> list[set[str]]:
-    text = rust_source(part)
+    text = "\n".join(rust_source(folder) for folder in [part, *MOVED_CRATES.get(part, [])])
     found = [{"".join(groups)} for groups in re.findall(SINGLE_KEY, text)]
     for start in re.finditer(r'\{(?=\s*"\w+":)', text):
         found.append({key for it in members(text, start.end()) for key in literal_key(it)})
