@@ -222,7 +222,9 @@ impl Demux {
     }
 
     fn peek_first_packet(&mut self) {
-        // An error is dropped here. If it persists, `next` runs into it again and reports it.
+        // An error is dropped here. If it persists, `next` runs into it again and reports it. An
+        // oversized packet, which only a corrupt or crafted file has, is consumed instead. It
+        // becomes a gap, which is silent or, if long, gets the file refused as damaged.
         let Ok(Some(first)) = self.read() else { return };
 
         if self.format == FORMAT_ID_OGG {

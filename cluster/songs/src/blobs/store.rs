@@ -162,7 +162,9 @@ impl Store {
         lock(&self.held).bytes
     }
 
-    /// The length of an unfinished file. One that is absent or unreadable counts as empty.
+    /// The length of an unfinished file. One that is absent or unreadable counts as empty, since
+    /// this released signature has no error. After a disk error, a resumed transfer may therefore
+    /// be told a wrong offset, or fail its hash check. Nothing wrong is stored.
     pub fn unfinished(&self, id: &ContentHash, kind: LockKind) -> u64 {
         self.disk().look(&self.unfinished_path(id, kind)).map_or(0, |meta| meta.len)
     }

@@ -278,7 +278,9 @@ impl Plays {
             Some(entry) => entry.track,
             None => claimed_track(cx.view(), key, claim)?,
         };
-        // If the track can get no item, the rest of the batch is still recorded.
+        // If the track can get no item, the rest of the batch is still recorded. This play is then
+        // missing from the history, and the device is not told. Telling it would change the result
+        // of `apply`, which needs a feature level.
         cx.item_for_track(track, now_unix).ok()
     }
 }

@@ -149,7 +149,8 @@ impl Schedules {
         let Some(clip) = clip.cloned() else { return };
 
         // The clip is postponed even if the room refuses it, so that the leader does not propose it
-        // again at once.
+        // again at once. While the refusal lasts, the clip does not play and its owner is not told.
+        // Recording a miss would change the result of `apply`, which needs a feature level.
         let _ = queue(cx, &clip, act, applied);
         for clip in self.schedule_mut(code).clips.iter_mut().filter(|clip| clip.id == id) {
             postpone(clip, times.aged);
