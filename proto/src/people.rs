@@ -310,6 +310,7 @@ impl Applying<'_> {
             Change::Withdraw(invite) => self.withdraw(invite),
             Change::SetKey(node, key) => self.set_key(node, key),
             Change::Uploaded(track) => self.uploaded(track),
+
             Change::SetOperator { person, is_operator: true } => self.promote(person),
             Change::SetOperator { person, is_operator: false } => self.demote(person),
         }
