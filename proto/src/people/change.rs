@@ -1,6 +1,5 @@
 //! The requests that change the people of a cluster, and how they are parsed from the log.
 
-use super::labels::check_label;
 use super::person::Name;
 use crate::author::Author;
 use crate::convert::{Malformed, check_count};
@@ -266,6 +265,17 @@ impl NewDevice {
             refresh: TokenHash::from_wire(&admit.refresh)?,
         })
     }
+}
+
+/// A secret in hex, with a nonce and a tag, takes half of this.
+const SEALED_BYTES_MAX: usize = 128;
+
+fn check_label(label: &log::InviteLabel) -> Result<(), Malformed> {
+    if !label.name.is_empty() {
+        check_text("a link's name", limits::USER_NAME_BYTES_MAX, &label.name)?;
+    }
+    let sealed_bytes = label.secret.as_ref().map_or(0, |secret| secret.sealed.len());
+    check_count("the length of a link's secret", sealed_bytes, SEALED_BYTES_MAX)
 }
 
 impl Name {

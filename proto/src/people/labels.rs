@@ -6,22 +6,9 @@
 use super::change::Purpose;
 use super::invite_table::Key;
 use super::{Applying, People};
-use crate::convert::{Malformed, check_count};
-use crate::ids::{InviteId, PersonId, RoomCode, check_text};
-use crate::limits::USER_NAME_BYTES_MAX;
+use crate::ids::{InviteId, PersonId, RoomCode};
 use crate::wire::log::v1::InviteLabel;
 use crate::wire::v1::LinkKind;
-
-/// A secret in hex, with a nonce and a tag, takes half of this.
-const SEALED_BYTES_MAX: usize = 128;
-
-pub(super) fn check_label(label: &InviteLabel) -> Result<(), Malformed> {
-    if !label.name.is_empty() {
-        check_text("a link's name", USER_NAME_BYTES_MAX, &label.name)?;
-    }
-    let sealed_bytes = label.secret.as_ref().map_or(0, |secret| secret.sealed.len());
-    check_count("the length of a link's secret", sealed_bytes, SEALED_BYTES_MAX)
-}
 
 impl People {
     /// The label of a link to a room, if it has one.
