@@ -366,7 +366,8 @@ mod tests {
                 .map(|error| error.to_string())
                 .unwrap_or_default();
             assert!(refusal.contains("cluster replace 3"), "{refusal}");
-            std::fs::remove_file(temporary.path().join(FILE)).ok();
+            // In the second round, the file is gone already.
+            let _ = std::fs::remove_file(temporary.path().join(FILE));
         }
         Ok(())
     }
