@@ -14,7 +14,13 @@ const HEBREW_NAME = 'שרה בת אברהם מירושלים העתיקה';
 const TITLES = ['Amber', 'Birch', 'Cedar', 'Dune', 'Elm', LONG_TITLE, ARABIC_TITLE];
 
 const server = new Server();
-let browser, ann, sam, otherSam, wall, room, link;
+let browser;
+let ann;
+let sam;
+let otherSam;
+let wall;
+let room;
+let link;
 
 before(async () => {
   for (const [index, title] of TITLES.entries()) {
