@@ -241,7 +241,7 @@ fn sample(name: &str, incarnation: u32, at_ns: i64, line: TraceLine) -> Listener
 /// Searches logs for panics and for the states that a run may have to reach. Takes the name and the
 /// log file of each process, and dates all events at `at_ns`. A log that can't be read counts as a
 /// panic, so that the run does not pass unchecked.
-pub fn said(logs: impl Iterator<Item = (String, PathBuf)>, at_ns: i64) -> History {
+pub fn said(logs: impl Iterator<Item = (String, std::path::PathBuf)>, at_ns: i64) -> History {
     let mut history = History::default();
     for (process, log) in logs {
         let bytes = match fs::read(&log) {
