@@ -54,7 +54,7 @@ fn find_and_hear(song: &Path, typed: &str, title: &str) -> Result<()> {
     let stalls = StallDetector::start();
     page.tap("come-in")?;
     page.driver.call("fill", &["search", typed])?;
-    page.tap("found:not([aria-busy]) .virtual li:first-child .plus")?;
+    page.tap("found:not([aria-busy]) .plus")?;
     page.wait_for_text("title", title)?;
     page.wait_for_text("step", "In sync")?;
     play_on(&page, SETTLING_NS / 1_000_000)?;
