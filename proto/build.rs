@@ -53,6 +53,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".jam.v1.QueueRequest.arrangement")
         .boxed(".jam.v1.RoomSnapshot.rules")
         .boxed(".jam.v1.RoomSnapshot.live")
+        .boxed(".jam.v1.RoomSnapshot.planned_fade")
         .boxed(".jam.v1.LiveChanged.live")
         .compile_fds(compiler.file_descriptor_set())?;
     Ok(())

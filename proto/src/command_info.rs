@@ -1,6 +1,7 @@
 //! The properties of each command, in one table. A new command does not compile without its row.
 
 use crate::level::FeatureLevel;
+use crate::rules::Setting;
 use crate::wire::v1::{self as wire, command::Kind};
 
 /// What nodes, clients and tools need to know about a command without applying it.
@@ -60,7 +61,11 @@ impl CommandInfo {
             Kind::Repeat(_) => ("repeat", "setting the repeat mode", L::ORDERED, PerEntry, true),
             Kind::Vote(_) => ("vote", "the vote", L::RULES, Fixed, true),
             Kind::Note(_) => ("note", "writing the note", L::RULES, Fixed, false),
-            Kind::Configure(_) => ("configure", "changing the setting", L::RULES, Fixed, true),
+            Kind::Configure(setting) => {
+                let is_crossfade = setting.name == Setting::Crossfade(None).name();
+                let level = if is_crossfade { L::CROSSFADE } else { L::RULES };
+                ("configure", "changing the setting", level, Fixed, true)
+            }
             Kind::Member(_) => ("change member", "changing the member", L::RULES, Fixed, false),
             Kind::Close(_) => ("close", "closing the room", L::RULES, Fixed, true),
         };

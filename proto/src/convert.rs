@@ -5,6 +5,7 @@
 
 mod command;
 mod event;
+mod fade;
 mod rules;
 
 use crate::author::Author;

@@ -4,6 +4,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use crate::author::Author;
+use crate::fade::Fade;
 use crate::ids::{EntryId, Revision, RoomCode, TrackId};
 use crate::level::FeatureLevel;
 use crate::live_sound::{Change, Live};
@@ -281,6 +282,11 @@ pub enum EventKind {
         /// Why it failed. Empty for any other change.
         problem: String,
     },
+    /// The leader planned how the current song changes to the next one.
+    FadePlanned {
+        /// The plan, or `None` if it is withdrawn.
+        fade: Option<Fade>,
+    },
 }
 
 impl EventKind {
@@ -291,6 +297,9 @@ impl EventKind {
             Self::OrderChanged | Self::VoteWithdrawn { .. } => FeatureLevel::LISTS,
             Self::Retagged { .. } => FeatureLevel::CONTROLS,
             Self::LiveChanged { .. } => FeatureLevel::LIVE,
+            Self::FadePlanned { .. } | Self::Configured(Setting::Crossfade(_)) => {
+                FeatureLevel::CROSSFADE
+            }
             _ => FeatureLevel::FIRST,
         }
     }

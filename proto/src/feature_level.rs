@@ -88,8 +88,10 @@ impl FeatureLevel {
     /// An account can become an operator and stop being one. Hidden songs can be restored one by
     /// one.
     pub const OPERATORS: Self = Self(20);
+    /// Rooms fade from one song into the next.
+    pub const CROSSFADE: Self = Self(21);
     /// The highest level that this build knows.
-    pub const CURRENT: Self = Self(20);
+    pub const CURRENT: Self = Self(21);
 }
 
 impl fmt::Display for FeatureLevel {

@@ -85,9 +85,12 @@ mod codec;
 pub mod command;
 pub mod command_info;
 pub mod convert;
+#[doc(hidden)]
+pub mod crossfade;
 pub mod denial;
 pub mod error_code;
 pub mod event;
+mod fade;
 mod feature_level;
 pub mod ids;
 pub mod level;

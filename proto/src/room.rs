@@ -13,6 +13,7 @@
 
 mod action;
 mod authors;
+mod fades;
 mod following;
 mod level;
 mod live;
@@ -45,6 +46,8 @@ use crate::ids::{EntryId, Revision, RoomCode};
 use crate::live::Live;
 use crate::time::{Flicks, SharedTime};
 pub use action::{Action, LastAction};
+#[doc(hidden)]
+pub use fades::{FadeGains, Tail};
 pub use parts::Parts;
 use queue::Queue;
 pub use rights::may;
@@ -118,8 +121,13 @@ impl Room {
     /// Creates an empty, paused room from a `Created` event. Returns `None` for any other event.
     pub fn begin(event: &Event) -> Option<Self> {
         let EventKind::Created { code, name } = &event.kind else { return None };
-        let silence =
-            Piece { from: event.effective_at, entry: None, position: Flicks::ZERO, playing: false };
+        let silence = Piece {
+            from: event.effective_at,
+            entry: None,
+            position: Flicks::ZERO,
+            playing: false,
+            fade: None,
+        };
 
         Some(Self {
             code: code.clone(),
@@ -173,6 +181,7 @@ impl Room {
 
         self.take_turns(&event.kind);
         self.drop_past_notes();
+        self.settle_fade(at);
 
         self.revision = event.revision;
         self.last_effective = at;
@@ -196,10 +205,13 @@ impl Room {
 
         // Without repeat, the loop ends because each iteration consumes an entry. With repeat,
         // songs have a minimum length, and all but the last rounds are skipped in one step.
-        while let Some(end) = self.timeline.last().end().filter(|end| *end <= time) {
+        while let Some(end) = self.timeline.end().filter(|end| *end <= time) {
             match self.round {
                 Some(id) if self.repeat == Repeat::One => self.restart_current(id, end),
                 _ => self.leave_current(end, turnover),
+            }
+            if let Some(fade) = self.timeline.planned.take() {
+                self.timeline.begin_fade(fade);
             }
             ended += 1;
             self.skip_rounds(first_new_id, ended, time);
@@ -219,8 +231,9 @@ impl Room {
                 entry: entry.clone(),
                 position,
                 playing: false,
+                fade: None,
             });
-            self.timeline.push(Piece { from: at, entry, position, playing });
+            self.timeline.push(Piece { from: at, entry, position, playing, fade: None });
         }
     }
 
@@ -291,6 +304,10 @@ impl Room {
                 None
             }
 
+            EventKind::FadePlanned { fade } => {
+                self.timeline.planned = *fade;
+                None
+            }
             EventKind::LiveChanged { change, live, .. } => self.change_live(*change, live, at),
             EventKind::Closed => {
                 self.live = None;
@@ -332,7 +349,7 @@ impl Room {
         let current =
             current.filter(|current| current.id == entry && position < current.length())?;
 
-        self.timeline.push(Piece { from: at, entry: Some(current), position, playing });
+        self.timeline.push(Piece { from: at, entry: Some(current), position, playing, fade: None });
         Some(Action::Sought)
     }
 
@@ -341,7 +358,11 @@ impl Room {
             return None;
         }
 
+        let fade = self.fade_of_skip(at);
         self.leave_current(at, turnover);
+        if let Some(fade) = fade {
+            self.timeline.begin_fade(fade);
+        }
         Some(Action::Skipped)
     }
 
@@ -399,14 +420,14 @@ impl Room {
         }
 
         let playing = self.timeline.last().playing;
-        self.timeline.push(Piece { from: at, entry, position: Flicks::ZERO, playing });
+        self.timeline.push(Piece { from: at, entry, position: Flicks::ZERO, playing, fade: None });
         self.reserve_round_id();
     }
 
     fn set_playing(&mut self, at: SharedTime, playing: bool) {
         let position = self.at(at).position;
         let entry = self.timeline.last().entry.clone();
-        self.timeline.push(Piece { from: at, entry, position, playing });
+        self.timeline.push(Piece { from: at, entry, position, playing, fade: None });
     }
 
     fn current(&self) -> Option<&Entry> {

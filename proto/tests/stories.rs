@@ -27,9 +27,10 @@
 //!
 //! The leader proposes `TIME raise LEVEL`, `TIME epoch N floor SECONDS [term N]`,
 //! `TIME unheard REVISION`, `TIME replace PLACE [HOLDER]`, `TIME lost TITLE`, `TIME heard` and
-//! `TIME expire REVISION used TIME`.
+//! `TIME expire REVISION used TIME`. With `TIME plan [with an old player]` it takes the next step
+//! of a crossfade, for songs with 2 s of silence at either end.
 //!
-//! The queries of a room are `sounds TIME`, `queue TIME`, `gains TIME`, `next TIME`,
+//! The queries of a room are `sounds TIME`, `tail TIME`, `queue TIME`, `gains TIME`, `next TIME`,
 //! `history [TIME]`, `rules TIME`, `who` and `name`.
 #![allow(clippy::disallowed_methods, clippy::unwrap_used)] // it reads files; a wrong script may panic
 
@@ -119,4 +120,5 @@ stories! {
     forged_epochs
     the_last_epoch
     bounds
+    crossfade
 }

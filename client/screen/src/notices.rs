@@ -114,6 +114,9 @@ impl Notices {
                 self.omits_play = false;
                 Vec::new()
             }
+            News::Happened(event) if matches!(event.kind, EventKind::FadePlanned { .. }) => {
+                self.report_json_only(event_json(event))
+            }
             News::Happened(event) => {
                 self.report(Notice { json: event_json(event), message: event_text(event, room) })
             }

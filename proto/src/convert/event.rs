@@ -7,6 +7,7 @@ use super::rules::note_text;
 use super::{Malformed, check_length, instant, position};
 use crate::author::Author;
 use crate::event::{Entry, Event, EventKind, Repeat, Song};
+use crate::fade::Fade;
 use crate::ids::{Revision, RoomCode, TrackId};
 use crate::live_sound::{Change, Live};
 use crate::loudness::Gain;
@@ -174,6 +175,9 @@ impl EventKind {
             Kind::Closed(wire::RoomClosed {}) => Self::Closed,
             Kind::OrderChanged(wire::OrderChanged {}) => Self::OrderChanged,
             Kind::VoteWithdrawn(vote) => Self::VoteWithdrawn { entry: required_id(vote.entry)? },
+            Kind::FadePlanned(planned) => {
+                Self::FadePlanned { fade: planned.fade.as_ref().map(Fade::from_wire).transpose()? }
+            }
             Kind::LiveChanged(changed) => Self::from_live_changed(changed)?,
             Kind::Retagged(retagged) => {
                 Self::Retagged { entry: Entry::from_required(retagged.entry.as_ref())? }
@@ -245,6 +249,9 @@ impl EventKind {
                     live: Some(Box::new(live.to_wire())),
                     problem: problem.clone(),
                 })
+            }
+            Self::FadePlanned { fade } => {
+                Kind::FadePlanned(wire::FadePlanned { fade: fade.map(Fade::to_wire) })
             }
             Self::Closed => Kind::Closed(wire::RoomClosed {}),
             Self::OrderChanged => Kind::OrderChanged(wire::OrderChanged {}),

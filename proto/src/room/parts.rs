@@ -123,7 +123,7 @@ mod tests {
                 current: Some(entry(1)),
                 upcoming: (2..2 + upcoming).map(entry).collect(),
                 history: (2 + upcoming..=ids).map(entry).collect(),
-                pieces: vec![wire::Piece { from: 5, entry: 1, position: 0, playing: false }],
+                pieces: vec![wire::Piece { from: 5, entry: 1, ..Default::default() }],
                 ..Default::default()
             };
 

@@ -32,7 +32,7 @@ impl Room {
     pub(super) fn advanced_to(&self, time: SharedTime) -> Cow<'_, Self> {
         // No valid clock reading is later than this.
         let time = time.min(SharedTime(INSTANT_MAX));
-        if self.timeline.last().end().is_none_or(|end| end > time) {
+        if self.timeline.end().is_none_or(|end| end > time) {
             return Cow::Borrowed(self);
         }
 
@@ -136,7 +136,8 @@ impl Room {
         if ended <= 2 * songs_per_round {
             return;
         }
-        let Piece { from, entry: Some(current), position, playing } = self.timeline.last().clone()
+        let Piece { from, entry: Some(current), position, playing, .. } =
+            self.timeline.last().clone()
         else {
             return;
         };
@@ -168,6 +169,7 @@ impl Room {
         self.next_entry = self.next_entry.saturating_add(skipped_ids);
 
         let from = from + Flicks(skipped_rounds * round_length.0);
-        self.timeline.push(Piece { from, entry: Some(shift_entry(current)), position, playing });
+        let entry = Some(shift_entry(current));
+        self.timeline.push(Piece { from, entry, position, playing, fade: None });
     }
 }

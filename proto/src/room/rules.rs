@@ -55,7 +55,12 @@ impl Room {
             EventKind::Voted { entry, needed, .. } => self.add_vote(entry, &event.by, needed),
             EventKind::VoteWithdrawn { entry } => self.withdraw_vote(entry, &event.by),
             EventKind::Noted { entry, ref text } => self.set_note(entry, text),
-            EventKind::Configured(setting) => self.rules.settings = self.settings().with(setting),
+            EventKind::Configured(setting) => {
+                self.rules.settings = self.settings().with(setting);
+                if let Setting::Crossfade(_) = setting {
+                    self.timeline.planned = None;
+                }
+            }
             EventKind::MemberChanged { ref person, change } => {
                 self.change_member(person, change, event.revision)
             }
@@ -86,11 +91,14 @@ impl Rules {
     /// empty.
     pub fn write(&self, items: usize) -> Option<Box<wire::RoomRules>> {
         let default = Settings::default();
-        let changed = self.settings.each().filter(|setting| default.with(*setting) != default);
+        // Older clients refuse a setting that they do not know, so the crossfade has its own field.
+        let listed = self.settings.with(Setting::Crossfade(None));
+        let changed = listed.each().filter(|setting| default.with(*setting) != default);
         let wire = wire::RoomRules {
             settings: changed.map(Setting::to_wire).collect(),
             owner: self.owner.as_ref().map(Author::to_ref),
             votes_needed: self.votes.needed,
+            crossfade_secs: self.settings.crossfade().map_or(0, u32::from),
             pinned: self.pinned.iter().map(|entry| entry.0).collect(),
             ..self.write_items(0..items)
         };
@@ -139,6 +147,11 @@ impl Rules {
 
         for setting in &wire.settings {
             rules.settings = rules.settings.with(Setting::from_wire(setting)?);
+        }
+        if wire.crossfade_secs != 0 {
+            let name = Setting::Crossfade(None).name();
+            let crossfade = Setting::parse(name, &wire.crossfade_secs.to_string())?;
+            rules.settings = rules.settings.with(crossfade);
         }
         for wire::RoomMember { person, role, since } in &wire.members {
             let role = Role::parse(role).ok_or(Malformed::Missing("the role of a member"))?;

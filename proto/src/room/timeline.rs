@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 
 use super::following::Following;
 use crate::event::Entry;
+use crate::fade::Fade;
 use crate::ids::EntryId;
 use crate::limits;
 use crate::time::{Flicks, SharedTime};
@@ -24,10 +25,12 @@ pub(super) struct Piece {
     pub position: Flicks,
     /// Whether the room is playing rather than paused.
     pub playing: bool,
+    /// The fade with which it begins. Its length is never zero.
+    pub fade: Option<Fade>,
 }
 
 impl Piece {
-    /// Returns when the song ends if no further event occurs, or `None` if no song is playing.
+    /// Returns when the song reaches its last frame, or `None` if no song is playing.
     pub fn end(&self) -> Option<SharedTime> {
         if !self.playing {
             return None;
@@ -44,17 +47,66 @@ impl Piece {
 pub(super) struct Timeline {
     past: VecDeque<Piece>,
     last: Piece,
+    /// How the song of the last piece changes to the next one. The room keeps only a plan that
+    /// fits its queue.
+    pub planned: Option<Fade>,
 }
 
 impl Timeline {
     /// Creates a timeline with one piece. The time before it is silent.
     pub fn new(first: Piece) -> Self {
-        Self { past: VecDeque::new(), last: first }
+        Self { past: VecDeque::new(), last: first, planned: None }
     }
 
     /// Returns the last piece, which gives the state once all events have taken effect.
     pub fn last(&self) -> &Piece {
         &self.last
+    }
+
+    /// Returns when the next song becomes current if no further event occurs, or `None` if no song
+    /// is playing.
+    pub fn end(&self) -> Option<SharedTime> {
+        let song_end = self.last.end()?;
+        let handover = |fade: Fade| self.last.from + (fade.handover - self.last.position);
+        Some(self.due_fade().map_or(song_end, handover))
+    }
+
+    /// The plan, unless the event that is being applied has just made it obsolete.
+    fn due_fade(&self) -> Option<Fade> {
+        let current = self.last.entry.as_ref()?;
+        let fade = self.planned?;
+        (fade.outgoing == current.id && self.last.position < fade.handover).then_some(fade)
+    }
+
+    /// The position at which the song after the last piece's starts.
+    fn next_start(&self) -> Flicks {
+        self.due_fade().map_or(Flicks::ZERO, |fade| fade.start)
+    }
+
+    /// Makes the last piece, which has just started the incoming song, begin with `fade`.
+    pub fn begin_fade(&mut self, fade: Fade) {
+        self.last.position = fade.start;
+        self.last.fade = (fade.length > Flicks::ZERO).then_some(fade);
+
+        let earlier = self.past.iter_mut().rev().filter(|piece| piece.fade.is_some());
+        for piece in earlier.skip(limits::FADES_MAX - 1) {
+            piece.fade = None;
+        }
+    }
+
+    /// The fade that begins exactly at `from`, whether past or planned, and its outgoing entry.
+    pub fn fade_from(&self, from: SharedTime) -> Option<(Fade, &Entry)> {
+        let (fade, before) = if self.end() == Some(from) {
+            (self.due_fade()?, &self.last)
+        } else {
+            let mut pairs = self.pieces().zip(self.pieces().skip(1));
+            let (before, piece) = pairs.find(|(_, piece)| piece.from == from)?;
+            (piece.fade?, before)
+        };
+
+        // A burst of commands may have dropped the piece of the outgoing song.
+        let outgoing = before.entry.as_ref().filter(|entry| entry.id == fade.outgoing)?;
+        (fade.length > Flicks::ZERO).then_some((fade, outgoing))
     }
 
     /// Returns all pieces in time order.
@@ -96,7 +148,11 @@ impl Timeline {
     /// Drops the pieces that ended long before `stamp`. No clock in the cluster is that far behind.
     pub fn prune(&mut self, stamp: SharedTime) {
         let kept_from = stamp - Flicks::from_secs(limits::PIECE_KEPT_SECS);
-        while !self.past.is_empty() && self.piece(1).is_some_and(|next| next.from <= kept_from) {
+        // The song of a piece sounds until the end of the next piece's fade.
+        let fade_end =
+            |next: &Piece| next.from + next.fade.map_or(Flicks::ZERO, |fade| fade.length);
+        while !self.past.is_empty() && self.piece(1).is_some_and(|next| fade_end(next) <= kept_from)
+        {
             self.past.pop_front();
         }
     }
@@ -107,6 +163,7 @@ impl Timeline {
         let pairs = self.pieces().zip(self.pieces().skip(1));
         pairs
             .filter(|(piece, next)| has_entry(piece) && !has_entry(next))
+            .filter(|(_, next)| next.fade.is_none_or(|fade| fade.is_skip))
             .any(|(piece, next)| piece.end().is_none_or(|end| next.from < end))
     }
 
@@ -126,11 +183,13 @@ impl Timeline {
         // Skip the songs that played to their end before `time`.
         let is_in_last_piece = started == self.past.len() + 1;
         if is_in_last_piece
-            && let Some(end) = self.last.end()
+            && let Some(end) = self.end()
             && end <= time
         {
-            let (index, start) = following.locate(time.since(end));
-            cursor = Cursor::Queue { from: end + start, index };
+            // A fade leaves out the silent start of the first song.
+            let origin = end - self.next_start();
+            let (index, start) = following.locate(time.since(origin));
+            cursor = Cursor::Queue { from: end.max(origin + start), index };
         }
         Spans { timeline: self, following, cursor }
     }
@@ -217,7 +276,7 @@ impl Iterator for Spans<'_> {
                 let piece = self.timeline.piece(index)?;
                 let until = match self.timeline.piece(index + 1) {
                     Some(next) => Some(next.from),
-                    None => piece.end(),
+                    None => self.timeline.end(),
                 };
                 let Piece { from, position, playing, .. } = *piece;
                 Span { from, until, entry: piece.entry.clone(), position, playing }
@@ -225,11 +284,12 @@ impl Iterator for Spans<'_> {
 
             Cursor::Queue { from, index } => {
                 let entry = self.following.get(index);
+                let position = if index == 0 { self.timeline.next_start() } else { Flicks::ZERO };
                 Span {
                     from,
-                    until: entry.as_ref().map(|entry| from + entry.length()),
+                    until: entry.as_ref().map(|entry| from + (entry.length() - position)),
                     entry,
-                    position: Flicks::ZERO,
+                    position,
                     playing: true,
                 }
             }
@@ -292,7 +352,7 @@ mod tests {
             pieces in prop::collection::vec(piece(), 0..900),
             later in prop::collection::vec(0..8000i64, 4),
         ) {
-            let silence = Piece { from: SharedTime(0), entry: None, position: Flicks::ZERO, playing: false };
+            let silence = Piece { from: SharedTime(0), entry: None, position: Flicks::ZERO, playing: false, fade: None };
             let mut timeline = Timeline::new(silence.clone());
             let mut all = vec![silence];
             let long = entry(5 * 48_000);
@@ -305,7 +365,7 @@ mod tests {
                 let from = last.end().map_or(next, |end| end.min(next));
                 let (entry, position) =
                     if is_long { (&long, Flicks::from_millis(position)) } else { (&short, Flicks::ZERO) };
-                let piece = Piece { from, entry: Some(entry.clone()), position, playing };
+                let piece = Piece { from, entry: Some(entry.clone()), position, playing, fade: None };
                 timeline.push(piece.clone());
                 all.push(piece);
 

@@ -113,7 +113,7 @@ impl Room {
     /// Counts the current song, which stops at `at`, as a turn if it has ended or has played long
     /// enough.
     pub(super) fn count_turn(&mut self, at: SharedTime) {
-        let has_ended = || self.timeline.last().end().is_some_and(|end| end <= at);
+        let has_ended = || self.timeline.end().is_some_and(|end| end <= at);
         if self.is_fair() && (has_ended() || self.at(at).position >= TURN_FROM) {
             self.rules.had_turn = self.had_turn_after_current();
         }

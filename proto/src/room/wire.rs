@@ -9,6 +9,7 @@ use super::{Action, LastAction, Played, Room};
 use crate::author::Author;
 use crate::convert::{self, Malformed};
 use crate::event::{Entry, Repeat};
+use crate::fade::Fade;
 use crate::ids::{EntryId, Revision, RoomCode};
 use crate::limits;
 use crate::live::Live;
@@ -67,6 +68,7 @@ impl Room {
             round: self.round.map_or(0, |round| round.0),
             rules: self.rules.write(0),
             live: self.live().map(|live| Box::new(live.to_wire())),
+            planned_fade: self.timeline.planned.map(|fade| Box::new(fade.to_wire())),
         }
     }
 
@@ -133,6 +135,10 @@ impl Room {
         // A snapshot does not say which upcoming entries have returned, so the timeline does.
         let begun: Vec<EntryId> = room.begun().collect();
         room.upcoming.set_returned(begun.into_iter());
+
+        room.timeline.planned =
+            snapshot.planned_fade.as_deref().map(Fade::from_wire).transpose()?;
+        room.settle_fade(room.last_effective);
         Ok(room)
     }
 
@@ -234,6 +240,7 @@ impl Piece {
             entry,
             position,
             playing: piece.playing,
+            fade: piece.fade.as_ref().map(Fade::from_wire).transpose()?,
         })
     }
 
@@ -243,6 +250,7 @@ impl Piece {
             entry: self.entry.as_ref().map_or(0, |entry| entry.id.0),
             position: self.position.0,
             playing: self.playing,
+            fade: self.fade.map(Fade::to_wire),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! What the owner of a room can set. Each setting has a stable name, and values in words.
 
 use super::Role;
+use crate::fade;
 use crate::limits::COUNTED_ENTRIES_MAX;
 
 /// Who may enter a room.
@@ -51,6 +52,7 @@ pub struct Settings {
     /// How many songs a guest may have waiting, or `None` for any number.
     pub waiting: Option<u16>,
     switches: [bool; Switch::ALL.len()],
+    crossfade: Option<u8>,
 }
 
 /// One setting with a value.
@@ -66,6 +68,8 @@ pub enum Setting {
     Waiting(Option<u16>),
     /// [`Settings::is_on`]
     Switch(Switch, bool),
+    /// [`Settings::crossfade`]
+    Crossfade(Option<u8>),
 }
 
 /// The reason why a name and a value are not a valid setting.
@@ -83,7 +87,14 @@ impl Default for Settings {
     fn default() -> Self {
         let switches =
             Switch::ALL.map(|switch| matches!(switch, Switch::GuestsAdd | Switch::ListenersVote));
-        Self { access: Access::Open, visitors: Role::Dj, invite: Role::Dj, waiting: None, switches }
+        Self {
+            access: Access::Open,
+            visitors: Role::Dj,
+            invite: Role::Dj,
+            waiting: None,
+            switches,
+            crossfade: None,
+        }
     }
 }
 
@@ -91,6 +102,11 @@ impl Settings {
     /// Whether a switch is on.
     pub fn is_on(&self, switch: Switch) -> bool {
         self.switches[switch as usize]
+    }
+
+    /// For how many seconds songs fade into each other, or `None` if they do not.
+    pub fn crossfade(&self) -> Option<u8> {
+        self.crossfade
     }
 
     /// These settings, with one of them changed.
@@ -101,6 +117,7 @@ impl Settings {
             Setting::Invite(role) => self.invite = role,
             Setting::Waiting(limit) => self.waiting = limit,
             Setting::Switch(switch, is_on) => self.switches[switch as usize] = is_on,
+            Setting::Crossfade(secs) => self.crossfade = secs,
         }
         self
     }
@@ -116,6 +133,7 @@ impl Settings {
         ]
         .into_iter()
         .chain(Switch::ALL.map(|switch| Setting::Switch(switch, self.is_on(switch))))
+        .chain([Setting::Crossfade(self.crossfade)])
     }
 
     /// Whether an edit of the queue has to count each person's songs.
@@ -151,6 +169,11 @@ impl Setting {
             Self::Switch(switch, _) => {
                 find_among(&[true, false].map(|is_on| Self::Switch(switch, is_on)))
             }
+            Self::Crossfade(_) if value == "0" => Some(Self::Crossfade(None)),
+            Self::Crossfade(_) => {
+                let is_length = |secs: &u8| (1..=fade::SECS_MAX).contains(secs);
+                find_among(&[Self::Crossfade(value.parse().ok().filter(is_length))])
+            }
         };
         parsed.ok_or(InvalidSetting::Value(default))
     }
@@ -163,6 +186,7 @@ impl Setting {
             Self::Invite(_) => "invite",
             Self::Waiting(_) => "waiting",
             Self::Switch(switch, _) => switch.name(),
+            Self::Crossfade(_) => "crossfade",
         }
     }
 
@@ -176,7 +200,8 @@ impl Setting {
             Self::Waiting(Some(limit)) => return limit.to_string(),
             Self::Waiting(None) => "any",
             Self::Switch(_, true) => "on",
-            Self::Switch(_, false) => "off",
+            Self::Switch(_, false) | Self::Crossfade(None) => "off",
+            Self::Crossfade(Some(secs)) => return secs.to_string(),
         };
         word.to_owned()
     }
@@ -189,6 +214,9 @@ impl Setting {
             Self::Invite(_) => "listener, guest, dj or owner".to_owned(),
             Self::Waiting(_) => format!("a number from 1 to {COUNTED_ENTRIES_MAX}, or any"),
             Self::Switch(..) => "on or off".to_owned(),
+            Self::Crossfade(_) => {
+                format!("a number of seconds from 1 to {}, or off", fade::SECS_MAX)
+            }
         }
     }
 }

@@ -7,8 +7,8 @@
 use super::answers::{Answer, IntoAnswer, Proposal};
 use super::contexts::{CoreEditor, with_playlists, with_plays, with_schedules};
 use super::features::{
-    app_passwords, cursors, episodes, live, loudness, lyrics, orders, positions, radio, regions,
-    schedules, scrobbling, stations,
+    app_passwords, crossfade, cursors, episodes, live, loudness, lyrics, orders, positions, radio,
+    regions, schedules, scrobbling, stations,
 };
 use super::rooms::RoomEditor;
 use super::{Applied, Outcome, Shard, Times, library};
@@ -173,6 +173,9 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::SetLoudness(message) => unanswered(FeatureLevel::MASTERED, move |shard, _| {
             let track = loudness::set_loudness(shard.track_table(), message)?;
             Some(Applied::only(Outcome::Track(track)))
+        }),
+        Kind::PlanFade(message) => unanswered(FeatureLevel::CROSSFADE, move |shard, times| {
+            crossfade::plan_fade(&mut shard.room_editor(), message, times)
         }),
         Kind::SetLyrics(message) => unanswered(LIBRARY, move |shard, _| {
             lyrics::set_lyrics(shard.track_table(), message).ok()

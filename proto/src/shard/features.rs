@@ -15,6 +15,7 @@
 //! 4. If it has a `Context`, implement that in `contexts.rs`.
 
 pub(super) mod app_passwords;
+pub(super) mod crossfade;
 pub(super) mod cursors;
 pub(super) mod deferred;
 pub(super) mod episodes;

@@ -75,6 +75,7 @@ fn levels_of_library_changes() {
     let follow = log::change_schedule::Kind::FollowStart(any());
     check(library, 19, [schedule(log::change_schedule::Kind::Fire(deserted)), schedule(follow)]);
     check(library, 16, [Some(Kind::SetLoudness(any()))]);
+    check(library, 21, [Some(Kind::PlanFade(any()))]);
 
     let kind = Some(log::change_order::Kind::RemoveRequests(any()));
     check(library, 20, [Some(Kind::ChangeOrder(log::ChangeOrder { kind, ..any() }))]);

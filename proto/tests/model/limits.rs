@@ -228,7 +228,26 @@ mod largest {
     }
 
     fn piece() -> wire::Piece {
-        wire::Piece { from: i64::MIN, entry: u64::MAX, position: i64::MAX, playing: true }
+        wire::Piece {
+            from: i64::MIN,
+            entry: u64::MAX,
+            position: i64::MAX,
+            playing: true,
+            fade: None,
+        }
+    }
+
+    fn fade() -> wire::Fade {
+        wire::Fade {
+            outgoing: u64::MAX,
+            incoming: u64::MAX,
+            handover: i64::MAX,
+            start: i64::MAX,
+            length: i64::MAX,
+            outgoing_peak: i32::MIN,
+            incoming_peak: i32::MIN,
+            is_skip: true,
+        }
     }
 
     fn pieces() -> usize {
@@ -350,6 +369,8 @@ mod largest {
             // A repeated entry is both in the queue and in the history.
             ("rooms and entries", 2 * limits::ROOMS_BYTES_MAX),
             ("pieces", count(limits::ROOMS_MAX * pieces()) * in_list(&piece())),
+            // A room also has a planned fade. The field's number takes two more bytes.
+            ("fades", count(limits::ROOMS_MAX * (limits::FADES_MAX + 1)) * (in_list(&fade()) + 2)),
             ("tracks", count(limits::TRACKS_MAX) * in_list(&track())),
             ("unused tracks", count(limits::TRACKS_MAX) * in_list(&unused)),
             ("lost tracks", count(limits::TRACKS_MAX) * (2 + count(id().len()))),

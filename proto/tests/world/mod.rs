@@ -5,7 +5,8 @@ mod show;
 use std::collections::BTreeMap;
 
 use jam_proto::command::{Command, RoomCommand};
-use jam_proto::event::{Event, Repeat};
+use jam_proto::crossfade::{self, Audible, Step};
+use jam_proto::event::{Entry, Event, Repeat};
 use jam_proto::ids::{EntryId, RoomCode, SessionId, TrackId};
 use jam_proto::level;
 use jam_proto::room::Room;
@@ -69,6 +70,10 @@ impl World {
             ["sounds", time] => {
                 let time = instant(time);
                 vec![show::sounding(&self.here().at(time))]
+            }
+            ["tail", time] => {
+                let time = instant(time);
+                self.here().tail_at(time).iter().map(|tail| show::tail(tail, time)).collect()
             }
             ["queue", time] => {
                 self.here().queue_at(instant(time)).iter().map(show::entry).collect()
@@ -148,6 +153,8 @@ impl World {
                     revision: revision.parse().unwrap(),
                 }))
             }
+            ["plan"] => self.plan_fade(false),
+            ["plan", "with", "an", "old", "player"] => self.plan_fade(true),
             ["heard"] => {
                 self.propose(Op::MarkHeard(log::MarkHeard { room: code(&self.room).to_string() }))
             }
@@ -176,6 +183,23 @@ impl World {
             }
             [] => panic!("a time, and nothing to do"),
         }
+    }
+
+    fn plan_fade(&mut self, has_old_player: bool) -> Vec<String> {
+        let silence = Flicks::from_secs(2);
+        let audible = |entry: &Entry| Audible { from: silence, until: entry.length() - silence };
+
+        let step =
+            crossfade::next_step(self.here(), self.shard.library(), self.now, has_old_player);
+        let fade = match step {
+            Step::Keep => return Vec::new(),
+            Step::Withdraw => None,
+            Step::Plan(songs) => {
+                let gapless = songs.gapless(|_| 0);
+                Some(songs.overlap(gapless, audible(&songs.outgoing), audible(&songs.incoming)))
+            }
+        };
+        self.propose(crossfade::operation(&code(&self.room), fade))
     }
 
     fn open(&mut self, user: &str, origin: Vec<u8>) -> Vec<String> {

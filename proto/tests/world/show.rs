@@ -3,7 +3,7 @@
 use jam_proto::command::{Reply, clock_text};
 use jam_proto::event::{Entry, Event, EventKind, Repeat};
 use jam_proto::ids::EntryId;
-use jam_proto::room::{LastAction, Room, Sounding};
+use jam_proto::room::{LastAction, Room, Sounding, Tail};
 use jam_proto::shard::Outcome;
 use jam_proto::time::{FLICKS_PER_SECOND, SharedTime};
 
@@ -66,6 +66,15 @@ pub fn event(event: &Event) -> String {
         EventKind::LiveChanged { change, live, .. } => {
             format!("changed live sound {}: {}", live.stream, change.as_str())
         }
+        EventKind::FadePlanned { fade: None } => "withdrew the fade".into(),
+        EventKind::FadePlanned { fade: Some(fade) } => format!(
+            "planned {} from {} in entry {} and {} in entry {}",
+            clock_text(fade.length),
+            clock_text(fade.handover),
+            fade.outgoing,
+            clock_text(fade.start),
+            fade.incoming,
+        ),
         EventKind::OrderChanged => "changed the order".into(),
         EventKind::VoteWithdrawn { entry } => format!("withdrew the vote against entry {entry}"),
         EventKind::Closed => "closed the room".into(),
@@ -91,6 +100,10 @@ pub fn sounding(sounding: &Sounding) -> String {
         }
         None => format!("nothing, {clock} {until}"),
     }
+}
+
+pub fn tail(tail: &Tail, time: SharedTime) -> String {
+    format!("{} at {}", tail.entry.title, clock_text(tail.position + time.since(tail.from)))
 }
 
 pub fn entry(entry: &Entry) -> String {

@@ -57,6 +57,8 @@ pub fn event_text(event: &Event, room: Option<&Room>) -> String {
         EventKind::LiveChanged { change, live, problem } => {
             live::changed(&event.by, *change, live, problem)
         }
+        EventKind::FadePlanned { fade: Some(_) } => "the next fade is planned".to_owned(),
+        EventKind::FadePlanned { fade: None } => "no fade is planned".to_owned(),
         EventKind::OrderChanged => "the order of the songs changed".to_owned(),
         EventKind::Noted { entry, text } => format!("{who} {}", text::noted(&song(entry), text)),
         EventKind::Configured(setting) => format!("{who} {}", text::configured(*setting)),
@@ -102,6 +104,7 @@ pub fn event_json(event: &Event) -> Value {
         EventKind::MemberChanged { .. } => ("member_changed", None),
         EventKind::Closed => ("closed", None),
         EventKind::LiveChanged { live, .. } => ("live_changed", Some(live.stream)),
+        EventKind::FadePlanned { fade } => ("fade_planned", fade.map(|fade| fade.incoming)),
         EventKind::OrderChanged => ("order_changed", None),
         EventKind::VoteWithdrawn { entry } => ("vote_withdrawn", Some(*entry)),
     };

@@ -367,7 +367,9 @@ impl Model {
             self.follow_unnamed_change(event);
         }
 
-        self.notices.push(event, message, self.snapshot.raw_ns);
+        if !matches!(event.kind, EventKind::FadePlanned { .. }) {
+            self.notices.push(event, message, self.snapshot.raw_ns);
+        }
         self.announce();
     }
 

@@ -111,6 +111,7 @@ impl Model {
             | EventKind::Retagged { .. }
             | EventKind::LiveChanged { .. }
             | EventKind::OrderChanged
+            | EventKind::FadePlanned { .. }
             | EventKind::VoteWithdrawn { .. }
             | EventKind::MemberChanged { .. } => {}
             EventKind::Voted { .. } | EventKind::Configured(_) | EventKind::Closed => {

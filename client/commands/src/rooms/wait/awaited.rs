@@ -40,6 +40,8 @@ impl Awaited {
     /// song that begins by itself.
     pub fn is(self, event: &Event) -> bool {
         let kind = match event.kind {
+            // The leader plans a fade in every song, and nobody hears or sees a change then.
+            EventKind::FadePlanned { .. } => return false,
             EventKind::Played
             | EventKind::Paused { .. }
             | EventKind::Sought { .. }

@@ -1,0 +1,130 @@
+//! How the leader plans a room's next fade.
+//!
+//! The plan is committed as an event, and the room checks that it fits. No rule of `apply` reads
+//! this module, so a change here needs no feature level.
+
+use crate::event::Entry;
+pub use crate::fade::{Fade, SECS_MAX};
+use crate::ids::RoomCode;
+use crate::level::FeatureLevel;
+use crate::library::Library;
+use crate::playing::Kind;
+use crate::room::Room;
+use crate::time::{Flicks, SharedTime};
+use crate::wire::log::v1 as log;
+use crate::wire::v1::Listener;
+
+/// A fade takes at most one part in this many of either song, so that the two fades of a song
+/// never meet.
+const SONG_PARTS: i64 = 3;
+
+/// What the leader has to do for a room.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Nothing.
+    Keep,
+    /// Commit that there is no plan.
+    Withdraw,
+    /// Plan the change between these songs.
+    Plan(Neighbours),
+}
+
+/// The current song and the next one, which have no plan yet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Neighbours {
+    /// The current song.
+    pub outgoing: Entry,
+    /// The next song.
+    pub incoming: Entry,
+    /// The position in the current song.
+    position: Flicks,
+    /// The room's setting.
+    length_max: Flicks,
+}
+
+/// What the leader has measured of a song.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Audible {
+    /// The position of the first audible frame.
+    pub from: Flicks,
+    /// The position after the last audible frame. In a silent song it is not after `from`.
+    pub until: Flicks,
+}
+
+/// Whether this listener plays the room and cannot fade.
+pub fn must_upgrade(listener: &Listener) -> bool {
+    listener.level < FeatureLevel::CROSSFADE.0 && listener.state != "remote"
+}
+
+/// Decides what a room needs at `now`. `has_old_player` says whether a listener [`must_upgrade`].
+pub fn next_step(room: &Room, library: &Library, now: SharedTime, has_old_player: bool) -> Step {
+    let time = now.max(room.last_effective());
+    let planned = room.planned_fade();
+    // A plan that was carried out is withdrawn too. The event brings watchers that know no fades
+    // a snapshot in which the next song has started.
+    let without_plan = if planned.is_some() { Step::Withdraw } else { Step::Keep };
+
+    let Some(secs) = room.settings().crossfade() else { return without_plan };
+    let Some([outgoing, incoming]) = room.neighbours_at(time) else { return without_plan };
+    if has_old_player || is_exempt(&outgoing, library) || is_exempt(&incoming, library) {
+        return without_plan;
+    }
+    if planned.is_some_and(|fade| room.fits(fade, time)) {
+        return Step::Keep;
+    }
+
+    Step::Plan(Neighbours {
+        outgoing,
+        incoming,
+        position: room.at(time).position,
+        length_max: Flicks::from_secs(secs.into()),
+    })
+}
+
+/// The operation that commits a plan, or withdraws it.
+pub fn operation(room: &RoomCode, fade: Option<Fade>) -> log::log_entry::Op {
+    let plan = log::PlanFade { room: room.as_str().to_owned(), fade: fade.map(Fade::to_wire) };
+    let kind = Some(log::library_change::Kind::PlanFade(plan));
+    log::log_entry::Op::Library(Box::new(log::LibraryChange { caller: None, kind }))
+}
+
+/// Whether an entry is an announcement or an episode.
+fn is_exempt(entry: &Entry, library: &Library) -> bool {
+    Kind::of(entry) != Kind::Song
+        || library.items_of(entry.track).any(|item| library.is_spoken(item.id))
+}
+
+impl Neighbours {
+    /// Whether both are from one album. Such songs stay gapless, and need not be measured.
+    pub fn share_album(&self) -> bool {
+        let album = self.outgoing.from_album();
+        album.is_some() && album == self.incoming.from_album()
+    }
+
+    /// The plan for a gapless change. `peak_of` gives a song's true peak in hundredths of a dBTP.
+    pub fn gapless(&self, peak_of: impl Fn(&Entry) -> i32) -> Fade {
+        Fade {
+            outgoing: self.outgoing.id,
+            incoming: self.incoming.id,
+            handover: self.outgoing.length(),
+            start: Flicks::ZERO,
+            length: Flicks::ZERO,
+            outgoing_peak: peak_of(&self.outgoing),
+            incoming_peak: peak_of(&self.incoming),
+            is_skip: false,
+        }
+    }
+
+    /// Turns the [gapless](Self::gapless) plan into a fade between the audible ends. It stays
+    /// gapless within an album, if a song is silent, and if the fade would have begun already.
+    pub fn overlap(&self, gapless: Fade, outgoing: Audible, incoming: Audible) -> Fade {
+        let part = |song: Audible| Flicks((song.until - song.from).0 / SONG_PARTS);
+        let length = self.length_max.min(part(outgoing)).min(part(incoming));
+        let handover = outgoing.until - length;
+
+        if self.share_album() || length <= Flicks::ZERO || handover <= self.position {
+            return gapless;
+        }
+        Fade { handover, start: incoming.from, length, ..gapless }
+    }
+}

@@ -1,0 +1,151 @@
+//! Fades on the timeline.
+//!
+//! A room holds at most one planned [`Fade`], from its current entry to the next. At the handover,
+//! the next entry becomes current, and the rest of the outgoing song sounds on as a [`Tail`]. Spans
+//! therefore never overlap. An event after which the plan no longer fits drops it, and the change
+//! is gapless unless the leader plans again in time ([`crate::crossfade`]).
+
+#[cfg(test)]
+mod tests;
+
+use std::f64::consts::FRAC_PI_2;
+
+use super::{Room, Span};
+use crate::event::{Entry, Repeat};
+use crate::fade::Fade;
+use crate::loudness::Gain;
+use crate::time::{Flicks, SharedTime};
+
+/// The length of a skip's fade. It is heard as a fade, and the skip still feels immediate.
+const SKIP_FADE: Flicks = Flicks::from_millis(400);
+
+/// The end of a song that sounds under the start of the next one.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Tail {
+    /// The song that fades out. It is no longer current.
+    pub entry: Entry,
+    /// When the fade begins, which is when its span does.
+    pub from: SharedTime,
+    /// The position in `entry` at `from`.
+    pub position: Flicks,
+    /// The length of the curves. The tail ends earlier if its span does.
+    pub length: Flicks,
+    /// The highest amplitude of the outgoing song at its gain, where 1 is full scale.
+    pub outgoing_peak: f64,
+    /// The same for the incoming song.
+    pub incoming_peak: f64,
+}
+
+/// The factors for the two songs of a fade, in addition to their own gains.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct FadeGains {
+    /// For the song of the tail.
+    pub outgoing: f64,
+    /// For the current song.
+    pub incoming: f64,
+}
+
+impl Tail {
+    /// The gains at `time`: quarter sine waves, which keep the power constant. Both are lowered
+    /// only while the sum of the two peaks would exceed full scale.
+    pub fn gains_at(&self, time: SharedTime) -> FadeGains {
+        let progress = (time.since(self.from).0 as f64 / self.length.0 as f64).clamp(0.0, 1.0);
+        let (incoming, outgoing) = (progress * FRAC_PI_2).sin_cos();
+
+        let peak = outgoing * self.outgoing_peak + incoming * self.incoming_peak;
+        let dip = peak.max(1.0);
+        FadeGains { outgoing: outgoing / dip, incoming: incoming / dip }
+    }
+}
+
+impl Room {
+    /// The fade that was planned as of the last event. Its handover may have passed since.
+    #[doc(hidden)]
+    pub fn planned_fade(&self) -> Option<Fade> {
+        self.timeline.planned
+    }
+
+    /// The tail that sounds at the start of one of this room's spans.
+    #[doc(hidden)]
+    pub fn tail_of(&self, span: &Span) -> Option<Tail> {
+        let incoming = span.entry.as_ref()?;
+        let (fade, outgoing) = self.timeline.fade_from(span.from)?;
+
+        Some(Tail {
+            entry: outgoing.clone(),
+            from: span.from,
+            position: fade.handover,
+            length: fade.length,
+            outgoing_peak: amplitude(fade.outgoing_peak, outgoing.gain),
+            incoming_peak: amplitude(fade.incoming_peak, incoming.gain),
+        })
+    }
+
+    /// The tail that sounds at `time`.
+    #[doc(hidden)]
+    pub fn tail_at(&self, time: SharedTime) -> Option<Tail> {
+        let tail = self.tail_of(&self.spans(time).next()?)?;
+        (time < tail.from + tail.length).then_some(tail)
+    }
+
+    /// The current entry and the next one at `time`, if the room's settings let them fade.
+    pub(crate) fn neighbours_at(&self, time: SharedTime) -> Option<[Entry; 2]> {
+        if self.settings().crossfade().is_none() || self.repeat == Repeat::One {
+            return None;
+        }
+
+        let view = self.view(time);
+        let incoming = view.first()?;
+        Some([view.current?, incoming])
+    }
+
+    /// Whether `fade` can be the plan at `time`, which must not precede the last event.
+    pub(crate) fn fits(&self, fade: Fade, time: SharedTime) -> bool {
+        let Some([outgoing, incoming]) = self.neighbours_at(time) else { return false };
+        let is_of_neighbours = fade.outgoing == outgoing.id && fade.incoming == incoming.id;
+        let is_ahead = self.at(time).position < fade.handover;
+
+        let is_within_songs = if fade.length == Flicks::ZERO {
+            fade.handover == outgoing.length() && fade.start == Flicks::ZERO
+        } else {
+            fade.handover + fade.length <= outgoing.length()
+                && fade.start + fade.length <= incoming.length()
+        };
+        is_of_neighbours && is_ahead && is_within_songs && !fade.is_skip
+    }
+
+    /// Drops the plan if it does not fit the room at `at`, to which the room has advanced.
+    pub(super) fn settle_fade(&mut self, at: SharedTime) {
+        // The plan is taken out first, since the timeline would follow one that does not fit.
+        if let Some(fade) = self.timeline.planned.take()
+            && self.fits(fade, at)
+        {
+            self.timeline.planned = Some(fade);
+        }
+    }
+
+    /// The fade for a skip at `at`, to which the room has advanced. It needs a plan, which shows
+    /// that neither song is exempt and that every player can fade.
+    pub(super) fn fade_of_skip(&self, at: SharedTime) -> Option<Fade> {
+        let planned = self.timeline.planned?;
+        let [outgoing, incoming] = self.neighbours_at(at)?;
+
+        // A song that is still fading in would jump to its full volume.
+        let last = self.timeline.last();
+        if !last.playing || last.from == at || self.tail_at(at).is_some() {
+            return None;
+        }
+
+        let handover = self.at(at).position;
+        let length = SKIP_FADE.min(outgoing.length() - handover).min(incoming.length());
+        Some(Fade { handover, start: Flicks::ZERO, length, is_skip: true, ..planned })
+    }
+}
+
+/// Converts a true peak to an amplitude at `gain`. A song that clips by itself counts as full
+/// scale, so that a fade begins and ends without a step in volume.
+fn amplitude(peak: i32, gain: Gain) -> f64 {
+    f64::from(Gain(peak.saturating_add(gain.0)).factor()).min(1.0)
+}
