@@ -5,8 +5,10 @@
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
+pub(crate) mod audible;
 pub mod blobs;
 pub mod context;
+pub mod crossfade;
 pub(crate) mod demand;
 pub(crate) mod ingest;
 pub mod lost;

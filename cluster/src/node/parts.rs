@@ -39,6 +39,7 @@ use jam_people::Directory;
 use jam_proto::wire::log::v1::Machine;
 use jam_songs::blobs::{Blobs, Mirror, MirrorStore, MirrorTiming, Pace};
 use jam_songs::context::{SongCluster, confirm_for_commands};
+use jam_songs::crossfade::PlanFades;
 use jam_songs::lost::MarkLostSongs;
 use jam_songs::measure::MeasureLoudness;
 use jam_songs::packs::PackStore;
@@ -292,6 +293,9 @@ impl Parts {
         tasks.spawn(blobs.clone().run_cache(group.clone(), self.songs_cache_bytes));
         tasks.spawn(self.leader(group).repeat(MarkLostSongs(blobs.clone())));
         tasks.spawn(self.leader(group).repeat(MeasureLoudness::new(blobs.clone())));
+
+        let fades = PlanFades { blobs: blobs.clone(), presence: self.presence.clone() };
+        tasks.spawn(self.leader(group).repeat(fades));
 
         let rendering = Rendering {
             group: group.clone(),

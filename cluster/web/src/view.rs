@@ -124,6 +124,18 @@ struct Span {
     interrupted: bool,
     position_ns: i64,
     song: Option<Song>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tail: Option<Tail>,
+}
+
+/// The previous song, which fades out from the start of a span: see [`room::Tail`].
+#[derive(Clone, PartialEq, Serialize)]
+struct Tail {
+    song: Song,
+    position_ns: i64,
+    length_ns: i64,
+    outgoing_peak: f64,
+    incoming_peak: f64,
 }
 
 #[derive(Clone, PartialEq, Serialize)]
@@ -184,9 +196,22 @@ impl Spans {
             playing: span.playing,
             interrupted: !span.playing && span.entry.is_some() && room.is_interrupted_at(span.from),
             position_ns: span.position.as_nanos(),
+            tail: room.tail_of(&span).map(|tail| Tail::of(shard, &tail)),
             song: span.entry.map(|entry| Song::of(shard, &entry)),
         });
         Self(spans.collect())
+    }
+}
+
+impl Tail {
+    fn of(shard: &Shard, tail: &room::Tail) -> Self {
+        Self {
+            song: Song::of(shard, &tail.entry),
+            position_ns: tail.position.as_nanos(),
+            length_ns: tail.length.as_nanos(),
+            outgoing_peak: tail.outgoing_peak,
+            incoming_peak: tail.incoming_peak,
+        }
     }
 }
 

@@ -192,7 +192,19 @@ impl Source {
 
     /// Whether the watcher can apply these events to what it has. Otherwise it needs a snapshot.
     fn can_follow(&self, batch: &Batch) -> bool {
-        batch.level <= self.watcher.level && (self.has_history || !batch.goes_back)
+        batch.level <= self.watcher.level
+            && (self.has_history || !batch.goes_back)
+            && !self.may_miss_a_fade()
+    }
+
+    /// Whether the room fades and the watcher knows no fades, so that it may have ended a song at
+    /// another time than the room did.
+    fn may_miss_a_fade(&self) -> bool {
+        let Watcher { level, group, room: code, .. } = &self.watcher;
+        *level < FeatureLevel::CROSSFADE
+            && group.read(|shard| {
+                shard.room(code).is_some_and(|room| room.settings().crossfade().is_some())
+            })
     }
 
     /// Encodes the room's current state, which must not be older than what the watcher has. This

@@ -255,6 +255,21 @@ impl Presence {
         self.lock().has_listeners(room)
     }
 
+    /// The rooms that have listeners or remotes. It is empty if this node has only just become the
+    /// leader.
+    pub fn known_rooms(&self, now: Instant) -> Vec<RoomCode> {
+        let inner = self.lock();
+        let is_known = inner.known_from.is_none_or(|known_from| known_from <= now);
+        if is_known { inner.rooms.keys().cloned().collect() } else { Vec::new() }
+    }
+
+    /// Whether a listener of `room` matches. Of an edge, only those that its summary names count.
+    pub fn has_listener_that(&self, room: &RoomCode, matches: impl Fn(&Listener) -> bool) -> bool {
+        let inner = self.lock();
+        let in_room = inner.rooms.get(room);
+        in_room.is_some_and(|in_room| in_room.named().any(|(_, listener)| matches(listener)))
+    }
+
     /// How many devices report that they play `room` on an audio output now.
     pub fn playing(&self, room: &RoomCode) -> usize {
         let inner = self.lock();

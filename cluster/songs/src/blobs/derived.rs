@@ -7,6 +7,7 @@ use std::sync::Arc;
 use futures_util::future::try_join_all;
 use jam_engine::disk::space::Promise;
 use jam_engine::disk::temp_file::TempFile;
+use jam_proto::crossfade::Audible;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1::{Derived, Loudness, Track};
@@ -14,6 +15,7 @@ use jam_proto::wire::v1::{Derived, Loudness, Track};
 use super::lock::LockKind;
 use super::throttle::Urgency;
 use super::{Blobs, SongError, has_hash};
+use crate::audible;
 use crate::ingest::{self, ExtractedFile};
 use crate::packs::{Rendition, is_rendition};
 
@@ -116,6 +118,20 @@ impl Blobs {
             }
             let bytes = file.len()?;
             Ok(ingest::ingest(file, id, bytes, "")?.track.loudness)
+        };
+        self.heavy(measure).await
+    }
+
+    /// Decodes both ends of a committed song, to find its audible part.
+    pub(crate) async fn measure_audible(
+        self: &Arc<Self>,
+        hash: ContentHash,
+        track: Track,
+    ) -> Result<Audible, SongError> {
+        let file = self.file(&hash).await.ok_or(SongError::NotHere(hash))?;
+        let measure = move || {
+            let bytes = file.len()?;
+            Ok(audible::measure(file, bytes, &track)?)
         };
         self.heavy(measure).await
     }
