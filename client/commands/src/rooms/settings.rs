@@ -3,6 +3,8 @@
 mod library;
 mod open_sources;
 
+use std::collections::BTreeSet;
+
 use clap::Args;
 use jam_listener::error::Failure;
 use jam_listener::options::target::Target;
@@ -11,6 +13,7 @@ use jam_listener::print::output::Output;
 use jam_listener::print::{colour, text};
 use jam_proto::author::Author;
 use jam_proto::command::Command;
+use jam_proto::crossfade::must_upgrade;
 use jam_proto::rules::{Role, Setting, Switch};
 use jam_screen::commands::JobKind;
 use serde_json::{Map, Value, json};
@@ -61,7 +64,15 @@ impl Run for RoomSettingsArgs {
         let setting =
             Setting::parse(name, value).map_err(|error| Failure::Usage(error.to_string()))?;
         let mut editor = Editor::open(options, room, output).await?;
-        configure(&mut editor, setting).await
+        configure(&mut editor, setting).await?;
+
+        if let Setting::Crossfade(Some(_)) = setting
+            && let Some(view) =
+                or_warn(View::of(&mut editor.target).await, "the room's listeners", output)
+        {
+            warn_of_old_players(&view, output);
+        }
+        Ok(())
     }
 
     fn changes_something(&self) -> bool {
@@ -95,7 +106,22 @@ async fn show(options: &Options, room: Option<&String>, output: Output) -> Resul
         || room_json(&view, &library_settings),
         || colour::lines(&room_text(&view, &library_settings), has_heading),
     );
+    warn_of_old_players(&view, output);
     Ok(())
+}
+
+/// Names the listeners who keep the room from fading.
+fn warn_of_old_players(view: &View, output: Output) {
+    if view.room.settings().crossfade().is_none() {
+        return;
+    }
+
+    let old_players = view.reply.listeners.iter().filter(|listener| must_upgrade(listener));
+    let names: BTreeSet<String> = old_players.map(|listener| text::clean(&listener.user)).collect();
+    if !names.is_empty() {
+        let names = Vec::from_iter(names).join(", ");
+        output.warn(&format!("songs do not fade until these listeners upgrade Jam: {names}"));
+    }
 }
 
 fn room_json(View { room, reply }: &View, library_settings: &[LibrarySetting]) -> Value {
@@ -166,6 +192,7 @@ fn meaning(setting: Setting) -> &'static str {
         Setting::Visitors(_) => "the role of people who join with only the code",
         Setting::Invite(_) => "the lowest role that may invite",
         Setting::Waiting(_) => "how many songs a guest may have waiting",
+        Setting::Crossfade(_) => "for how many seconds songs fade into each other",
         Setting::Switch(Switch::GuestsAdd, _) => "guests add songs",
         Setting::Switch(Switch::GuestsAddNext, _) => "guests add songs right after the current one",
         Setting::Switch(Switch::GuestsSkip, _) => "guests skip the songs of others",
