@@ -39,6 +39,7 @@ mod channel;
 pub mod clocks;
 mod cpal_device;
 mod cpal_stream;
+mod crossfade;
 mod device;
 mod due;
 mod fade;

@@ -1,11 +1,13 @@
-//! The mixer: the open songs, the one source that plays them, and the fades between songs that do
-//! not follow each other without a break.
+//! The mixer: the open songs, the source that plays the current one, and the fades between songs
+//! that do not follow each other without a break. During a [`Crossfade`], a second source plays the
+//! previous song.
 
 use jam_proto::event::Entry;
 use jam_proto::quality::Quality;
-use jam_proto::room::Room;
+use jam_proto::room::{Room, Tail};
 use jam_proto::time::SharedTime;
 
+use super::crossfade::{self, Crossfade};
 use super::due::{Due, Playhead, Song};
 use super::fade::Fade;
 use super::library::Library;
@@ -19,6 +21,7 @@ pub struct Mixer {
     rate: u32,
     fade: Fade,
     source: Option<SplicedSource>,
+    crossfade: Option<Crossfade>,
     /// The next song, if it follows gaplessly at another sample rate.
     next: Option<Part>,
     /// When the source's current song reaches its end.
@@ -37,6 +40,7 @@ impl Mixer {
             rate,
             fade: Fade::new(rate),
             source: None,
+            crossfade: None,
             next: None,
             ends: SharedTime(0),
             spare: Vec::new(),
@@ -51,9 +55,76 @@ impl Mixer {
         self.rate = rate;
     }
 
-    /// Makes the source play what is due at the playhead, at about `step` flicks for each device
-    /// frame. Returns whether it does.
+    /// Makes the sources play what is due at the playhead, at about `step` flicks for each device
+    /// frame. Returns whether the current song plays.
     pub fn tune(
+        &mut self,
+        room: &Room,
+        due: &Due,
+        playhead: Playhead,
+        step: f64,
+        now_ns: i64,
+    ) -> bool {
+        let time = playhead.time();
+        let tail = room.tail_at(time);
+        self.end_other_crossfade(tail.as_ref(), time);
+        let Some(tail) = tail else { return self.tune_current(room, due, playhead, step, now_ns) };
+
+        // At the handover, the source plays on as the second voice.
+        let ends = crossfade::due_of(&tail).origin + tail.entry.length();
+        let is_on_time = self.crossfade.is_none() && self.ends == ends;
+        let outgoing = self.source.take_if(|source| is_on_time && source.entry() == tail.entry.id);
+
+        if !self.tune_current(room, due, playhead, step, now_ns) {
+            self.source = outgoing;
+            self.fade_out();
+            return false;
+        }
+
+        if outgoing.is_some() {
+            self.fade.skip_fade_in();
+            self.crossfade = Some(Crossfade::new(tail, outgoing, time));
+        } else if self.crossfade.is_none() {
+            self.fade.fade_in();
+            let source = self.open_tail(&tail, playhead, step, now_ns);
+            self.crossfade = Some(Crossfade::new(tail, source, time));
+        }
+        true
+    }
+
+    /// Ends the crossfade, unless it is that of `tail`.
+    fn end_other_crossfade(&mut self, tail: Option<&Tail>, time: SharedTime) {
+        let Some(crossfade) = &self.crossfade else { return };
+        if crossfade.is_over(time) {
+            self.end_crossfade();
+        } else if !tail.is_some_and(|tail| crossfade.renders(tail)) {
+            self.fade_out();
+        }
+    }
+
+    /// Opens the song of `tail` at the playhead, if it is available.
+    fn open_tail(
+        &mut self,
+        tail: &Tail,
+        playhead: Playhead,
+        step: f64,
+        now_ns: i64,
+    ) -> Option<SplicedSource> {
+        let song = Song::of(&tail.entry);
+        let at = crossfade::due_of(tail).frame_at(playhead);
+        if !self.library.has(&song, at as u64, now_ns) {
+            return None;
+        }
+
+        let sound = self.library.take(&tail.entry, now_ns)?;
+        let gain = self.library.gain(&tail.entry);
+        let part = Part { entry: song.entry, frames: song.frames, sound, gain };
+        let step = step * song.frames_per_flick();
+        Some(SplicedSource::begin(self.resampler(song.rate), part, at, step, Vec::new()))
+    }
+
+    /// Like [`Self::tune`], for the current song alone. If it fails, there is no source.
+    fn tune_current(
         &mut self,
         room: &Room,
         due: &Due,
@@ -126,6 +197,9 @@ impl Mixer {
                 let missing = source.missing();
                 source.render(out, due.frame_at(playhead), step * song.frames_per_flick());
                 is_whole = source.missing() == missing;
+                if let Some(crossfade) = &mut self.crossfade {
+                    crossfade.mix(out, playhead, step);
+                }
             }
             _ => out.fill(0.0),
         }
@@ -142,7 +216,12 @@ impl Mixer {
     pub fn fade_out(&mut self) {
         if let Some(source) = &mut self.source {
             let step = f64::from(source.rate()) / f64::from(self.rate);
-            self.fade.fade_out(|tail| source.render_on(tail, step));
+            self.fade.fade_out(|tail| {
+                source.render_on(tail, step);
+                if let Some(crossfade) = &mut self.crossfade {
+                    crossfade.mix_on(tail, self.rate);
+                }
+            });
         }
         self.end_source();
     }
@@ -154,6 +233,9 @@ impl Mixer {
         if let Some(source) = &mut self.source {
             let step = f64::from(source.rate()) / f64::from(self.rate);
             source.render_on(&mut sound, step);
+        }
+        if let Some(crossfade) = &mut self.crossfade {
+            crossfade.mix_on(&mut sound, self.rate);
         }
         self.fade.apply(&mut sound);
         sound
@@ -199,14 +281,15 @@ impl Mixer {
         Some(Part { entry: song.entry, frames: song.frames, sound, gain })
     }
 
-    /// Whether the entry's decoder is in use, for the current or the next song.
+    /// Whether the entry's decoder is in use, for the current song, the next one or a tail.
     fn plays(&self, entry: &Entry) -> bool {
         let is_next = self.next.as_ref().is_some_and(|next| next.entry == entry.id);
         let source = self.source.as_ref();
         let is_on = |source: &SplicedSource| {
             source.entry() == entry.id || source.next_entry() == Some(entry.id)
         };
-        is_next || source.is_some_and(is_on)
+        let is_tail = self.crossfade.as_ref().is_some_and(|fade| fade.entry() == entry.id);
+        is_next || is_tail || source.is_some_and(is_on)
     }
 
     /// Appends the next song to the source's input. If its sample rate differs, the source gets
@@ -244,13 +327,26 @@ impl Mixer {
         }
     }
 
-    /// Ends the source without a fade, and keeps its resampler and decoders for reuse.
+    /// Ends both sources without a fade.
     fn end_source(&mut self) {
         if let Some(part) = self.next.take() {
             self.library.give_back(part.entry, part.sound);
         }
 
-        let Some(source) = self.source.take() else { return };
+        self.end_crossfade();
+        if let Some(source) = self.source.take() {
+            self.recycle(source);
+        }
+    }
+
+    fn end_crossfade(&mut self) {
+        if let Some(source) = self.crossfade.take().and_then(|crossfade| crossfade.source) {
+            self.recycle(source);
+        }
+    }
+
+    /// Keeps the resampler and the decoders of a source for reuse.
+    fn recycle(&mut self, source: SplicedSource) {
         let (resampler, parts) = source.into_parts();
         if self.spare.len() >= SPARE_MAX {
             self.spare.remove(0);

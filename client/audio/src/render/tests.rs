@@ -3,6 +3,7 @@
 
 mod changes;
 mod clocks;
+mod crossfades;
 mod devices;
 mod holes;
 mod live;

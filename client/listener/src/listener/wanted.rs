@@ -19,6 +19,11 @@ pub(super) fn wanted_tracks(room: &Room, now: SharedTime) -> Vec<WantedTrack> {
         Vec::from_iter(sounding.entry.iter().map(|entry| wanted(entry, sounding.position)));
     let following = room.next_after(now, SONGS_AHEAD - tracks.len());
 
+    // The previous song sounds until its fade is over.
+    if let Some(tail) = room.tail_at(now) {
+        tracks.push(wanted(&tail.entry, tail.position + now.since(tail.from)));
+    }
+
     // A seek that has not taken effect yet shows in the room's state after its last event.
     let settled = room.at(room.last_effective().max(now));
     let current_id = sounding.entry.as_ref().map(|entry| entry.id);
