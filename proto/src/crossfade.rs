@@ -3,6 +3,11 @@
 //! The plan is committed as an event, and the room checks that it fits. No rule of `apply` reads
 //! this module, so a change here needs no feature level.
 
+mod starts;
+#[cfg(test)]
+mod tests;
+
+pub use self::starts::{Outline, Starts};
 use crate::event::Entry;
 pub use crate::fade::{Fade, SECS_MAX};
 use crate::ids::RoomCode;
@@ -17,6 +22,10 @@ use crate::wire::v1::Listener;
 /// A fade takes at most one part in this many of either song, so that the two fades of a song
 /// never meet.
 const SONG_PARTS: i64 = 3;
+/// A fade begins at least this long after it is planned, so that the plan takes effect in time.
+const NOTICE: Flicks = Flicks::from_secs(2);
+/// The length of a fade that is planned when the sound of its outgoing song is almost over.
+const LENGTH_MIN: Flicks = Flicks::from_millis(100);
 
 /// What the leader has to do for a room.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +38,7 @@ pub enum Step {
     Plan(Neighbours),
 }
 
-/// The current song and the next one, which have no plan yet.
+/// The current song and the next one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Neighbours {
     /// The current song.
@@ -56,29 +65,20 @@ pub fn must_upgrade(listener: &Listener) -> bool {
     listener.level < FeatureLevel::CROSSFADE.0 && listener.state != "remote"
 }
 
-/// Decides what a room needs at `now`. `has_old_player` says whether a listener [`must_upgrade`].
-pub fn next_step(room: &Room, library: &Library, now: SharedTime, has_old_player: bool) -> Step {
+/// Decides what a room needs at `now`. `is_held` says that it must not fade now, as while a
+/// listener [`must_upgrade`].
+pub fn next_step(room: &Room, library: &Library, now: SharedTime, is_held: bool) -> Step {
     let time = now.max(room.last_effective());
     let planned = room.planned_fade();
     // A plan that was carried out is withdrawn too. The event brings watchers that know no fades
     // a snapshot in which the next song has started.
     let without_plan = if planned.is_some() { Step::Withdraw } else { Step::Keep };
 
-    let Some(secs) = room.settings().crossfade() else { return without_plan };
-    let Some([outgoing, incoming]) = room.neighbours_at(time) else { return without_plan };
-    if has_old_player || is_exempt(&outgoing, library) || is_exempt(&incoming, library) {
+    let Some(songs) = Neighbours::at(room, now) else { return without_plan };
+    if is_held || is_exempt(&songs.outgoing, library) || is_exempt(&songs.incoming, library) {
         return without_plan;
     }
-    if planned.is_some_and(|fade| room.fits(fade, time)) {
-        return Step::Keep;
-    }
-
-    Step::Plan(Neighbours {
-        outgoing,
-        incoming,
-        position: room.at(time).position,
-        length_max: Flicks::from_secs(secs.into()),
-    })
+    if planned.is_some_and(|fade| room.fits(fade, time)) { Step::Keep } else { Step::Plan(songs) }
 }
 
 /// The operation that commits a plan, or withdraws it.
@@ -89,12 +89,25 @@ pub fn operation(room: &RoomCode, fade: Option<Fade>) -> log::log_entry::Op {
 }
 
 /// Whether an entry is an announcement or an episode.
-fn is_exempt(entry: &Entry, library: &Library) -> bool {
+pub fn is_exempt(entry: &Entry, library: &Library) -> bool {
     Kind::of(entry) != Kind::Song
         || library.items_of(entry.track).any(|item| library.is_spoken(item.id))
 }
 
+/// The length of the fade between songs that are audible for so long.
+fn fade_length(length_max: Flicks, outgoing: Flicks, incoming: Flicks) -> Flicks {
+    length_max.min(Flicks(outgoing.min(incoming).0 / SONG_PARTS))
+}
+
 impl Neighbours {
+    /// A room's current and next song at `now`, if its settings let them fade.
+    pub fn at(room: &Room, now: SharedTime) -> Option<Self> {
+        let time = now.max(room.last_effective());
+        let [outgoing, incoming] = room.neighbours_at(time)?;
+        let length_max = Flicks::from_secs(room.settings().crossfade()?.into());
+        Some(Self { outgoing, incoming, position: room.at(time).position, length_max })
+    }
+
     /// Whether both are from one album. Such songs stay gapless, and need not be measured.
     pub fn share_album(&self) -> bool {
         let album = self.outgoing.from_album();
@@ -111,18 +124,20 @@ impl Neighbours {
             length: Flicks::ZERO,
             outgoing_peak: peak_of(&self.outgoing),
             incoming_peak: peak_of(&self.incoming),
-            is_skip: false,
         }
     }
 
-    /// Turns the [gapless](Self::gapless) plan into a fade between the audible ends. It stays
-    /// gapless within an album, if a song is silent, and if the fade would have begun already.
+    /// Turns the [gapless](Self::gapless) plan into a fade between the audible ends. A fade that
+    /// would begin too soon is shortened. The plan stays gapless within an album, if a song is
+    /// silent, and if the outgoing song is about to end.
     pub fn overlap(&self, gapless: Fade, outgoing: Audible, incoming: Audible) -> Fade {
-        let part = |song: Audible| Flicks((song.until - song.from).0 / SONG_PARTS);
-        let length = self.length_max.min(part(outgoing)).min(part(incoming));
-        let handover = outgoing.until - length;
+        let audible = |song: Audible| song.until - song.from;
+        let full_length = fade_length(self.length_max, audible(outgoing), audible(incoming));
+        let handover = (outgoing.until - full_length).max(self.position + NOTICE);
+        let length = (outgoing.until - handover).max(LENGTH_MIN).min(full_length);
 
-        if self.share_album() || length <= Flicks::ZERO || handover <= self.position {
+        let is_too_late = handover + length > self.outgoing.length();
+        if self.share_album() || length <= Flicks::ZERO || is_too_late {
             return gapless;
         }
         Fade { handover, start: incoming.from, length, ..gapless }

@@ -8,7 +8,7 @@ pub const SECS_MAX: u8 = 12;
 
 /// A change from one entry to the next, during which both sound.
 ///
-/// A fade of zero length is a gapless change. It tells the room that a skip may fade.
+/// A fade of zero length is a gapless change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Fade {
@@ -26,6 +26,4 @@ pub struct Fade {
     pub outgoing_peak: i32,
     /// The same for the incoming song.
     pub incoming_peak: i32,
-    /// Whether a skip caused it, rather than the end of the outgoing song.
-    pub is_skip: bool,
 }

@@ -60,8 +60,8 @@ pub const PIECE_KEPT_SECS: i64 = 10;
 /// Pieces of a timeline before its last one. People never reach this limit. A program that seeks
 /// continuously does, and then a piece lasts a twenty-fifth of a second on average.
 pub const PIECES_MAX: usize = 256;
-/// The most pieces of a timeline that keep their fade. A piece ends the fade before it, so older
-/// fades are over.
+/// The most pieces of a timeline that keep their fade, and the most that keep their fade-out. A
+/// piece ends the fades before it, so older ones are over.
 pub const FADES_MAX: usize = 4;
 /// The highest node id (the `--id` of a jamd, or its "place"). Higher Raft ids are assigned to
 /// replacement nodes, each only once.

@@ -118,6 +118,13 @@ pub fn queued_song(op: &Op) -> Option<(&str, bool)> {
     }
 }
 
+/// The room whose next fade an operation plans or withdraws.
+pub fn fading_room(op: &Op) -> Option<&str> {
+    let Op::Library(change) = op else { return None };
+    let library_change::Kind::PlanFade(plan) = change.kind.as_ref()? else { return None };
+    Some(&plan.room)
+}
+
 /// Whether going back in a room reaches a song that has left its queue, and that listeners
 /// therefore have not fetched.
 pub fn goes_back_beyond_queue(state: &Shard, room: &RoomCode) -> bool {

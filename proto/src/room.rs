@@ -13,6 +13,7 @@
 
 mod action;
 mod authors;
+mod fade_outs;
 mod fades;
 mod following;
 mod level;
@@ -46,6 +47,8 @@ use crate::ids::{EntryId, Revision, RoomCode};
 use crate::live::Live;
 use crate::time::{Flicks, SharedTime};
 pub use action::{Action, LastAction};
+#[doc(hidden)]
+pub use fade_outs::FadeOut;
 #[doc(hidden)]
 pub use fades::{FadeGains, Tail};
 pub use parts::Parts;
@@ -121,13 +124,8 @@ impl Room {
     /// Creates an empty, paused room from a `Created` event. Returns `None` for any other event.
     pub fn begin(event: &Event) -> Option<Self> {
         let EventKind::Created { code, name } = &event.kind else { return None };
-        let silence = Piece {
-            from: event.effective_at,
-            entry: None,
-            position: Flicks::ZERO,
-            playing: false,
-            fade: None,
-        };
+        let playing = false;
+        let silence = Piece::new(event.effective_at, None, Flicks::ZERO, playing);
 
         Some(Self {
             code: code.clone(),
@@ -171,6 +169,7 @@ impl Room {
             self.resume(floor.clamp(self.last_effective, at), at, turnover);
         }
         self.advance_to(at, turnover);
+        self.fade_out_before(&event.kind, at);
 
         // Upkeep only keeps the queue in step with its order, so it is not shown as an action.
         if let Some(what) = self.change(event, at, turnover)
@@ -226,14 +225,9 @@ impl Room {
         let Piece { entry, playing, .. } = self.timeline.last().clone();
         if playing && entry.is_some() {
             let position = self.at(floor).position;
-            self.timeline.push(Piece {
-                from: floor,
-                entry: entry.clone(),
-                position,
-                playing: false,
-                fade: None,
-            });
-            self.timeline.push(Piece { from: at, entry, position, playing, fade: None });
+            let resumed = Piece::new(at, entry, position, playing);
+            self.timeline.push(Piece { from: floor, playing: false, ..resumed.clone() });
+            self.timeline.push(resumed);
         }
     }
 
@@ -349,7 +343,7 @@ impl Room {
         let current =
             current.filter(|current| current.id == entry && position < current.length())?;
 
-        self.timeline.push(Piece { from: at, entry: Some(current), position, playing, fade: None });
+        self.timeline.push(Piece::new(at, Some(current), position, playing));
         Some(Action::Sought)
     }
 
@@ -358,11 +352,7 @@ impl Room {
             return None;
         }
 
-        let fade = self.fade_of_skip(at);
         self.leave_current(at, turnover);
-        if let Some(fade) = fade {
-            self.timeline.begin_fade(fade);
-        }
         Some(Action::Skipped)
     }
 
@@ -420,14 +410,14 @@ impl Room {
         }
 
         let playing = self.timeline.last().playing;
-        self.timeline.push(Piece { from: at, entry, position: Flicks::ZERO, playing, fade: None });
+        self.timeline.push(Piece::new(at, entry, Flicks::ZERO, playing));
         self.reserve_round_id();
     }
 
     fn set_playing(&mut self, at: SharedTime, playing: bool) {
         let position = self.at(at).position;
         let entry = self.timeline.last().entry.clone();
-        self.timeline.push(Piece { from: at, entry, position, playing, fade: None });
+        self.timeline.push(Piece::new(at, entry, position, playing));
     }
 
     fn current(&self) -> Option<&Entry> {

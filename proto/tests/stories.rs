@@ -30,8 +30,8 @@
 //! `TIME expire REVISION used TIME`. With `TIME plan [with an old player]` it takes the next step
 //! of a crossfade, for songs with 2 s of silence at either end.
 //!
-//! The queries of a room are `sounds TIME`, `tail TIME`, `queue TIME`, `gains TIME`, `next TIME`,
-//! `history [TIME]`, `rules TIME`, `who` and `name`.
+//! The queries of a room are `sounds TIME`, `tail TIME`, `level TIME`, `queue TIME`, `gains TIME`,
+//! `next TIME`, `history [TIME]`, `rules TIME`, `who` and `name`.
 #![allow(clippy::disallowed_methods, clippy::unwrap_used)] // it reads files; a wrong script may panic
 
 mod world;
@@ -121,4 +121,5 @@ stories! {
     the_last_epoch
     bounds
     crossfade
+    skips_that_fade
 }

@@ -21,7 +21,6 @@ impl Fade {
             length,
             outgoing_peak: fade.outgoing_peak,
             incoming_peak: fade.incoming_peak,
-            is_skip: fade.is_skip,
         })
     }
 
@@ -35,7 +34,6 @@ impl Fade {
             length: self.length.0,
             outgoing_peak: self.outgoing_peak,
             incoming_peak: self.incoming_peak,
-            is_skip: self.is_skip,
         }
     }
 }

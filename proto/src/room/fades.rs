@@ -16,9 +16,6 @@ use crate::fade::Fade;
 use crate::loudness::Gain;
 use crate::time::{Flicks, SharedTime};
 
-/// The length of a skip's fade. It is heard as a fade, and the skip still feels immediate.
-const SKIP_FADE: Flicks = Flicks::from_millis(400);
-
 /// The end of a song that sounds under the start of the next one.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
@@ -52,7 +49,8 @@ impl Tail {
     /// only while the sum of the two peaks would exceed full scale.
     pub fn gains_at(&self, time: SharedTime) -> FadeGains {
         let progress = (time.since(self.from).0 as f64 / self.length.0 as f64).clamp(0.0, 1.0);
-        let (incoming, outgoing) = (progress * FRAC_PI_2).sin_cos();
+        let incoming = (progress * FRAC_PI_2).sin();
+        let outgoing = (progress * FRAC_PI_2).cos();
 
         let peak = outgoing * self.outgoing_peak + incoming * self.incoming_peak;
         let dip = peak.max(1.0);
@@ -65,6 +63,22 @@ impl Room {
     #[doc(hidden)]
     pub fn planned_fade(&self) -> Option<Fade> {
         self.timeline.planned
+    }
+
+    /// The position at which `entry` stops being current, as far as that is planned.
+    #[doc(hidden)]
+    pub fn end_of(&self, entry: &Entry) -> Flicks {
+        self.planned_after(entry).map_or(entry.length(), |fade| fade.handover)
+    }
+
+    /// The position at which the song after `entry` starts, as far as that is planned.
+    #[doc(hidden)]
+    pub fn start_after(&self, entry: &Entry) -> Flicks {
+        self.planned_after(entry).map_or(Flicks::ZERO, |fade| fade.start)
+    }
+
+    fn planned_after(&self, entry: &Entry) -> Option<Fade> {
+        self.timeline.planned.filter(|fade| fade.outgoing == entry.id)
     }
 
     /// The tail that sounds at the start of one of this room's spans.
@@ -110,10 +124,10 @@ impl Room {
         let is_within_songs = if fade.length == Flicks::ZERO {
             fade.handover == outgoing.length() && fade.start == Flicks::ZERO
         } else {
-            fade.handover + fade.length <= outgoing.length()
-                && fade.start + fade.length <= incoming.length()
+            fade.handover <= outgoing.length() - fade.length
+                && fade.start <= incoming.length() - fade.length
         };
-        is_of_neighbours && is_ahead && is_within_songs && !fade.is_skip
+        is_of_neighbours && is_ahead && is_within_songs
     }
 
     /// Drops the plan if it does not fit the room at `at`, to which the room has advanced.
@@ -124,23 +138,6 @@ impl Room {
         {
             self.timeline.planned = Some(fade);
         }
-    }
-
-    /// The fade for a skip at `at`, to which the room has advanced. It needs a plan, which shows
-    /// that neither song is exempt and that every player can fade.
-    pub(super) fn fade_of_skip(&self, at: SharedTime) -> Option<Fade> {
-        let planned = self.timeline.planned?;
-        let [outgoing, incoming] = self.neighbours_at(at)?;
-
-        // A song that is still fading in would jump to its full volume.
-        let last = self.timeline.last();
-        if !last.playing || last.from == at || self.tail_at(at).is_some() {
-            return None;
-        }
-
-        let handover = self.at(at).position;
-        let length = SKIP_FADE.min(outgoing.length() - handover).min(incoming.length());
-        Some(Fade { handover, start: Flicks::ZERO, length, is_skip: true, ..planned })
     }
 }
 

@@ -170,6 +170,6 @@ impl Room {
 
         let from = from + Flicks(skipped_rounds * round_length.0);
         let entry = Some(shift_entry(current));
-        self.timeline.push(Piece { from, entry, position, playing, fade: None });
+        self.timeline.push(Piece::new(from, entry, position, playing));
     }
 }

@@ -27,9 +27,16 @@ pub(super) struct Piece {
     pub playing: bool,
     /// The fade with which it begins. Its length is never zero.
     pub fade: Option<Fade>,
+    /// For how long it fades out before the next piece begins.
+    pub fade_out: Flicks,
 }
 
 impl Piece {
+    /// Creates a piece without fades.
+    pub fn new(from: SharedTime, entry: Option<Entry>, position: Flicks, playing: bool) -> Self {
+        Self { from, entry, position, playing, fade: None, fade_out: Flicks::ZERO }
+    }
+
     /// Returns when the song reaches its last frame, or `None` if no song is playing.
     pub fn end(&self) -> Option<SharedTime> {
         if !self.playing {
@@ -92,6 +99,24 @@ impl Timeline {
         for piece in earlier.skip(limits::FADES_MAX - 1) {
             piece.fade = None;
         }
+    }
+
+    /// Makes the last piece, which is about to be replaced, fade out for `length`.
+    pub fn fade_out(&mut self, length: Flicks) {
+        self.last.fade_out = length;
+
+        let earlier = self.past.iter_mut().rev().filter(|piece| piece.fade_out > Flicks::ZERO);
+        for piece in earlier.skip(limits::FADES_MAX - 1) {
+            piece.fade_out = Flicks::ZERO;
+        }
+    }
+
+    /// The piece that contains `time` and when it ends, unless that is the last piece.
+    pub fn past_piece_at(&self, time: SharedTime) -> Option<(&Piece, SharedTime)> {
+        let started = self.past.partition_point(|piece| piece.from <= time);
+        let piece = self.past.get(started.checked_sub(1)?)?;
+        let until = self.piece(started)?.from;
+        (time < until).then_some((piece, until))
     }
 
     /// The fade that begins exactly at `from`, whether past or planned, and its outgoing entry.
@@ -163,7 +188,7 @@ impl Timeline {
         let pairs = self.pieces().zip(self.pieces().skip(1));
         pairs
             .filter(|(piece, next)| has_entry(piece) && !has_entry(next))
-            .filter(|(_, next)| next.fade.is_none_or(|fade| fade.is_skip))
+            .filter(|(_, next)| next.fade.is_none())
             .any(|(piece, next)| piece.end().is_none_or(|end| next.from < end))
     }
 
@@ -352,7 +377,7 @@ mod tests {
             pieces in prop::collection::vec(piece(), 0..900),
             later in prop::collection::vec(0..8000i64, 4),
         ) {
-            let silence = Piece { from: SharedTime(0), entry: None, position: Flicks::ZERO, playing: false, fade: None };
+            let silence = Piece::new(SharedTime(0), None, Flicks::ZERO, false);
             let mut timeline = Timeline::new(silence.clone());
             let mut all = vec![silence];
             let long = entry(5 * 48_000);
@@ -365,7 +390,7 @@ mod tests {
                 let from = last.end().map_or(next, |end| end.min(next));
                 let (entry, position) =
                     if is_long { (&long, Flicks::from_millis(position)) } else { (&short, Flicks::ZERO) };
-                let piece = Piece { from, entry: Some(entry.clone()), position, playing, fade: None };
+                let piece = Piece::new(from, Some(entry.clone()), position, playing);
                 timeline.push(piece.clone());
                 all.push(piece);
 

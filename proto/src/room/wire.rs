@@ -241,6 +241,7 @@ impl Piece {
             position,
             playing: piece.playing,
             fade: piece.fade.as_ref().map(Fade::from_wire).transpose()?,
+            fade_out: convert::position(piece.fade_out)?,
         })
     }
 
@@ -251,6 +252,7 @@ impl Piece {
             position: self.position.0,
             playing: self.playing,
             fade: self.fade.map(Fade::to_wire),
+            fade_out: self.fade_out.0,
         }
     }
 }

@@ -196,7 +196,8 @@ impl Core {
         let room = Arc::make_mut(self.rooms.get_mut(code).expect("the caller has found the room"));
         let weight_before = weight::of(room);
         let mut turnover = Turnover::default();
-        let event = room.append(kind, by, times.stamp, times.effective_in(room), &mut turnover);
+        let effective_at = room.effective_for(&kind, times.audible);
+        let event = room.append(kind, by, times.stamp, effective_at, &mut turnover);
 
         self.rooms_weight = self.rooms_weight - weight_before + weight::of(room);
         self.count_turnover(code, &turnover, times.aged);

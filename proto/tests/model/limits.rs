@@ -234,6 +234,7 @@ mod largest {
             position: i64::MAX,
             playing: true,
             fade: None,
+            fade_out: 0,
         }
     }
 
@@ -246,7 +247,6 @@ mod largest {
             length: i64::MAX,
             outgoing_peak: i32::MIN,
             incoming_peak: i32::MIN,
-            is_skip: true,
         }
     }
 
@@ -371,6 +371,8 @@ mod largest {
             ("pieces", count(limits::ROOMS_MAX * pieces()) * in_list(&piece())),
             // A room also has a planned fade. The field's number takes two more bytes.
             ("fades", count(limits::ROOMS_MAX * (limits::FADES_MAX + 1)) * (in_list(&fade()) + 2)),
+            // A fade-out takes three bytes for its field's number, and five for its length.
+            ("fade-outs", count(limits::ROOMS_MAX * limits::FADES_MAX) * 8),
             ("tracks", count(limits::TRACKS_MAX) * in_list(&track())),
             ("unused tracks", count(limits::TRACKS_MAX) * in_list(&unused)),
             ("lost tracks", count(limits::TRACKS_MAX) * (2 + count(id().len()))),

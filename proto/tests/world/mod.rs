@@ -75,6 +75,7 @@ impl World {
                 let time = instant(time);
                 self.here().tail_at(time).iter().map(|tail| show::tail(tail, time)).collect()
             }
+            ["level", time] => vec![format!("{:.2}", self.here().fade_out_gain_at(instant(time)))],
             ["queue", time] => {
                 self.here().queue_at(instant(time)).iter().map(show::entry).collect()
             }

@@ -169,8 +169,8 @@ pub(super) fn next_song(
     let queue = room.queue_head_at(at, 2);
     let [current, next] = queue.as_slice() else { return None };
 
-    let began = at + (current.length() - room.at(at).position);
-    let ended = Some((began + next.length()).0);
+    let began = at + (room.end_of(current) - room.at(at).position);
+    let ended = Some((began + (next.length() - room.start_after(current))).0);
     Some(SetListSong { ended, ..set_list::set_list_song(core, orders, code, next, began) })
 }
 

@@ -1,0 +1,82 @@
+//! Estimates when waiting songs start, in a room that may fade.
+//!
+//! Only the next fade is planned. Each later one counts with the length that the setting and the
+//! two songs allow, but the silence that it will leave out is not known yet.
+
+use super::{fade_length, is_exempt};
+use crate::event::Entry;
+use crate::library::Library;
+use crate::room::Room;
+use crate::time::{Flicks, SharedTime};
+
+/// What decides how long the fades of a waiting song are. It need not have an entry yet.
+#[derive(Clone, Debug)]
+pub struct Outline {
+    /// The song's length.
+    pub length: Flicks,
+    /// The title of its album. It may be empty.
+    pub album: String,
+    /// Whether it is an announcement or an episode.
+    pub is_exempt: bool,
+}
+
+/// Adds up the waiting songs of a room. Times count from when the first one starts, which is at
+/// [`Room::end_of`] the current song.
+#[derive(Clone, Debug)]
+pub struct Starts {
+    /// It is zero if the room does not fade.
+    fade_max: Flicks,
+    /// The position at which the next song to be added starts.
+    position: Flicks,
+    last: Option<Outline>,
+    end: Flicks,
+}
+
+impl Outline {
+    /// The outline of a queue entry.
+    pub fn of(entry: &Entry, library: &Library) -> Self {
+        let album = entry.album.clone();
+        Self { length: entry.length(), album, is_exempt: is_exempt(entry, library) }
+    }
+
+    fn fades_into(&self, next: &Self) -> bool {
+        let share_album = !self.album.is_empty() && self.album == next.album;
+        !(self.is_exempt || next.is_exempt || share_album)
+    }
+}
+
+impl Starts {
+    /// Begins after the song that is current at `time`.
+    pub fn new(room: &Room, library: &Library, time: SharedTime) -> Self {
+        // Songs that could fade and have no plan show that the leader plans none, as while an old
+        // player listens.
+        let has_exempt = |songs: [Entry; 2]| songs.iter().any(|song| is_exempt(song, library));
+        let fades =
+            room.planned_fade().is_some() || room.neighbours_at(time).is_some_and(has_exempt);
+        let secs = if fades { room.settings().crossfade().unwrap_or(0) } else { 0 };
+
+        let position = room.at(time).entry.map_or(Flicks::ZERO, |entry| room.start_after(&entry));
+        Self { fade_max: Flicks::from_secs(secs.into()), position, last: None, end: Flicks::ZERO }
+    }
+
+    /// Adds the next song, and returns when it starts.
+    pub fn add(&mut self, song: Outline) -> Flicks {
+        let overlap = match &self.last {
+            Some(last) if last.fades_into(&song) => {
+                fade_length(self.fade_max, last.length, song.length)
+            }
+            _ => Flicks::ZERO,
+        };
+        let start = (self.end - overlap).max(Flicks::ZERO);
+
+        let played = song.length - std::mem::take(&mut self.position);
+        self.end = Flicks(start.0.saturating_add(played.0.max(0)));
+        self.last = Some(song);
+        start
+    }
+
+    /// When the song that was added last ends, if none follows.
+    pub fn end(&self) -> Flicks {
+        self.end
+    }
+}

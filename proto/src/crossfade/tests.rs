@@ -1,0 +1,149 @@
+use std::sync::Arc;
+
+use prost::Message;
+
+use super::*;
+use crate::author::Author;
+use crate::event::{Event, EventKind, Song};
+use crate::ids::{EntryId, Revision, TrackId};
+use crate::library::{Item, ItemId};
+use crate::live::{self, Change, Live};
+use crate::loudness::Gain;
+use crate::rules::Setting;
+use crate::wire::v1::Track;
+
+const NOT_HELD: bool = false;
+
+fn at(secs: i64) -> SharedTime {
+    SharedTime(Flicks::from_secs(secs).0)
+}
+
+fn event(revision: u64, secs: i64, kind: EventKind) -> Event {
+    let revision = Revision(revision);
+    Event { revision, stamp: at(secs), effective_at: at(secs), by: "ann".into(), kind }
+}
+
+fn apply(room: &mut Room, secs: i64, kind: EventKind) {
+    room.fold(&event(room.revision().0 + 1, secs, kind)).expect("it is the next event");
+}
+
+/// A song of a minute, whose track id repeats its entry id.
+fn song(id: u8, album: &str) -> Entry {
+    let track =
+        Track { album: album.into(), frames: 2_880_000, sample_rate: 48_000, ..Track::default() };
+    let song = Arc::new(Song::of(TrackId([id; 32]), &track));
+    Entry { id: EntryId(id.into()), song, added_by: "ann".into(), gain: Gain::default() }
+}
+
+fn announcement(id: u8) -> Entry {
+    Entry { added_by: Author::announcer(), ..song(id, "") }
+}
+
+fn library_with_episode(id: u8) -> Library {
+    let details = log::ItemDetails { spoken: Some(Default::default()), ..Default::default() };
+    let mut item = Item::new(ItemId(1), details.encode_to_vec().into(), 0);
+    item.track = Some(TrackId([id; 32]));
+
+    let mut library = Library::default();
+    library.put(item.id, Some(item));
+    library
+}
+
+/// A room that plays from second 0 on, with a crossfade of 4 s.
+fn room_of(entries: Vec<Entry>) -> Room {
+    let created = EventKind::Created { code: RoomCode::from_random(7), name: "Attic".into() };
+    let mut room = Room::begin(&event(1, 0, created)).expect("it begins a room");
+    apply(&mut room, 0, EventKind::Configured(Setting::Crossfade(Some(4))));
+
+    for entry in entries {
+        apply(&mut room, 0, EventKind::Enqueued { entry, before: None });
+    }
+    apply(&mut room, 0, EventKind::Played);
+    room
+}
+
+/// The fade between songs that have 2 s of silence at either end.
+fn fade_of(songs: &Neighbours) -> Fade {
+    let audible = Audible { from: Flicks::from_secs(2), until: Flicks::from_secs(58) };
+    songs.overlap(songs.gapless(|_| 0), audible, audible)
+}
+
+fn plan(room: &mut Room, secs: i64) -> Fade {
+    let songs = Neighbours::at(room, at(secs)).expect("there are two songs");
+    let fade = fade_of(&songs);
+    apply(room, secs, EventKind::FadePlanned { fade: Some(fade) });
+    assert_eq!(room.planned_fade(), Some(fade));
+    fade
+}
+
+fn start_secs(room: &Room, library: &Library) -> Vec<f64> {
+    let mut starts = Starts::new(room, library, at(1));
+    let waiting = room.queue_at(at(1)).into_iter().skip(1);
+    waiting.map(|entry| starts.add(Outline::of(&entry, library)).as_secs_f64()).collect()
+}
+
+#[test]
+fn no_song_fades_into_or_out_of_an_episode_or_an_announcement() {
+    let library = library_with_episode(2);
+    let songs = [1, 2, 3].map(|id| song(id, ""));
+    let room = room_of([&songs[..], &[announcement(4), song(5, ""), song(6, "")]].concat());
+
+    let plans = |secs| matches!(next_step(&room, &library, at(secs), NOT_HELD), Step::Plan(_));
+    assert_eq!([1, 61, 121, 181, 241, 301].map(plans), [false, false, false, false, true, false]);
+}
+
+#[test]
+fn a_song_fades_out_when_it_is_skipped_for_an_announcement() {
+    let mut room = room_of(vec![song(1, ""), announcement(2)]);
+    apply(&mut room, 10, EventKind::Skipped { entry: EntryId(1) });
+
+    assert!(room.fade_out_gain_at(at(10) - Flicks::from_millis(1)) < 0.01);
+    assert_eq!((room.fade_out_at(at(10)), room.tail_at(at(10))), (None, None));
+}
+
+#[test]
+fn live_sound_ends_a_fade_and_is_not_faded_itself() {
+    let mut room = room_of(vec![song(1, ""), song(2, "")]);
+    plan(&mut room, 1);
+    let pipe = Live {
+        stream: EntryId(50),
+        kind: live::Kind::Pipe,
+        name: "Decks".into(),
+        by: "bob".into(),
+        delay_ms: 2_000,
+        from: at(56),
+        until: None,
+        hold: None,
+        resumes_queue: true,
+    };
+    apply(&mut room, 56, EventKind::of_live(Change::Started, pipe.clone()));
+    assert!(room.tail_at(at(55)).is_some());
+    assert_eq!(room.tail_at(at(56)), None);
+
+    let skipped = EventKind::of_live(Change::Skipped, pipe);
+    assert_eq!(room.effective_for(&skipped, at(57)), at(57));
+    apply(&mut room, 57, skipped);
+    assert_eq!((room.fade_out_at(at(57) - Flicks(1)), room.tail_at(at(57))), (None, None));
+}
+
+#[test]
+fn a_late_plan_is_a_shorter_fade() {
+    let mut room = room_of(vec![song(1, ""), song(2, "")]);
+    let fade = plan(&mut room, 55);
+    assert_eq!((fade.handover, fade.length), (Flicks::from_secs(57), Flicks::from_secs(1)));
+
+    assert_eq!(plan(&mut room, 56).length, LENGTH_MIN);
+}
+
+#[test]
+fn waiting_times_leave_out_the_fades_that_will_happen() {
+    let library = library_with_episode(6);
+    let albums = ["", "", "Live", "Live", "", "", ""];
+    let songs = albums.into_iter().zip(1..).map(|(album, id)| song(id, album));
+    let mut room = room_of(songs.collect());
+    assert_eq!(start_secs(&room, &library), [0.0, 60.0, 120.0, 180.0, 240.0, 300.0]);
+
+    plan(&mut room, 1);
+    assert_eq!(room.end_of(&song(1, "")), Flicks::from_secs(54));
+    assert_eq!(start_secs(&room, &library), [0.0, 54.0, 114.0, 170.0, 230.0, 290.0]);
+}
