@@ -1,11 +1,13 @@
 //! The second voice: the previous song, which fades out under the start of the current one.
 
+use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
-use jam_proto::room::{FadeGains, Tail};
+use jam_proto::room::{FadeGains, Room, Tail};
 use jam_proto::time::SharedTime;
 
 use super::PlayerState;
 use super::due::{Due, Playhead, Song};
+use super::library::Library;
 use super::ring::CHANNELS;
 use super::spliced_source::SplicedSource;
 
@@ -25,6 +27,21 @@ pub struct Crossfade {
 pub fn due_of(tail: &Tail) -> Due {
     let song = Some(Song::of(&tail.entry));
     Due { state: PlayerState::Playing, song, origin: tail.from - tail.position }
+}
+
+/// Gives a tail the peaks that its songs have on this player, which may not normalize them.
+pub fn as_played(mut tail: Tail, room: &Room, library: &Library) -> Tail {
+    let played = |peak: f64, entry: &Entry| {
+        let ratio = f64::from(library.gain(entry) / entry.gain.factor());
+        // A peak at full scale may stand for a higher one.
+        if peak < 1.0 { (peak * ratio).min(1.0) } else { peak }
+    };
+
+    tail.outgoing_peak = played(tail.outgoing_peak, &tail.entry);
+    if let Some(incoming) = room.at(tail.from).entry {
+        tail.incoming_peak = played(tail.incoming_peak, &incoming);
+    }
+    tail
 }
 
 impl Crossfade {

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use jam_proto::quality::Quality;
-use jam_proto::room::Room;
+use jam_proto::room::{FadeOut, Room};
 
 use super::PlayerState;
 use super::due::{Due, Playhead};
@@ -20,6 +20,8 @@ pub struct RenderedBlock {
     pub step: f64,
     /// What was due.
     pub due: Due,
+    /// The fade-out that was running.
+    pub fade_out: Option<FadeOut>,
     /// The player's state during this block.
     pub state: PlayerState,
     /// The quality of the rendered audio.
@@ -54,7 +56,7 @@ impl RenderedBlock {
     /// The block's first device frame that no longer matches `room`, if there is one.
     pub fn first_mismatch(&self, room: &Room) -> Option<u64> {
         let (due, until) = Due::at(room, self.playhead.time());
-        if due != self.due {
+        if due != self.due || room.fade_out_at(self.playhead.time()) != self.fade_out {
             return Some(self.block.start);
         }
 

@@ -4,7 +4,7 @@
 
 use jam_proto::event::Entry;
 use jam_proto::quality::Quality;
-use jam_proto::room::{Room, Tail};
+use jam_proto::room::{FadeOut, Room, Tail};
 use jam_proto::time::SharedTime;
 
 use super::crossfade::{self, Crossfade};
@@ -12,6 +12,7 @@ use super::due::{Due, Playhead, Song};
 use super::fade::Fade;
 use super::library::Library;
 use super::resample::Resampler;
+use super::ring::CHANNELS;
 use super::spliced_source::{Part, SplicedSource};
 
 /// Renders the song that is due.
@@ -22,6 +23,8 @@ pub struct Mixer {
     fade: Fade,
     source: Option<SplicedSource>,
     crossfade: Option<Crossfade>,
+    /// The gain that a skip's fade-out had reached at the end of the last block.
+    level: f32,
     /// The next song, if it follows gaplessly at another sample rate.
     next: Option<Part>,
     /// When the source's current song reaches its end.
@@ -41,6 +44,7 @@ impl Mixer {
             fade: Fade::new(rate),
             source: None,
             crossfade: None,
+            level: 1.0,
             next: None,
             ends: SharedTime(0),
             spare: Vec::new(),
@@ -83,10 +87,12 @@ impl Mixer {
 
         if outgoing.is_some() {
             self.fade.skip_fade_in();
+            let tail = crossfade::as_played(tail, room, &self.library);
             self.crossfade = Some(Crossfade::new(tail, outgoing, time));
         } else if self.crossfade.is_none() {
             self.fade.fade_in();
             let source = self.open_tail(&tail, playhead, step, now_ns);
+            let tail = crossfade::as_played(tail, room, &self.library);
             self.crossfade = Some(Crossfade::new(tail, source, time));
         }
         true
@@ -190,7 +196,14 @@ impl Mixer {
     /// Renders what is due at the playhead, at `step` flicks for each device frame, or else
     /// silence, and applies the fades. Returns whether all frames that the source needed were
     /// available.
-    pub fn render(&mut self, out: &mut [f32], due: &Due, playhead: Playhead, step: f64) -> bool {
+    pub fn render(
+        &mut self,
+        out: &mut [f32],
+        due: &Due,
+        fade_out: Option<FadeOut>,
+        playhead: Playhead,
+        step: f64,
+    ) -> bool {
         let mut is_whole = true;
         match (&mut self.source, due.sounding()) {
             (Some(source), Some(song)) if self.library.audible() => {
@@ -202,6 +215,14 @@ impl Mixer {
                 }
             }
             _ => out.fill(0.0),
+        }
+
+        self.level = 1.0;
+        if let Some(fade_out) = fade_out {
+            for (index, frame) in out.chunks_exact_mut(CHANNELS).enumerate() {
+                self.level = fade_out.gain_at(playhead.after(index as f64 * step).time()) as f32;
+                scale(frame, self.level);
+            }
         }
         self.fade.apply(out);
         is_whole
@@ -221,6 +242,7 @@ impl Mixer {
                 if let Some(crossfade) = &mut self.crossfade {
                     crossfade.mix_on(tail, self.rate);
                 }
+                scale(tail, self.level);
             });
         }
         self.end_source();
@@ -237,6 +259,7 @@ impl Mixer {
         if let Some(crossfade) = &mut self.crossfade {
             crossfade.mix_on(&mut sound, self.rate);
         }
+        scale(&mut sound, self.level);
         self.fade.apply(&mut sound);
         sound
     }
@@ -355,5 +378,11 @@ impl Mixer {
         for part in parts {
             self.library.give_back(part.entry, part.sound);
         }
+    }
+}
+
+fn scale(samples: &mut [f32], gain: f32) {
+    for sample in samples {
+        *sample *= gain;
     }
 }

@@ -52,7 +52,8 @@ impl Renderer {
         let mut block = Block::empty(self.written);
         block.frames = frames as u16;
         let audio = &mut block.audio[..frames * CHANNELS];
-        let is_whole = self.mixer.render(audio, &due, self.playhead, step);
+        let fade_out = room.fade_out_at(self.playhead.time());
+        let is_whole = self.mixer.render(audio, &due, fade_out, self.playhead, step);
 
         let state = match due.state {
             // Audio that the source reported as available may be gone or damaged.
@@ -64,7 +65,8 @@ impl Renderer {
         let playhead = self.playhead;
         let is_interrupted = state == PlayerState::Paused
             && (Some(playhead.time()) < self.resumes_at || room.is_interrupted_at(playhead.time()));
-        let piece = RenderedBlock { block, playhead, step, due, state, quality, is_interrupted };
+        let piece =
+            RenderedBlock { block, playhead, step, due, fade_out, state, quality, is_interrupted };
 
         self.written += frames as u64;
         self.playhead = self.playhead.after(frames as f64 * step);

@@ -30,8 +30,13 @@ pub(super) fn wanted_tracks(room: &Room, now: SharedTime) -> Vec<WantedTrack> {
     let sought = settled.entry.filter(|entry| Some(entry.id) == current_id);
     let sought = sought.map(|entry| wanted(&entry, settled.position));
 
-    let following = following.iter().map(|(_, entry)| wanted(entry, Flicks::ZERO));
-    for next in sought.into_iter().chain(following) {
+    // A fade starts the next song after its silence, and a skip starts it at its beginning.
+    let start = sounding.entry.as_ref().map_or(Flicks::ZERO, |entry| room.start_after(entry));
+    let faded_in = following.first().map(|(_, entry)| wanted(entry, start));
+    let mut following = following.iter().map(|(_, entry)| wanted(entry, Flicks::ZERO));
+    let skipped_to = following.next();
+
+    for next in [sought, skipped_to, faded_in].into_iter().flatten().chain(following) {
         let is_near = |earlier: &WantedTrack| {
             let near = earlier.frame..=earlier.frame + NEAR_S * u64::from(earlier.rate);
             earlier.track == next.track && near.contains(&next.frame)

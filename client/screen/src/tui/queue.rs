@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jam_proto::command::Command;
+use jam_proto::crossfade::{Outline, Starts};
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
+use jam_proto::library::Library;
 use jam_proto::room::{Room, Turn};
 use jam_proto::time::{Flicks, SharedTime};
 use nucleo_matcher::pattern::{AtomKind, CaseMatching, Normalization, Pattern};
@@ -22,7 +24,7 @@ pub(super) struct QueueList {
     source: Option<Source>,
     /// The current song comes first.
     entries: Vec<Entry>,
-    /// When each entry ends, measured from the start of the first one.
+    /// When each entry stops being current, measured from the start of the first one.
     ends: Vec<Flicks>,
     /// The positions of the entries that match the search.
     rows: Vec<usize>,
@@ -36,6 +38,21 @@ pub(super) struct QueueList {
 struct Source {
     room: Arc<Room>,
     current: Option<EntryId>,
+}
+
+/// When each entry of a queue stops being current, measured from the start of the first one.
+fn ends_of(entries: &[Entry], room: &Room, at: SharedTime) -> Vec<Flicks> {
+    let Some((current, waiting)) = entries.split_first() else { return Vec::new() };
+    // A client has no library, so an episode counts as a song.
+    let library = Library::default();
+    let mut starts = Starts::new(room, &library, at);
+
+    let mut ends: Vec<Flicks> =
+        waiting.iter().map(|entry| starts.add(Outline::of(entry, &library))).collect();
+    ends.push(starts.end());
+
+    let current_end = room.end_of(current);
+    ends.into_iter().map(|end| Flicks(end.0.saturating_add(current_end.0))).collect()
 }
 
 impl QueueList {
@@ -52,13 +69,7 @@ impl QueueList {
         self.source = Some(Source { room: room.clone(), current });
         self.entries = room.queue_at(at);
         self.turns = room.turns_at(at);
-
-        self.ends.clear();
-        let mut end = 0_i64;
-        for entry in &self.entries {
-            end = end.saturating_add(entry.length().0);
-            self.ends.push(Flicks(end));
-        }
+        self.ends = ends_of(&self.entries, room, at);
 
         if !self.marked.is_empty() {
             let queued = self.entries.iter().map(|entry| entry.id);
@@ -96,7 +107,7 @@ impl QueueList {
         Some((position, self.entries.get(position)?))
     }
 
-    /// The total length of the entries before a position.
+    /// The playing time of the entries before a position.
     pub fn length_before(&self, position: usize) -> Flicks {
         position
             .checked_sub(1)

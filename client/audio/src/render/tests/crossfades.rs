@@ -26,6 +26,11 @@ const PLANNED: Expected = Expected { from: 5.0, length: 2.0, start: 0.25 };
 /// quarter second.
 fn fading_room() -> Sim {
     let mut sim = Sim::new(0.0, &[(44_100, 7.0), (48_000, 9.0)]);
+    plan_fade(&mut sim);
+    sim
+}
+
+fn plan_fade(sim: &mut Sim) {
     sim.event(1.0, EventKind::Configured(Setting::Crossfade(Some(2))));
 
     let library = jam_proto::library::Library::default();
@@ -39,21 +44,26 @@ fn fading_room() -> Sim {
     let fade = Some(songs.overlap(gapless, outgoing, incoming));
     sim.event(1.0, EventKind::FadePlanned { fade });
     sim.publish();
-    sim
+}
+
+/// The sample of the mix of `fade` at a time in seconds.
+fn mix_of(sim: &Sim, fade: &Expected) -> impl Fn(f64) -> f64 + use<> {
+    let Expected { from, length, start } = *fade;
+    let first = sim.room.entry(EntryId(1)).expect("the room has it");
+    let second = sim.room.entry(EntryId(2)).expect("the room has it");
+
+    move |seconds: f64| {
+        let elapsed = seconds - from;
+        let angle = (elapsed / length).clamp(0.0, 1.0) * FRAC_PI_2;
+        let outgoing = angle.cos() * song_at(&first, seconds - 1.0);
+        let incoming = angle.sin() * song_at(&second, start + elapsed);
+        (outgoing + incoming) / (PEAK * (angle.cos() + angle.sin())).max(1.0)
+    }
 }
 
 /// The worst difference from the mix of `fade`, in the seconds of `compared`.
 fn worst_in_fade(sim: &Sim, fade: &Expected, compared: std::ops::Range<f64>) -> f64 {
-    let first = sim.room.entry(EntryId(1)).expect("the room has it");
-    let second = sim.room.entry(EntryId(2)).expect("the room has it");
-    let mix = |seconds: f64| {
-        let elapsed = seconds - fade.from;
-        let angle = (elapsed / fade.length).clamp(0.0, 1.0) * FRAC_PI_2;
-        let outgoing = angle.cos() * song_at(&first, seconds - 1.0);
-        let incoming = angle.sin() * song_at(&second, fade.start + elapsed);
-        (outgoing + incoming) / (PEAK * (angle.cos() + angle.sin())).max(1.0)
-    };
-
+    let mix = mix_of(sim, fade);
     let heard = sim.heard.iter().filter(|(at, _)| compared.contains(at));
     heard.map(|(at, heard)| (f64::from(*heard) - mix(*at)).abs()).fold(0.0, f64::max)
 }
@@ -79,15 +89,67 @@ fn a_player_that_joins_during_a_fade_sounds_the_same_mix() {
     assert!(worst < 2.0 * CLOSE, "{worst}");
 }
 
+/// The worst difference from a fade-out of `sound` that ends at second `until`.
+fn worst_in_fade_out(sim: &Sim, until: f64, sound: impl Fn(f64) -> f64) -> f64 {
+    let gain = |seconds: f64| (((until - seconds) / 0.4).min(1.0) * FRAC_PI_2).sin();
+    let heard = sim.heard.iter().filter(|(at, _)| (until - 0.6..until).contains(at));
+    heard.map(|(at, heard)| (f64::from(*heard) - gain(*at) * sound(*at)).abs()).fold(0.0, f64::max)
+}
+
 #[test]
-fn a_skip_fades_briefly_even_if_its_time_was_rendered_already() {
+fn a_skip_fades_out_even_if_its_time_was_rendered_already() {
     let mut sim = fading_room();
-    sim.run_until(2.9);
+    let first = sim.room.entry(EntryId(1)).expect("the room has it");
+    sim.run_until(2.5);
     sim.event(3.0, EventKind::Skipped { entry: EntryId(1) });
     sim.publish();
-    sim.run_until(4.0);
+    sim.run_until(3.5);
 
-    let worst = worst_in_fade(&sim, &Expected { from: 3.0, length: 0.4, start: 0.0 }, 2.5..4.0);
+    let worst = worst_in_fade_out(&sim, 3.0, |seconds| song_at(&first, seconds - 1.0));
+    assert!(worst < 2.0 * CLOSE, "{worst}");
+    assert!(sim.steepest(2.4, 3.4) < 0.1, "{}", sim.steepest(2.4, 3.4));
+}
+
+#[test]
+fn a_skip_of_the_last_song_during_its_fade_in_fades_both_songs_out() {
+    let mut sim = fading_room();
+    let mix = mix_of(&sim, &PLANNED);
+    sim.run_until(5.5);
+    sim.event(6.0, EventKind::Skipped { entry: EntryId(2) });
+    sim.publish();
+    sim.run_until(6.5);
+
+    let worst = worst_in_fade_out(&sim, 6.0, mix);
+    assert!(worst < 2.0 * CLOSE, "{worst}");
+    assert!(sim.heard.iter().filter(|(at, _)| *at > 6.0).all(|(_, heard)| heard.abs() < 0.001));
+}
+
+#[test]
+fn an_edit_of_the_queue_does_not_disturb_a_fade() {
+    let mut sim = fading_room();
+    sim.run_until(5.4);
+    sim.event(5.5, EventKind::Cleared);
+    sim.publish();
+    sim.run_until(7.5);
+
+    let worst = worst_in_fade(&sim, &PLANNED, 4.0..7.5);
+    assert!(worst < 2.0 * CLOSE, "{worst}");
+}
+
+#[test]
+fn a_player_that_does_not_normalize_does_not_clip() {
+    let mut sim = Sim::empty(0.0);
+    let normalizes = false;
+    sim.renderer.mixer.library = Library::new(sim.songs.clone(), true, normalizes);
+    for seconds in [7, 9] {
+        let entry = sim.add_with(Gain(-1000), seconds * 48_000, 48_000);
+        sim.bring(&entry);
+    }
+    sim.event(1.0, EventKind::Played);
+    plan_fade(&mut sim);
+    sim.run_until(7.5);
+
+    let worst = worst_in_fade(&sim, &PLANNED, 4.0..7.5);
     assert!(worst < 2.0 * CLOSE, "{worst}");
 }
 

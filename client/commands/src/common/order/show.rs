@@ -40,7 +40,8 @@ impl<'a> OrderPrinter<'a> {
         let sounding = view.room.at(view.settled());
         let left_ms = match (&order.current, sounding.entry) {
             (Some(row), Some(entry)) if row.entry == entry.id.0 => {
-                ((entry.length() - sounding.position).as_nanos().max(0) / 1_000_000) as u64
+                let left = view.room.end_of(&entry) - sounding.position;
+                (left.as_nanos().max(0) / 1_000_000) as u64
             }
             (row, _) => row.as_ref().map_or(0, |row| song_of(row).length_ms),
         };

@@ -158,7 +158,8 @@ fn current_left(model: &Model, window: &OrderWindow) -> Flicks {
     match (window.head.current.as_ref(), sounding.entry) {
         (Some(OrderRow { entry: NO_ENTRY, song: Some(song), .. }), _) => millis(song.length_ms),
         (Some(row), Some(entry)) if row.entry == entry.id.0 => {
-            Flicks(entry.length().0 - sounding.position.0)
+            let end = model.room().map_or(entry.length(), |room| room.end_of(&entry));
+            end - sounding.position
         }
         _ => Flicks::ZERO,
     }
