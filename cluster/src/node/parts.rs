@@ -294,7 +294,7 @@ impl Parts {
         tasks.spawn(self.leader(group).repeat(MarkLostSongs(blobs.clone())));
         tasks.spawn(self.leader(group).repeat(MeasureLoudness::new(blobs.clone())));
 
-        let fades = PlanFades { blobs: blobs.clone(), presence: self.presence.clone() };
+        let fades = PlanFades::new(blobs.clone(), self.presence.clone());
         tasks.spawn(self.leader(group).repeat(fades));
 
         let rendering = Rendering {

@@ -22,10 +22,16 @@ pub fn at(cluster: &Cluster, node: usize) -> Signed {
 
 /// `count` listeners, from "user 0" on, who report and reconnect until they are dropped.
 pub fn listen(node: &Signed, room: &RoomCode, count: usize) -> JoinSet<()> {
+    let unstated_level = 0;
+    listen_at_level(node, room, count, unstated_level)
+}
+
+/// Like [`listen`], for players that know this feature level.
+pub fn listen_at_level(node: &Signed, room: &RoomCode, count: usize, level: u32) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
     for nth in 0..count {
         let (room, user, state) = (room.to_string(), format!("user {nth}"), "playing".to_owned());
-        let report = Some(ListenerReport { room, user, state, ..Default::default() });
+        let report = Some(ListenerReport { room, user, state, level, ..Default::default() });
         let (probe, mut node) =
             (TimeProbe { report, ..Default::default() }, TimeClient::new(node.clone()));
         tasks.spawn(async move {

@@ -40,6 +40,7 @@ mod testbed;
 // The tests.
 mod backups;
 mod clock_files;
+mod crossfade;
 mod cut_off;
 mod dates;
 mod declared_calls;

@@ -126,6 +126,9 @@ struct Span {
     song: Option<Song>,
     #[serde(skip_serializing_if = "Option::is_none")]
     tail: Option<Tail>,
+    /// For how long all its sound fades out before its end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fade_out_ns: Option<i64>,
 }
 
 /// The previous song, which fades out from the start of a span: see [`room::Tail`].
@@ -197,6 +200,7 @@ impl Spans {
             interrupted: !span.playing && span.entry.is_some() && room.is_interrupted_at(span.from),
             position_ns: span.position.as_nanos(),
             tail: room.tail_of(&span).map(|tail| Tail::of(shard, &tail)),
+            fade_out_ns: Some(room.fade_out_of(&span).as_nanos()).filter(|ns| *ns > 0),
             song: span.entry.map(|entry| Song::of(shard, &entry)),
         });
         Self(spans.collect())

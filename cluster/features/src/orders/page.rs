@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::author::{Author, User};
+use jam_proto::crossfade::{Outline, Starts};
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
@@ -14,7 +15,7 @@ use jam_proto::order::{List, Order, Row, RowId};
 use jam_proto::playing::Kind;
 use jam_proto::room::Room;
 use jam_proto::shard::Shard;
-use jam_proto::time::SharedTime;
+use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::Placement;
 use jam_proto::wire::v1::{self as wire, OrderPage, OrderRow, PlayedEntry, PlayingList};
 
@@ -109,22 +110,23 @@ impl View {
         let rounds = if has_turns { order.rounds() } else { BTreeMap::new() };
 
         let timed_end = order.requests.len() + TIMED_MAX;
-        let mut after_ms: u64 = if range.start < timed_end {
-            (0..range.start).map_while(row_at).filter_map(|row| self.length_ms(&row)).sum()
-        } else {
-            0
-        };
+        let time = self.now.max(self.room.last_effective());
+        let mut starts = Starts::new(&self.room, self.state.library(), time);
+        if range.start < timed_end {
+            for song in (0..range.start).map_while(row_at).filter_map(|row| self.outline(&row)) {
+                starts.add(song);
+            }
+        }
 
         let mut shown = Vec::new();
         for at in range {
             let Some(row) = row_at(at) else { break };
-            let length_ms = if at < timed_end { self.length_ms(&row) } else { None };
+            let song = if at < timed_end { self.outline(&row) } else { None };
             shown.push(OrderRow {
-                after_ms: length_ms.is_some().then_some(after_ms),
+                after_ms: song.map(|song| millis(starts.add(song))),
                 round: rounds.get(&row.id).map(|round| *round as u32),
                 ..self.row(&row, self.entry_of(&row))
             });
-            after_ms += length_ms.unwrap_or(0);
         }
         shown
     }
@@ -169,8 +171,10 @@ impl View {
         let seen = items.find(|item| self.state.may_use(&self.viewer, item));
 
         let queued = || track.and_then(|id| Some(rows::track(id, self.state.track(&id)?)));
-        let anonymous =
-            || wire::Row { length_ms: self.length_ms(row).unwrap_or(0), ..wire::Row::default() };
+        let anonymous = || {
+            let length_ms = self.outline(row).map_or(0, |song| millis(song.length));
+            wire::Row { length_ms, ..wire::Row::default() }
+        };
         let mut song = seen
             .map(|item| rows::song(&self.state, item))
             .or_else(queued)
@@ -220,13 +224,27 @@ impl View {
     }
 
     /// Returns `None` for a song that is passed over for now.
-    fn length_ms(&self, row: &Row) -> Option<u64> {
+    fn outline(&self, row: &Row) -> Option<Outline> {
+        let library = self.state.library();
         if let Some(entry) = self.entry_of(row) {
-            return Some(entry.length().as_nanos() as u64 / 1_000_000);
+            // Waiting times are sums of the lengths that rows show.
+            let length = Flicks::from_millis(entry.length().as_nanos() / 1_000_000);
+            return Some(Outline { length, ..Outline::of(entry, library) });
         }
-        let item = self.state.library().item(row.item?)?;
-        ItemState::is_playable(self.state.state_of(item)).then(|| item.details().length_ms.into())
+
+        let item = library.item(row.item?)?;
+        if !ItemState::is_playable(self.state.state_of(item)) {
+            return None;
+        }
+
+        let details = item.details();
+        let length = Flicks::from_millis(details.length_ms.into());
+        Some(Outline { length, album: details.album, is_exempt: library.is_spoken(item.id) })
     }
+}
+
+fn millis(time: Flicks) -> u64 {
+    time.as_nanos() as u64 / 1_000_000
 }
 
 fn describe(list: &List, title: String) -> PlayingList {

@@ -11,6 +11,7 @@ use jam_proto::crossfade::Audible;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1::{Derived, Loudness, Track};
+use jam_world::Cursor;
 
 use super::lock::LockKind;
 use super::throttle::Urgency;
@@ -131,7 +132,8 @@ impl Blobs {
         let file = self.file(&hash).await.ok_or(SongError::NotHere(hash))?;
         let measure = move || {
             let bytes = file.len()?;
-            Ok(audible::measure(file, bytes, &track)?)
+            let source = jam_media::source(Cursor::new(file), bytes);
+            Ok(audible::measure(source, &track)?)
         };
         self.heavy(measure).await
     }

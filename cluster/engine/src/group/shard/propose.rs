@@ -337,7 +337,10 @@ impl Proposer {
         let room = match &op {
             Op::Command(command) => RoomCode::parse(&command.room).ok(),
             Op::PauseUnheard(pause) => RoomCode::parse(&pause.room).ok(),
-            op => op_info::queued_song(op).and_then(|(room, _)| RoomCode::parse(room).ok()),
+            op => {
+                let room = op_info::queued_song(op).map(|(room, _)| room);
+                room.or(op_info::fading_room(op)).and_then(|room| RoomCode::parse(room).ok())
+            }
         };
         if let Op::Command(command) = &mut op
             && let Some(Kind::Vote(vote)) = command.command.as_mut().and_then(|it| it.kind.as_mut())

@@ -176,6 +176,24 @@ fn a_summary_gives_the_same_answers_as_direct_reports() {
 }
 
 #[test]
+fn a_summary_names_an_old_player_even_in_a_crowd() {
+    let edge = Presence::default();
+    let leader = Presence::default();
+    let room = code(1);
+    let now = Instant::now();
+
+    let level = jam_proto::level::FeatureLevel::CURRENT.0;
+    let current = ListenerReport { level, ..report("ann") };
+    for nth in 0..100 {
+        edge.report(StreamId(nth), &room, &current, with_sound(5), now);
+    }
+    edge.report(StreamId(100), &room, &report("bob"), with_sound(5), now);
+
+    round(&edge, &mut Outbox::new(4), &leader, now);
+    assert!(leader.has_listener_that(&room, jam_proto::crossfade::must_upgrade));
+}
+
+#[test]
 fn the_rooms_and_guests_of_an_edge_last_as_long_as_it_reports() {
     let edge = std::sync::Arc::<Presence>::default();
     let leader = Presence::default();
