@@ -5,14 +5,16 @@ mod model;
 
 use std::sync::Arc;
 
-use model::Model;
+use model::{Model, ModelTail};
 use proptest::prelude::*;
 
 use super::*;
 use crate::command::Command;
 use crate::event::Song;
+use crate::fade::Fade;
 use crate::ids::TrackId;
 use crate::level::FeatureLevel;
+use crate::rules::Setting;
 use crate::time::FLICKS_PER_SECOND;
 use crate::wire::v1::{Loudness, Track};
 
@@ -60,10 +62,45 @@ pub(super) enum Edit {
     Repeat(Repeat),
     /// A new clock epoch whose floor is this many ticks before the stamp.
     Epoch(i64),
+    Crossfade(Option<u8>),
+    /// A plan for the current song and the next one, which may not fit them.
+    Plan(Plan),
+    WithdrawPlan,
+}
+
+/// The numbers of a fade, in ticks.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Plan {
+    /// The silence at the end of the outgoing song.
+    left_out: i64,
+    start: i64,
+    length: i64,
 }
 
 pub(super) fn attempts() -> impl Strategy<Value = Vec<Attempt>> {
+    prop_oneof![attempts_of(edit(), 15), fading_attempts()]
+}
+
+/// Attempts in a room that plays and fades. They come so quickly that many hit a fade.
+fn fading_attempts() -> impl Strategy<Value = Vec<Attempt>> {
+    let plan = (0..2i64, 0..2i64, 0..7i64)
+        .prop_map(|(left_out, start, length)| Edit::Plan(Plan { left_out, start, length }));
     let edit = prop_oneof![
+        12 => edit(),
+        4 => (8..20u64).prop_map(|length| Edit::Enqueue(length, false)),
+        12 => plan,
+        1 => Just(Edit::WithdrawPlan),
+        1 => prop::option::weighted(0.8, 1..=12u8).prop_map(Edit::Crossfade),
+    ];
+
+    let opening =
+        [Edit::Crossfade(Some(4)), Edit::Enqueue(12, false), Edit::Enqueue(14, false), Edit::Play];
+    let opening = opening.map(|edit| Attempt { wait: 0, lead: 0, edit, advances: Vec::new() });
+    attempts_of(edit, 5).prop_map(move |later| [opening.to_vec(), later].concat())
+}
+
+fn edit() -> impl Strategy<Value = Edit> {
+    prop_oneof![
         6 => (1..12u64, any::<bool>()).prop_map(|(length, next)| Edit::Enqueue(length, next)),
         1 => (0..9usize).prop_map(Edit::Remove),
         2 => (0..9usize, prop::option::of(0..9usize)).prop_map(|(entry, before)| Edit::Move(entry, before)),
@@ -78,8 +115,15 @@ pub(super) fn attempts() -> impl Strategy<Value = Vec<Attempt>> {
         1 => any::<u64>().prop_map(Edit::Shuffle),
         1 => prop::sample::select(vec![Repeat::Off, Repeat::All, Repeat::One]).prop_map(Edit::Repeat),
         1 => (0..10i64).prop_map(Edit::Epoch),
-    ];
-    let attempt = (0..15i64, 0..8i64, edit, prop::collection::vec(0..=8i64, 0..3));
+    ]
+}
+
+/// Attempts that are less than `wait_limit` ticks apart.
+fn attempts_of(
+    edit: impl Strategy<Value = Edit>,
+    wait_limit: i64,
+) -> impl Strategy<Value = Vec<Attempt>> {
+    let attempt = (0..wait_limit, 0..8i64, edit, prop::collection::vec(0..=8i64, 0..3));
     let attempt =
         attempt.prop_map(|(wait, lead, edit, advances)| Attempt { wait, lead, edit, advances });
     prop::collection::vec(attempt, 0..40)
@@ -156,6 +200,11 @@ impl Tick {
                 let floor = self.instant(stamp - before);
                 return Some(EventKind::EpochBumped { epoch: 2, floor });
             }
+            Edit::Crossfade(secs) => Command::Configure(Setting::Crossfade(secs)),
+            Edit::Plan(plan) => {
+                return Some(EventKind::FadePlanned { fade: Some(self.fade_for(room, plan, at)?) });
+            }
+            Edit::WithdrawPlan => return Some(EventKind::FadePlanned { fade: None }),
         };
 
         let validate = |room: &Room| {
@@ -178,6 +227,23 @@ impl Tick {
         validate(&lenient).ok().flatten()
     }
 
+    /// The fade from the song that is current at `at` to the next one.
+    fn fade_for(self, room: &Room, plan: Plan, at: SharedTime) -> Option<Fade> {
+        let outgoing = room.at(at).entry?;
+        let (_, incoming) = room.next_after(at, 1).pop()?;
+        let flicks = |ticks: i64| Flicks(ticks * self.flicks);
+
+        Some(Fade {
+            outgoing: outgoing.id,
+            incoming: incoming.id,
+            handover: outgoing.length() - flicks(plan.left_out + plan.length),
+            start: flicks(plan.start),
+            length: flicks(plan.length),
+            outgoing_peak: -100,
+            incoming_peak: -100,
+        })
+    }
+
     /// Runs the attempts, and returns the resulting room and its events.
     fn run(self, attempts: &[Attempt]) -> (Room, Vec<Event>) {
         let begin = self.begin();
@@ -196,6 +262,25 @@ impl Tick {
     }
 }
 
+/// Compares the fades of the model with those of a room that has the events up to `time`.
+fn check_fades(room: &Room, model: &Model, time: SharedTime) -> Result<(), TestCaseError> {
+    let tail = room.tail_at(time).map(|tail| {
+        let elapsed = time.since(tail.from).0;
+        let position = tail.position.0 + elapsed;
+        ModelTail { id: tail.entry.id, position, elapsed, length: tail.length.0 }
+    });
+    prop_assert_eq!(tail, model.tail, "the tail at {}", time.0);
+
+    let ended = room.spans(time - Flicks(1)).next().filter(|span| span.until == Some(time));
+    let faded_out = ended.map_or(0, |span| room.fade_out_of(&span).0);
+    prop_assert_eq!(faded_out, model.faded_out, "the fade-out before {}", time.0);
+
+    if time == room.last_effective() {
+        prop_assert_eq!(room.planned_fade(), model.plan, "the plan at {}", time.0);
+    }
+    Ok(())
+}
+
 proptest! {
     #[test]
     fn the_room_matches_the_stepping_model(attempts in attempts()) {
@@ -208,11 +293,14 @@ proptest! {
         }).collect();
 
         let mut model = Model::default();
-        let mut pending = events.iter().peekable();
+        // A room forgets its older fades, so these are compared as the events arrive.
+        let mut follower = Room::begin(&events[0]).expect("a Created event");
+        let mut pending = events[1..].iter().peekable();
         for tick in 0..room.last_effective().0 + 150 {
             let time = SharedTime(tick);
             while let Some(event) = pending.next_if(|event| event.effective_at == time) {
                 model.apply(&event.kind);
+                follower.fold(event).expect("in order");
             }
 
             let is_interrupted = stops.iter().any(|stop| stop.contains(&time)) && model.current.is_some();
@@ -229,6 +317,10 @@ proptest! {
                 prop_assert_eq!(actual, queue, "at {}", tick);
             }
 
+            // The follower learns of an interruption only at its end.
+            if !is_interrupted {
+                check_fades(&follower, &model, time)?;
+            }
             model.step(is_interrupted);
         }
     }

@@ -7,6 +7,7 @@ mod deferred;
 mod earlier;
 mod edits;
 mod evenings;
+mod fades;
 mod faults;
 mod gains;
 mod jam;
@@ -27,11 +28,20 @@ use jam_reference::{Control, DJS, Person, Player, Random, Row, Song};
 use self::jam::{ANN, Jam, length_secs};
 
 const SEEDS: &str = "0..300";
+const FADING_SEEDS: &str = "0..40";
 const CONTROLS: usize = 120;
 /// The lengths of the albums in each library. The longest exceeds an excerpt.
 const LIBRARIES: [&[u32]; 3] = [&[1, 2, 3], &[2, 7, 15, 40], &[1, 15, 260]];
 /// Music that plays without a leader.
 const READY_SECS: u32 = 30 * 60;
+
+/// How a room changes from one song to the next.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Changes {
+    Gapless,
+    /// Most controls that follow the end of a song then come during a fade.
+    Fading,
+}
 
 /// A room and the reference, which get the same controls.
 struct Run {
@@ -43,19 +53,28 @@ struct Run {
 
 #[test]
 fn random_controls_play_the_same_songs_as_the_reference() {
+    run_seeds(SEEDS, Changes::Gapless);
+}
+
+#[test]
+fn random_controls_play_the_same_songs_while_the_room_fades() {
+    run_seeds(FADING_SEEDS, Changes::Fading);
+}
+
+fn run_seeds(default_seeds: &str, changes: Changes) {
     #[cfg(feature = "planted")]
     jam_proto::planted::Bug::plant_as_told();
     #[expect(clippy::disallowed_methods, reason = "it only chooses the seeds")]
-    let seeds = std::env::var("JAM_SEEDS").unwrap_or_else(|_| SEEDS.to_owned());
+    let seeds = std::env::var("JAM_SEEDS").unwrap_or_else(|_| default_seeds.to_owned());
     let (from, to) = seeds.split_once("..").expect("JAM_SEEDS is A..B");
     let [from, to] = [from, to].map(|seed| seed.parse::<u64>().expect("a seed"));
     for seed in from..to {
         let mut steps: Vec<u64> = (seed << 16..).take(CONTROLS).collect();
-        let Err(mut failure) = run(seed, &steps) else { continue };
+        let Err(mut failure) = run(seed, &steps, changes) else { continue };
         steps.truncate(failure.len());
         for at in (0..steps.len()).rev() {
             let fewer = [&steps[..at], &steps[at + 1..]].concat();
-            if let Err(shorter) = run(seed, &fewer) {
+            if let Err(shorter) = run(seed, &fewer, changes) {
                 (steps, failure) = (fewer, shorter);
             }
         }
@@ -65,11 +84,12 @@ fn random_controls_play_the_same_songs_as_the_reference() {
 
 /// Each step has a seed of its own, so that others can be left out. A failure has the controls, and
 /// then what went wrong.
-fn run(seed: u64, steps: &[u64]) -> Result<(), Vec<String>> {
+fn run(seed: u64, steps: &[u64], changes: Changes) -> Result<(), Vec<String>> {
     let mut story = Vec::new();
     let outcome = catch_unwind(AssertUnwindSafe(|| {
         let mut random = Random::new(seed);
         let level = match seed % 4 {
+            _ if changes == Changes::Fading => FeatureLevel::CROSSFADE,
             0 => FeatureLevel::LISTS,
             2 => FeatureLevel::CONTROLS,
             1 => FeatureLevel::HOUSEHOLD,
@@ -94,6 +114,10 @@ fn run(seed: u64, steps: &[u64]) -> Result<(), Vec<String>> {
             story.push(format!("{by}: {control:?}"));
             run.control(by, &control, &mut random);
             run.interfere(diligence, &mut random);
+            if changes == Changes::Fading {
+                run.jam.disturb_with_fades(&mut random);
+                run.compare();
+            }
         }
     }));
     outcome.map_err(|panic| {

@@ -16,7 +16,17 @@ struct PlayedEntry {
     next_round: Option<EntryId>,
 }
 
-/// A model that steps through time flick by flick, and uses no arithmetic other than adding one.
+/// The previous song, which sounds on during a fade.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct ModelTail {
+    pub(super) id: EntryId,
+    pub(super) position: i64,
+    /// How much of the fade has passed, and how long it is.
+    pub(super) elapsed: i64,
+    pub(super) length: i64,
+}
+
+/// A model that steps through time flick by flick, and finds every position by adding one.
 #[derive(Default)]
 pub(super) struct Model {
     pub(super) current: Option<ModelEntry>,
@@ -29,17 +39,32 @@ pub(super) struct Model {
     round: Option<EntryId>,
     /// The last entry id that was issued.
     last_id: u64,
+    /// Whether the room's `crossfade` is on.
+    fades: bool,
+    pub(super) plan: Option<Fade>,
+    pub(super) tail: Option<ModelTail>,
+    /// For how long the current song has played without a break.
+    unbroken: i64,
+    /// For how long the song faded out that a command has replaced at this instant.
+    pub(super) faded_out: i64,
 }
 
 impl Model {
     /// Advances by one flick.
     pub(super) fn step(&mut self, is_interrupted: bool) {
+        self.faded_out = 0;
         let Some(current) = self.current else { return };
         if !self.playing || is_interrupted {
             return;
         }
 
         self.position += 1;
+        self.unbroken += 1;
+        self.step_tail();
+
+        if let Some(plan) = self.plan.take_if(|plan| plan.handover.0 == self.position) {
+            return self.hand_over(current, plan.start.0, plan.length.0);
+        }
         if self.position != current.length {
             return;
         }
@@ -60,6 +85,60 @@ impl Model {
         }
     }
 
+    fn step_tail(&mut self) {
+        let Some(tail) = &mut self.tail else { return };
+        tail.position += 1;
+        tail.elapsed += 1;
+        if tail.elapsed == tail.length {
+            self.tail = None;
+        }
+    }
+
+    /// Starts the next song at `start`, and lets `outgoing` sound on for `length`.
+    fn hand_over(&mut self, outgoing: ModelEntry, start: i64, length: i64) {
+        let tail = ModelTail { id: outgoing.id, position: self.position, elapsed: 0, length };
+        self.retire_current();
+        self.begin_next();
+
+        self.position = start;
+        self.tail = (length > 0).then_some(tail);
+    }
+
+    /// Whether the room can carry out `plan`.
+    fn can_follow(&self, plan: Fade) -> bool {
+        let Some(current) = self.current else { return false };
+        let Some(next) = self.upcoming.first() else { return false };
+        if !self.fades || self.repeat == Repeat::One || plan.handover.0 <= self.position {
+            return false;
+        }
+        if plan.outgoing != current.id || plan.incoming != next.id {
+            return false;
+        }
+
+        let outgoing_left = current.length - plan.handover.0;
+        let incoming_left = next.length - plan.start.0;
+        match plan.length.0 {
+            0 => outgoing_left == 0 && incoming_left == next.length,
+            length => length <= outgoing_left.min(incoming_left),
+        }
+    }
+
+    /// Notes that a command replaces the current song. These songs are too short for the whole
+    /// fade-out, so it is limited by what has played and by what was left.
+    fn fade_out(&mut self) {
+        let Some(current) = self.current else { return };
+        if self.fades && self.playing && self.unbroken > 0 {
+            let end = self.plan.map_or(current.length, |plan| plan.handover.0);
+            self.faded_out = self.unbroken.min(end - self.position);
+        }
+    }
+
+    /// A break in the current song also ends the tail.
+    fn break_off(&mut self) {
+        self.unbroken = 0;
+        self.tail = None;
+    }
+
     fn begin_next(&mut self) {
         let next = if self.upcoming.is_empty() { None } else { Some(self.upcoming.remove(0)) };
         self.begin(next);
@@ -78,6 +157,7 @@ impl Model {
     fn begin(&mut self, entry: Option<ModelEntry>) {
         self.current = entry;
         self.position = 0;
+        self.break_off();
         self.reserve_round_id();
     }
 
@@ -101,6 +181,35 @@ impl Model {
     }
 
     pub(super) fn apply(&mut self, kind: &EventKind) {
+        self.change_sound(kind);
+        self.change_queue(kind);
+        self.plan = self.plan.filter(|plan| self.can_follow(*plan));
+    }
+
+    /// Applies what an event means for fades.
+    fn change_sound(&mut self, kind: &EventKind) {
+        let current = self.current.map(|entry| entry.id);
+        match *kind {
+            EventKind::Configured(Setting::Crossfade(secs)) => {
+                self.fades = secs.is_some();
+                self.plan = None;
+            }
+            EventKind::FadePlanned { fade } => self.plan = fade,
+
+            EventKind::Played
+            | EventKind::Paused { .. }
+            | EventKind::Sought { .. }
+            | EventKind::EpochBumped { .. } => self.break_off(),
+
+            EventKind::Removed { entry } if Some(entry) == current => self.fade_out(),
+            EventKind::Skipped { .. } | EventKind::WentBack { .. } | EventKind::Jumped { .. } => {
+                self.fade_out();
+            }
+            _ => {}
+        }
+    }
+
+    fn change_queue(&mut self, kind: &EventKind) {
         let current = self.current.map(|entry| entry.id);
         match *kind {
             EventKind::Created { .. }
@@ -112,10 +221,11 @@ impl Model {
             | EventKind::LiveChanged { .. }
             | EventKind::OrderChanged
             | EventKind::FadePlanned { .. }
+            | EventKind::Configured(Setting::Crossfade(_))
             | EventKind::VoteWithdrawn { .. }
             | EventKind::MemberChanged { .. } => {}
             EventKind::Voted { .. } | EventKind::Configured(_) | EventKind::Closed => {
-                unreachable!("these rooms have no rules")
+                unreachable!("these rooms have no other rules")
             }
 
             EventKind::Enqueued { ref entry, before } => {

@@ -123,6 +123,13 @@ impl Jam {
             "the listener differs after {entry:?}"
         );
         assert!(!self.shard.deferred().any(|it| self.shard.is_queued(it)), "after {entry:?}");
+
+        // In a room that fades, a skip takes effect only after its fade-out.
+        if let Some(room) = &self.listener
+            && room.settings().crossfade().is_some()
+        {
+            self.now = self.now.max(room.last_effective());
+        }
         applied.outcome
     }
 
@@ -288,7 +295,11 @@ impl Jam {
             self.send(ANN, Command::Play { entry: self.entry() }).expect("a DJ may play");
         }
         let sounding = self.room().at(self.now);
-        let left = sounding.entry.map_or(Flicks::ZERO, |entry| entry.length() - sounding.position);
+        let end_of = |entry: &Entry| {
+            let plan = self.room().planned_fade().filter(|fade| fade.outgoing == entry.id);
+            plan.map_or(entry.length(), |fade| fade.handover)
+        };
+        let left = sounding.entry.map_or(Flicks::ZERO, |entry| end_of(&entry) - sounding.position);
         self.now = self.now + left + TICK;
     }
 
