@@ -4,6 +4,7 @@ mod library;
 
 use arbitrary::Arbitrary;
 use jam_proto::command::{Command, RoomCommand};
+use jam_proto::crossfade;
 use jam_proto::event::Repeat;
 use jam_proto::ids::{EntryId, RoomCode, SessionId, TrackId};
 use jam_proto::level::{self, FeatureLevel};
@@ -77,6 +78,7 @@ pub enum CommandKind {
     Switch(u8, bool),
     Member { user: u8, change: u8 },
     Close,
+    Crossfade(u8),
 }
 
 /// Turns actions into log entries.
@@ -242,5 +244,9 @@ fn command(choice: &CommandKind) -> Command {
             Command::Member { person, change: changes[usize::from(change) % changes.len()] }
         }
         CommandKind::Close => Command::Close,
+        CommandKind::Crossfade(choice) => {
+            let secs = choice % (crossfade::SECS_MAX + 1);
+            Command::Configure(Setting::Crossfade((secs > 0).then_some(secs)))
+        }
     }
 }

@@ -1,11 +1,13 @@
 //! Changes of a small library, and of the play orders of rooms. Excerpts may be wrong.
 
 use arbitrary::Arbitrary;
+use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1 as log;
+use jam_proto::wire::v1 as wire;
 use log::change_order::Kind as Change;
 use log::library_change::Kind;
 
-use super::{SONGS, room, song};
+use super::{SONGS, entry, room, song};
 
 /// A change of the library or of an order.
 #[derive(Arbitrary, Clone, Debug)]
@@ -16,6 +18,18 @@ pub enum LibraryAction {
     Queue { room: u8, song: u8, next: bool, now: bool },
     Radio { room: u8, song: u8, now: bool },
     Order { room: u8, edit: Edit, excerpt: Option<(u8, Vec<u8>)> },
+    PlanFade { room: u8, fade: Option<Fade> },
+}
+
+/// A plan that may not fit the room. Entries are counted from 0.
+#[derive(Arbitrary, Clone, Copy, Debug)]
+pub struct Fade {
+    outgoing: u8,
+    incoming: u8,
+    handover_ms: u16,
+    start_ms: u8,
+    length_ms: u16,
+    peaks: [i32; 2],
 }
 
 /// Rows are numbers: even ones are requests, and odd ones songs of the list.
@@ -100,6 +114,23 @@ impl LibraryAction {
                     kind: Some(change(edit)),
                 })
             }
+            Self::PlanFade { room, fade } => {
+                Kind::PlanFade(log::PlanFade { room: code(room), fade: fade.map(Fade::to_wire) })
+            }
+        }
+    }
+}
+
+impl Fade {
+    fn to_wire(self) -> wire::Fade {
+        wire::Fade {
+            outgoing: entry(self.outgoing).0,
+            incoming: entry(self.incoming).0,
+            handover: Flicks::from_millis(self.handover_ms.into()).0,
+            start: Flicks::from_millis(self.start_ms.into()).0,
+            length: Flicks::from_millis(self.length_ms.into()).0,
+            outgoing_peak: self.peaks[0],
+            incoming_peak: self.peaks[1],
         }
     }
 }
