@@ -37,6 +37,7 @@ pub mod agreement;
 pub mod all;
 pub mod backups;
 pub(crate) mod copies;
+pub(crate) mod fades;
 pub(crate) mod failovers;
 pub mod freshness;
 pub mod hearing;

@@ -4,3 +4,4 @@ pub mod alignment;
 pub mod card;
 pub mod coded_pcm;
 pub mod tagged;
+pub(crate) mod tones;

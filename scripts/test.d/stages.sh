@@ -99,6 +99,7 @@ stage_sim() {
     "$bin/jam-chaos" sim --outages --seeds 1,3..9,1013
     "$bin/jam-chaos" sim --live --seeds 0..3
     "$bin/jam-chaos" sim --schedules --seeds 0..23
+    "$bin/jam-chaos" sim --fades --seeds 0..3
 }
 
 stage_seeds() {
@@ -108,6 +109,7 @@ stage_seeds() {
     "$bin/jam-chaos" sim --live --seeds 4..43
     "$bin/jam-chaos" sim --schedules --seeds 24..263
     "$bin/jam-chaos" sim --failovers --seeds 4..103
+    "$bin/jam-chaos" sim --fades --seeds 4..43
     simulate 1..20 --twice --edges 2
     simulate 21..40 --twice --edges 2 --store
 }

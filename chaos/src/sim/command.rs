@@ -81,6 +81,10 @@ pub struct Sim {
     /// and stay together; 4 seeds cover all cases
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages", "live", "schedules"])]
     failovers: bool,
+    /// Instead, let songs fade while a listener joins, the queue is edited, the leader fails and a
+    /// song is skipped; 4 seeds cover all failures
+    #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages", "live", "schedules", "failovers"])]
+    fades: bool,
     /// How many seeds run at the same time
     #[arg(long, value_name = "N", default_value_t = std::thread::available_parallelism().map_or(1, usize::from))]
     jobs: usize,
@@ -178,6 +182,8 @@ impl Sim {
             Some(Subject::Schedule)
         } else if self.failovers {
             Some(Subject::Failover)
+        } else if self.fades {
+            Some(Subject::Fades)
         } else {
             None
         }

@@ -5,6 +5,7 @@
 //! afterwards.
 
 mod audience;
+mod fades;
 mod failovers;
 mod live;
 mod schedules;
@@ -130,6 +131,7 @@ pub(super) enum Subject {
     LiveSound,
     Schedule,
     Failover,
+    Fades,
 }
 
 impl Subject {
@@ -140,6 +142,7 @@ impl Subject {
             Self::LiveSound => "--live",
             Self::Schedule => "--schedules",
             Self::Failover => "--failovers",
+            Self::Fades => "--fades",
         }
     }
 
@@ -150,6 +153,7 @@ impl Subject {
             Self::LiveSound => live::simulate(seed),
             Self::Schedule => schedules::simulate(seed),
             Self::Failover => failovers::simulate(seed),
+            Self::Fades => fades::simulate(seed),
         }
     }
 }

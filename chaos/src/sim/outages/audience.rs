@@ -62,7 +62,12 @@ pub(super) async fn fill_room(world: World, context: WorkloadContext, songs: Vec
     }
 }
 
-async fn submit(world: &World, context: &WorkloadContext, kind: Kind) -> Result<(), Failure> {
+/// Sends a command as the room's owner.
+pub(super) async fn submit(
+    world: &World,
+    context: &WorkloadContext,
+    kind: Kind,
+) -> Result<(), Failure> {
     let mut cluster = connect(world, context).await?;
     let mut session = Session::claim(world, &context.home, cluster.id(), "host", "fill")?;
     let command = wire::Command { kind: Some(kind) };
@@ -115,7 +120,18 @@ impl ListenerProbe {
 
     /// The main function of the listener's process. It joins the room again after each failure.
     pub async fn listen(self, name: String, world: World, context: WorkloadContext) {
-        while let Err(failure) = self.join(&name, &world, &context).await {
+        self.listen_with(name, world, context, virtual_player).await;
+    }
+
+    /// Like [`Self::listen`], with the player that `player` configures.
+    pub async fn listen_with(
+        self,
+        name: String,
+        world: World,
+        context: WorkloadContext,
+        player: impl Fn() -> PlayerConfig,
+    ) {
+        while let Err(failure) = self.join(&name, &world, &context, player()).await {
             tracing::info!(listener = name, %failure, "can't listen");
             sleep(RETRY_PAUSE).await;
         }
@@ -127,6 +143,7 @@ impl ListenerProbe {
         name: &str,
         world: &World,
         context: &WorkloadContext,
+        player: PlayerConfig,
     ) -> Result<(), Failure> {
         let cluster = connect(world, context).await?;
         let cache = DiskCache::open(world, context.home.join("songs"), CACHE_BYTES);
@@ -138,7 +155,7 @@ impl ListenerProbe {
             user: name.to_owned(),
             cache: cache.map_err(|error| Failure::local("no cache", error))?,
             quality: QualityLimit::Original,
-            player: virtual_player(),
+            player,
         })?;
 
         loop {
@@ -172,7 +189,7 @@ impl ListenerProbe {
 }
 
 /// The settings of a player that has no real sound card.
-fn virtual_player() -> PlayerConfig {
+pub(super) fn virtual_player() -> PlayerConfig {
     PlayerConfig {
         normalizes: false,
         output: OutputSpec::Virtual(VirtualSpec::default()),

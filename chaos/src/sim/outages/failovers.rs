@@ -99,12 +99,12 @@ fn last_seam_ns(sim: &mut Simulation, listener: &str) -> Result<i64> {
     end_ns().context("the last song has ended")
 }
 
-struct Leader {
-    node: u64,
-    term: u64,
+pub(super) struct Leader {
+    pub node: u64,
+    pub term: u64,
 }
 
-fn last_leader(recorder: &HistoryRecorder) -> Result<Leader> {
+pub(super) fn last_leader(recorder: &HistoryRecorder) -> Result<Leader> {
     let leader = find_last(recorder, |what| match *what {
         What::Leads { node, term, .. } => Some(Leader { node, term }),
         _ => None,
