@@ -225,6 +225,7 @@ live_test() {
 }
 
 stage_live() { live_test test_journey; }
+stage_crossfade() { live_test test_crossfade; }
 stage_live_sources() { live_test test_sources; }
 
 stage_all_scenarios() {

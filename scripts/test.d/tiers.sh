@@ -3,7 +3,7 @@
 
 first_tier=(check page build compat clippy compute unit sim-short journeys app-journey)
 system_tier=(build fuzz-targets doc processes app subsonic eavesdrop plans sim)
-realtime_tier=(build realtime live scenarios)
+realtime_tier=(build realtime live crossfade scenarios)
 only_full=(
     signatures seeds ignored daily views speakers live-sources maloja demo all-scenarios bench monitoring package release
     manifests install bare cross planted fuzz
