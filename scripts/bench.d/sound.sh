@@ -35,6 +35,15 @@ bench_live() {
     "$venv/bin/python" scripts/bench.d/live.py --card "$out/card.so" --bin "$bin" ${runs:+"--runs=$runs"} "$@"
 }
 
+benchmark crossfade "a player's CPU with the crossfade off and on, in three minutes" --secs 14 --fade-secs 4
+bench_crossfade() {
+    install ffmpeg
+    python_packages numpy==2.2.6
+    programs
+    build_card
+    "$venv/bin/python" scripts/bench.d/crossfade.py --card "$out/card.so" --bin "$bin" ${runs:+"--runs=$runs"} "$@"
+}
+
 benchmark outputs "how far apart two players start, and how soon play is heard after a long pause: PulseAudio, PipeWire and the virtual card" --pauses 0
 bench_outputs() {
     install libasound2-plugins pulseaudio-utils
