@@ -63,6 +63,9 @@ pub const PIECES_MAX: usize = 256;
 /// The most pieces of a timeline that keep their fade, and the most that keep their fade-out. A
 /// piece ends the fades before it, so older ones are over.
 pub const FADES_MAX: usize = 4;
+/// How many of the parts that fades have left out a room remembers. A fade has up to two. Eight
+/// songs take longer than a player waits with its report.
+pub const LEFT_OUT_MAX: usize = 16;
 /// The highest node id (the `--id` of a jamd, or its "place"). Higher Raft ids are assigned to
 /// replacement nodes, each only once.
 pub const PLACE_MAX: u64 = 99;

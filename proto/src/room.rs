@@ -16,6 +16,7 @@ mod authors;
 mod fade_outs;
 mod fades;
 mod following;
+mod left_out;
 mod level;
 mod live;
 mod members;
@@ -51,6 +52,7 @@ pub use action::{Action, LastAction};
 pub use fade_outs::FadeOut;
 #[doc(hidden)]
 pub use fades::{FadeGains, Tail};
+pub(crate) use left_out::LeftOut;
 pub use parts::Parts;
 use queue::Queue;
 pub use rights::may;
@@ -74,6 +76,8 @@ pub struct Room {
     next_entry: u64,
     /// The last piece gives the current entry and whether the room is playing.
     timeline: Timeline,
+    /// What the latest fades have left out of their songs, oldest first.
+    left_out: Vec<LeftOut>,
     upcoming: Queue,
     /// The played entries, oldest first.
     history: VecDeque<Played>,
@@ -135,6 +139,7 @@ impl Room {
             last_effective: event.effective_at,
             next_entry: 1,
             timeline: Timeline::new(silence),
+            left_out: Vec::new(),
             upcoming: Queue::default(),
             history: VecDeque::new(),
             repeat: Repeat::Off,
@@ -205,6 +210,7 @@ impl Room {
         // Without repeat, the loop ends because each iteration consumes an entry. With repeat,
         // songs have a minimum length, and all but the last rounds are skipped in one step.
         while let Some(end) = self.timeline.end().filter(|end| *end <= time) {
+            self.record_left_out();
             match self.round {
                 Some(id) if self.repeat == Repeat::One => self.restart_current(id, end),
                 _ => self.leave_current(end, turnover),

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use super::{COUNTS_AFTER_MS, Month};
 use crate::library::ItemId;
+use crate::room::LeftOut;
 
 /// The separate stretches of listening that are remembered. Beyond this number, the two oldest are
 /// merged, and listening in the gap between them can no longer count.
@@ -115,14 +116,20 @@ impl History {
         Some(self.plays[index])
     }
 
-    /// Adds to an entry's play the part of `span` that has not been counted yet.
-    pub(crate) fn hear(&mut self, new: Play, span: Range<i64>) {
+    /// Adds to an entry's play the part of `span` that has not been counted yet, and what
+    /// fades have left out of the song in that part.
+    pub(crate) fn hear(&mut self, new: Play, span: Range<i64>, left_out: &[LeftOut]) {
         #[cfg(feature = "planted")]
         if crate::planted::Bug::NoDeduplication.is_planted() {
             self.covered.clear();
         }
 
-        let fresh_ms = self.cover(span);
+        let is_fresh = |part: &&LeftOut| {
+            part.entry.0 == new.entry && span.contains(&part.at_ms) && !self.covers(part.at_ms)
+        };
+        let left_out_ms: u64 =
+            left_out.iter().filter(is_fresh).map(|part| u64::from(part.length_ms)).sum();
+        let fresh_ms = self.cover(span) + left_out_ms;
         if fresh_ms == 0 {
             return;
         }
@@ -170,6 +177,10 @@ impl History {
         self.plays.binary_search_by_key(&entry, |play| play.entry)
     }
 
+    fn covers(&self, at_ms: i64) -> bool {
+        self.covered.iter().any(|span| span.contains(&at_ms))
+    }
+
     /// Marks `span` as counted. Returns how many ms of it were not covered before.
     fn cover(&mut self, span: Range<i64>) -> u64 {
         let mut merged = span.clone();
@@ -207,7 +218,7 @@ mod tests {
             let mut history = History::default();
             let mut instants = BTreeSet::new();
             for (from, length) in spans.iter().chain(&spans) {
-                history.hear(Play::new(1, ItemId(1), 0), *from..from + length);
+                history.hear(Play::new(1, ItemId(1), 0), *from..from + length, &[]);
                 instants.extend(*from..from + length);
             }
 

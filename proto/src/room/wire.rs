@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::rules::Rules;
 use super::timeline::{Piece, Timeline};
-use super::{Action, LastAction, Played, Room};
+use super::{Action, LastAction, LeftOut, Played, Room};
 use crate::author::Author;
 use crate::convert::{self, Malformed};
 use crate::event::{Entry, Repeat};
@@ -69,6 +69,7 @@ impl Room {
             rules: self.rules.write(0),
             live: self.live().map(|live| Box::new(live.to_wire())),
             planned_fade: self.timeline.planned.map(|fade| Box::new(fade.to_wire())),
+            left_out: self.left_out.iter().copied().map(LeftOut::to_wire).collect(),
         }
     }
 
@@ -114,6 +115,7 @@ impl Room {
             .into_iter()
             .zip(next_rounds)
             .map(|(entry, next_round)| Played { entry, next_round });
+        let left_out = snapshot.left_out.iter().take(limits::LEFT_OUT_MAX);
         let mut room = Self {
             code: RoomCode::parse(&snapshot.code)?,
             name: snapshot.name.clone(),
@@ -122,6 +124,7 @@ impl Room {
             last_effective: convert::instant("last_effective", snapshot.last_effective)?,
             next_entry: check_counter("the next entry's id", snapshot.next_entry)?,
             timeline,
+            left_out: left_out.map(LeftOut::from_wire).collect(),
             upcoming: upcoming.into_iter().collect(),
             history: history.collect(),
             repeat,

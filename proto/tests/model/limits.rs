@@ -365,6 +365,7 @@ mod largest {
         let count = |count: usize| count as u64;
         let unused = log::UnusedTrack { track: id(), since: i64::MIN };
         let replaced = log::Replacement { place: u64::MAX, node: u64::MAX };
+        let part = wire::LeftOut { entry: u64::MAX, at_ms: i64::MIN, length_ms: u32::MAX };
         let parts = [
             // A repeated entry is both in the queue and in the history.
             ("rooms and entries", 2 * limits::ROOMS_BYTES_MAX),
@@ -373,6 +374,7 @@ mod largest {
             ("fades", count(limits::ROOMS_MAX * (limits::FADES_MAX + 1)) * (in_list(&fade()) + 2)),
             // A fade-out takes three bytes for its field's number, and five for its length.
             ("fade-outs", count(limits::ROOMS_MAX * limits::FADES_MAX) * 8),
+            ("left out", count(limits::ROOMS_MAX * limits::LEFT_OUT_MAX) * (in_list(&part) + 2)),
             ("tracks", count(limits::TRACKS_MAX) * in_list(&track())),
             ("unused tracks", count(limits::TRACKS_MAX) * in_list(&unused)),
             ("lost tracks", count(limits::TRACKS_MAX) * (2 + count(id().len()))),

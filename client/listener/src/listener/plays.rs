@@ -111,6 +111,12 @@ impl PlayReporter {
         }
 
         for span in room.spans(from).take_while(|span| span.from < until) {
+            // The fade may have made the previous song count, and the room remembers only a few.
+            let is_short = self.current_heard_ms < COUNTS_AFTER_MS as i64;
+            if is_short && span.from >= from && room.tail_of(&span).is_some() {
+                self.send_within(Duration::ZERO);
+            }
+
             let Some(entry) = span.entry else { continue };
             if !span.playing {
                 continue;

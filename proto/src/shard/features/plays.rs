@@ -204,11 +204,12 @@ impl Plays {
         play: Play,
         span: Range<i64>,
     ) {
+        let left_out = Vec::from_iter(cx.rooms[code].left_out());
         let mut before_ms = 0;
         let mut after = None;
         self.edit(code, key, |history| {
             before_ms = history.play_of(play.entry).map_or(0, |before| before.heard_ms);
-            history.hear(play, span);
+            history.hear(play, span, &left_out);
             after = history.play_of(play.entry);
         });
 

@@ -2,10 +2,13 @@
 
 use jam_proto::author::Author;
 use jam_proto::command::{Command, Rejection};
+use jam_proto::crossfade::{self, Audible, Neighbours};
 use jam_proto::ids::{EntryId, PersonId};
 use jam_proto::level::FeatureLevel;
 use jam_proto::plays::{Caps, History, Play};
+use jam_proto::rules::Setting;
 use jam_proto::shard::{Answer, Shard};
+use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::plays_change::Kind;
 use jam_proto::wire::log::v1::{self as log, people_change};
@@ -92,6 +95,56 @@ fn thirty_seconds_count_once_however_they_are_reported() -> Result<(), Rejection
     cluster.hears(BOB, 1, 100, 200)?;
     cluster.hears(GUEST, 1, 160, 200)?;
     assert_eq!(cluster.set_list(), [(1, 2, 140)]);
+    Ok(())
+}
+
+/// The first song is audible for 36 s, and hands over at second 124. The second one starts at its
+/// position 3.
+fn fading() -> Cluster {
+    let mut cluster = Cluster::playing();
+    cluster.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::CROSSFADE.0 }));
+    cluster.does(BOB, Command::Configure(Setting::Crossfade(Some(12))));
+
+    let playing = cluster.shard.room(&room()).expect("it is open");
+    let songs = Neighbours::at(playing, SharedTime::from_millis(100_000)).expect("two songs");
+    let outgoing = Audible { from: Flicks::ZERO, until: Flicks::from_secs(36) };
+    let incoming = Audible { from: Flicks::from_secs(3), until: Flicks::from_secs(600) };
+    let fade = songs.overlap(songs.gapless(|_| 0), outgoing, incoming);
+
+    cluster.apply(crossfade::operation(&room(), Some(fade)));
+    cluster
+}
+
+#[test]
+fn what_a_fade_leaves_out_counts_once_for_whoever_hears_the_handover() -> Result<(), Rejection> {
+    for has_forgotten_the_fade in [false, true] {
+        let mut cluster = fading();
+        cluster.now_secs = 400;
+        if has_forgotten_the_fade {
+            cluster.does(BOB, ENQUEUE);
+        }
+
+        cluster.hears(BOB, 1, 100, 123)?;
+        assert_eq!(cluster.set_list(), []);
+
+        for _ in 0..2 {
+            cluster.hears(BOB, 1, 100, 124)?;
+            cluster.hears(BOB, 2, 124, 151)?;
+            assert_eq!(cluster.set_list(), [(1, 1, 600), (2, 1, 30)]);
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn a_song_that_is_skipped_before_its_fade_counts_only_as_heard() -> Result<(), Rejection> {
+    let mut cluster = fading();
+    cluster.now_secs = 123;
+    cluster.does(BOB, Command::Skip { entry: EntryId(1) });
+
+    cluster.now_secs = 400;
+    cluster.hears(BOB, 1, 100, 124)?;
+    assert_eq!(cluster.set_list(), []);
     Ok(())
 }
 
