@@ -23,6 +23,7 @@ use crate::wire::v1::Listener;
 /// never meet.
 const SONG_PARTS: i64 = 3;
 /// A fade begins at least this long after it is planned, so that the plan takes effect in time.
+/// A bridge with a longer buffer than this joins such a fade after its start.
 const NOTICE: Flicks = Flicks::from_secs(2);
 /// The length of a fade that is planned when the sound of its outgoing song is almost over.
 const LENGTH_MIN: Flicks = Flicks::from_millis(100);

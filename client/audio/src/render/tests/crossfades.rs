@@ -163,3 +163,33 @@ fn a_pause_during_a_fade_ends_both_songs_without_a_click() {
     assert!(sim.steepest(5.0, 6.0) < 0.1, "{}", sim.steepest(5.0, 6.0));
     assert!(sim.heard.iter().filter(|(at, _)| *at > 5.51).all(|(_, heard)| *heard == 0.0));
 }
+
+/// A bridge runs ahead of the room by its buffer, so it gets every event that much later.
+#[test]
+fn a_player_that_learns_of_a_skip_late_does_not_click_and_is_in_step() {
+    // The fade-out lasts from second 2.6 to second 3.
+    for learns_at in [2.8, 3.1] {
+        let mut sim = fading_room();
+        sim.run_until(learns_at);
+        sim.event(3.0, EventKind::Skipped { entry: EntryId(1) });
+        sim.publish();
+        sim.run_until(4.0);
+
+        let steepest = sim.steepest(2.4, 4.0);
+        let worst = sim.worst(3.3, 4.0, &[]);
+        assert!(steepest < 0.1, "{learns_at}: {steepest}");
+        assert!(worst < 2.0 * CLOSE, "{learns_at}: {worst}");
+    }
+}
+
+#[test]
+fn a_player_that_learns_of_a_fade_after_its_handover_joins_it_without_a_click() {
+    let mut sim = Sim::new(0.0, &[(44_100, 7.0), (48_000, 9.0)]);
+    sim.run_until(5.4);
+    plan_fade(&mut sim);
+    sim.run_until(7.5);
+
+    let worst = worst_in_fade(&sim, &PLANNED, 5.8..7.5);
+    assert!(worst < 2.0 * CLOSE, "{worst}");
+    assert!(sim.steepest(5.0, 7.5) < 0.1, "{}", sim.steepest(5.0, 7.5));
+}
