@@ -1,5 +1,6 @@
 //! The leader measures queued songs and plans their fades, unless an old player listens.
 
+use std::fs;
 use std::time::Duration;
 
 use jam_proto::command::Command;
@@ -15,6 +16,7 @@ use tokio::time::sleep;
 
 use crate::calls::{Session, create, upload, wait};
 use crate::cluster::Cluster;
+use crate::jam::{Jam, text};
 use crate::listeners::{at, listen_at_level};
 use crate::music::song;
 
@@ -135,4 +137,35 @@ async fn a_fade_goes_on_through_a_failover_and_the_new_leader_plans_the_next() {
     let later = |room: &Room, _| Some(room.tail_at(middle));
     assert_eq!(wait_for(&cluster, &room, "a new leader", later).await, Some(tail));
     assert_is_between_the_audible_ends(plan_after(&cluster, &room, 2).await);
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn a_song_after_which_the_sleep_timer_pauses_plays_to_its_end() {
+    let cluster = Cluster::start(1, &["--renditions=none"]).await;
+    let ann = Jam::at(&cluster, &[1]).named("ann");
+    ann.claim(&cluster).await;
+    let room = text(&ann.done("create Bedroom").await, "room").to_owned();
+
+    for sound in 1..=3 {
+        fs::write(ann.path(&format!("{sound}.wav")), song_with_silence(sound)).expect("a song");
+        ann.done(&format!("add ~/{sound}.wav")).await;
+    }
+    ann.all(&["room crossfade 12", "play"]).await;
+    let _listener = ann.listen(&room);
+
+    // The second song has faded in at second 48, and its own fade is planned for second 93.
+    sleep(Duration::from_secs(55)).await;
+    assert_eq!(ann.done("status").await["entry"], 2);
+    ann.done("sleep song").await;
+
+    sleep(Duration::from_secs(75)).await;
+    let in_silent_end = ann.done("status").await;
+    assert_eq!(in_silent_end["entry"], 2);
+    assert_eq!(in_silent_end["playing"], true);
+
+    sleep(Duration::from_secs(25)).await;
+    let asleep = ann.done("status").await;
+    assert_eq!(asleep["entry"], 3);
+    assert_eq!(asleep["playing"], false);
+    assert_eq!(asleep["frame"], 0);
 }
