@@ -376,4 +376,5 @@ async fn an_alarm_is_missed_if_its_station_passes_the_trial_and_then_stays_refus
     let shown = shown.expect("the schedule");
     assert_eq!(shown.times[0].fired_unix, 0);
     assert!(shown.misses.len() == 1 && !shown.misses[0].partly, "{:?}", shown.misses);
+    assert!(shown.misses[0].reason.starts_with("the station failed: "), "{:?}", shown.misses);
 }

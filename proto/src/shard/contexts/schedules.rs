@@ -100,6 +100,10 @@ impl schedules::Context for SchedulesContext<'_> {
         self.stations
     }
 
+    fn live_failure(&self, code: &RoomCode) -> Option<&log::FailedLive> {
+        self.live.live_failure(code)
+    }
+
     fn speakers(&self) -> &Speakers {
         self.speakers
     }

@@ -22,6 +22,9 @@ pub(in crate::shard) trait Context: Rooms {
 
     fn speakers(&self) -> &Speakers;
 
+    /// How a room's last live sound failed, if it did.
+    fn live_failure(&self, code: &RoomCode) -> Option<&log::FailedLive>;
+
     /// The tracks that clips have pinned.
     fn clips(&mut self) -> Clips<'_>;
 

@@ -10,6 +10,7 @@ use super::{Context, Schedules};
 use crate::author::Author;
 use crate::command::Command;
 use crate::ids::{PersonId, RoomCode};
+use crate::level::FeatureLevel;
 use crate::room::Action;
 use crate::shard::features::Act;
 use crate::shard::{Applied, Outcome, Times};
@@ -270,6 +271,12 @@ impl Monitor<'_> {
 
     /// The parts of the reason of the start's miss. There are none if all is well.
     fn problems(&self, status: Status) -> Vec<String> {
+        if status.is_unheard
+            && let Some(problem) = self.station_problem()
+        {
+            return vec![problem];
+        }
+
         let mut problems = Vec::new();
         if status.is_unheard {
             problems.push("no device played it".to_owned());
@@ -292,6 +299,16 @@ impl Monitor<'_> {
             }
         }
         problems
+    }
+
+    /// Why the time's station has failed, if it has. No speaker could have played it then.
+    fn station_problem(&self) -> Option<String> {
+        if self.cx.level < FeatureLevel::CROSSFADE || self.time.station().is_none() {
+            return None;
+        }
+
+        let failed = self.cx.live_failure(self.act.code)?;
+        Some(format!("the station failed: {}", failed.problem))
     }
 
     fn keep_open(self) {

@@ -55,7 +55,7 @@ impl WeeklyTime {
         self.station().is_some() || self.list == Self::DAILY_MIX
     }
 
-    fn station(&self) -> Option<u64> {
+    pub(super) fn station(&self) -> Option<u64> {
         self.list.strip_prefix("station-")?.parse().ok()
     }
 }
