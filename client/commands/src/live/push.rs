@@ -168,13 +168,21 @@ impl Pusher {
             sleep(HEARTBEAT_INTERVAL).await;
             let is_stalled = self.acknowledged.get().elapsed() > WARN_AFTER;
             if is_stalled && !was_stalled {
-                let why = text::clean(&self.last_error.borrow());
-                output.warn(&format!("no node takes the sound ({why}); still trying"));
+                output.warn(&self.stall_warning());
             } else if was_stalled && !is_stalled {
                 output.warn("a node takes the sound again");
             }
             was_stalled = is_stalled;
         }
+    }
+
+    /// There is no reason before the first failure, as when this process was suspended.
+    fn stall_warning(&self) -> String {
+        let why = text::clean(&self.last_error.borrow());
+        if why.is_empty() {
+            return "no node takes the sound; still trying".to_owned();
+        }
+        format!("no node takes the sound ({why}); still trying")
     }
 }
 
@@ -214,6 +222,15 @@ mod tests {
 
         let one = pusher(1);
         assert!(one.choose(0).is_some() && one.choose(1).is_none());
+    }
+
+    #[test]
+    fn the_warning_gives_a_reason_only_if_there_is_one() {
+        let pusher = pusher(1);
+        assert_eq!(pusher.stall_warning(), "no node takes the sound; still trying");
+
+        pusher.last_error.replace("it is busy".to_owned());
+        assert_eq!(pusher.stall_warning(), "no node takes the sound (it is busy); still trying");
     }
 
     #[test]
