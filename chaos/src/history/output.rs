@@ -1,6 +1,7 @@
 //! What `jam-chaos` prints: text for people or, with `--json`, one object on each line.
 
 use std::fmt::Display;
+use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
 use serde_json::Value;
@@ -30,14 +31,14 @@ impl Output {
 
         let text = text.to_string();
         if !text.is_empty() {
-            println!("{}", text.trim_end_matches('\n'));
+            print_line(text.trim_end_matches('\n'));
         }
     }
 
     /// Prints a result object, if the format is JSON.
     pub fn result(self, object: impl FnOnce() -> Value) {
         if self.is_json {
-            println!("{}", object());
+            print_line(object());
         }
     }
 
@@ -53,6 +54,14 @@ impl Output {
             self.result(|| result);
         }
         Ok(())
+    }
+}
+
+/// Like `println!`, but ignores a reader that has left, such as `head`. A run still has to undo its
+/// faults and to return its verdict.
+pub(crate) fn print_line(line: impl Display) {
+    if let Err(error) = writeln!(io::stdout(), "{line}") {
+        assert!(error.kind() == ErrorKind::BrokenPipe, "can't print: {error}");
     }
 }
 

@@ -16,6 +16,7 @@ use super::run::{Ran, run_with_figures};
 use super::schedule::Schedule;
 use super::under_attack;
 use super::verdict::{Judgement, judge};
+use crate::history::output::print_line;
 use crate::report::{self, Facts, Figure};
 
 /// How long the runtime's remaining tasks may take to end after a run.
@@ -87,7 +88,7 @@ async fn run_until_interrupted(
 ) -> anyhow::Result<(Ran, Vec<Figure>)> {
     let mut progress = |line: String| {
         if prints_progress {
-            println!("{line}");
+            print_line(line);
         }
     };
 

@@ -58,3 +58,13 @@ fn new_machines_vote_before_they_hold_the_library() {
     assert!(ran.status.success(), "{said}\n{}", String::from_utf8_lossy(&ran.stderr));
     assert!(said.contains("songs deferred"), "{said}");
 }
+
+#[test]
+fn a_closed_pipe_is_no_failure() -> std::io::Result<()> {
+    let (reader, writer) = std::io::pipe()?;
+    drop(reader);
+
+    let ran = Command::new(env!("CARGO_BIN_EXE_jam-chaos")).arg("list").stdout(writer).output()?;
+    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+    Ok(())
+}
