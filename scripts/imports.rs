@@ -13,6 +13,10 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::{env, fs};
 
+/// How many re-exports of a name are followed. The imports of an inline module count as those of
+/// its file, so a name can seem to be imported from itself.
+const REEXPORTS_MAX: u32 = 16;
+
 /// A module's path within its crate. It is empty for the crate's root.
 type Module = Vec<String>;
 
@@ -118,6 +122,11 @@ impl Crate {
 
     /// The module that defines what `path` names in `module`, if this crate does.
     fn find(&self, module: &Module, path: &[String]) -> Option<Module> {
+        self.follow(module, path, REEXPORTS_MAX)
+    }
+
+    /// Like [`Self::find`], through at most `steps` imports.
+    fn follow(&self, module: &Module, path: &[String], steps: u32) -> Option<Module> {
         let (first, mut rest) = path.split_first()?;
         let mut at = match first.as_str() {
             "crate" => Vec::new(),
@@ -141,7 +150,7 @@ impl Crate {
                 let import =
                     imports.iter().find(|import| import.name == *name && import.path[..] != *rest);
                 return match import {
-                    Some(import) => self.find(&at, &import.path),
+                    Some(import) => self.follow(&at, &import.path, steps.checked_sub(1)?),
                     None if rest.len() == path.len() => None,
                     None => Some(at),
                 };
@@ -286,5 +295,19 @@ fn paths(code: &str, imports: &mut Imports) {
             let path = path.split("::").filter(|name| !name.is_empty()).map(str::to_owned);
             imports.push(Import { name: String::new(), path: path.collect() });
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_inline_module_may_import_from_its_own_file() {
+        let text = "pub struct Song;\nmod inner {\n    use crate::songs::Song;\n}\n";
+        let mut found = Crate::default();
+        found.modules.insert(vec!["songs".to_owned()], imports(text));
+
+        assert!(found.cycles().is_empty());
     }
 }
