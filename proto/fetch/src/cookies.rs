@@ -1,4 +1,4 @@
-//! The cookies of one chain of redirects.
+//! The cookies of one chain of redirects, or of one connection to a station.
 //!
 //! Each goes back only to the origin that set it, so attributes such as `Domain` are ignored.
 

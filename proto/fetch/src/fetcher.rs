@@ -2,8 +2,8 @@
 //! Proxy variables are ignored, since a proxy would resolve the name again.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -22,6 +22,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use url::Url;
 
+use crate::cookies::Cookies;
 use crate::icy::IcyAsHttp;
 use crate::{Error, Request, Response, address};
 
@@ -48,18 +49,35 @@ pub struct Fetcher {
     machine: Arc<str>,
     /// The system's certificates are loaded when they are first needed.
     tls: Arc<OnceCell<TlsConnector>>,
+    /// Without it, a cookie lasts for one chain of redirects.
+    jar: Option<Arc<Mutex<Cookies>>>,
 }
 
 impl Fetcher {
     /// `allowed` are the hosts that may be private, from [`address::parse_allowed`].
     pub fn new(world: &World, allowed: &[String]) -> Self {
         let machine = "this machine".into();
-        Self { world: world.clone(), allowed: allowed.into(), machine, tls: Arc::default() }
+        Self {
+            world: world.clone(),
+            allowed: allowed.into(),
+            machine,
+            tls: Arc::default(),
+            jar: None,
+        }
     }
 
     /// Names the machine in refusals, since any node of a cluster may be the one that fetches.
     pub fn on_machine(self, name: &str) -> Self {
         Self { machine: name.into(), ..self }
+    }
+
+    /// A fetcher that keeps cookies between its requests and those of its clones. It has none yet.
+    pub fn keeping_cookies(&self) -> Self {
+        Self { jar: Some(Arc::default()), ..self.clone() }
+    }
+
+    fn jar(&self) -> Option<MutexGuard<'_, Cookies>> {
+        Some(self.jar.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Follows redirects, and returns once the headers have arrived, whatever the status.
@@ -77,8 +95,16 @@ impl Fetcher {
     /// Sends a request and follows its redirects. Returns the first response that leads nowhere
     /// else.
     async fn follow(&self, mut request: Request) -> Result<Response, Error> {
+        if let Some(jar) = self.jar() {
+            request.cookies.clone_from(&jar);
+        }
+
         for _ in 0..=REDIRECTS_MAX {
             let response = self.hop(&request).await?;
+            if let Some(mut jar) = self.jar() {
+                jar.store(&response.url, response.inner.headers());
+            }
+
             if !REDIRECTS.contains(&response.inner.status()) {
                 return Ok(response);
             }

@@ -220,3 +220,21 @@ async fn the_cookies_of_a_redirect_return_only_to_their_origin() {
     }
     assert_eq!(cookies, [None, Some("pass=old; seen=1"), None, Some("seen=1; pass=new"), None]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_fetcher_that_keeps_cookies_sends_them_with_later_requests_to_their_origin() {
+    let first = OK.replacen("\r\n", "\r\nSet-Cookie: pass=1\r\n", 1);
+    let (plain, internet) = network(&[&first, OK, OK, OK], &[]);
+    let keeping = plain.keeping_cookies();
+    for url in ["http://a.example/list", "http://a.example/1", "http://b.example/"] {
+        text(keeping.send(get(url)).await).await.expect("an answer");
+    }
+    text(plain.send(get("http://a.example/")).await).await.expect("an answer");
+
+    let requests = internet.requests();
+    let mut cookies = Vec::new();
+    for request in &requests {
+        cookies.push(request.lines().find_map(|line| line.strip_prefix("Cookie: ")));
+    }
+    assert_eq!(cookies, [None, Some("pass=1"), None, None]);
+}

@@ -104,6 +104,8 @@ async fn ask(
     deadline: Instant,
 ) -> Result<Answer, Problem> {
     let Candidate { url, listed_name, is_listed } = candidate;
+    // An HLS station may want the cookies of its playlist with each segment.
+    let fetcher = &fetcher.keeping_cookies();
     let request = Request::get(url).header("icy-metadata", "1");
     let Ok(sent) = timeout_at(deadline, fetcher.send(request)).await else {
         return Err(Problem::Temporary("the station does not answer".to_owned()));
