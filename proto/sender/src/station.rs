@@ -23,7 +23,7 @@ const READ_BYTES: usize = 8192;
 
 /// A running decoder. It ends when this is dropped and its feed is closed.
 pub struct Decoding {
-    bytes: mpsc::Sender<Vec<u8>>,
+    bytes: mpsc::Sender<Piece>,
     ended: oneshot::Receiver<Result<(), SourceError>>,
 }
 
@@ -35,7 +35,7 @@ impl Decoding {
     pub fn start(feed: Feed, title_interval: Option<NonZeroUsize>) -> io::Result<Self> {
         let (bytes, pieces) = mpsc::channel(1);
         let (end, ended) = oneshot::channel();
-        let body = Body { pieces, piece: Cursor::default() };
+        let body = Body { pieces, piece: Cursor::default(), titles: feed.for_titles() };
 
         spawn(move || {
             // Decoding a stream writes no file to the scratch folder.
@@ -50,7 +50,12 @@ impl Decoding {
     /// Passes on the next bytes of the response, and waits while the feed is full. Returns `false`
     /// if decoding has ended.
     pub async fn push(&self, bytes: Vec<u8>) -> bool {
-        self.bytes.send(bytes).await.is_ok()
+        self.bytes.send(Piece { bytes, title: None }).await.is_ok()
+    }
+
+    /// Like [`Self::push`], with the title of the sound that begins in `bytes`.
+    pub async fn push_with_title(&self, bytes: Vec<u8>, title: String) -> bool {
+        self.bytes.send(Piece { bytes, title: Some(title) }).await.is_ok()
     }
 
     /// Waits until all bytes are decoded.
@@ -64,17 +69,27 @@ impl Decoding {
     }
 }
 
+/// A part of the response.
+struct Piece {
+    bytes: Vec<u8>,
+    title: Option<String>,
+}
+
 /// Makes the pieces of the response readable for a blocking decoder.
 struct Body {
-    pieces: mpsc::Receiver<Vec<u8>>,
+    pieces: mpsc::Receiver<Piece>,
     piece: Cursor<Vec<u8>>,
+    titles: Feed,
 }
 
 impl Read for Body {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while self.piece.position() == self.piece.get_ref().len() as u64 {
             let Some(next) = self.pieces.blocking_recv() else { return Ok(0) };
-            self.piece = Cursor::new(next);
+            if let Some(title) = next.title {
+                self.titles.set_title(&title);
+            }
+            self.piece = Cursor::new(next.bytes);
         }
         self.piece.read(buffer)
     }

@@ -50,6 +50,8 @@ pub struct Segment {
     pub map: Option<Arc<Resource>>,
     /// At most a minute.
     pub duration: Duration,
+    /// What plays in it. It is empty if the station does not say.
+    pub title: String,
     /// Whether it does not continue the previous segment.
     pub is_discontinuity: bool,
     /// Whether the station says that it is missing.
@@ -134,6 +136,7 @@ struct MediaReader {
 #[derive(Default)]
 struct SegmentTags {
     duration: Option<Duration>,
+    title: String,
     range: Option<ByteRange>,
     is_discontinuity: bool,
     is_gap: bool,
@@ -144,7 +147,10 @@ impl MediaReader {
         let (tag, value) = line.split_once(':').unwrap_or((line, ""));
         let value = value.trim();
         match tag {
-            "#EXTINF" => self.next.duration = duration(value),
+            "#EXTINF" => {
+                self.next.duration = duration(value);
+                self.next.title = title(value);
+            }
             "#EXT-X-BYTERANGE" => self.next.range = Some(byte_range(value, self.range_end)?),
             "#EXT-X-DISCONTINUITY" => self.next.is_discontinuity = true,
             "#EXT-X-GAP" => self.next.is_gap = true,
@@ -173,6 +179,7 @@ impl MediaReader {
             resource: Resource { link: link.to_owned(), range: tags.range },
             map: self.map.clone(),
             duration: tags.duration.or(self.target_duration).unwrap_or(DURATION_DEFAULT),
+            title: tags.title,
             is_discontinuity: tags.is_discontinuity,
             is_gap: tags.is_gap,
         });
@@ -189,6 +196,20 @@ fn duration(value: &str) -> Option<Duration> {
     let secs: f64 = value.split([',', ' ']).next()?.parse().ok()?;
     let duration = Duration::try_from_secs_f64(secs).ok()?;
     (!duration.is_zero()).then_some(duration.min(DURATION_MAX))
+}
+
+/// Parses the text after a segment's duration. Some stations write it as a list of attributes.
+fn title(value: &str) -> String {
+    let text = value.split_once(',').map_or("", |(_, text)| text.trim());
+    let named = |name| attribute(text, name).map(str::trim).filter(|part| !part.is_empty());
+
+    match (named("artist"), named("title")) {
+        (Some(artist), Some(title)) => format!("{artist} - {title}"),
+        (None, Some(title)) => title.to_owned(),
+        // Some servers write "no desc" for every segment.
+        (_, None) if text == "no desc" || text.contains("=\"") => String::new(),
+        (_, None) => text.to_owned(),
+    }
 }
 
 /// Parses `LENGTH[@OFFSET]`.

@@ -40,6 +40,7 @@ pub(crate) struct Hls {
 struct Sound {
     sequence: u64,
     frames: Vec<u8>,
+    title: String,
     is_discontinuity: bool,
 }
 
@@ -158,7 +159,7 @@ impl Hls {
         position: &mut Position,
     ) -> Result<Sound, Problem> {
         let format = hls::aac_format(&sound.frames);
-        while decoding.push(sound.frames).await {
+        while decoding.push_with_title(sound.frames, sound.title).await {
             sound = self.next_sound(position).await?;
             if sound.is_discontinuity && hls::aac_format(&sound.frames) != format {
                 return Ok(sound);
@@ -242,6 +243,11 @@ impl Hls {
         sleep(pause.max(SEGMENT_PAUSE_MIN)).await;
 
         let frames = self.demuxer.read(&bytes)?;
-        Ok(Sound { sequence: segment.sequence, frames, is_discontinuity: segment.is_discontinuity })
+        Ok(Sound {
+            sequence: segment.sequence,
+            frames,
+            title: segment.title.clone(),
+            is_discontinuity: segment.is_discontinuity,
+        })
     }
 }

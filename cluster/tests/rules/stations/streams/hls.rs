@@ -125,7 +125,7 @@ fn window(served: &Served) -> String {
         if number % 5 == 0 {
             lines += "#EXT-X-DISCONTINUITY\n";
         }
-        lines += &format!("#EXTINF:1.8,\n{number}\n");
+        lines += &format!("#EXTINF:1.8,Ann - Tide\n{number}\n");
     }
     lines
 }
@@ -148,7 +148,7 @@ async fn an_hls_station_outlasts_a_missing_segment_and_its_node_and_does_not_loo
     let station = Station::start(&cluster).await;
     let stream = start(&cluster, &room, "/master").await;
     station.wait_for_request(MISSING + 2).await;
-    title(&cluster, follower, &room, stream, 0).await;
+    assert_eq!(title(&cluster, follower, &room, stream, 0).await, "Ann - Tide");
 
     cluster.kill(leader);
     station.wait_for_request(station.newest_requested() + 2).await;

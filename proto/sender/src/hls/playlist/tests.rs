@@ -20,6 +20,20 @@ fn links(text: &str) -> Vec<String> {
 }
 
 #[test]
+fn a_title_follows_the_duration_as_text_or_as_attributes() {
+    let cases = [
+        ("4,Ann - Tide, Live", "Ann - Tide, Live"),
+        (r#"4,title="Tide, Live",artist="Ann",url="a""#, "Ann - Tide, Live"),
+        (r#"4,title="",artist="""#, ""),
+        ("4, no desc", ""),
+        ("4", ""),
+    ];
+    for (value, title) in cases {
+        assert_eq!(media(&format!("#EXTM3U\n#EXTINF:{value}\na.ts")).segments[0].title, title);
+    }
+}
+
+#[test]
 fn tags_apply_to_the_segments_that_follow_them() {
     let list = media(
         "\u{feff}#EXTM3U\r\n#EXT-X-TARGETDURATION:4\r\n#EXT-X-MEDIA-SEQUENCE:7\r\n\
