@@ -36,6 +36,9 @@ impl Encoder {
             opusic_c::Encoder::new(Channels::Stereo, SampleRate::Hz48000, Application::Audio)?;
         encoder.set_bitrate(Bitrate::Value(BITS_PER_SECOND))?;
         encoder.set_signal(Signal::Music)?;
+        // Opus would code levels relative to the previous packet. A player that lacks that packet
+        // would then play quiet sound several times too loud, which clicks.
+        encoder.set_prediction_disabled(true)?;
         Ok(Self { opus: encoder, next: None })
     }
 
@@ -45,7 +48,7 @@ impl Encoder {
     /// If libopus fails.
     pub fn encode(&mut self, sound: &Sound) -> Result<LiveChunk, EncodeError> {
         // After a gap, players start a new decoder. It would play the old sound that is left in the
-        // look-ahead as a loud click, because Opus codes levels relative to the previous packet.
+        // look-ahead as a click.
         let id = ChunkId { epoch: sound.epoch, number: sound.number };
         if self.next != Some(id) {
             self.opus.reset()?;

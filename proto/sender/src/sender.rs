@@ -163,6 +163,26 @@ mod tests {
     }
 
     #[test]
+    fn quiet_sound_after_a_lost_chunk_does_not_begin_with_a_click() {
+        let amplitude = 0.003;
+        let quiet = |frame: usize| [2.0 * amplitude * tone(frame as f64 / 48_000.0); 2];
+        let mut encoder = Encoder::new().expect("an encoder");
+        let [_lost, chunk] = [10, 11].map(|number| {
+            let samples = (0..FRAMES).flat_map(quiet).collect();
+            let sound = Sound { epoch: 1, number, samples, title: String::new(), is_gap: false };
+            encoder.encode(&sound).expect("it is encoded")
+        });
+
+        let mut decoder = Decoder::new(Channels::Stereo, SampleRate::Hz48000).expect("a decoder");
+        for packet in &chunk.packets {
+            let mut samples = [0.0_f32; 2 * PACKET_FRAMES];
+            decoder.decode_float_to_slice(packet, &mut samples, false).expect("it is Opus");
+            let peak = samples.into_iter().map(f32::abs).fold(0.0, f32::max);
+            assert!(peak < 1.5 * amplitude, "{peak}");
+        }
+    }
+
+    #[test]
     fn silence_after_a_gap_does_not_begin_with_a_click() {
         let sound = |epoch, number, samples| Sound {
             epoch,
