@@ -3,6 +3,7 @@
 
 mod command_line;
 mod conventions;
+mod desktop;
 mod edits;
 mod live;
 mod order;

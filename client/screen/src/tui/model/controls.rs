@@ -19,7 +19,7 @@ use crate::tui::edits::Edit;
 use crate::tui::messages::Tone;
 use crate::tui::order::changes::{Call, Change};
 use crate::tui::order::song_name;
-use crate::tui::rights::{self, OTHER_USERS_ENTRY};
+use crate::tui::rights;
 use crate::volume::Volume;
 
 const NO_CURRENT_SONG: &str = "no song is current; add one first";
@@ -66,8 +66,9 @@ impl Model {
             may_skip: playing.sound.id().is_some_and(|entry| may(Command::Skip { entry })),
             may_go_back: may(Command::Back { entry: id }),
             may_pause: may(Command::Pause { entry: id }),
-            may_seek: playing.entry_for(Ability::Seek).is_some()
-                && may(Command::Seek { entry: OTHER_USERS_ENTRY, position }),
+            may_seek: playing
+                .entry_for(Ability::Seek)
+                .is_some_and(|entry| may(Command::Seek { entry: entry.id, position })),
         }
     }
 
