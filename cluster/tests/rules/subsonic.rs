@@ -84,3 +84,21 @@ async fn the_same_rewrite_at_every_node_queues_its_songs_once() {
         assert_eq!(app.ok("jukeboxControl?action=stop").await["playing"], false);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_jukebox_plays_live_sound_in_place_of_the_song_that_waits() {
+    let music = music();
+    let site = Site::start(1, &[&music.flag()]).await;
+    let olga = App::of_operator(&site).await;
+    let song = olga.id("A").await;
+    olga.ok(&format!("updatePlaylist?playlistId=room-{}&songIdToAdd={song}", site.room)).await;
+
+    let start =
+        json!({"room": site.room.to_string(), "kind": "pipe", "request": "0123456789abcdef"});
+    olga.native("Live/Start", start).await;
+    for (action, is_playing) in [("status", true), ("stop", false), ("start", true)] {
+        let status = olga.ok(&format!("jukeboxControl?action={action}")).await;
+        assert_eq!(status["playing"], is_playing, "{action}");
+        assert_eq!(status["currentIndex"], -1, "{action}");
+    }
+}

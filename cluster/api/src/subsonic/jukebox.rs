@@ -41,8 +41,10 @@ struct Jukebox<'a> {
 /// The state of a room once all of its events are in effect.
 struct Playback {
     sounding: Sounding,
-    /// Whether an entry of the list is playing. Apps can show no other sound.
-    is_playing_entry: bool,
+    /// Whether the room plays an entry or live sound.
+    is_playing: bool,
+    /// Whether live sound is in place of the current entry, which then waits.
+    is_live: bool,
     /// The current entry comes first.
     queue: Vec<Entry>,
     history: Vec<Entry>,
@@ -148,21 +150,17 @@ impl Jukebox<'_> {
         }
     }
 
-    /// The room's playback once all committed commands have taken effect. Live sound does not count
-    /// as a playing entry.
+    /// The room's playback once all committed commands have taken effect.
     fn playback(&self) -> Result<Playback, Failure> {
         let view = self.call.view();
         let room = rooms::find(&view, &self.code)?;
         let time = view.now.max(room.last_effective());
 
         let playing = Playing::at(room, time);
-        let is_playing_entry = match playing.sound {
-            Sound::Entry(_) => playing.is_playing,
-            Sound::Nothing | Sound::Live(_) => false,
-        };
         Ok(Playback {
+            is_playing: playing.is_playing && playing.sound != Sound::Nothing,
+            is_live: playing.holds_queue(),
             sounding: playing.queue,
-            is_playing_entry,
             queue: room.queue_at(time),
             history: room.history_at(time),
         })
@@ -171,7 +169,9 @@ impl Jukebox<'_> {
     /// Brings the app's list up to date after `action`, and describes the player.
     fn status(&mut self, action: &str) -> Result<Element, Failure> {
         let playback = self.playback()?;
-        let current = playback.current();
+        // Live sound is not in the list, and has no position.
+        let current = if playback.is_live { None } else { playback.current() };
+        let position = if playback.is_live { Flicks::ZERO } else { playback.sounding.position };
         match action {
             "clear" => self.remote.list.clear(),
             // The entries that are still queued are appended again, in the queue's order.
@@ -188,10 +188,10 @@ impl Jukebox<'_> {
 
         Ok(Element::new()
             .number("currentIndex", index.map_or(NO_INDEX, |index| index as i64))
-            .flag("playing", playback.is_playing_entry)
+            .flag("playing", playback.is_playing)
             .decimal("gain", gain)
             .number("volume", volume)
-            .number("position", playback.sounding.position.as_secs_f64() as u64))
+            .number("position", position.as_secs_f64() as u64))
     }
 
     /// The parameter `index`, which must be a position in the app's list.
@@ -255,7 +255,7 @@ impl Jukebox<'_> {
 
         let kept: BTreeSet<EntryId> =
             songs.iter().filter_map(|song| Some(song.entry.as_ref()?.id)).collect();
-        let playing = if playback.is_playing_entry { playback.current() } else { None };
+        let playing = if playback.sounding.playing { playback.current() } else { None };
         for entry in self.remote.own_entries.clone().into_iter().rev() {
             if !kept.contains(&entry) && Some(entry) != playing {
                 self.send(Command::Remove { entry }).await?;
