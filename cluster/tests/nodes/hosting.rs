@@ -137,7 +137,9 @@ async fn the_host_runs_without_a_sound_card_and_keeps_the_machine_awake_while_it
     fs::write(&inhibit, "#!/bin/sh\nexec /usr/bin/flock awake /bin/cat\n").expect("a script");
     fs::set_permissions(inhibit, fs::Permissions::from_mode(0o755)).expect("executable");
     let _host = ann.start(ann.host(&["Music"]).env("ALSA_CONFIG_PATH", "/dev/null")).await;
-    assert!(ann.notice("no_sound").await.contains("Guests still hear"));
+    // The player gives the reason, so the notice does not.
+    let notice = ann.notice("no_sound").await;
+    assert!(notice.contains("Guests still hear") && !notice.contains("sound card"), "{notice}");
     let is_awake = || fs::File::open(ann.path("awake")).is_ok_and(|file| file.try_lock().is_err());
     wait("the inhibitor", async || is_awake().then_some(())).await;
     ann.jam(&["pause"]);

@@ -293,18 +293,18 @@ async fn play(
     };
 
     // The flag is `waits_for_output`.
-    let failure = match listen(args.output.clone(), false).await {
-        Err(failure) if failure.code() == ErrorCode::Audio => failure,
+    match listen(args.output.clone(), false).await {
+        Err(failure) if failure.code() == ErrorCode::Audio => {}
         ended => return ended,
-    };
+    }
 
-    let text = format!(
-        "This machine is silent until a sound card can be used. Guests still hear the music.\n({failure})"
-    );
-    banner::notice(user, "no_sound", &text).await;
+    // The player that waits for the output gives the reason.
+    banner::notice(user, "no_sound", "Guests still hear the music if this machine is silent.")
+        .await;
     match listen(args.output.clone(), true).await {
         // Waiting does not help against an unknown backend, or a recording that can't be written.
         Err(failure) if failure.code() == ErrorCode::Audio => {
+            banner::notice(user, "no_sound", &format!("This machine can't play: {failure}.")).await;
             listen(Some("none".to_owned()), false).await
         }
         ended => ended,
