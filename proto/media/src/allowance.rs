@@ -3,6 +3,8 @@
 //! Symphonia keeps in memory everything that it reads before the first packet (pictures, comments,
 //! an MP4's tables), and then one packet at a time. A file may declare 2 GiB for any of these,
 //! which is more than a node can spare. Bytes that are skipped by a seek do not count.
+//!
+//! Symphonia 0.6.1 ignores its own options `limit_tag_bytes` and `limit_visual_bytes`.
 
 use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::Arc;

@@ -1,4 +1,6 @@
 //! The leader ends the sleep timers that are due.
+//!
+//! If there is no leader just as a song ends, a timer for that end waits for the next song's.
 
 use std::time::Duration;
 

@@ -17,6 +17,7 @@ pub(super) struct Record {
     pub liked: Option<i64>,
     pub rating: u32,
     pub plays: u32,
+    /// The last play. One that has become a monthly count has the first of its month.
     pub played_unix: u32,
 }
 
