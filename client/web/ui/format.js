@@ -1,5 +1,7 @@
 // Numbers and times as text.
 
+import { locale, t } from './language.js';
+
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
@@ -27,13 +29,13 @@ export function minutes(ms) {
  */
 export function duration(ms) {
   const totalMinutes = Math.round(ms / MINUTE_MS);
-  if (totalMinutes < 60) return `${totalMinutes} min`;
-  return `${Math.floor(totalMinutes / 60).toLocaleString('en')} h ${totalMinutes % 60} min`;
+  if (totalMinutes < 60) return t('{{minutes}} min', { minutes: totalMinutes });
+  return t('{{hours}} h {{minutes}} min', { hours: Math.floor(totalMinutes / 60), minutes: totalMinutes % 60 });
 }
 
 /** @param {number} unix */
 export const dateTime = (unix) =>
-  new Date(unix * 1000).toLocaleString(undefined, {
+  new Date(unix * 1000).toLocaleString(locale, {
     month: 'short',
     day: 'numeric',
     hour: 'numeric',
@@ -41,10 +43,10 @@ export const dateTime = (unix) =>
   });
 
 /**
- * Capitalizes the first letter.
+ * Capitalizes the first letter. It is not for translated texts.
  * @param {string} text
  */
 export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** The labels of a room's roles, from the lowest role to the highest. @type {Record<string, string>} */
-export const ROLES = { listener: 'Listener', guest: 'Guest', dj: 'DJ', owner: 'Owner' };
+export const ROLES = { listener: t('Listener'), guest: t('Guest'), dj: t('DJ'), owner: t('Owner') };

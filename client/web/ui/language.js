@@ -1,0 +1,91 @@
+// Texts in the visitor's language. The English text is the key, and must be one string literal, because a script
+// extracts it. See docs/internals/translations.md.
+
+/**
+ * @typedef {Record<string, string | number>} Values For each placeholder, what replaces it.
+ * @typedef {{locale?: string, texts?: Record<string, string>}} Language
+ */
+
+/** Set before any module runs. Workers and Node.js have none, and get English. @type {Language} */
+const language = /** @type {{jamLanguage?: Language}} */ (globalThis).jamLanguage ?? {};
+
+/** The tag for `Intl` and `toLocale…`. It has the browser's region. */
+export const locale = language.locale ?? 'en';
+
+const PLACEHOLDER = /\{\{(\w+)\}\}/g;
+const numbers = new Intl.NumberFormat(locale);
+const plurals = new Intl.PluralRules(locale);
+
+/**
+ * Translates a text, and fills its placeholders. Numbers are formatted, so pass years and ids as strings.
+ * @param {string} text
+ * @param {Values} [values]
+ */
+export const t = (text, values) => fill(translation(text) ?? text, values);
+
+/**
+ * As `t`, for an English text that has two meanings.
+ * @param {string} context One word.
+ * @param {string} text
+ * @param {Values} [values]
+ */
+export const tIn = (context, text, values) => fill(translation(`${text}_${context}`) ?? text, values);
+
+/**
+ * As `t`, in the form that the language has for this count. Fills `{{count}}`.
+ * @param {number} count
+ * @param {string} one
+ * @param {string} other
+ * @param {Values} [values]
+ */
+export function plural(count, one, other, values) {
+  const form = translation(`${other}_${plurals.select(count)}`) ?? translation(`${other}_other`);
+  return fill(form ?? (count === 1 ? one : other), { count, ...values });
+}
+
+/**
+ * As `t`, for a sentence with elements in it. Returns the children of the sentence's element.
+ * @template {Node | string | number} T
+ * @param {string} text
+ * @param {Record<string, T>} values
+ * @returns {(string | Exclude<T, number>)[]}
+ */
+export function parts(text, values) {
+  // The names of the placeholders are at the odd indexes.
+  const pieces = (translation(text) ?? text).split(PLACEHOLDER);
+  return pieces.map((piece, index) => (index % 2 ? shown(values[piece]) : piece)).filter((part) => part !== '');
+}
+
+/** Joins names with "and". @param {Iterable<string>} names */
+export const list = (names) => new Intl.ListFormat(locale).format(names);
+
+/** Joins names with "or". @param {Iterable<string>} names */
+export const listOr = (names) => new Intl.ListFormat(locale, { type: 'disjunction' }).format(names);
+
+/**
+ * @param {number} value
+ * @param {Intl.NumberFormatOptions} [options]
+ */
+export const number = (value, options) => (options ? new Intl.NumberFormat(locale, options) : numbers).format(value);
+
+/** @param {string} key */
+function translation(key) {
+  return language.texts?.[key] || undefined;
+}
+
+/**
+ * Replaces in one pass, so a name that looks like a placeholder stays as it is.
+ * @param {string} text
+ * @param {Values} [values]
+ */
+function fill(text, values) {
+  return values ? text.replace(PLACEHOLDER, (_, name) => shown(values[name])) : text;
+}
+
+/**
+ * @template T
+ * @param {T} value
+ */
+function shown(value) {
+  return /** @type {string | Exclude<T, number>} */ (typeof value === 'number' ? number(value) : value);
+}
