@@ -25,6 +25,18 @@
  * @property {boolean} [interrupted] A new clock epoch holds the song.
  * @property {number} position_ns In the song, at `from_ns`.
  * @property {Song | null} song
+ * @property {Tail} [tail] The song fades in over it.
+ * @property {number} [fade_out_ns] A skip ends the span. Its song and its tail fade out for so long before `until_ns`.
+ * @property {Span} [parent] The page has made this span, for the tail of that one.
+ */
+
+/**
+ * @typedef {object} Tail The previous song, which fades out from the start of a span. It ends with the span at the latest.
+ * @property {Song} song
+ * @property {number} position_ns In its song, at the span's `from_ns`.
+ * @property {number} length_ns
+ * @property {number} outgoing_peak The highest amplitude of its song at its gain, where 1 is full scale.
+ * @property {number} incoming_peak The same for the span's song.
  */
 
 /**
@@ -84,7 +96,7 @@
  */
 
 /** @typedef {{person: Person, role: string, may: string[]}} You */
-/** @typedef {{user: string, device: string, state: string, bound_ns: number | null, must_upgrade?: boolean}} Listener */
+/** @typedef {{user: string, device: string, state: string, bound_ns: number | null, must_upgrade?: boolean, cannot_fade?: boolean}} Listener */
 /** @typedef {{total: number, people?: number, listeners: Listener[]}} Here */
 /** @typedef {import('./wire.js').Command} Command */
 

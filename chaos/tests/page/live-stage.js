@@ -1,4 +1,5 @@
-// A browser and three nodes on simulated time, for live.test.js. The live sound is a function of shared time.
+// A browser and three nodes on simulated time, for live.test.js and crossfade.test.js. The live sound is a function of
+// shared time.
 
 import { setImmediate } from 'node:timers/promises';
 
@@ -15,7 +16,7 @@ export const signal = (frame) => 0.5 * Math.sin((2 * Math.PI * 311.3 * frame) / 
 export const world = { nowMs: 100_000, isLocked: false, decoderFails: false };
 let timers = [];
 const at = (ms, run, isPage) => timers[timers.push({ ms, run, isPage }) - 1];
-const wait = (ms) => new Promise((resolve) => at(world.nowMs + ms, resolve, false));
+export const wait = (ms) => new Promise((resolve) => at(world.nowMs + ms, resolve, false));
 globalThis.setTimeout = (run, ms = 0, ...more) => at(world.nowMs + ms, () => run(...more), true);
 globalThis.clearTimeout = (timer) => {
   timers = timers.filter((other) => other !== timer);
@@ -65,7 +66,9 @@ globalThis.AudioDecoder = class {
   decode({ first }) {
     if (world.decoderFails) return;
     const level = this.#decoded++ < 4 ? 0.5 : 1;
-    const copyTo = (into) => into.set(Array.from({ length: 960 }, (_, frame) => level * signal(first + frame)));
+    const copyTo = (into) => {
+      for (let frame = 0; frame < 960; frame += 1) into[frame] = level * signal(first + frame);
+    };
     queueMicrotask(() => this.#output({ numberOfFrames: 960, copyTo, close: ignore }));
   }
 };

@@ -34,11 +34,13 @@ export function withLive(spans, live) {
 
   const before = spans
     .filter((span) => span.from_ns < fromNs)
-    .map((span) => ({ ...span, until_ns: Math.min(endOf(span), fromNs) }));
+    .map((span) => (endOf(span) > fromNs ? { ...span, until_ns: fromNs, fade_out_ns: 0 } : span));
   const after = spans
     .filter((span) => endOf(span) > untilNs)
     .map((span) =>
-      span.from_ns < untilNs ? { ...span, from_ns: untilNs, position_ns: positionAt(span, untilNs) } : span,
+      span.from_ns < untilNs
+        ? { ...span, from_ns: untilNs, position_ns: positionAt(span, untilNs), tail: undefined }
+        : span,
     );
 
   const song = {

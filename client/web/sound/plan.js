@@ -1,5 +1,6 @@
 // What to fetch, in which order, and at which quality. Pure.
 
+import { tailsOf } from './fades.js';
 import { endOf, lengthOf, positionAt } from './timeline.js';
 
 /** @import {Song, Span} from '../api.js' */
@@ -57,17 +58,23 @@ export function choose({ renditions, sample_rate: rate }, decodesOpus, lineKbps,
  * @returns {Want[]}
  */
 export function wants(spans, nowNs, choice, lineKbps = Infinity, savesData = false) {
-  const coming = spans.flatMap((span) => {
+  const tails = tailsOf(spans);
+  // Until it begins, a tail is the rest of the span before it. From then on it ranks behind the current song.
+  const begun = tails.filter((tail) => tail.from_ns <= nowNs);
+  const coming = [...spans, ...begun].sort((a, b) => a.from_ns - b.from_ns).flatMap((span) => {
     const [fromNs, inNs] = [positionAt(span, Math.max(nowNs, span.from_ns)), span.from_ns - nowNs];
     if (!span.song || endOf(span) <= nowNs) return [];
     // A song that is about to be skipped needs nothing beyond that moment.
-    const endNs = Math.min(lengthOf(span.song), span.playing ? positionAt(span, endOf(span)) : Infinity);
-    return [{ song: span.song, fromNs, endNs, inNs, playing: span.playing, isHead: inNs > 0 || !span.playing }];
+    const last = tails.find((tail) => tail.from_ns === span.until_ns) ?? span;
+    const endNs = Math.min(lengthOf(span.song), span.playing ? positionAt(last, endOf(last)) : Infinity);
+    return [{ song: span.song, fromNs, endNs, inNs, playing: span.playing, isHead: inNs > 0 || !span.playing, fadesIn: !!span.tail }];
   });
   /** @param {typeof coming[0]} of @param {number} ns @param {Want['kind']} kind */
   const want = ({ song, fromNs, endNs, inNs, playing, isHead }, ns, kind) => {
     return { song, fromNs, toNs: Math.min(fromNs + ns, endNs), inNs: playing ? Math.max(0, inNs) : Infinity, kind, isHead };
   };
+  /** A crossfade leaves out a song's silent start, and a skip does not. @param {typeof coming[0]} of */
+  const starts = (of) => (of.fadesIn ? [{ ...of, fromNs: 0 }, of] : [of]).map((head) => want(head, HEAD_NS, 'start'));
   const soon = coming.filter(({ inNs }) => inNs < URGENT_NS);
   // Beside a song in Opus, one in PCM is about to get its renditions. A slow link waits for those.
   const awaitsOpus = (/** @type {Choice} */ { isPcm, bytesPerSec }) =>
@@ -80,9 +87,9 @@ export function wants(spans, nowNs, choice, lineKbps = Infinity, savesData = fal
   const aheadNs = (/** @type {Song} */ song) => (aheadBytes / choice(song).bytesPerSec) * 1e9;
   return [
     ...soon.map((of) => want(of, URGENT_NS, 'urgent')),
-    ...quick.map((of) => want(of, HEAD_NS, 'start')),
+    ...quick.flatMap(starts),
     ...reserved.map((of) => want(of, RESERVE_NS, 'reserve')),
-    ...later.filter((of) => !quick.includes(of)).map((of) => want(of, HEAD_NS, 'start')),
+    ...later.filter((of) => !quick.includes(of)).flatMap(starts),
     ...soon.map((of) => want(of, Math.min(NEXT_NS, aheadNs(of.song)), 'upgrade')),
     ...later.map((of) => want(of, HEAD_NS, 'upgrade')),
     ...soon.map((of) => want(of, aheadNs(of.song), 'upgrade')),

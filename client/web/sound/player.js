@@ -4,9 +4,9 @@ import { CLICK_SPANS, clicks } from './clicks.js';
 import { sharedAt } from './filter.js';
 import { Gate } from './gate.js';
 import { LiveSound, withLive } from './live.js';
+import { Mixer } from './mixer.js';
 import { Output } from './output.js';
 import { contextTakesCommands, keepAwake, onInterruption, release, route } from './phone.js';
-import { Scheduler } from './scheduler.js';
 import { Songs } from './songs.js';
 import { interruptedNs, lengthOf, positionAt, sounding, spanAt } from './timeline.js';
 
@@ -32,15 +32,15 @@ const SLEEP_MS = 1_000;
 const BLOCKED_MS = 1_000;
 /** What a suspended output is given to start again. Not measured on a phone. */
 const RESUME_NS = 200e6;
-/** The feature level that this player knows. Those below 17 are told to upgrade for live sound. */
-const LEVEL = 17;
+/** The feature level that this player knows. Nodes ask for 17 for live sound, and for 21 before a room crossfades. */
+const LEVEL = 21;
 
 const localNs = () => performance.now() * 1e6;
 
 export class Player {
   /** For how long it has played without a leader, and since which shared time. After an outage, its room resumes there. */
   playedOn = { ns: 0, sinceNs: 0 };
-  /** Null while this device is a remote only. @type {{output: Output, scheduler: Scheduler} | null} */
+  /** Null while this device is a remote only. @type {{output: Output, scheduler: Mixer} | null} */
   #sound = null;
   /** What sounds, live or not. @type {Span[]} */
   #spans = [];
@@ -245,7 +245,7 @@ export class Player {
     const output = new Output(route, () => this.turn(), this.#clock.resolutionNs, isReplacement);
     output.setVolume(this.#gain);
     output.channel = this.#channel;
-    this.#sound = { output, scheduler: new Scheduler(output) };
+    this.#sound = { output, scheduler: new Mixer(output) };
     this.#stepsBefore = null;
   }
 

@@ -6,8 +6,8 @@ import { Scratch } from './scratch.js';
 
 /** @import {Manifest} from '../api.js' */
 
-/** Segments of Opus that stay decoded: the one that sounds, the next, and the head if the song comes again. */
-const DECODED_MAX = 3;
+/** Segments of Opus that stay decoded: the one that sounds and the next, for both voices if a song fades into itself. */
+const DECODED_MAX = 4;
 /** A decoding begins 20 ms before what is asked for, since a cross-fade asks for a little more. */
 const EARLIER_FRAMES = 960;
 

@@ -3,6 +3,7 @@
 // The playhead is an output frame and the shared time that is rendered there. Each buffer is resampled a little faster or
 // slower, so that this time stays near the one at which the frame really sounds.
 
+import { applyFades } from './fades.js';
 import { resample } from './resampler.js';
 import { Scratch } from './scratch.js';
 import { endOf, firstDifference, playsToEnd, positionAt, sounding, spanAt } from './timeline.js';
@@ -46,6 +47,7 @@ const JUMP_NS = 2e6;
 
 export class Scheduler {
   #sink;
+  #lead;
   #fade;
   #scratch = new Scratch();
   /** @type {Span[]} */
@@ -59,14 +61,20 @@ export class Scheduler {
   #sharedNs = 0;
   /** Of the samples that the next buffer has to continue. Null: it continues nothing. @type {string | null} */
   #version = null;
+  /** The playhead after the last span that was rendered to its end. @type {{endNs: number, frame: number, sharedNs: number} | null} */
+  #seam = null;
   /** Whether the last turn lacked samples. */
   #waits = false;
   /** Whether the first sound of the latest spans is scheduled, or none is due yet. */
   hasFollowed = true;
 
-  /** @param {Sink} sink */
-  constructor(sink) {
+  /**
+   * @param {Sink} sink
+   * @param {Scheduler} [lead] The voice whose songs this one continues. It takes its turns first.
+   */
+  constructor(sink, lead) {
     this.#sink = sink;
+    this.#lead = lead;
     this.#fade = this.#frames(FADE_SECS);
   }
 
@@ -124,6 +132,7 @@ export class Scheduler {
   /** @param {number} frame */
   #restart(frame) {
     this.#cut(frame);
+    this.#seam = null;
     [this.#frame, this.#sharedNs] = [frame, this.#dueAt(frame)];
   }
 
@@ -158,6 +167,17 @@ export class Scheduler {
     const endNs = span ? endOf(span) : (this.#spans.find((next) => next.from_ns > this.#sharedNs)?.from_ns ?? Infinity);
     this.#frame = Math.max(this.#frame, Math.min(horizon, this.#frameAt(endNs)));
     this.#sharedNs = this.#frame < horizon ? Math.max(endNs, this.#dueAt(this.#frame)) : this.#dueAt(this.#frame);
+    if (this.#sharedNs >= endNs) this.#takeOver(endNs);
+  }
+
+  /** Continues from the lead's playhead, so that a song changes its voice in phase. @param {number} fromNs */
+  #takeOver(fromNs) {
+    if (!this.#lead) return;
+    const seam = this.#lead.#seam;
+    if (seam?.endNs !== fromNs || seam.frame < this.#sink.earliest()) return;
+    this.#frame = seam.frame;
+    this.#sharedNs = seam.sharedNs;
+    this.#lead.#seam = null;
   }
 
   /** @param {Source} source @param {Span} span @param {Song} song */
@@ -180,6 +200,7 @@ export class Scheduler {
     const gain = 10 ** (song.gain_mb / 2000);
     const channels = this.#scratch.take(frames);
     resample(samples, { rate: this.#sink.rate, positionNs, stepNs, gain }, channels);
+    applyFades(span, this.#sharedNs - before * stepNs, stepNs, channels);
     if (opens && !beginsSong) channels.forEach((channel) => fadeIn(channel, this.#fade));
     const playing = this.#sink.play(from - before, channels);
     if (!playing) return this.#restart(this.#sink.earliest());
@@ -189,6 +210,7 @@ export class Scheduler {
     [this.#frame, this.#sharedNs, this.#version] = [from + own, this.#sharedNs + own * stepNs, samples.version];
     if (own < left) return;
     [this.#sharedNs, this.#version] = [Math.max(this.#sharedNs, endOf(span)), null];
+    this.#seam = { endNs: endOf(span), frame: this.#frame, sharedNs: this.#sharedNs };
     if (!playsToEnd(span)) this.#cut(this.#frame);
   }
 

@@ -1,5 +1,7 @@
 // What sounds at which instant of shared time: arithmetic on the spans that the node sends. Pure.
 
+import { curvesAt, fadeOutFrom } from './fades.js';
+
 /** @import {Song, Span} from '../api.js' */
 
 /** The node rounds each instant to a nanosecond, and JSON's numbers round large ones further. */
@@ -31,6 +33,9 @@ export const interruptedNs = (spans, fromNs, untilNs) =>
     .filter((span) => span.interrupted)
     .reduce((sum, span) => sum + Math.max(0, Math.min(endOf(span), untilNs) - Math.max(span.from_ns, fromNs)), 0);
 
+/** The position at which an entry stops being current, if it crossfades. @param {Span[]} spans @param {number} entry */
+export const handoverOf = (spans, entry) => spans.find((span) => span.tail?.song.entry === entry)?.tail?.position_ns;
+
 /** Whether a span ends because its song does, and not by a command. @param {Span} span */
 export const playsToEnd = (span) => !!span.song && positionAt(span, endOf(span)) >= lengthOf(span.song) - ROUNDING_NS;
 
@@ -41,7 +46,7 @@ export const playsToEnd = (span) => !!span.song && positionAt(span, endOf(span))
  * @param {number} fromNs
  */
 export function firstDifference(before, after, fromNs) {
-  const edges = [...before, ...after].flatMap((span) => [span.from_ns, endOf(span)]);
+  const edges = [...before, ...after].flatMap((span) => [span.from_ns, fadeOutFrom(span), endOf(span)]);
   const instants = [fromNs, ...edges.filter((ns) => ns > fromNs && ns < Infinity).sort((a, b) => a - b)];
   return instants.find((ns) => !soundAlike(spanAt(before, ns), spanAt(after, ns), ns)) ?? Infinity;
 }
@@ -51,5 +56,5 @@ function soundAlike(one, other, ns) {
   const [song, otherSong] = [sounding(one), sounding(other)];
   if (!one || !other || !song || !otherSong) return song === otherSong;
   const isInPlace = Math.abs(positionAt(one, ns) - positionAt(other, ns)) <= ROUNDING_NS;
-  return song.track === otherSong.track && song.gain_mb === otherSong.gain_mb && isInPlace;
+  return song.track === otherSong.track && song.gain_mb === otherSong.gain_mb && isInPlace && curvesAt(one, ns) === curvesAt(other, ns);
 }
