@@ -254,6 +254,6 @@ export function waitOf({ at, after_ms: afterMs }) {
   if (afterMs === null) return '';
   if (visit.live) return 'after the live sound';
   if (!visit.isPlaying || visit.state?.repeat === 'one') return `after ${counted(at + 1, 'song')}`;
-  const leftMs = (visit.current?.length_ms ?? 0) - visit.positionMs;
+  const { leftMs } = visit;
   return `in about ${duration(Math.max(60_000, leftMs + afterMs))}`;
 }

@@ -49,7 +49,7 @@ function leftMs() {
   if (typeof sleep.until === 'number') return sleep.until - Date.now();
   const { entry, isPlaying } = visit.playing;
   if (!sleep.until || decks.local || !entry || !isPlaying) return null;
-  return entry.length_ms - visit.positionMs - BEFORE_END_MS;
+  return visit.leftMs - BEFORE_END_MS;
 }
 
 function schedule() {

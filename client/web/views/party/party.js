@@ -57,8 +57,7 @@ function ownNextEntry() {
   const { state } = visit;
   const next = visit.entries[1];
   if (!isAtParty() || !next || visit.live || state?.repeat === 'one') return null;
-  const leftMs = (visit.current?.length_ms ?? 0) - visit.positionMs;
-  if (leftMs > NEXT_NOTICE_MS) return null;
+  if (visit.leftMs > NEXT_NOTICE_MS) return null;
 
   const isFromList = state?.list?.entries.includes(next.entry);
   return !isFromList && visit.room?.isYou(next.added_by) ? next : null;
