@@ -137,7 +137,7 @@ async fn a_page_on_a_follower_keeps_its_room_playing_for_five_minutes() {
     let heard = status(&site).await;
     assert!(heard.room.expect("the room").playing);
     assert_eq!(heard.listeners[0].user, "Sam");
-    let sam = json!({"user": "Sam", "device": "phone", "state": "playing", "bound_ns": 1_000_000, "must_upgrade": true});
+    let sam = json!({"user": "Sam", "device": "phone", "state": "playing", "bound_ns": 1_000_000, "must_upgrade": true, "cannot_fade": true});
     assert_eq!(here["listeners"], json!([sam]));
 
     drop(time);

@@ -372,6 +372,9 @@ struct Listener<'a> {
     bound_ns: Option<i64>,
     /// Its player is too old for live sound.
     must_upgrade: bool,
+    /// Its player is too old for crossfades, so the room makes none.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    cannot_fade: bool,
 }
 
 impl<'a> Here<'a> {
@@ -382,6 +385,7 @@ impl<'a> Here<'a> {
             state: &listener.state,
             bound_ns: listener.offset_error_ns.map(round_up),
             must_upgrade: jam_proto::live::must_upgrade(listener),
+            cannot_fade: jam_proto::crossfade::must_upgrade(listener),
         });
         Self { total: room.total, people: room.people, listeners: listeners.collect() }
     }

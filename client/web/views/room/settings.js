@@ -12,6 +12,7 @@ import { ask, field, select, setting, toggle } from '../../ui/forms.js';
 import { attempt, confirm } from '../../ui/overlays.js';
 import { editRegions } from '../account/regions.js';
 import { alarmsLink, scheduleLink } from '../schedules/links.js';
+import { crossfadeSetting } from './crossfade.js';
 import { roomTabs } from './status.js';
 
 /** @import {RoomLibrary} from '../../types.js' */
@@ -34,6 +35,7 @@ const GUESTS_MAY = {
 export async function settingsView({ signal }) {
   const initialLibrary = await rpc('Library/ShowRoom', { room: visit.code });
   const latestLibrary = watchRoomLibrary(signal, () => visit.code, initialLibrary);
+  const crossfade = crossfadeSetting(signal);
 
   const key = () => [visit.state?.name, visit.state?.settings, visit.room?.you, visit.isJam, latestLibrary()];
   const build = () => {
@@ -45,6 +47,7 @@ export async function settingsView({ signal }) {
       isOwner && (visit.isJam ? scheduleLink() : alarmsLink()),
       ...(isOwner ? ruleSettings(library) : [ruleSummary(library)]),
       regionSetting(initialLibrary.region),
+      crossfade,
       h('div', 'actions', exitButtons()),
     ];
   };
