@@ -90,6 +90,8 @@ impl FeatureLevel {
     pub const OPERATORS: Self = Self(20);
     /// Rooms fade from one song into the next.
     pub const CROSSFADE: Self = Self(21);
+    /// Undoing a clear restores no request of a banned person.
+    pub const BANS: Self = Self(21);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(21);
 }

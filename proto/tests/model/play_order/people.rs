@@ -190,3 +190,21 @@ fn a_renamed_person_keeps_their_requests_and_their_one_upvote() {
     let own = jam.rows().iter().filter(|row| row.by.to_string() == "yvonne").count();
     assert_eq!((jam.songs(), own, jam.rows()[0].upvotes.len()), (songs, 20, 1));
 }
+
+#[test]
+fn undoing_a_clear_restores_no_request_of_a_banned_person_from_level_21_on() {
+    for (level, wanted) in [(FeatureLevel::PARTY, &[2, 3][..]), (FeatureLevel::BANS, &[3][..])] {
+        let mut jam = Jam::at_level(level, &[3]);
+        jam.does(ANN, Control::Request(vec![1], false));
+        jam.catch_up();
+        jam.does(CAT, Control::Request(vec![2], false));
+        jam.does(DAN, Control::Request(vec![3], false));
+        jam.catch_up();
+
+        jam.does(ANN, Control::Clear);
+        let ban = Command::Member { person: CAT.into(), change: MemberChange::Ban };
+        assert_eq!(jam.send(ANN, ban), Ok(()));
+        jam.does(ANN, Control::UndoClear);
+        assert_eq!(jam.songs(), wanted, "{level:?}");
+    }
+}

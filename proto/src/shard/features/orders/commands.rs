@@ -7,6 +7,7 @@ use crate::command::{Command, Rejection};
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
 use crate::ids::EntryId;
+use crate::level::FeatureLevel;
 use crate::order::{Order, RowId};
 use crate::rules::Role;
 use crate::shard::Core;
@@ -261,11 +262,18 @@ impl RoomOrders {
         mut order: Order,
         act: Act<'_>,
     ) -> Result<(Vec<Event>, usize), Rejection> {
-        let Some(cleared) = self.cleared_order(act.code).cloned() else {
+        let Some(mut cleared) = self.cleared_order(act.code).cloned() else {
             let message =
                 "there is no clear to undo; another list, a radio or a last song makes it final";
             return Err(Rejection::other(ErrorCode::NoHistory, message));
         };
+
+        // Cleared requests are in no queue, so they can't be removed together with a ban.
+        let core = cx.view().core;
+        if core.level >= FeatureLevel::BANS {
+            let room = &core.rooms[act.code];
+            cleared.requests.retain(|row| room.banned().all(|person| *person != row.by));
+        }
 
         order.restore(&cleared)?;
         let events = self.store_restored(cx, order, act)?;
