@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isHostAlone } from '../../../client/web/state/alone.js';
 import { attendees, isWall, requestsOf } from '../../../client/web/state/attendance.js';
+import { termsAfterBan } from '../../../client/web/state/link-terms.js';
 import { addedNumber } from '../../../client/web/state/numbered-name.js';
 
 const ANN = { id: 'a1', name: 'Ann' };
@@ -70,4 +71,10 @@ test('a wall is a listener with the name of a wall, which may be numbered', () =
   assert.ok(isWall(member('Wall screen 2', 'listener')));
   assert.ok(!isWall(member('Wall screen', 'guest')));
   assert.ok(!isWall(member('Kim', 'listener')));
+});
+
+test('the link after a ban keeps the uses and the expiry of the closed one, but lasts an hour', () => {
+  const terms = (uses, secsLeft) => termsAfterBan({ role: 'guest', uses, expires_unix: 1000 + secsLeft }, 1000);
+  assert.deepEqual(terms(5, 9000), { role: 'guest', uses: 5, hours: 2.5 });
+  assert.deepEqual(terms(0, 60), { role: 'guest', uses: 100, hours: 1 });
 });

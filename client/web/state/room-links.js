@@ -4,13 +4,13 @@ import { keep, recall } from '../kept.js';
 import { BASE } from '../net/base.js';
 import { randomHex } from '../net/random.js';
 import { events, nodes } from './app.js';
+import { HOUR_SECS } from './link-terms.js';
 import { preview, publicLink } from './links.js';
 import { visit } from './visit.js';
 
 /** @typedef {{id: string, secret: string, uses_left: number, expires_unix: number}} Link */
 /** @typedef {{role: string, uses: number, hours: number, name?: string, isWall?: boolean}} Terms */
 
-export const HOUR_SECS = 3600;
 /** As `jam host` asks for it. */
 const STANDING_TERMS = { role: 'guest', uses: 1000, hours: 30 * 24 };
 const WALL_TERMS = { uses: 5, hours: 24 };
@@ -33,7 +33,8 @@ export const roomUrl = (secret) => publicLink(`/j/${visit.code}#${secret}`);
  * @returns {Promise<Link>}
  */
 export async function createLink({ role, uses, hours, name = '', isWall = false }, secret = randomHex(16)) {
-  const request = { room: visit.code, role, secret, uses, lifetime_secs: hours * HOUR_SECS, name, is_wall: isWall };
+  const secs = Math.round(hours * HOUR_SECS);
+  const request = { room: visit.code, role, secret, uses, lifetime_secs: secs, name, is_wall: isWall };
   const made = await nodes.post('/web/invites', request);
   return { id: made.id, secret: made.secret ?? secret, uses_left: made.uses_left, expires_unix: made.expires_unix };
 }

@@ -2,11 +2,11 @@
 
 import { events, hasAccount, rpc, userName } from '../../state/app.js';
 import { connectedRoom } from '../../state/commands.js';
+import { termsAfterBan } from '../../state/link-terms.js';
 import { publicLink } from '../../state/links.js';
 import {
   createLink,
   forgetWall,
-  HOUR_SECS,
   linksChanged,
   roomUrl,
   standingLink,
@@ -30,8 +30,6 @@ import { notices } from './status.js';
 
 const CHECK_WALL_MS = 20_000;
 /** A link can be valid for at most 90 days. */
-export const LINK_HOURS_MAX = 2160;
-const DEFAULT_USES = 100;
 
 /**
  * Turns the personal room into an ordinary one. That way the music goes on, and guests never see what the user listens
@@ -67,12 +65,9 @@ export function showLinkAfterBan(title, closed) {
     ? 'The link that they came by and all earlier guest links no longer work. This Guest link replaces them.'
     : `The link that they came by no longer works for anybody. This ${ROLES[closed.role]} link replaces it.`;
 
-  // A link of its own lasts as long as the old one would have.
-  const hoursLeft = Math.ceil((closed.expires_unix - Date.now() / 1000) / HOUR_SECS);
-  const hours = Math.min(Math.max(1, hoursLeft), LINK_HOURS_MAX);
-  const terms = { role: closed.role, uses: closed.uses || DEFAULT_USES, hours };
+  const terms = termsAfterBan(closed, Date.now() / 1000);
   const build = async () => {
-    const replacement = await (isStanding ? standingLink() : createLink(terms));
+    const replacement = await (isStanding ? createLink(terms, '') : createLink(terms));
     checkWall();
     return inviteBox(replacement);
   };

@@ -1,5 +1,6 @@
 // The links beside a room's standing one, and the invitations of new accounts: listing, making and withdrawing them.
 
+import { LINK_HOURS_MAX } from '../../state/link-terms.js';
 import { createLink, forgetWall, listInvites, standingLink, withdrawLink } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, lines } from '../../ui/dom.js';
@@ -7,7 +8,7 @@ import { capital, counted, dateTime, ROLES } from '../../ui/format.js';
 import { ask, field, select } from '../../ui/forms.js';
 import { attempt, dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
-import { checkWall, invitableRoles, inviteBox, LINK_HOURS_MAX, mayInviteGuests } from './invite.js';
+import { checkWall, invitableRoles, inviteBox, mayInviteGuests } from './invite.js';
 
 /** @import {Invite} from '../../types.js' */
 
