@@ -92,6 +92,8 @@ impl FeatureLevel {
     pub const CROSSFADE: Self = Self(21);
     /// Undoing a clear restores no request of a banned person.
     pub const BANS: Self = Self(21);
+    /// The link of a wall is kept for as long as a wall that came by it.
+    pub const WALLS: Self = Self(21);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(21);
 }

@@ -65,12 +65,12 @@ test('a number counts as added only if the guest did not type it', () => {
   assert.equal(addedNumber('', 'Sam 2'), '');
 });
 
-test('a wall is a listener with the name of a wall, which may be numbered', () => {
-  const member = (name, role) => ({ person: { id: '1', name }, role });
-  assert.ok(isWall(member('Wall screen', 'listener')));
-  assert.ok(isWall(member('Wall screen 2', 'listener')));
-  assert.ok(!isWall(member('Wall screen', 'guest')));
-  assert.ok(!isWall(member('Kim', 'listener')));
+test('a wall is known by the mark of the node, whatever its name is', () => {
+  const members = [
+    { person: { id: '1', name: 'Wall screen' }, role: 'listener', is_wall: false },
+    { person: { id: '2', name: 'TV' }, role: 'listener', is_wall: true },
+  ];
+  assert.deepEqual(attendees(members, [], []).map(isWall), [false, true]);
 });
 
 test('the link after a ban keeps the uses and the expiry of the closed one, but lasts an hour', () => {

@@ -7,6 +7,7 @@
  * @typedef {object} Attendee
  * @property {Person} person
  * @property {string} role Empty for a listener who is not a member.
+ * @property {boolean} [is_wall] Set for a member who came by the link of a wall.
  * @property {Listener[]} devices
  * @property {Waiting[]} requests
  */
@@ -14,11 +15,8 @@
 /** The name under which a wall enters a room. */
 export const WALL_NAME = 'Wall screen';
 
-/**
- * A node does not mark walls, so they are known by their role and their name, which the node may have numbered.
- * @param {{person: Person, role: string}} member
- */
-export const isWall = ({ person, role }) => role === 'listener' && person.name.replace(/ \d+$/, '') === WALL_NAME;
+/** @param {Attendee} attendee */
+export const isWall = (attendee) => attendee.is_wall === true;
 
 /**
  * Without a login, a person has no id and is known by name.
@@ -40,9 +38,9 @@ export function attendees(members, listeners, requests) {
   for (const { person } of members) visitorNames.delete(person.name);
   const visitors = [...visitorNames].map((name) => ({ person: { id: null, name }, role: '' }));
 
-  return [...members, ...visitors].map(({ person, role }) => ({
+  return [...members, ...visitors].map(({ person, ...membership }) => ({
     person,
-    role,
+    ...membership,
     devices: listeners.filter(({ user }) => user === person.name),
     requests: requestsOf(person, requests),
   }));

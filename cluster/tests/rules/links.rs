@@ -232,3 +232,27 @@ async fn guessing_codes_is_limited_before_a_code_is_checked() {
     sleep(MINUTE).await;
     assert_eq!(redeem(&site, 1, code).await, Ok(wall["secret"].clone()));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_wall_is_known_by_its_link_and_is_not_counted_as_a_person() {
+    let site = Site::start(1, &[]).await;
+    let owner = Caller::owner(&site, 1);
+    let room = site.room.as_str();
+    let purpose = Purpose::Room(site.room.clone(), Role::Listener);
+    let link = json!({
+        "room": room, "role": "listener", "secret": "0c".repeat(16), "is_wall": true,
+        "uses": 1, "lifetime_secs": 600,
+    });
+    owner.post("/web/invites", link).await.expect("a link");
+    site.admit(&purpose, credentials("TV", vec![0x0c; 16])).await.expect("a login");
+    site.invite("Wall screen", purpose).await;
+
+    let roster = owner.post("/web/members", json!({"room": room})).await.expect("a list");
+    let members = roster["members"].as_array().expect("members");
+    let walls = members.iter().filter(|member| member["is_wall"] == true);
+    assert_eq!(Vec::from_iter(walls.map(|wall| &wall["person"]["name"])), ["TV"]);
+
+    let secret = owner.standing_link().await["secret"].clone();
+    let preview = owner.post("/web/preview", json!({"invite": secret})).await.expect("a preview");
+    assert_eq!(preview["invite"]["members"], members.len() - 1);
+}

@@ -10,7 +10,8 @@ use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
-use jam_proto::ids::InviteId;
+use jam_proto::author::Author;
+use jam_proto::ids::{InviteId, RoomCode};
 use jam_proto::people::Purpose;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::shard::Shard;
@@ -84,7 +85,9 @@ fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
             found["role"] = json!(role.as_str());
             // Somebody who only previews the link is invisible to the room, so they learn no
             // guest's name.
-            found["members"] = json!(room.members().len());
+            let mut members = room.members();
+            members.retain(|(member, _)| !is_wall(shard, member, code));
+            found["members"] = json!(members.len());
             let song = shard.guest_access().song_for_invite(shard.core(), code, now);
             found["song"] =
                 song.map_or(Value::Null, |it| json!({"title": it.title, "artist": it.artist}));
@@ -93,6 +96,10 @@ fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
         Purpose::Account | Purpose::Operator | Purpose::Claim => {}
     }
     Some(found)
+}
+
+pub fn is_wall(shard: &Shard, member: &Author, room: &RoomCode) -> bool {
+    member.id().is_some_and(|id| shard.people().is_wall(id, room))
 }
 
 /// The page may have been opened on loopback, or at a node that has stopped since.

@@ -22,10 +22,10 @@ use jam_proto::wire::v1::{self as wire, OpenSessionRequest, SubmitRequest};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::Web;
 use super::library::look;
 use super::messages::Person;
 use super::view::EntryView;
+use super::{Web, links};
 
 const PAGE_ENTRIES: usize = 500;
 
@@ -142,10 +142,11 @@ pub async fn members(
     body: Bytes,
 ) -> Result<Response, HttpError> {
     let Query { room, .. } = parse(&body)?;
-    read(&web, &extensions, &room, |_, room| {
-        let members = room.members().into_iter();
-        let members =
-            members.map(|(it, role)| json!({"person": Person::from(it), "role": role.as_str()}));
+    read(&web, &extensions, &room, |shard, room| {
+        let members = room.members().into_iter().map(|(member, role)| {
+            let is_wall = links::is_wall(shard, member, room.code());
+            json!({"person": Person::from(member), "role": role.as_str(), "is_wall": is_wall})
+        });
         let banned: Vec<_> = room.banned().map(Person::from).collect();
         json!({"members": Value::from_iter(members), "banned": banned})
     })

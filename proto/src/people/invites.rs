@@ -189,6 +189,10 @@ impl Applying<'_> {
             {
                 continue;
             }
+            if self.level >= FeatureLevel::WALLS && self.state.marks_wall(id) {
+                continue;
+            }
+
             self.state.invites.remove(id);
             self.state.terms.remove(&id);
             self.state.labels.remove(&id);

@@ -5,8 +5,10 @@
 
 use super::change::Purpose;
 use super::invite_table::Key;
+use super::person::Kind;
 use super::{Applying, People};
 use crate::ids::{InviteId, PersonId, RoomCode};
+use crate::rules::Role;
 use crate::wire::log::v1::InviteLabel;
 use crate::wire::v1::LinkKind;
 
@@ -59,6 +61,27 @@ impl People {
                 label.name.clear();
             }
         }
+    }
+
+    /// Whether a person is a wall screen of a room: they came by a link that was made for one.
+    #[doc(hidden)]
+    pub fn is_wall(&self, id: PersonId, room: &RoomCode) -> bool {
+        let guest = self.get(id).filter(|person| person.kind == Kind::Guest);
+        guest.and_then(|guest| guest.rooms.get(room)).is_some_and(|membership| {
+            membership.role == Role::Listener && self.has_kind(membership.invite, LinkKind::Wall)
+        })
+    }
+
+    /// Whether this link is what marks somebody as a wall.
+    pub(super) fn marks_wall(&self, id: InviteId) -> bool {
+        let purpose = self.invite(id).map(|invite| &invite.purpose);
+        let Some(Purpose::Room(room, Role::Listener)) = purpose else { return false };
+        if !self.has_kind(id, LinkKind::Wall) {
+            return false;
+        }
+
+        let mut memberships = self.iter().filter_map(|person| person.rooms.get(room));
+        memberships.any(|membership| membership.invite == id)
     }
 
     pub(super) fn has_kind(&self, id: InviteId, kind: LinkKind) -> bool {

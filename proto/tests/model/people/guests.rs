@@ -12,7 +12,10 @@ use jam_proto::shard::{Outcome, Shard};
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::people_change::Kind;
-use jam_proto::wire::log::v1::{Admit, ClusterSetting, NewInvite, PeopleChange, RaiseLevel};
+use jam_proto::wire::log::v1::{
+    Admit, ClusterSetting, InviteLabel, NewInvite, PeopleChange, RaiseLevel,
+};
+use jam_proto::wire::v1::LinkKind;
 
 use super::members::member;
 use super::steps::{Cluster, DAY, ENQUEUE, admit, by, id, invite, refresh, room};
@@ -279,4 +282,28 @@ fn a_deleted_account_leaves_a_room_that_names_it_only_in_the_queue() {
     cluster.grant(by(BOB), Kind::Forget(id(BOB)));
     assert!(cluster.shard.rooms().all(|(_, room)| !room.mentions(&bob)));
     cluster.restart();
+}
+
+#[test]
+fn a_wall_stays_one_after_its_link_has_ended() {
+    const WALL: u8 = 7;
+
+    let mut cluster = Cluster::with_people(Role::Guest);
+    cluster.apply(Op::RaiseLevel(RaiseLevel { level: FeatureLevel::WALLS.0 }));
+    let mut label = InviteLabel::default();
+    label.set_kind(LinkKind::Wall);
+    let link = NewInvite {
+        id: id(20),
+        purpose: Some(Purpose::Room(room(), Role::Listener).to_wire()),
+        lifetime_secs: 600,
+        uses: 1,
+        label: Some(label),
+    };
+    cluster.grant(by(BOB), Kind::Invite(link));
+    cluster.grant(Anonymous, Kind::Enter(admit(WALL, WALL, "TV", 20)));
+
+    // Each new invite prunes those that have ended.
+    cluster.now_secs += 3 * 3600;
+    cluster.grant(by(BOB), invite(21, &Purpose::Account));
+    assert!(cluster.shard.people().is_wall(PersonId([WALL; 16]), &room()));
 }
