@@ -94,6 +94,8 @@ impl FeatureLevel {
     pub const BANS: Self = Self(21);
     /// The link of a wall is kept for as long as a wall that came by it.
     pub const WALLS: Self = Self(21);
+    /// An operator steps down or is deleted only if another one can log in.
+    pub const SUCCESSORS: Self = Self(21);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(21);
 }

@@ -189,7 +189,7 @@ impl Applying<'_> {
         }
 
         let Some(person) = self.state.get(id) else { return Ok(()) };
-        if person.kind == Kind::Operator && self.state.operators == 1 {
+        if person.kind == Kind::Operator && self.is_last_operator(id) {
             return Err(Denial::LastOperator);
         }
 

@@ -5,9 +5,10 @@
 
 use super::Applying;
 use super::change::Purpose;
-use super::person::Kind;
+use super::person::{Kind, Person};
 use crate::denial::Denial;
 use crate::ids::PersonId;
+use crate::level::FeatureLevel;
 
 impl Applying<'_> {
     pub(super) fn promote(&mut self, id: PersonId) -> Result<(), Denial> {
@@ -34,7 +35,7 @@ impl Applying<'_> {
         if self.kind_of_account(id)? == Kind::Account {
             return Ok(());
         }
-        if self.state.operators == 1 {
+        if self.is_last_operator(id) {
             return Err(Denial::LastOperator);
         }
         // The machine's admin token would still give its host every right.
@@ -48,6 +49,22 @@ impl Applying<'_> {
             invite.by == Some(id) && matches!(invite.purpose, Purpose::Operator | Purpose::Reset(_))
         });
         Ok(())
+    }
+
+    /// Whether no other operator could take over from this one. An account that was reset has no
+    /// way to log in until its link is used, and that link may end with its maker's rights.
+    pub(super) fn is_last_operator(&self, id: PersonId) -> bool {
+        if self.level < FeatureLevel::SUCCESSORS {
+            return self.state.operators == 1;
+        }
+
+        let can_log_in = |person: &Person| {
+            !person.password.is_empty()
+                || !person.devices.is_empty()
+                || self.state.identity_of(person.id).is_some()
+        };
+        let mut operators = self.state.iter().filter(|person| person.kind == Kind::Operator);
+        !operators.any(|operator| operator.id != id && can_log_in(operator))
     }
 
     fn kind_of_account(&self, id: PersonId) -> Result<Kind, Denial> {

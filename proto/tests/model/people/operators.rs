@@ -96,3 +96,19 @@ fn the_host_of_a_joined_machine_is_an_operator_until_that_is_removed() {
     cluster.apply(Op::RemoveNode(RemoveNode { place: 2, holder: 2, staying: vec![1] }));
     assert_eq!(cluster.change(by(OPERATOR), promote(SAM)), Err(Denial::AccountLocked));
 }
+
+#[test]
+fn an_operator_who_was_reset_can_take_over_only_after_their_recovery() {
+    let mut cluster = upgraded();
+    cluster.apply(Op::RaiseLevel(RaiseLevel { level: FeatureLevel::SUCCESSORS.0 }));
+    cluster.grant(by(OPERATOR), promote(BOB));
+    let bob = jam_proto::ids::PersonId([BOB; 16]);
+    cluster.grant(by(OPERATOR), invite(12, &Purpose::Reset(bob)));
+
+    for kind in [demote(OPERATOR), Kind::Forget(id(OPERATOR))] {
+        assert_eq!(cluster.change(by(OPERATOR), kind), Err(Denial::LastOperator));
+    }
+
+    cluster.grant(Anonymous, Kind::Recover(admit(BOB, 9, "Bob", 12)));
+    cluster.grant(by(OPERATOR), demote(OPERATOR));
+}
