@@ -16,7 +16,7 @@ use jam_listener::error::Failure;
 use jam_listener::options::{Options, hosts};
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
-use jam_world::system::is_locked;
+use jam_world::system::{is_locked, other_owner};
 use jam_world::{World, replace_secret};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -89,6 +89,8 @@ pub(super) async fn request(
     data: &Path,
     sources: &Sources,
 ) -> Result<(), Failure> {
+    expect_same_user(data)?;
+
     let request = Request { id: rand::random(), folders: sources.folders() };
     let Ok(answered) = timeout(TIMEOUT, exchange(data, &request)).await else {
         let last = "the running `jam host` does not answer, and may be an older release".to_owned();
@@ -103,6 +105,15 @@ pub(super) async fn request(
         Err(Refusal::Failed(why)) => return Err(Failure::refused(ErrorCode::Local, why)),
     }
     Ok(())
+}
+
+/// The host could not read a request that root has written, and its user could not open the lock
+/// afterwards. The node has written its token as that user.
+fn expect_same_user(data: &Path) -> Result<(), Failure> {
+    // Without a token, the exchange reports what is wrong.
+    let Ok(Some(owner)) = other_owner(&data.join(hosts::ADMIN_TOKEN)) else { return Ok(()) };
+    let advice = format!("run this as the user who hosts the party: sudo -u '#{owner}' jam host …");
+    Err(Failure::refused(ErrorCode::Local, advice))
 }
 
 async fn exchange(data: &Path, request: &Request) -> io::Result<Answer> {

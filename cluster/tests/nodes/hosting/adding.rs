@@ -1,12 +1,14 @@
 //! `jam host --add DIR` while the party runs.
 
 use std::fs;
+use std::os::unix::fs::chown;
 
-use rustix::process::Signal;
+use rustix::process::{Signal, geteuid};
 
 use super::host::Home;
 use crate::cluster::wait;
 use crate::jam::Ran;
+use crate::volume::not_run;
 
 async fn expect_online_with_one_song(home: &Home, name: &str) {
     wait(name, async || {
@@ -44,4 +46,20 @@ async fn a_folder_is_added_to_the_running_party_and_stays_after_a_kill() {
     host.end(Signal::KILL);
     let _host = ann.silent(&[]).await;
     expect_online_with_one_song(&ann, "usb-Music").await;
+}
+
+#[tokio::test]
+async fn root_leaves_no_file_in_the_party_of_another_user() {
+    const NOBODY: u32 = 65_534;
+
+    if !geteuid().is_root() {
+        return not_run("jam host --add with sudo", "root");
+    }
+    let ann = Home::new("ann");
+    fs::create_dir(ann.path("usb")).expect("a folder");
+    let _host = ann.silent(&["Music"]).await;
+    chown(ann.path("data/node/admin-token"), Some(NOBODY), None).expect("another owner");
+
+    assert!(ann.refusal(&["--add", "usb"]).contains("sudo -u '#65534'"));
+    assert!(!ann.path("data/add-music.lock").exists());
 }
