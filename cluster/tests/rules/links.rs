@@ -8,6 +8,8 @@ use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::people::Purpose;
 use jam_proto::rules::{MemberChange, Role};
+use jam_proto::wire::v1::DataExportRequest;
+use jam_proto::wire::v1::data_export_client::DataExportClient;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
@@ -255,4 +257,19 @@ async fn a_wall_is_known_by_its_link_and_is_not_counted_as_a_person() {
     let secret = owner.standing_link().await["secret"].clone();
     let preview = owner.post("/web/preview", json!({"invite": secret})).await.expect("a preview");
     assert_eq!(preview["invite"]["members"], members.len() - 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_data_export_of_a_guest_says_when_they_arrived() {
+    let site = Site::start(1, &[]).await;
+    let token = site.invite("Sam", Purpose::Room(site.room.clone(), Role::Guest)).await;
+
+    let mut export = DataExportClient::new(site.at(1, &token));
+    let first = export.read(DataExportRequest::default()).await.expect("a part").into_inner();
+    // The first part ends with a comma.
+    let document: Value = serde_json::from_str(&(first.text + "\"end\":0}")).expect("JSON");
+
+    let arrival = &document["arrivals"][0];
+    assert_eq!(arrival["room"], site.room.as_str());
+    assert!(arrival["at_ms"].as_i64() > Some(0), "{arrival}");
 }

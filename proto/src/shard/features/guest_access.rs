@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use imbl::OrdMap;
 
 pub(in crate::shard) use self::context::Context;
-use super::export::Field;
+use super::export::{Field, Value};
 use super::{Feature, Upkeep};
 use crate::author::{Author, User};
 use crate::convert::{Malformed, instant};
@@ -69,10 +69,15 @@ impl Feature for GuestAccess {
         self.0.remove(code);
     }
 
-    /// Exports nothing. Arrivals are not part of the export, and only decide which songs a room
-    /// hides.
-    fn export(&self, _: &Core, _: &User) -> Vec<Field> {
-        Vec::new()
+    /// When the person came into each room as a guest, in shared time. They may have registered
+    /// since.
+    fn export(&self, _: &Core, user: &User) -> Vec<Field> {
+        let User::Person(id) = user else { return Vec::new() };
+        let arrivals = self.0.iter().filter_map(|(code, guests)| {
+            let at_ms = guests.arrivals.get(id)?.at.as_millis();
+            Some(Value::record([("room", Value::text(code)), ("at_ms", Value::Signed(at_ms))]))
+        });
+        vec![("arrivals", Value::list(arrivals))]
     }
 }
 
