@@ -111,6 +111,10 @@ impl Call {
         }
     }
 
+    pub fn is_declared(&self) -> bool {
+        self.path != UNKNOWN_PATH
+    }
+
     pub fn is_for_nodes(&self) -> bool {
         matches!(self.rights, Rights::JoiningNode | Rights::Node)
     }

@@ -183,7 +183,7 @@ async fn a_proxy_may_pass_the_path_on_or_remove_it() {
         ("/", "200"),
         ("/jam", "307"),
         ("/jam/livez?a", "200"),
-        ("/jamlivez", "401"),
+        ("/jamlivez", "404"),
     ] {
         let response =
             http(&World::real(), &machine.address(), &format!("GET {path}"), "", "").await;

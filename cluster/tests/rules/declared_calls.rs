@@ -47,3 +47,12 @@ async fn without_a_quorum_an_expired_token_makes_only_the_calls_that_need_none()
         assert_eq!(status == 503, call.needs_quorum, "{}: {status} {body}", call.path);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_mistyped_path_is_not_found_even_without_a_login() {
+    let site = Site::start(1, &[]).await;
+    for (request, wanted) in [("GET /libary", "404"), ("GET /metrics", "401")] {
+        let response = site.cluster.http(1, request, "", "").await;
+        assert_eq!(&response[9..12], wanted, "{response}");
+    }
+}

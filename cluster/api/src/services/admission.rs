@@ -332,6 +332,7 @@ async fn admit_and_serve<F: Future<Output = Response>>(
         || origins::is_for_apps(request.uri().path());
     let is_grpc = has_grpc_content(request.headers());
     let call = Call::of(request.uri().path());
+    let is_unknown_page = request.method().is_safe() && !is_grpc && !call.is_declared();
     set_certified_node_id(request.headers_mut(), &caller);
 
     let (who, admitted) = match origin_check {
@@ -340,6 +341,8 @@ async fn admit_and_serve<F: Future<Output = Response>>(
         Ok(()) if request.method() == Method::OPTIONS => (Who::Stranger, Err(origins::preflight())),
         Ok(()) => match admission.authorize(&request, &call, &caller) {
             Ok((who, credential)) => (who, Ok(credential)),
+            // No login would help, and it is no secret which paths a node serves.
+            Err(_) if is_unknown_page => (Who::Stranger, Err(not_found())),
             Err(refusal) => (Who::Stranger, Err(admission.refuse(refusal, is_grpc))),
         },
     };
@@ -404,6 +407,10 @@ fn set_certified_node_id(headers: &mut HeaderMap, caller: &Caller) {
     if let Some(node) = &caller.node {
         headers.insert(CERTIFIED_PLACE_KEY, node.place.into());
     }
+}
+
+fn not_found() -> Response {
+    text_response(StatusCode::NOT_FOUND, "there is nothing under this path")
 }
 
 fn connection_limit_error() -> ApiError {
