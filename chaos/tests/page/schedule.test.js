@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { proposedSpeakers } from '../../../client/web/views/schedules/proposal.js';
-import { warningsOf, willFire } from '../../../client/web/views/schedules/wording.js';
+import { isOwnZone, warningsOf, willFire } from '../../../client/web/views/schedules/wording.js';
 
 const speaker = (id, more) => ({ id, room: '', is_running: true, is_own: false, ...more });
 const proposed = (...house) => proposedSpeakers(house, 'ROOM').map(({ id }) => id);
@@ -25,4 +25,10 @@ test('a time that cannot fire promises no date, also if an older node sends no w
   assert.equal(willFire(time, warned(false)), false);
   assert.equal(willFire(time, warned(true)), true);
   assert.deepEqual(warningsOf(time, { without_music: [] }), []);
+});
+
+test('Etc/UTC and UTC are one zone', () => {
+  assert.ok(isOwnZone('Etc/UTC', 'UTC'));
+  assert.ok(isOwnZone('UTC', 'Etc/UTC'));
+  assert.ok(!isOwnZone('Europe/London', 'UTC'));
 });

@@ -32,7 +32,7 @@ impl fmt::Display for Period {
         }
 
         match name {
-            Some(name) if name != "UTC" => write!(out, " ({name})"),
+            Some(name) if !matches!(name, "UTC" | "Etc/UTC") => write!(out, " ({name})"),
             _ => Ok(()),
         }
     }

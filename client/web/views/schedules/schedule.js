@@ -16,7 +16,7 @@ import {
   describeInstant,
   describeNext,
   describeTime,
-  ownZone,
+  isOwnZone,
   warningsOf,
   willFire,
 } from './wording.js';
@@ -151,7 +151,7 @@ function timeRow(editor, schedule, time) {
   };
 
   const next = willFire(time, schedule) && describeNext(time);
-  const about = lines(name, describeAction(time), ...warningsOf(time, schedule), zone !== ownZone() && zone, next);
+  const about = lines(name, describeAction(time), ...warningsOf(time, schedule), !isOwnZone(zone) && zone, next);
   return h(
     'li',
     'row',

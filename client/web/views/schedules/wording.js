@@ -14,6 +14,12 @@ const DAY_SETS = { '1,2,3,4,5,6,7': 'Every day', '1,2,3,4,5': 'Weekdays', '6,7':
 export const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 /**
+ * Many machines call their zone `Etc/UTC`, which browsers report as `UTC`.
+ * @param {string} zone
+ */
+export const isOwnZone = (zone, own = ownZone()) => zone.replace(/^Etc\//, '') === own.replace(/^Etc\//, '');
+
+/**
  * Formats a minute of the day as a time input does, such as `07:05`.
  * @param {number} minute
  */
@@ -46,7 +52,7 @@ export function describeInstant(unix) {
  * @param {WeeklyTime} time
  */
 export function describeNext({ next_unix: next, zone }) {
-  return zone === ownZone() ? `next ${dayOf(next)}` : `next ${describeInstant(next)} your time`;
+  return isOwnZone(zone) ? `next ${dayOf(next)}` : `next ${describeInstant(next)} your time`;
 }
 
 /**

@@ -22,6 +22,7 @@ pub(super) struct Occurrence {
 
 /// The usual spelling of a zone's name.
 pub(super) fn zone_name(name: &str) -> Result<String, ApiError> {
+    let name = if name.eq_ignore_ascii_case("Etc/UTC") { "UTC" } else { name };
     let known = zone(name).and_then(|zone| zone.iana_name().map(str::to_owned));
     let advice = "that is not a known time zone; give a name such as Europe/Berlin or UTC";
     known.ok_or_else(|| ApiError::Invalid(advice.to_owned()))
@@ -115,6 +116,7 @@ mod tests {
     fn zones_are_known_by_name() {
         assert_eq!(zone_name("europe/berlin"), Ok("Europe/Berlin".to_owned()));
         assert_eq!(zone_name("UTC"), Ok("UTC".to_owned()));
+        assert_eq!(zone_name("Etc/UTC"), Ok("UTC".to_owned()));
         for wrong in ["", "Berlin", "+01:00", "Etc/Unknown"] {
             assert!(zone_name(wrong).is_err(), "{wrong}");
         }
