@@ -213,3 +213,25 @@ async fn eager_renditions_are_made_for_queued_songs_in_the_order_of_the_queue() 
     assert_eq!(done.len(), 3, "{done:?}");
     assert!(done.iter().zip(&items).all(|(line, item)| line.contains(&hash(item))), "{done:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_old_source_of_a_renamed_folder_names_the_new_one() {
+    let music = Music::new();
+    for sound in 1..=10 {
+        music.put(format!("{sound}.wav"), sound, "");
+    }
+    let mut cluster = Cluster::start_with_first(1, &[ORIGINALS], &[&music.flag()]).await;
+    until(&cluster, |status| status.items == 10).await;
+
+    // The song that is left behind keeps the old source in the list.
+    cluster.kill(1);
+    music.remove("10.wav");
+    let renamed = music.beside("Musik");
+    std::fs::rename(music.root(), &renamed).expect("renamed");
+    cluster.set_flags(1, &[&format!("--music={}", renamed.display())]);
+    cluster.run(1);
+    until(&cluster, |status| status.sources.get(1).is_some_and(|new| new.items == 9)).await;
+
+    let shown = Jam::at(&cluster, &[1]).text("library status").await;
+    assert!(shown.contains("renamed to Musik") && !shown.contains("dropped"), "{shown}");
+}

@@ -109,6 +109,9 @@ pub(super) fn source_text(source: &SourceStatus) -> String {
     let state = match (source.scanning, source.online) {
         (true, _) => format!("scanning, {} seen", text::count(source.files_seen as usize, "file")),
         (false, true) => "online".to_owned(),
+        (false, false) if !source.renamed_to.is_empty() => {
+            format!("renamed to {}", text::clean(&source.renamed_to))
+        }
         (false, false) if source.dropped => "dropped".to_owned(),
         (false, false) => "offline".to_owned(),
     };

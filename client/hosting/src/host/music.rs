@@ -313,7 +313,8 @@ fn summary(status: &wire::LibraryStatus, has_server: bool) -> String {
     }
     for source in status.sources.iter().filter(|source| !source.problem.is_empty()) {
         let dropped = "not played or offered to guests until you name its folder again. Playlists keep its songs. `--add DIR` names a folder and keeps the others.";
-        let problem = if source.dropped { dropped } else { &source.problem };
+        let is_left_out = source.dropped && source.renamed_to.is_empty();
+        let problem = if is_left_out { dropped } else { &source.problem };
         text += &format!("\n{}: {}", text::clean(&source.name), text::clean(problem));
     }
     text

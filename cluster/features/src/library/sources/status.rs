@@ -114,6 +114,7 @@ pub fn summarize(
         count_moved(state, &mut sources);
         count_uses(state, &mut sources);
     }
+    note_renames(state, &mut sources);
 
     // Add the folders that are about to become a source, or can't. `describe` has reported the
     // nodes that do not answer.
@@ -156,6 +157,26 @@ fn count_moved(state: &Shard, sources: &mut BTreeMap<SourceId, SourceStatus>) {
                 Some(moved) => moved.songs += 1,
                 None => status.moved.push(MovedSongs { source: source.name.clone(), songs: 1 }),
             }
+        }
+    }
+}
+
+/// Marks the dropped sources whose folder is read under another name. Such a source stays for as
+/// long as it has songs that were not found there.
+fn note_renames(state: &Shard, sources: &mut BTreeMap<SourceId, SourceStatus>) {
+    for (id, successor) in state.library().sources() {
+        // A source that the caller may not see is not named.
+        if successor.is_dropped || !sources.contains_key(&id) {
+            continue;
+        }
+
+        let Some(old) = successor.predecessor.and_then(|id| sources.get_mut(&id)) else { continue };
+        if old.dropped {
+            old.renamed_to.clone_from(&successor.name);
+            old.problem = format!(
+                "it keeps only the songs that were not found in {}, with their places in playlists",
+                successor.name
+            );
         }
     }
 }
