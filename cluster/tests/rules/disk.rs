@@ -41,6 +41,9 @@ impl ProcessDisk {
     fn at(&self, path: &Path) -> io::Result<Arc<dyn Disk>> {
         if let Some(share) = &self.share {
             share.wait_while_hung(path);
+            if share.is_unreadable(path) {
+                return Err(io::Error::other("the test has made this file unreadable"));
+            }
         }
         self.real.opened()
     }

@@ -1,4 +1,4 @@
-//! A network share on which folders can hang.
+//! A network share on which folders can hang, and files can fail.
 //!
 //! A read that hangs needs a real thread. So that no result depends on that thread's speed, the
 //! test's own thread waits until every other one has ended or hangs.
@@ -26,6 +26,7 @@ pub struct Share {
 struct State {
     /// Everything in and below it hangs.
     hung_folder: Option<PathBuf>,
+    unreadable_file: Option<PathBuf>,
     threads: usize,
     hung_threads: usize,
 }
@@ -40,6 +41,14 @@ impl Share {
         state.hung_folder = None;
         self.changed.notify_all();
         drop(self.changed.wait_while(state, |state| state.threads > 0));
+    }
+
+    pub fn set_unreadable(&self, file: Option<PathBuf>) {
+        self.state().unreadable_file = file;
+    }
+
+    pub fn is_unreadable(&self, path: &Path) -> bool {
+        self.state().unreadable_file.as_deref() == Some(path)
     }
 
     pub fn wait_while_hung(&self, path: &Path) {

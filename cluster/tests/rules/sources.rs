@@ -2,9 +2,11 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use jam_proto::wire::v1::sources_client::SourcesClient;
 use jam_proto::wire::v1::{LibraryStatus, LibraryStatusRequest, ScanRequest};
+use tokio::time::sleep;
 
 use crate::calls::upload;
 use crate::cluster::{Cluster, wait};
@@ -234,4 +236,24 @@ async fn the_old_source_of_a_renamed_folder_names_the_new_one() {
 
     let shown = Jam::at(&cluster, &[1]).text("library status").await;
     assert!(shown.contains("renamed to Musik") && !shown.contains("dropped"), "{shown}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_upload_merges_once_the_file_of_its_song_can_be_read_again() {
+    let music = two_songs(1);
+    let mut cluster = Cluster::of_nodes(1, &[ORIGINALS, &music.flag()]);
+    let share = cluster.use_share(1);
+    cluster.run(1);
+    until(&cluster, |status| status.items == 2 && !status.scanning).await;
+
+    share.set_unreadable(Some(music.path("b/2.wav")));
+    let jam = Jam::at(&cluster, &[1]);
+    std::fs::write(jam.path("2.wav"), song(2, 1, "")).expect("a song");
+    jam.done("create Kitchen").await;
+    jam.done("add ~/2.wav").await;
+    sleep(Duration::from_secs(10)).await;
+    assert_eq!(until(&cluster, |_| true).await.sources[0].copied, 0);
+
+    share.set_unreadable(None);
+    until(&cluster, |status| status.sources[0].copied == 1).await;
 }

@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::task::poll;
@@ -25,6 +26,7 @@ use super::Sources;
 use super::batch::folder_change;
 use super::folder::Folder;
 use super::monitor::INTERVAL;
+use super::prepare::Failure;
 use crate::changes::NO_CALLER;
 use crate::library::rows;
 
@@ -34,6 +36,8 @@ const LENGTH_TOLERANCE_MS: u64 = 2000;
 const CANDIDATES_MAX: usize = 4;
 /// A search looks at every item, so the next one waits this many times as long.
 const REST_FACTOR: u32 = 20;
+/// The pause before an upload is examined again, if a file or the cluster has failed.
+const RETRY_AFTER: Duration = Duration::from_secs(30);
 
 /// An upload that is not shared. It gets an item when it is played or liked, and that outlasts its
 /// track.
@@ -72,14 +76,24 @@ struct Fit {
 }
 
 impl Sources {
-    /// Examines each upload once, and again when a song that resembles it has changed.
+    /// Examines each upload once, and again after a failure or when a song that resembles it has
+    /// changed.
     pub(super) async fn merge_uploads(&self, folder: &Folder) {
         let mut examined = BTreeSet::new();
         let mut catalog = None;
         let mut earlier = Library::default();
         let mut searched_at = None;
+        let mut failed = Vec::new();
+        let mut retry_at = Instant::now();
         loop {
             poll::pause(INTERVAL).await;
+            if !failed.is_empty() && Instant::now() >= retry_at {
+                for id in std::mem::take(&mut failed) {
+                    examined.remove(&id);
+                }
+                searched_at = None;
+            }
+
             let Some(source) = scanned_source(folder) else { continue };
             let state = self.changes.group.read(Shard::clone);
             if state.level() < FeatureLevel::CONTROLS || searched_at == Some(state.last_stamp()) {
@@ -106,12 +120,12 @@ impl Sources {
             let rest = began.elapsed() * REST_FACTOR;
             // After a failed search, the uploads wait for the next one.
             for upload in found.unwrap_or_default() {
-                let merged = self.merge_upload(folder, &upload).await;
-                if let Err(error) = &merged {
-                    tracing::debug!(%error, "did not merge an upload into its song");
-                }
-                if merged.err().is_none_or(|error| error.kind() == ErrorKind::Refused) {
-                    examined.insert(upload.id);
+                examined.insert(upload.id);
+                let Err(error) = self.merge_upload(folder, &upload).await else { continue };
+                tracing::debug!(%error, "did not merge an upload into its song");
+                if error.kind() != ErrorKind::Refused {
+                    failed.push(upload.id);
+                    retry_at = Instant::now() + RETRY_AFTER;
                 }
             }
             sleep(rest).await;
@@ -121,7 +135,7 @@ impl Sources {
     /// Merges an upload into the song that it duplicates, if there is one. A song without a copy
     /// first gets the upload's track as its copy.
     async fn merge_upload(&self, folder: &Folder, upload: &Upload) -> Result<(), ApiError> {
-        let Some(song) = self.original_of(folder, upload).await else { return Ok(()) };
+        let Some(song) = self.original_of(folder, upload).await? else { return Ok(()) };
         let file_version = song.details().file_version();
 
         let lacks_copy =
@@ -143,26 +157,39 @@ impl Sources {
     }
 
     /// Returns the first candidate that has the upload's track, or whose file sounds like it.
-    async fn original_of<'a>(&self, folder: &Folder, upload: &'a Upload) -> Option<&'a Item> {
+    /// Fails if there is none, but a file could not be read.
+    async fn original_of<'a>(
+        &self,
+        folder: &Folder,
+        upload: &'a Upload,
+    ) -> Result<Option<&'a Item>, ApiError> {
         let Some(track) = upload.id.track else {
             // No sound is left to compare or to lose, so tags that name one song are enough.
             let mut named =
                 upload.candidates.iter().filter(|candidate| candidate.fit.has_artist_and_album);
-            let first = named.next()?;
-            return if named.next().is_none() { Some(&*first.song) } else { None };
+            let Some(first) = named.next() else { return Ok(None) };
+            return Ok(named.next().is_none().then_some(&*first.song));
         };
 
+        let mut problem = None;
         for Candidate { fit, song } in &upload.candidates {
             if fit.has_track {
-                return Some(&**song);
+                return Ok(Some(&**song));
             }
-            if let Ok(file) = self.prepare_copy(folder, song.details(), Default::default()).await
-                && self.sounds_like(&file, track).await
-            {
-                return Some(&**song);
+
+            match self.prepare_copy(folder, song.details(), Default::default()).await {
+                Ok(file) => {
+                    if self.sounds_like(&file, track).await {
+                        return Ok(Some(&**song));
+                    }
+                }
+                Err(Failure::Unreadable(error)) => problem = Some(error.to_string()),
+                Err(Failure::Temporary(why)) => problem = Some(why),
+                // Only a change of the file would help, and a scan reports that.
+                Err(Failure::Changed | Failure::CutOff(_) | Failure::Unplayable(_)) => {}
             }
         }
-        None
+        problem.map_or(Ok(None), |why| Err(ApiError::Unavailable(why)))
     }
 }
 
