@@ -89,6 +89,7 @@
  * @property {{person: Person, role: string}[]} members
  * @property {Action | null} last_action
  * @property {Action | null} stopped
+ * @property {boolean} [from_list] The current song came from a list, which may have ended. An older node does not say.
  * @property {boolean} [requests_closed] The last song was called. An older node does not say.
  * @property {number | null} [recap_unix]
  * @property {Live | null} [live] An older node sends none.

@@ -18,6 +18,8 @@ use tokio_tungstenite::{WebSocketStream, client_async};
 
 use crate::calls::TIMEOUT;
 use crate::cluster::Cluster;
+use crate::jam::{Jam, text};
+use crate::music::{Music, song};
 use crate::site::{Site, settled};
 
 /// So many guests arrive together.
@@ -143,4 +145,26 @@ async fn a_page_on_a_follower_keeps_its_room_playing_for_five_minutes() {
     drop(time);
     sleep(Duration::from_secs(70)).await;
     assert!(!status(&site).await.room.expect("the room").playing);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_song_that_outlasts_its_list_is_not_shown_as_a_request() {
+    let music = Music::new();
+    for sound in 1..=2 {
+        music.write(format!("{sound}.wav"), &song(sound, 60, ""));
+    }
+    let cluster = Cluster::start_with_first(1, &["--renditions=none"], &[&music.flag()]).await;
+    cluster.wait_for_log("scanned a music folder").await;
+    let jam = Jam::at(&cluster, &[1]);
+    let created = jam.done("create Kitchen").await;
+
+    jam.done("play --all").await;
+    sleep(Duration::from_secs(5)).await;
+    jam.done("clear").await;
+
+    let room = text(&created, "room");
+    let hello = json!({"type": "hello", "version": 1, "room": room, "user": "sam"});
+    let shown = Socket::greet(&cluster, 1, "/web/room", hello).await.until("room").await;
+    assert_eq!(shown["list"], Value::Null);
+    assert_eq!(shown["from_list"], true, "{shown}");
 }

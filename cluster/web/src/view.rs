@@ -41,6 +41,8 @@ pub struct RoomView {
     now_playing: Option<PlayingView>,
     votes: Votes,
     list: Option<ListView>,
+    /// The first entry came from a list. That list may have ended, or no longer name the entry.
+    from_list: bool,
     repeat: &'static str,
     settings: BTreeMap<&'static str, String>,
     members: Vec<Member>,
@@ -257,6 +259,7 @@ impl RoomView {
                 needed: votes.needed,
             },
             list: ListView::of(shard, room, at, &entries),
+            from_list: entries.first().is_some_and(|entry| is_from_list(shard, room, entry)),
             repeat: match room.repeat() {
                 Repeat::Off => "off",
                 Repeat::All => "all",
@@ -389,6 +392,12 @@ impl<'a> Here<'a> {
         });
         Self { total: room.total, people: room.people, listeners: listeners.collect() }
     }
+}
+
+/// The author of such an entry is the person who started the list, who has not chosen the song.
+fn is_from_list(shard: &Shard, room: &Room, entry: &Entry) -> bool {
+    let origin = shard.evenings().origin_of(shard.core(), shard.orders(), room.code(), entry);
+    origin.by.is_empty() && !entry.added_by.is_automatic()
 }
 
 /// The next of 1, 2, 5, 10, 20 and so on, from 0.1 ms on. A bound that wavers must not send the

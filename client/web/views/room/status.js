@@ -49,6 +49,7 @@ export function soundOrigin(listName = (title) => title) {
   const { current, live, state } = visit;
   if (live) return `live, started by ${visit.nameOf(live.by)}`;
   if (current && state?.list?.entries.includes(current.entry)) return `from ${listName(state.list.title)}`;
+  if (state?.from_list) return '';
   return current && visit.isJam ? `added by ${visit.nameOf(current.added_by)}` : '';
 }
 
