@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isHostAlone } from '../../../client/web/state/alone.js';
-import { attendees, isWall, requestsOf } from '../../../client/web/state/attendance.js';
+import { attendees, countOthers, isWall, requestsOf } from '../../../client/web/state/attendance.js';
 import { termsAfterBan } from '../../../client/web/state/link-terms.js';
 import { addedNumber } from '../../../client/web/state/numbered-name.js';
 
@@ -77,4 +77,14 @@ test('the link after a ban keeps the uses and the expiry of the closed one, but 
   const terms = (uses, secsLeft) => termsAfterBan({ role: 'guest', uses, expires_unix: 1000 + secsLeft }, 1000);
   assert.deepEqual(terms(5, 9000), { role: 'guest', uses: 5, hours: 2.5 });
   assert.deepEqual(terms(0, 60), { role: 'guest', uses: 100, hours: 1 });
+});
+
+test('a guest who returns to the join page is not one of the others', () => {
+  const members = [
+    { person: ANN, role: 'owner' },
+    { person: SAM, role: 'guest' },
+  ];
+  assert.equal(countOthers(2, members, SAM.id), 0);
+  assert.equal(countOthers(2, members, ANN.id), 1);
+  assert.equal(countOthers(2, [], undefined), 1);
 });

@@ -6,6 +6,7 @@ import { dialEarly } from '../../net/early-sockets.js';
 import { randomHex } from '../../net/random.js';
 import { currentPath, go, linkSecret, reload, roomCode } from '../../state/address.js';
 import { hasAccount, isAdmitted, nodes, player, rpc } from '../../state/app.js';
+import { countOthers } from '../../state/attendance.js';
 import { isOwnPersonal, listRooms } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
@@ -78,7 +79,7 @@ export async function entryView(context) {
   } else if (!invite && !isAdmitted()) {
     view = gate('This room needs an invite', 'Ask somebody in the room for a link, or log in.', logIn);
   } else {
-    view = joinView(code, secret, invite, knownRoom, logIn);
+    view = await joinView(code, secret, invite, knownRoom, logIn);
   }
   return view;
 }
@@ -108,9 +109,11 @@ function invalidLinkView(code, secret, logIn) {
  *   user's list.
  * @param {HTMLElement} logIn
  */
-function joinView(code, secret, invite, knownRoom, logIn) {
+async function joinView(code, secret, invite, knownRoom, logIn) {
   const host = invite?.host ?? knownRoom?.owner?.name;
-  const others = (invite?.members ?? 0) - 1;
+  // The node refuses this to somebody who has not joined.
+  const roster = invite && nodes.person ? await nodes.post('/web/members', { room: code }).catch(() => null) : null;
+  const others = countOthers(invite?.members ?? 0, roster?.members ?? [], nodes.person?.id);
   const about = [
     invite && 'You are invited.',
     host && `${host} is hosting.`,
