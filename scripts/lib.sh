@@ -128,9 +128,11 @@ cargo_tool() {
 need_nextest() { cargo_tool cargo-nextest 0.9.132; }
 need_cargo_deny() { cargo_tool cargo-deny 0.19.0; }
 need_protobufjs() { node_packages protobufjs@7.5.4; }
+need_typescript() { node_packages typescript@5.9.3; }
 
 need_linters() {
-    node_packages @biomejs/biome@2.6.11 @types/node@20.19.0 typescript@5.9.3
+    node_packages @biomejs/biome@2.6.11 @types/node@20.19.0
+    need_typescript
     need_protobufjs
     python_packages mypy==2.5.0 ruff==0.17.8
 }

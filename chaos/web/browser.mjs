@@ -12,7 +12,7 @@ const Ajv = require('ajv/dist/2020');
 
 export const SIZES = { phone: { width: 390, height: 844, deviceScaleFactor: 2 }, desktop: { width: 1280, height: 800 } };
 const TIMEOUT_MS = 60_000;
-const CHROMIUM_FLAGS = ['--disable-gpu', '--disable-component-update', ...(process.getuid() === 0 ? ['--no-sandbox'] : [])];
+const CHROMIUM_FLAGS = ['--accept-lang=en-US', '--disable-gpu', '--disable-component-update', ...(process.getuid() === 0 ? ['--no-sandbox'] : [])];
 
 /** A node may add fields, but none that the schema does not have yet. */
 function strictSchema() {
@@ -29,7 +29,7 @@ export class Tab {
   /** @param {'chromium' | 'firefox-esr'} program */
   static async open(program) {
     const executablePath = execFileSync('which', [program], { encoding: 'utf8' }).trim();
-    const options = program === 'chromium' ? { args: CHROMIUM_FLAGS } : { browser: 'firefox' };
+    const options = program === 'chromium' ? { args: CHROMIUM_FLAGS } : { browser: 'firefox', extraPrefsFirefox: { 'intl.accept_languages': 'en-US' } };
     const tab = new Tab();
     tab.browser = await puppeteer.launch({ executablePath, ...options });
     tab.page = await tab.browser.newPage();

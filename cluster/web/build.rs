@@ -3,6 +3,8 @@
 
 #[path = "src/bundler.rs"]
 mod bundler;
+#[path = "src/languages.rs"]
+mod languages;
 #[path = "src/script.rs"]
 mod script;
 
@@ -16,7 +18,9 @@ const APP: &str = "../../client/web";
 /// Of the files that are served as they are.
 const ASSET_EXTENSIONS: [&str; 4] = [".css", ".png", ".svg", ".webmanifest"];
 /// These are no modules, so they stay out of the bundles.
-const CLASSIC_SCRIPTS: [&str; 2] = ["boot.js", "offline/worker.js"];
+const CLASSIC_SCRIPTS: [&str; 3] = ["boot.js", "choose-language.js", "offline/worker.js"];
+/// Lists the texts for translators. The page has them in its code.
+const BASE_LANGUAGE: &str = "languages/en.json";
 
 /// Writes the bundles and the other files of the app to `OUT_DIR`, with `web_files.rs`, which lists
 /// them.
@@ -30,6 +34,12 @@ fn main() -> Result<(), Box<dyn Error>> {
             files.insert(name, script::without_comments(&fs::read_to_string(path)?).into_bytes());
         } else if name.ends_with(".js") {
             modules.insert(name, fs::read_to_string(path)?);
+        } else if name.starts_with("languages/") && name.ends_with(".json") {
+            if name != BASE_LANGUAGE {
+                let script = languages::script(&fs::read_to_string(path)?);
+                let script = script.map_err(|error| format!("{name}: {error}"))?;
+                files.insert(name.replace(".json", ".js"), script.into_bytes());
+            }
         } else if ASSET_EXTENSIONS.iter().any(|extension| name.ends_with(extension)) {
             files.insert(name, fs::read(path)?);
         }

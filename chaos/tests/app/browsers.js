@@ -1,14 +1,15 @@
 // Browsers behind one interface: the few methods of Puppeteer's page that tab.js uses.
 
 import { execFileSync, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { freePort, until } from './server.js';
+import { serveFiles } from './tree.js';
 
 // Only `require` looks in NODE_PATH.
 export const require = createRequire(import.meta.url);
 
 const CHROMIUM_FLAGS = [
+  '--accept-lang=en-US',
   '--disable-gpu',
   // Each window would start renderers for its own toolbar.
   '--disable-features=InitialWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,WebUIReloadButton,PreloadTopChromeWebUI',
@@ -23,45 +24,36 @@ const FIREFOX_PREFS = {
   'layout.frame_rate': 20,
 };
 
-/** `newPage` gives a page with its own cookies. */
+/**
+ * `newPage` gives a page with its own cookies, in English. In Chromium, its option `languages` sets the browser's
+ * languages, as in `de-AT,en`, and `catalog` replaces the file of the language that the page then chooses.
+ */
 export async function launch(name) {
   if (name === 'webkit') return webKit();
   const executablePath = execFileSync('which', [name === 'firefox' ? 'firefox-esr' : name], {
     encoding: 'utf8',
   }).trim();
   const args = [...CHROMIUM_FLAGS, ...(process.getuid() === 0 ? ['--no-sandbox'] : [])];
+  const extraPrefsFirefox = { ...FIREFOX_PREFS, 'intl.accept_languages': 'en-US' };
   const browser = await require('puppeteer-core').launch({
     executablePath,
     timeout: 90_000,
-    ...(name === 'firefox' ? { browser: name, extraPrefsFirefox: FIREFOX_PREFS } : { args }),
+    ...(name === 'firefox' ? { browser: name, extraPrefsFirefox } : { args }),
   });
-  const newPage = async (size) => {
+  const newPage = async (size, { languages, catalog } = {}) => {
     // Firefox would put all pages in one window, and throttle those in the background.
     const page = await (await browser.createBrowserContext()).newPage({ type: name === 'firefox' ? 'window' : 'tab' });
     page.setDefaultTimeout(90_000);
     await page.setViewport(size);
-    if (process.env.WEB_FROM_TREE && name === 'chromium') await serveFromTree(page);
+    if (languages) {
+      const session = await page.createCDPSession();
+      const userAgent = await browser.userAgent();
+      await session.send('Emulation.setUserAgentOverride', { userAgent, acceptLanguage: languages });
+    }
+    if (name === 'chromium') await serveFiles(page, catalog);
     return page;
   };
   return { newPage, close: () => browser.close() };
-}
-
-/** Takes scripts and style sheets from client/web, without bundling them, so that an edit needs no new jamd. */
-async function serveFromTree(page) {
-  const session = await page.createCDPSession();
-  session.on('Fetch.requestPaused', ({ requestId, request: { url } }) => {
-    const name = url.split(/\/web\/app\/(?:[0-9a-f]{16}\/)?/)[1];
-    const body =
-      name === 'bundles/main.js'
-        ? Buffer.from("import '../../main.js';").toString('base64')
-        : readFileSync(new URL(`../../../client/web/${name}`, import.meta.url), 'base64');
-    const responseHeaders = [{ name: 'content-type', value: url.endsWith('.css') ? 'text/css' : 'text/javascript' }];
-    // The page may have gone meanwhile.
-    session.send('Fetch.fulfillRequest', { requestId, responseCode: 200, responseHeaders, body }).catch(() => {});
-  });
-  await session.send('Fetch.enable', {
-    patterns: ['js', 'css'].map((type) => ({ urlPattern: `*/web/app/*.${type}` })),
-  });
 }
 
 /** WebKitGTK by WebDriver. A driver has one session, so each page gets its own, on its own virtual display. */
@@ -69,7 +61,7 @@ function webKit() {
   const drivers = [];
   const newPage = async (size) => {
     const port = await freePort();
-    const env = { ...process.env, WEBKIT_DISABLE_COMPOSITING_MODE: '1' };
+    const env = { ...process.env, LC_ALL: 'C.UTF-8', WEBKIT_DISABLE_COMPOSITING_MODE: '1' };
     drivers.push(
       spawn('xvfb-run', ['-a', '-s', '-screen 0 1600x1100x24', 'WebKitWebDriver', `--port=${port}`], {
         detached: true,

@@ -12,9 +12,9 @@ export class Tab {
   problems = [];
   #unanswered = new Set();
 
-  static async open(browser, size) {
+  static async open(browser, size, options) {
     const tab = new Tab();
-    tab.page = await browser.newPage(SIZES[size]);
+    tab.page = await browser.newPage(SIZES[size], options);
     tab.page.on?.('pageerror', (error) => tab.problems.push(error.stack ?? JSON.stringify(error)));
     tab.page.on?.('console', (line) => /Content.Security.Policy/i.test(line.text()) && tab.problems.push(line.text()));
     tab.page.on?.('request', (request) => tab.#unanswered.add(request));

@@ -17,8 +17,9 @@ use super::driver::Driver;
 /// A name of this machine on which a page is as insecure as on a LAN.
 pub const INSECURE_HOST: &str = "jam.example";
 
-const FLAGS: [&str; 12] = [
+const FLAGS: [&str; 13] = [
     "--headless",
+    "--accept-lang=en-US",
     "--disable-gpu",
     "--disable-background-networking",
     "--disable-component-update",

@@ -19,6 +19,7 @@ HOST = "jam.example"
 DRIVER = Path(__file__).parent.parent / "browser/driver.js"
 FLAGS = [
     "--headless",
+    "--accept-lang=en-US",
     "--disable-gpu",
     "--disable-background-networking",
     "--disable-component-update",

@@ -9,7 +9,7 @@ const DOCUMENT_PATH = `${BASE}/downloads`;
 /** Whether this page can keep downloads. */
 export const isSupported = () => 'serviceWorker' in navigator && 'locks' in navigator;
 
-/** Fetches all files if the node has another version. A failure leaves the earlier copy whole. */
+/** Fetches what a new version or another language needs. A failure leaves the earlier copy whole. */
 export async function saveShell() {
   await navigator.serviceWorker.register(`${BASE}/web/app/offline/worker.js`, { scope: `${BASE}/` });
   const cache = await caches.open(CACHE);
@@ -21,15 +21,26 @@ export async function saveShell() {
   const isSameVersion = (await page.clone().text()).includes(`web/app/${version}/`);
   if (!isSameVersion) throw new Error('the server is being upgraded; try again');
 
-  const paths = names.map((name) => `${BASE}/web/app/${name}`);
+  const paths = [...names, ...ownLanguage(version)].map((name) => `${BASE}/web/app/${name}`);
   const savedIndex = await cache.match(INDEX_PATH, { ignoreVary: true });
   const saved = await savedIndex?.json();
-  if (saved?.version !== version) await cache.addAll(paths);
+  const savedPaths = (await cache.keys()).map(({ url }) => new URL(url).pathname);
+  await cache.addAll(saved?.version === version ? paths.filter((path) => !savedPaths.includes(path)) : paths);
   await cache.put(DOCUMENT_PATH, page);
   await cache.put(INDEX_PATH, index);
 
   await removeOthers(cache, [DOCUMENT_PATH, INDEX_PATH, ...paths]);
   await navigator.serviceWorker.ready;
+}
+
+/**
+ * The index lists no language, because a visitor needs only one.
+ * @param {string} version
+ */
+function ownLanguage(version) {
+  /** @type {import('../ui/language.js').Language} */
+  const { tag } = Reflect.get(globalThis, 'jamLanguage');
+  return tag === 'en' ? [] : [`${version}/languages/${tag}.js`];
 }
 
 /**

@@ -3,14 +3,21 @@
 
 /**
  * @typedef {Record<string, string | number>} Values For each placeholder, what replaces it.
- * @typedef {{locale?: string, texts?: Record<string, string>}} Language
+ */
+/**
+ * @typedef {object} Language
+ * @property {string[]} offered The tags of all languages.
+ * @property {string} tag The chosen one.
+ * @property {string} locale
+ * @property {Record<string, string>} texts The translations, by the `idOf` their keys.
+ * @property {(key: string) => string} idOf
  */
 
-/** Set before any module runs. Workers and Node.js have none, and get English. @type {Language} */
-const language = /** @type {{jamLanguage?: Language}} */ (globalThis).jamLanguage ?? {};
+/** From choose-language.js. Workers and Node.js have none, and get English. @type {Language | undefined} */
+const language = Reflect.get(globalThis, 'jamLanguage');
 
 /** The tag for `Intl` and `toLocale…`. It has the browser's region. */
-export const locale = language.locale ?? 'en';
+export const locale = language?.locale ?? 'en';
 
 const PLACEHOLDER = /\{\{(\w+)\}\}/g;
 const numbers = new Intl.NumberFormat(locale);
@@ -39,7 +46,8 @@ export const tIn = (context, text, values) => fill(translation(`${text}_${contex
  * @param {Values} [values]
  */
 export function plural(count, one, other, values) {
-  const form = translation(`${other}_${plurals.select(count)}`) ?? translation(`${other}_other`);
+  // A browser may know of a form that the file lacks.
+  const form = translation(`${other}_count_${plurals.select(count)}`) ?? translation(`${other}_count_other`);
   return fill(form ?? (count === 1 ? one : other), { count, ...values });
 }
 
@@ -70,7 +78,7 @@ export const number = (value, options) => (options ? new Intl.NumberFormat(local
 
 /** @param {string} key */
 function translation(key) {
-  return language.texts?.[key] || undefined;
+  return language?.texts[language.idOf(key)];
 }
 
 /**

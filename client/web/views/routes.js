@@ -10,6 +10,7 @@ import { visit } from '../state/visit.js';
 import { fill, link } from '../ui/dom.js';
 import { empty, failed, loading } from '../ui/states.js';
 import { startBackgroundWork } from './background.js';
+import { languagePicker } from './language-picker.js';
 import { lazy } from './lazy.js';
 import { endedView, entryView, prefetchEntry } from './room/entry.js';
 
@@ -169,6 +170,7 @@ export function startRoutes(outlet) {
     if (signal.aborted || !element) return;
 
     document.body.classList.toggle('framed', !element.classList.contains('bare'));
+    if (element.classList.contains('gate')) element.append(languagePicker());
     outlet.replaceChildren(element);
     // Virtual lists must have their height before the scroll position is restored.
     for (const list of outlet.querySelectorAll('.virtual')) list.dispatchEvent(new Event('attached'));

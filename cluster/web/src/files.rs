@@ -8,9 +8,12 @@ use std::sync::{Arc, LazyLock, OnceLock};
 
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, StatusCode, Uri, header};
 use jam_api::calls::gzip;
+use ring::digest::{SHA256, digest};
 
 use super::Web;
 
@@ -24,6 +27,8 @@ struct File {
 
 /// Names and contents, from the build script.
 static SOURCES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/web_files.rs"));
+/// The document's one inline script. As a file, it would delay a language's texts by a round trip.
+const CHOOSE_LANGUAGE: &str = include_str!(concat!(env!("OUT_DIR"), "/choose-language.js"));
 const DOCUMENT: &str = "index.html";
 /// Lists what a browser needs to keep a copy of the app.
 const INDEX: &str = "files.json";
@@ -35,6 +40,10 @@ const IMMUTABLE: &str = "public, max-age=31536000, immutable";
 
 /// Sixteen hex digits, as `offline/worker.js` expects.
 static VERSION: LazyLock<String> = LazyLock::new(|| version_of(SOURCES));
+
+/// By this, the content policy allows the inline script.
+static INLINE_HASH: LazyLock<String> =
+    LazyLock::new(|| STANDARD.encode(digest(&SHA256, CHOOSE_LANGUAGE.as_bytes())));
 
 /// All but the document.
 static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
@@ -49,10 +58,19 @@ static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
 /// The document for each depth of a path. Its URLs are relative, so that it also works under a
 /// proxy's prefix.
 static DOCUMENTS: LazyLock<Vec<File>> = LazyLock::new(|| {
-    let text = include_str!("../../../client/web/index.html").replace("VERSION", &VERSION);
+    let text = include_str!("../../../client/web/index.html")
+        .replace("VERSION", &VERSION)
+        .replace("LANGUAGES", &languages().join(" "))
+        .replace("/* choose-language.js */", CHOOSE_LANGUAGE);
     let at = |depth| text.replace("\"/web/app/", &format!("\"{}web/app/", "../".repeat(depth)));
     (0..=DEPTH_MAX).map(|depth| File::new(DOCUMENT, at(depth).into())).collect()
 });
+
+/// The tags of the languages besides English.
+fn languages() -> Vec<&'static str> {
+    let files = SOURCES.iter().filter_map(|(name, _)| name.strip_prefix("languages/"));
+    files.filter_map(|name| name.strip_suffix(".js")).collect()
+}
 
 fn version_of(sources: &[(&str, &[u8])]) -> String {
     let mut hasher = blake3::Hasher::new();
@@ -62,7 +80,7 @@ fn version_of(sources: &[(&str, &[u8])]) -> String {
     hasher.finalize().to_hex()[..16].to_owned()
 }
 
-/// The paths below `/web/app/` by which a page loads a file.
+/// The paths below `/web/app/` by which every page loads a file. A page adds its own language.
 fn offline_paths(name: &str) -> Vec<String> {
     let versioned = format!("{}/{name}", *VERSION);
     match name.rsplit('.').next() {
@@ -120,9 +138,10 @@ fn content_policy(origins: &[String], cdn: Option<&str>) -> String {
         .map(|origin| format!(" {origin} {}", origin.replacen("http", "ws", 1)))
         .collect();
     let media = origins.join(" ");
+    let inline = INLINE_HASH.as_str();
     format!(
         "default-src 'self'; connect-src 'self'{nodes}{cdn}; img-src 'self' blob:; media-src 'self' blob: {media}; \
-         base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+         script-src 'self' 'sha256-{inline}'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     )
 }
 
@@ -184,11 +203,12 @@ mod tests {
         file.unwrap_or_else(|| panic!("{name} is not served"))
     }
 
-    /// The paths below `/web/app/` that the document names.
+    /// The files below `/web/app/` that the document names.
     fn links() -> Vec<String> {
         let document = String::from_utf8_lossy(&DOCUMENTS[0].bytes);
         let links = document.split("\"web/app/").skip(1);
-        links.filter_map(|rest| Some(rest.split_once('"')?.0.to_owned())).collect()
+        let paths = links.filter_map(|rest| Some(rest.split_once('"')?.0.to_owned()));
+        paths.filter(|path| !path.ends_with('/')).collect()
     }
 
     #[tokio::test]
@@ -236,11 +256,32 @@ mod tests {
             served(link.strip_prefix(&format!("{}/", *VERSION)).expect("a versioned URL"))
         };
         let loaded: Vec<&File> = links.iter().filter(is_code).map(file_of).collect();
-        // A browser opens six connections to a host.
-        assert!((2..=6).contains(&loaded.len()), "{links:?}");
+        // A browser opens six connections to a host, and a language needs one.
+        assert!((2..=5).contains(&loaded.len()), "{links:?}");
 
         let bytes: usize = loaded.iter().map(|file| file.prepare().1.len()).sum();
         assert!(bytes <= 75_000, "a guest loads {bytes} bytes, and headers come on top");
+    }
+
+    #[test]
+    fn a_language_is_one_small_file() {
+        assert!(languages().contains(&"de"));
+        for tag in languages() {
+            let bytes = served(&format!("languages/{tag}.js")).prepare().1.len();
+            assert!(bytes <= 50_000, "{tag} has {bytes} bytes");
+        }
+    }
+
+    #[test]
+    fn every_document_has_the_script_that_the_policy_allows() {
+        // These would end the script early, or change its hash.
+        for text in ["</script", "<!--", "\r"] {
+            assert!(!CHOOSE_LANGUAGE.contains(text), "{text:?}");
+        }
+        let script = format!(">{CHOOSE_LANGUAGE}</script>");
+        for document in DOCUMENTS.iter() {
+            assert!(String::from_utf8_lossy(&document.bytes).contains(&script));
+        }
     }
 
     /// The order of `views/lazy.js` decides which other code these views wait for.

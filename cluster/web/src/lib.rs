@@ -19,6 +19,8 @@ mod commands;
 mod cookie;
 mod feeds;
 mod files;
+#[cfg(test)]
+mod languages;
 mod library;
 mod links;
 mod live;

@@ -13,6 +13,7 @@ import { attempt, confirm, toast } from '../../ui/overlays.js';
 import { download, showLink } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
 import { appPasswords } from '../app-passwords/app-passwords.js';
+import { languageSetting } from '../language-picker.js';
 import { lazy } from '../lazy.js';
 import { showShortcuts } from '../player/shortcuts.js';
 import { accountInvites } from '../room/other-links.js';
@@ -72,6 +73,7 @@ export function accountView() {
     h(
       'div',
       'group',
+      languageSetting(),
       action('Name', 'Change', 'rename', rename),
       hasAccount() && later(loginMethods),
       h('div', 'desktop', action('Keyboard shortcuts', 'Show', 'shortcuts', showShortcuts)),

@@ -15,6 +15,7 @@ import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { avatar, button, fill, h, lines, live, write } from '../../ui/dom.js';
 import { qrCode } from '../../ui/share.js';
+import { languagePicker } from '../language-picker.js';
 import { wallRecap } from '../party/recap.js';
 import { wallNews } from '../party/wall-news.js';
 import { wallLyrics } from '../player/lyrics.js';
@@ -141,6 +142,7 @@ function topBar(signal) {
     'div',
     'top',
     liveText(signal, () => visit.state?.name, h('h1', { dir: 'auto' })),
+    languagePicker(),
     live(signal, isSilent, () => button(isSilent() ? 'Play sound here' : 'Stop sound here', toggleSound)),
     live(signal, names, () => names().map(avatar), h('div', 'faces')),
     liveText(signal, () => `${headcount()} here`, h('span', '')),

@@ -1,0 +1,90 @@
+// Which language a visitor gets, and how they change it.
+
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { launch } from './browsers.js';
+import { writeCollection } from './collection.js';
+import { Server } from './server.js';
+import { Tab } from './tab.js';
+import { readCatalog } from './tree.js';
+
+const server = new Server();
+let browser;
+let room;
+let link;
+
+before(async () => {
+  writeCollection(server.music, 1, 1);
+  await server.start('/music');
+  server.claimAndScan();
+  ({ room } = server.jam('create', 'Party'));
+  ({ link } = server.jam('invite', room));
+  browser = await launch('chromium');
+});
+after(() => Promise.all([browser?.close(), server.remove()]));
+
+/** Waits until the page is in this language, and returns the files of languages that it has loaded. */
+async function speaks(tab, tag) {
+  const shown = (tag, label) =>
+    document.documentElement.lang === tag && document.getElementById('language').ariaLabel === label;
+  await tab.waitFor(`a picker in ${tag}`, shown, tag, readCatalog(tag).Language);
+  const urls = await tab.run(() => performance.getEntriesByType('resource').map(({ name }) => name));
+  return [...new Set(urls.flatMap((url) => url.split('/languages/')[1] ?? []))];
+}
+
+test('a guest gets the browser’s language, and can change it before and after joining, and on the wall', async () => {
+  const sam = await Tab.open(browser, 'phone', { languages: 'sv,pt-BR,en' });
+  await sam.load(link);
+  assert.deepEqual(await speaks(sam, 'pt'), ['pt.js']);
+  await sam.says('#language', 'Deutsch');
+
+  await sam.page.select('#language', 'ja');
+  assert.deepEqual(await speaks(sam, 'ja'), ['ja.js']);
+  await sam.fill('#name', 'Sam');
+  await sam.tap('#as-remote');
+  await sam.tap('#open-account');
+  await speaks(sam, 'ja');
+  await sam.page.select('#language', 'en');
+  assert.deepEqual(await speaks(sam, 'en'), []);
+
+  await sam.load(`${server.url}/j/${room}/screen`);
+  await sam.says('#wall #language');
+  await sam.page.select('#language', '');
+  await speaks(sam, 'pt');
+  assert.deepEqual(sam.problems, []);
+  await sam.page.close();
+});
+
+test('the document’s own texts are translated if the app does not load, and stay text', async () => {
+  const catalog = { 'Jam has not loaded yet': '<i>Noch nicht</i>' };
+  const tab = await Tab.open(browser, 'phone', { languages: 'de', catalog });
+  const session = await tab.page.createCDPSession();
+  await session.send('Network.enable');
+  await session.send('Network.setBlockedURLs', { urls: ['*/main.js'] });
+  await tab.load(link);
+  await tab.says('#boot h1', '<i>Noch nicht</i>');
+  await tab.says('#retry', 'Try again');
+  await tab.page.close();
+});
+
+test('the offline copy follows a change of language, which needs the node', async () => {
+  const ann = await Tab.open(browser, 'phone', { languages: 'de' });
+  const saveShell = () =>
+    ann.run(async (url) => (await import(`${url}/web/app/offline/shell-copy.js`)).saveShell(), server.url);
+  await ann.logIn(server.url, 'Ann');
+  await saveShell();
+  await ann.tap('#open-account');
+  await speaks(ann, 'de');
+  await ann.page.select('#language', 'fr');
+  await speaks(ann, 'fr');
+  await saveShell();
+
+  await server.kill();
+  await ann.page.select('#language', 'es');
+  await ann.says('#toast', readCatalog('fr')['The language cannot be changed while the server does not answer.']);
+
+  const session = await ann.page.createCDPSession();
+  await session.send('Network.clearBrowserCache');
+  await ann.load(`${server.url}/downloads`);
+  await ann.waitFor('French', () => document.documentElement.lang === 'fr');
+});
