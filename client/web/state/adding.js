@@ -1,5 +1,6 @@
 // Adds or plays a row after a tap. The work is done by queueing.js, which loads after the first sound.
 
+import { t } from '../ui/language.js';
 import { attempt } from '../ui/overlays.js';
 import { isHostAlone } from './alone.js';
 import { changes, hooks, isGuest, offline, watch } from './app.js';
@@ -60,4 +61,4 @@ export async function add(row, placement = {}, say) {
 }
 
 export const shuffleLibrary = () =>
-  add({ type: 'library', id: 'library', title: 'the library' }, { when: whenListsPlay(), shuffle: true });
+  add({ type: 'library', id: 'library', title: t('the library') }, { when: whenListsPlay(), shuffle: true });

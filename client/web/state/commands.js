@@ -1,6 +1,7 @@
 // Commands to the current room, with feedback when they fail or take long.
 
 import { explainCommand } from '../texts.js';
+import { t } from '../ui/language.js';
 import { toast } from '../ui/overlays.js';
 import { sound } from './sound.js';
 import { noteEdit } from './undo.js';
@@ -11,7 +12,12 @@ import { visit } from './visit.js';
 const SLOW_MS = 1_000;
 /** @type {Record<string, 'all' | 'one'>} */
 const NEXT_REPEAT = { off: 'all', all: 'one' };
-const OFFLINE = { code: 'offline', message: 'no connection, so nothing was changed', outcome: 'later', wait_ms: null };
+const OFFLINE = {
+  code: 'offline',
+  message: t('No connection, so nothing was changed.'),
+  outcome: 'later',
+  wait_ms: null,
+};
 
 /** Returns the room for an edit. Throws a failure at once if the room cannot be reached. */
 export function connectedRoom() {
@@ -35,7 +41,7 @@ export const command = async (request) => (await submit(request)) !== null;
 export async function submit(request) {
   let dismiss = () => {};
   const slow = setTimeout(() => {
-    dismiss = toast('Waiting for the server…');
+    dismiss = toast(t('Waiting for the server…'));
   }, SLOW_MS);
 
   try {

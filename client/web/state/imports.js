@@ -1,6 +1,7 @@
 // What the previews of imported files hold, and the requests that save it. The node has parsed and matched the files.
 
 import { randomHex } from '../net/random.js';
+import { t } from '../ui/language.js';
 import { recordImport, songsToAdd } from './import-records.js';
 
 /** @import {ImportPreview, ImportedSong} from '../calls.js' */
@@ -65,7 +66,10 @@ export function partsOf({ songs, lists, smart, ratings }) {
 
   if (ratings) {
     const { records, missing, replaces } = ratings;
-    const part = newPart('Stars, ratings and play counts', records.length > 0 ? ['ratings'] : [], { ratings, missing });
+    const part = newPart(t('Stars, ratings and play counts'), records.length > 0 ? ['ratings'] : [], {
+      ratings,
+      missing,
+    });
     // The export of one playlist has ratings too, which must not replace those of a whole library unasked.
     parts.push(replaces ? { ...part, choice: 'skip' } : part);
   }
@@ -136,7 +140,7 @@ function stepsOf(part, rpc) {
   if (ratings) return ratingSteps(ratings.records, part.request, rpc);
 
   const remember = (/** @type {import('../wire.js').PlaylistEdit} */ { playlist }) => {
-    if (!playlist) throw new Error('the playlist was saved, and has been deleted since');
+    if (!playlist) throw new Error(t('The playlist was saved, and has been deleted since.'));
     part.playlist = playlist.row.id;
   };
   if (smart) {

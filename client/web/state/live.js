@@ -1,5 +1,6 @@
 // The title of live sound and its problems, as the page shows them.
 
+import { plural, t } from '../ui/language.js';
 import { changed, events, player, rpc } from './app.js';
 import { visit } from './visit.js';
 
@@ -51,7 +52,7 @@ export function liveProblem() {
   if (visit.live) return problem && `${visit.live.name}: ${problem}`;
   const failure = visit.state?.live_failure;
   const isRecent = failure && (player.nowNs() ?? Infinity) - failure.at_ns < FAILURE_NS;
-  return isRecent ? `${failure.name} has ended: ${failure.problem}` : '';
+  return isRecent ? t('{{name}} has ended: {{problem}}', { name: failure.name, problem: failure.problem }) : '';
 }
 
 /** A sentence about the listeners who cannot hear the live sound. It is empty if there are none. */
@@ -59,6 +60,20 @@ export function upgradeAdvice() {
   const outdated = (visit.live && visit.room?.here.listeners.filter((listener) => listener.must_upgrade)) || [];
   const names = [...new Set(outdated.map(({ user }) => user))];
   if (names.length === 0) return '';
-  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
-  return `${names.slice(0, NAMES_MAX).join(', ')}${more} can’t hear live sound until they upgrade Jam or reload their page.`;
+
+  const values = { names: names.slice(0, NAMES_MAX).join(', ') };
+  if (names.length > NAMES_MAX) {
+    return plural(
+      names.length - NAMES_MAX,
+      '{{names}} and {{count}} more can’t hear live sound until they upgrade Jam or reload their page.',
+      '{{names}} and {{count}} more can’t hear live sound until they upgrade Jam or reload their page.',
+      values,
+    );
+  }
+  return plural(
+    names.length,
+    '{{names}} can’t hear live sound until they upgrade Jam or reload their page.',
+    '{{names}} can’t hear live sound until they upgrade Jam or reload their page.',
+    values,
+  );
 }

@@ -2,6 +2,7 @@
 // buttons.
 
 import { holdLockScreen } from '../sound/phone.js';
+import { t } from '../ui/language.js';
 import { attempt } from '../ui/overlays.js';
 import { changed, changes, events, player } from './app.js';
 import { control } from './commands.js';
@@ -141,7 +142,7 @@ function sessionUpdater() {
 
     const album = isShared ? visit.state?.name : song?.album;
     const artwork = cover ? [{ src: cover }] : [];
-    const text = { title: song?.title ?? 'Nothing is playing', artist: song?.artist, album, artwork };
+    const text = { title: song?.title ?? t('Nothing is playing'), artist: song?.artist, album, artwork };
     if (isNewText(text)) session.metadata = new MediaMetadata(text);
     session.playbackState = isAudible ? 'playing' : 'paused';
 

@@ -3,6 +3,7 @@
 import { keep, recall } from '../kept.js';
 import { BASE } from '../net/base.js';
 import { randomHex } from '../net/random.js';
+import { t } from '../ui/language.js';
 import { currentPath, go } from './address.js';
 import { nodes } from './app.js';
 import { visit } from './visit.js';
@@ -64,11 +65,12 @@ export async function visitProvider(link) {
 export async function returnFromProvider(query) {
   /** @type {{secret: string, state: string, isLink: boolean, path: string}} */
   const { secret, state, isLink, path } = JSON.parse(recall('oidc') || '{}');
-  if (state !== query.get('state')) throw new Error('this login has ended, or began in another browser');
+  if (state !== query.get('state')) throw new Error(t('This login has ended, or began in another browser.'));
   keep('oidc', '');
 
   const code = query.get('code');
-  if (!code) throw new Error(`the provider refused: ${query.get('error_description') ?? query.get('error')}`);
+  const reason = query.get('error_description') ?? query.get('error') ?? '';
+  if (!code) throw new Error(t('The provider refused: {{reason}}.', { reason }));
 
   if (isLink) {
     await nodes.post('/web/session/methods', { action: 'link', secret, state, code }, HOME);

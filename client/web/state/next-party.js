@@ -1,6 +1,7 @@
 // Offers speakers, which outlast their room, for the next room.
 
 import { speakerName } from '../texts.js';
+import { list, t } from '../ui/language.js';
 import { attempt, confirm } from '../ui/overlays.js';
 import { rpc, userName } from './app.js';
 import { openNewRoom } from './rooms.js';
@@ -10,7 +11,7 @@ import { visit } from './visit.js';
 /** @import {HouseSpeaker, RoomSchedule} from '../wire.js' */
 
 /** @param {{name: string}[]} speakers */
-export const namesOf = (speakers) => new Intl.ListFormat('en').format(speakers.map(({ name }) => speakerName(name)));
+export const namesOf = (speakers) => list(speakers.map(({ name }) => speakerName(name)));
 
 /** The house speakers on which the account plays this room. */
 export const speakersOfRoom = () =>
@@ -33,11 +34,11 @@ export async function scheduleOfRoom() {
  * @param {RoomSchedule | null} schedule
  */
 export async function offerNextParty(speakers, schedule) {
-  const kept = schedule ? ' It takes over the schedule, which is otherwise lost.' : '';
-  const about = `It gets a new link for guests, and plays on ${namesOf(speakers)}.${kept}`;
-  if (!(await confirm('Start the next party?', about, 'Start'))) return;
+  const start = t('It gets a new link for guests, and plays on {{speakers}}.', { speakers: namesOf(speakers) });
+  const about = schedule ? `${start} ${t('It takes over the schedule, which is otherwise lost.')}` : start;
+  if (!(await confirm(t('Start the next party?'), about, t('Start')))) return;
 
-  await openNewRoom(`${userName()}'s party`);
+  await openNewRoom(t("{{name}}'s party", { name: userName() }));
   await rpc('Library/ChangeRoom', { room: visit.code, guests_search: true, autoplay: true });
   await sendAll(speakers, visit.code);
   if (schedule) await saveAll(schedule, visit.code);
@@ -69,8 +70,8 @@ export async function offerWaitingSpeakers() {
   const waiting = house.filter((speaker) => speaker.is_own && speaker.is_running && !hasRoom(speaker));
   if (waiting.length === 0) return;
 
-  const about = `This room can play on ${namesOf(waiting)}.`;
-  if (await confirm('Use your speakers?', about, 'Play there')) await sendAll(waiting, room);
+  const about = t('This room can play on {{speakers}}.', { speakers: namesOf(waiting) });
+  if (await confirm(t('Use your speakers?'), about, t('Play there'))) await sendAll(waiting, room);
 }
 
 /**

@@ -1,7 +1,8 @@
 // Reads and edits the order, which is all that the room will play. The socket carries only the queued entries, so views
 // fetch the rows that they show.
 
-import { counted, duration } from '../ui/format.js';
+import { duration } from '../ui/format.js';
+import { plural, t } from '../ui/language.js';
 import { changed, nodes, rpc, watch } from './app.js';
 import { asRow } from './catalog.js';
 import { connectedRoom } from './commands.js';
@@ -252,8 +253,16 @@ export async function restorableGroup(id) {
  */
 export function waitOf({ at, after_ms: afterMs }) {
   if (afterMs === null) return '';
-  if (visit.live) return 'after the live sound';
-  if (!visit.isPlaying || visit.state?.repeat === 'one') return `after ${counted(at + 1, 'song')}`;
-  const { leftMs } = visit;
-  return `in about ${duration(Math.max(60_000, leftMs + afterMs))}`;
+  if (visit.live) return t('after the live sound');
+  const time = waitingTime(afterMs);
+  return time ? t('in about {{time}}', { time }) : plural(at + 1, 'after {{count}} song', 'after {{count}} songs');
+}
+
+/**
+ * How long a row waits, such as "12 min". Empty while the room is paused or repeats a song.
+ * @param {number} afterMs The time from the end of the current song to the row.
+ */
+export function waitingTime(afterMs) {
+  if (!visit.isPlaying || visit.state?.repeat === 'one') return '';
+  return duration(Math.max(60_000, visit.leftMs + afterMs));
 }

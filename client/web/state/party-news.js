@@ -1,5 +1,7 @@
 // Turns a room's news into lines that a wall has time to show. Pure.
 
+import { list, plural, t } from '../ui/language.js';
+
 /** The most people or songs that one line names. */
 const NAMED_MAX = 3;
 
@@ -10,9 +12,9 @@ const NAMED_MAX = 3;
  * @param {string[]} names
  */
 function listed(names) {
-  const parts =
-    names.length > NAMED_MAX + 1 ? [...names.slice(0, NAMED_MAX), `${names.length - NAMED_MAX} others`] : names;
-  return [parts.slice(0, -1).join(', '), parts.at(-1)].filter(Boolean).join(' and ');
+  if (names.length <= NAMED_MAX + 1) return list(names);
+  const values = { names: names.slice(0, NAMED_MAX).join(', ') };
+  return plural(names.length - NAMED_MAX, '{{names}} and {{count}} other', '{{names}} and {{count}} others', values);
 }
 
 /** Collects news. A burst becomes one line, so the wall never falls behind. */
@@ -53,17 +55,27 @@ export class News {
     this.#wasArrival = this.#arrivals.length > 0 && !isTurnOfRequests;
     if (this.#wasArrival) {
       const names = this.#arrivals.splice(0);
-      return { by: names[0], text: `${listed(names)} joined` };
+      const text = plural(names.length, '{{names}} joined', '{{names}} joined', { names: listed(names) });
+      return { by: names[0], text };
     }
 
     const taken = this.#requests.splice(0, this.#requests.length > NAMED_MAX ? Infinity : 1);
     if (taken.length === 0) return null;
 
     const [{ by, group_title: group, song }] = taken;
-    if (taken.length === 1) return { by, text: `${by} requested ${group || song.title || 'a song'}` };
+    if (taken.length === 1) {
+      const values = { name: by, title: group || song.title };
+      return {
+        by,
+        text: values.title ? t('{{name}} requested {{title}}', values) : t('{{name}} requested a song', values),
+      };
+    }
 
     const requesters = new Set(taken.map((request) => request.by));
-    return { by, text: `${taken.length} new requests from ${listed([...requesters])}` };
+    const text = plural(taken.length, '{{count}} new request from {{names}}', '{{count}} new requests from {{names}}', {
+      names: listed([...requesters]),
+    });
+    return { by, text };
   }
 
   /** @param {string} key */

@@ -1,6 +1,7 @@
 // Repeats a request for as long as the node is preparing its song, and shows the progress.
 
 import { randomHex } from '../net/random.js';
+import { number, t } from '../ui/language.js';
 import { toast } from '../ui/overlays.js';
 import { rpc } from './app.js';
 import { visit } from './visit.js';
@@ -34,15 +35,36 @@ export async function rpcWhenPrepared(method, asked, playsNow) {
       const reply = await rpc(method, message);
       if (!reply.preparing) return reply;
 
-      const title = reply.preparing.title || 'the song';
-      if (room !== visit.code) throw new Error(`you have left the room, so ${title} was not queued`);
-      if (playsNow && latestChoice !== request) throw new Error(`you chose another song, so ${title} was not queued`);
+      const { title, percent } = reply.preparing;
+      if (room !== visit.code) throw new Error(leftText(title));
+      if (playsNow && latestChoice !== request) throw new Error(replacedText(title));
 
       if (performance.now() - shownMs < SHOW_EVERY_MS) continue;
       shownMs = performance.now();
-      dismiss = toast(`Preparing ${title}: ${reply.preparing.percent}%`);
+      dismiss = toast(progressText(title, percent));
     }
   } finally {
     dismiss();
   }
+}
+
+/** @param {string} title */
+const leftText = (title) =>
+  title
+    ? t('You have left the room, so {{title}} was not queued.', { title })
+    : t('You have left the room, so the song was not queued.');
+
+/** @param {string} title */
+const replacedText = (title) =>
+  title
+    ? t('You chose another song, so {{title}} was not queued.', { title })
+    : t('You chose another song, so the song was not queued.');
+
+/**
+ * @param {string} title
+ * @param {number} percent
+ */
+function progressText(title, percent) {
+  const values = { title, percent: number(percent / 100, { style: 'percent' }) };
+  return title ? t('Preparing {{title}}: {{percent}}', values) : t('Preparing the song: {{percent}}', values);
 }

@@ -1,6 +1,6 @@
 // Edits of the queue, with their feedback and undo. They reject with a failure.
 
-import { counted } from '../ui/format.js';
+import { plural, t } from '../ui/language.js';
 import { confirm, toast } from '../ui/overlays.js';
 import { nodes } from './app.js';
 import { resolve } from './catalog.js';
@@ -16,7 +16,7 @@ import { visit } from './visit.js';
  * The library decides who sees the title of a song that is not queued yet.
  * @param {Waiting} row
  */
-export const titleOf = ({ song }) => song.title || 'Hidden song';
+export const titleOf = ({ song }) => song.title || t('Hidden song');
 
 /**
  * Below feature level 12 a row's id is its entry number, and only commands work.
@@ -33,7 +33,7 @@ function edit(action, row, before = '') {
 
 /** @param {Waiting} row */
 export async function play(row) {
-  const dismiss = row.entry ? null : toast(`Getting ${titleOf(row)} ready…`);
+  const dismiss = row.entry ? null : toast(t('Getting {{title}} ready…', { title: titleOf(row) }));
   await edit('play', row.row).finally(dismiss);
 }
 
@@ -56,7 +56,7 @@ export async function remove(row, follower) {
   // A row that is known only by its entry number cannot be restored.
   const isRestorable = !Number(row.row) && (row.section === 'list' || (row.section === 'request' && restoresRequests));
 
-  const text = `Removed ${titleOf(row)}`;
+  const text = t('Removed {{title}}', { title: titleOf(row) });
   if (isRestorable) {
     toast(
       text,
@@ -86,7 +86,7 @@ export async function move(row, before, follower) {
     before.section === row.section
       ? row.section !== 'pick' && inThisRoom(moveBack)
       : row.section === 'list' && restoresLists && inThisRoom(() => editOrder('restore', row.row));
-  toast(`${titleOf(row)} is number ${(to + 1).toLocaleString('en')} now`, undo);
+  toast(t('{{title}} is number {{position}} now', { title: titleOf(row), position: to + 1 }), undo);
 }
 
 /** Toggles the shuffle mode of the list. Without a list, it mixes the requests once. */
@@ -99,10 +99,10 @@ export async function shuffle() {
 
   const seed = Math.floor(Math.random() * 2 ** 53);
   const isApplied = await command({ kind: 'shuffle', seed });
-  if (isApplied) toast('Shuffled the queue');
+  if (isApplied) toast(t('Shuffled the queue'));
 }
 
-export const endList = () => editOrder('end_list').then(() => toast('Ended the list'));
+export const endList = () => editOrder('end_list').then(() => toast(t('Ended the list')));
 
 export const withdrawVote = () => editOrder('withdraw_vote');
 
@@ -114,14 +114,15 @@ async function undoClearAt(revision) {
     // The usual text for this code is about *Previous*.
     throw failure.code === 'no_history' ? { code: 'invalid', message: failure.message } : failure;
   });
-  toast('Restored the queue');
+  toast(t('Restored the queue'));
 }
 
 export async function clear() {
   const room = connectedRoom();
   const order = await showOrder();
-  const songs = counted(songCount(order), 'song');
-  if (!order.isWhole && !(await confirm(`Clear ${songs}?`, 'This cannot be undone.', 'Clear'))) return;
+  const count = songCount(order);
+  const question = plural(count, 'Clear {{count}} song?', 'Clear {{count}} songs?');
+  if (!order.isWhole && !(await confirm(question, t('This cannot be undone.'), t('Clear')))) return;
 
   if (room !== visit.room) return;
   const reply = await submit({ kind: 'clear' });
@@ -129,5 +130,8 @@ export async function clear() {
 
   // An order that held only autoplay's picks is not kept for an undo.
   const isKept = order.isWhole && !!(order.requests || order.list || order.radio);
-  toast(`Cleared ${songs}`, isKept && inThisRoom(() => undoClearAt(reply.revision)));
+  toast(
+    plural(count, 'Cleared {{count}} song', 'Cleared {{count}} songs'),
+    isKept && inThisRoom(() => undoClearAt(reply.revision)),
+  );
 }

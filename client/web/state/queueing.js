@@ -1,14 +1,23 @@
 // Requests songs, starts lists, and reports the outcome.
 
 import { explainCommand } from '../texts.js';
-import { counted } from '../ui/format.js';
+import { plural, t } from '../ui/language.js';
 import { confirm, toast } from '../ui/overlays.js';
 import { nodes, watch } from './app.js';
 import { resolve } from './catalog.js';
 import { command, control } from './commands.js';
-import { editOrder, findRequest, nullIfLevelNeeded, restorableGroup, showOrder, waitOf, watchOrder } from './order.js';
+import {
+  editOrder,
+  findRequest,
+  nullIfLevelNeeded,
+  restorableGroup,
+  showOrder,
+  waitingTime,
+  watchOrder,
+} from './order.js';
 import { rpcWhenPrepared } from './preparing.js';
 import { ensureRoom } from './rooms.js';
+import { listTitle } from './sections.js';
 import { noteEdit } from './undo.js';
 import { visit } from './visit.js';
 
@@ -23,7 +32,7 @@ import { visit } from './visit.js';
 
 /**
  * Shows an outcome on a song's row. Returns false if the row has left the page.
- * @typedef {(text: string) => boolean} Say
+ * @typedef {(text: string, isQueued?: boolean) => boolean} Say
  */
 
 const STATE_TIMEOUT_MS = 3_000;
@@ -85,11 +94,11 @@ export async function submit(row, { among, ...placement } = {}, say = () => fals
     if (placement.when === 'now' || placement.when === 'list') {
       const isNow = placement.when === 'now' || !visit.current;
       const resumes = !isNow && !visit.isPlaying;
-      showOnRow(say, 'Starting…');
+      showOnRow(say, t('Starting…'));
       const hasStarted = among && (await playAmong(row, among));
       if (!hasStarted) {
         const reply = await enqueue(row, placement);
-        announce(reply, isNow, '', resumes);
+        announce({ title: row.title, ...reply }, isNow, '', resumes);
       }
       showOnRow(say, '');
     } else if (row.type !== 'song') {
@@ -110,7 +119,7 @@ export async function submit(row, { among, ...placement } = {}, say = () => fals
 async function report(failure, say) {
   const limit = failure.code === 'limit' && failure.message.match(/^a guest may have (\d+) waiting/)?.[1];
   if (!limit) {
-    showOnRow(say, failure.outcome === 'unknown' ? 'No answer' : 'Not added');
+    showOnRow(say, failure.outcome === 'unknown' ? t('No answer') : t('Not added'));
     toast(explainCommand(failure));
     return;
   }
@@ -118,35 +127,79 @@ async function report(failure, say) {
   // The host may have lowered the limit since they were added.
   const { rows } = await showOrder(0, CHOSEN.page);
   const ownRequests = rows.filter((row) => row.own && row.section === 'request');
-  const text = `You have ${Math.max(Number(limit), ownRequests.length)} waiting`;
-  if (!showOnRow(say, text)) toast(`${text}. Add more once yours have played.`);
+  const count = Math.max(Number(limit), ownRequests.length);
+  if (showOnRow(say, plural(count, 'You have {{count}} waiting', 'You have {{count}} waiting'))) return;
+  toast(
+    plural(
+      count,
+      'You have {{count}} waiting. Add more once yours have played.',
+      'You have {{count}} waiting. Add more once yours have played.',
+    ),
+  );
 }
 
-/** Names what plays before the room's list. */
-export function aheadOfList() {
-  if (visit.live) return 'the live sound';
-  if (visit.state?.repeat === 'one') return 'this song, which is on repeat';
+/** What plays before the room's list. */
+function aheadOfList() {
+  if (visit.live) return 'live';
+  if (visit.state?.repeat === 'one') return 'repeat';
   const isRequest = (/** @type {{entry: number}} */ { entry }) => !visit.state?.list?.entries.includes(entry);
-  return visit.entries.slice(1).some(isRequest) ? 'the requests' : 'this song';
+  return visit.entries.slice(1).some(isRequest) ? 'requests' : 'song';
+}
+
+/** A sentence about when the room's list begins. */
+export function whenListPlays() {
+  const texts = {
+    live: t('It plays after the live sound.'),
+    repeat: t('It plays after this song, which is on repeat.'),
+    requests: t('It plays after the requests.'),
+    song: t('It plays after this song.'),
+  };
+  return texts[aheadOfList()];
+}
+
+/**
+ * Says what a new list waits for.
+ * @param {string} title
+ * @param {string} replaced The title of the list before it, or an empty string.
+ */
+function waitingListText(title, replaced) {
+  const values = { title, replaced };
+  const plain = {
+    live: t('Playing {{title}} after the live sound', values),
+    repeat: t('Playing {{title}} after this song, which is on repeat', values),
+    requests: t('Playing {{title}} after the requests', values),
+    song: t('Playing {{title}} after this song', values),
+  };
+  const replacing = {
+    live: t('Playing {{title}} after the live sound, instead of {{replaced}}', values),
+    repeat: t('Playing {{title}} after this song, which is on repeat, instead of {{replaced}}', values),
+    requests: t('Playing {{title}} after the requests, instead of {{replaced}}', values),
+    song: t('Playing {{title}} after this song, instead of {{replaced}}', values),
+  };
+  return (replaced ? replacing : plain)[aheadOfList()];
 }
 
 /**
  * Says that a list has started, and offers an undo.
- * @param {Queued} reply
+ * @param {Queued & {title: string}} reply
  * @param {boolean} isNow
  * @param {string} limit A remark on songs that were left out.
  * @param {boolean} hasResumed Whether the list has ended a pause, which the undo restores.
  */
-function announce({ title = 'the list', replaced, revision }, isNow, limit = '', hasResumed = false) {
-  const instead = replaced && replaced !== title ? ` instead of ${replaced}` : '';
+function announce(reply, isNow, limit = '', hasResumed = false) {
+  const title = listTitle(reply.title);
+  const replaced = reply.replaced && reply.replaced !== reply.title ? listTitle(reply.replaced) : '';
   const undo = inThisRoom(async () => {
-    await editOrder('undo_list', '', '', revision);
-    toast(`Took back ${title}`);
+    await editOrder('undo_list', '', '', reply.revision);
+    toast(t('Took back {{title}}', { title }));
     if (hasResumed && visit.isPlaying) await control('pause');
   });
 
-  if (!isNow || visit.live) toast(`Playing ${title} after ${aheadOfList()}${instead && `,${instead}`}`, undo);
-  else if (instead || limit) toast(`Playing ${title}${instead}${limit}`, undo);
+  const playing = replaced
+    ? t('Playing {{title}} instead of {{replaced}}', { title, replaced })
+    : t('Playing {{title}}', { title });
+  if (!isNow || visit.live) toast(waitingListText(title, replaced), undo);
+  else if (replaced || limit) toast(limit ? `${playing} · ${limit}` : playing, undo);
 }
 
 /**
@@ -173,7 +226,8 @@ async function playAmong(song, { title, songs, index }) {
   const reply = await enqueue(list, { when: 'now', ...chosen }).catch(nullIfLevelNeeded);
   if (!reply) return false;
 
-  announce(reply, true, total > rows.length ? ` · limited to ${counted(known.length, 'song')}` : '');
+  const limit = plural(known.length, 'limited to {{count}} song', 'limited to {{count}} songs');
+  announce({ title: list.title, ...reply }, true, total > rows.length ? limit : '');
   return true;
 }
 
@@ -203,7 +257,7 @@ async function rowsAround(songs, index) {
  */
 export function inThisRoom(undo) {
   const { room } = visit;
-  return () => (room === visit.room ? undo() : toast('That edit was made in another room'));
+  return () => (room === visit.room ? undo() : toast(t('That edit was made in another room')));
 }
 
 /**
@@ -212,9 +266,18 @@ export function inThisRoom(undo) {
  */
 async function requestAll(list, placement) {
   const { row, following = 0, left_out: leftOut = 0 } = await enqueue(list, placement);
-  const limit = leftOut > 0 ? `. ${counted(leftOut, 'song')} left out: no more may wait at once` : '';
+  const facts = [
+    t('Added {{title}}', { title: list.title }),
+    plural(following + 1, '{{count}} song', '{{count}} songs'),
+    leftOut > 0 &&
+      plural(
+        leftOut,
+        '{{count}} song left out: no more may wait at once',
+        '{{count}} songs left out: no more may wait at once',
+      ),
+  ];
   const undo = !!row && (await showOrder()).isWhole && inThisRoom(() => removeGroup(row, list.title));
-  toast(`Added ${list.title} · ${counted(following + 1, 'song')}${limit}`, undo);
+  toast(facts.filter(Boolean).join(' · '), undo);
 }
 
 /**
@@ -229,7 +292,8 @@ export async function removeGroup(row, title) {
   const undo = async () => {
     for (const removed of rows) await editOrder('restore', removed);
   };
-  toast(`Removed ${counted(count, 'song')} of ${title}`, count > 0 && count === rows.length && inThisRoom(undo));
+  const text = plural(count, 'Removed {{count}} song of {{title}}', 'Removed {{count}} songs of {{title}}', { title });
+  toast(text, count > 0 && count === rows.length && inThisRoom(undo));
 }
 
 /**
@@ -238,15 +302,15 @@ export async function removeGroup(row, title) {
  * @param {Say} say
  */
 async function requestSong(song, placement, say) {
-  showOnRow(say, 'Adding…');
+  showOnRow(say, t('Adding…'));
   const { entry, row = '' } = await enqueue(song, placement);
   toast(
-    `Added ${song.title}`,
+    t('Added {{title}}', { title: song.title }),
     inThisRoom(() => command({ kind: 'remove', entry })),
   );
 
   const index = visit.entries.findIndex((queued) => queued.entry === entry);
-  await followWait(say, 'Added', { row, entry, at: Math.max(0, index - 1) });
+  await followWait(say, t('Added'), { row, entry, at: Math.max(0, index - 1) });
 }
 
 /**
@@ -259,23 +323,26 @@ async function requestSong(song, placement, say) {
 async function isWanted({ title, artist, track }, { when }, say) {
   const isSame = (/** @type {Partial<Row>} */ other) =>
     (!!track && other.track === track) || (other.title === title && other.artist === artist);
-  const ask = (/** @type {string} */ about) => confirm('Already in the queue', `“${title}” ${about}.`, 'Add it again');
+  const ask = (/** @type {string} */ about) => confirm(t('Already in the queue'), about, t('Add it again'));
 
   // The node will refuse the request, and say why.
   if (visit.state?.requests_closed) return true;
 
   const same = await findRequest((row) => isSame(row.song));
-  if (!same && visit.current && isSame(visit.current)) return ask('is the current song');
+  if (!same && visit.current && isSame(visit.current)) return ask(t('“{{title}}” is the current song.', { title }));
   if (!same) return isWantedAgain(title, isSame);
   if (same.own || when === 'next' || !visit.may('vote') || !(await showOrder()).isWhole) {
-    return ask(`was added by ${same.own ? 'you' : same.by}, and ${whenItPlays(same)}`);
+    const origin = same.own
+      ? t('“{{title}}” was added by you', { title })
+      : t('“{{title}}” was added by {{name}}', { title, name: same.by });
+    return ask(`${origin} · ${whenItPlays(same)}`);
   }
 
   await editOrder('upvote', same.row);
   const withdraw = inThisRoom(() => editOrder('withdraw_upvote', same.row).then(() => showOnRow(say, '')));
-  if (same.upvoted) toast(`You have upvoted ${title} already`);
-  else toast(`${same.by} has asked for ${title}, so you upvoted it`, withdraw);
-  await followWait(say, 'Upvoted', same);
+  if (same.upvoted) toast(t('You have upvoted {{title}} already', { title }));
+  else toast(t('{{name}} has asked for {{title}}, so you upvoted it', { name: same.by, title }), withdraw);
+  await followWait(say, t('Upvoted'), same);
   return false;
 }
 
@@ -292,21 +359,32 @@ async function isWantedAgain(title, isSame) {
   const last = played?.entries.find((entry) => entry.index < RECENT_SONGS && isSame(entry));
   if (!last) return true;
 
-  const when = last.index === 0 ? 'has just been played' : `was played ${last.index + 1} songs ago`;
-  return confirm('Play it again?', `“${title}” ${when}.`, 'Add it again');
+  const about =
+    last.index === 0
+      ? t('“{{title}}” has just been played.', { title })
+      : plural(
+          last.index + 1,
+          '“{{title}}” was played {{count}} song ago.',
+          '“{{title}}” was played {{count}} songs ago.',
+          { title },
+        );
+  return confirm(t('Play it again?'), about, t('Add it again'));
 }
 
 /** @param {Waiting} row */
 function whenItPlays(row) {
-  const wait = waitOf(row);
-  if (!wait) return 'waits for its folder';
-  return row.at === 0 && wait.startsWith('in') ? `plays next, ${wait}` : `plays ${wait}`;
+  if (row.after_ms === null) return t('waits for its folder');
+  if (visit.live) return t('plays after the live sound');
+
+  const time = waitingTime(row.after_ms);
+  if (!time) return plural(row.at + 1, 'plays after {{count}} song', 'plays after {{count}} songs');
+  return row.at === 0 ? t('plays next, in about {{time}}', { time }) : t('plays in about {{time}}', { time });
 }
 
 /** When the current song is heard. */
 function whenCurrentPlays() {
-  if (visit.live) return 'plays after the live sound';
-  return visit.isPlaying ? 'plays now' : 'plays first';
+  if (visit.live) return t('plays after the live sound');
+  return visit.isPlaying ? t('plays now') : t('plays first');
 }
 
 /** Stops the updates of the waiting time on a row. @type {WeakMap<Say, AbortController>} */
@@ -317,9 +395,9 @@ const followed = new WeakMap();
  * @param {Say} say
  * @param {string} text
  */
-function showOnRow(say, text) {
+function showOnRow(say, text, isQueued = false) {
   followed.get(say)?.abort();
-  return say(text);
+  return say(text, isQueued);
 }
 
 /**
@@ -329,7 +407,7 @@ function showOnRow(say, text) {
  * @param {Pick<Waiting, 'row' | 'entry' | 'at'>} request
  */
 async function followWait(say, verb, request) {
-  if (!showOnRow(say, verb)) return;
+  if (!showOnRow(say, verb, true)) return;
   const following = new AbortController();
   const { room } = visit;
   followed.set(say, following);
@@ -344,7 +422,7 @@ async function followWait(say, verb, request) {
     if (following.signal.aborted || !isLoaded) return;
     const isCurrent = visit.current?.entry === last.entry;
     const when = isCurrent ? whenCurrentPlays() : found && whenItPlays(found);
-    const isShown = room === visit.room && say(when ? `${verb} · ${when}` : '');
+    const isShown = room === visit.room && say(when ? `${verb} · ${when}` : '', !!when);
     if (!isShown) showOnRow(say, '');
   };
 

@@ -1,8 +1,10 @@
 // Starts a radio, and reads and changes the room's library settings.
 
+import { t } from '../ui/language.js';
 import { toast } from '../ui/overlays.js';
 import { changed, changes, events, rpc, watch } from './app.js';
 import { ensureRoom } from './rooms.js';
+import { listTitle } from './sections.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 
@@ -24,9 +26,25 @@ export async function startRadio({ id, title, track }) {
   const { replaced } = await rpc('Radio/Start', { room: code, id, now });
   events.dispatchEvent(new Event('room-library'));
 
-  const instead = replaced ? ` instead of ${replaced}` : '';
-  if (waitsForLive) toast(`Radio from ${title} follows the live sound${instead}`);
-  else toast(now ? `Playing radio from ${title}${instead}` : `Radio from ${title} follows the requests${instead}`);
+  toast(startText(title, listTitle(replaced ?? ''), { now, waitsForLive }));
+}
+
+/**
+ * @param {string} title
+ * @param {string} replaced The title of the list that the radio ends, or an empty string.
+ * @param {{now: boolean, waitsForLive: boolean}} when
+ */
+function startText(title, replaced, { now, waitsForLive }) {
+  const values = { title, replaced };
+  if (replaced) {
+    if (waitsForLive) return t('Radio from {{title}} follows the live sound instead of {{replaced}}', values);
+    if (now) return t('Playing radio from {{title}} instead of {{replaced}}', values);
+    return t('Radio from {{title}} follows the requests instead of {{replaced}}', values);
+  }
+
+  if (waitsForLive) return t('Radio from {{title}} follows the live sound', values);
+  if (now) return t('Playing radio from {{title}}', values);
+  return t('Radio from {{title}} follows the requests', values);
 }
 
 /** @param {import('../calls.js').Request<'Library/ChangeRoom'>} change */

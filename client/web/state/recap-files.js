@@ -1,6 +1,6 @@
 // Formats a recap as files to download. Pure.
 
-import { counted } from '../ui/format.js';
+import { locale, plural, t } from '../ui/language.js';
 
 /** @import {Recap, RecapSong} from '../wire.js' */
 
@@ -9,7 +9,7 @@ const oneLine = (text) => text.replace(/\p{Cc}/gu, ' ');
 
 /** @param {Recap} recap */
 export const recapDate = (recap) =>
-  new Date(recap.called_unix * 1000).toLocaleDateString(undefined, { dateStyle: 'long' });
+  new Date(recap.called_unix * 1000).toLocaleDateString(locale, { dateStyle: 'long' });
 
 /**
  * A recap as plain text.
@@ -21,7 +21,12 @@ export function recapText(recap) {
    * @param {number} at
    */
   const line = ({ song, by, upvotes }, at) => {
-    const remarks = [by && `requested by ${by}`, upvotes > 0 && counted(upvotes, 'upvote')].filter(Boolean).join(', ');
+    const remarks = [
+      by && t('requested by {{name}}', { name: by }),
+      upvotes > 0 && plural(upvotes, '{{count}} upvote', '{{count}} upvotes'),
+    ]
+      .filter(Boolean)
+      .join(', ');
     return `${at + 1}. ${[song.artist, song.title].filter(Boolean).join(' - ')}${remarks && ` (${remarks})`}`;
   };
 
@@ -31,7 +36,7 @@ export function recapText(recap) {
    */
   const part = (title, songs) => (songs.length > 0 ? ['', title, ...songs.map(line)] : []);
 
-  const parts = [...part('Most upvoted', recap.most_upvoted), ...part('Set list', recap.songs)];
+  const parts = [...part(t('Most upvoted'), recap.most_upvoted), ...part(t('Set list'), recap.songs)];
   return [recap.name, recapDate(recap), ...parts, ''].map(oneLine).join('\n');
 }
 

@@ -1,6 +1,7 @@
 // Notifies the user when somebody else, or the server, has removed their requests.
 
 import { keep, recall } from '../kept.js';
+import { plural, t } from '../ui/language.js';
 import { toast } from '../ui/overlays.js';
 
 /**
@@ -15,8 +16,42 @@ export function tellRemovals({ code, removed, isRemovedWhileClosed }) {
 
   const last = news.at(-1);
   if (!last) return;
-  const what = news.length > 1 ? `${news.length} of your requests` : `your request ${last.title}`.trimEnd();
-  if (!last.by) toast(`This room can no longer play ${what}`);
-  else if (isRemovedWhileClosed) toast(`Last song: requests are closed, so ${what} will not be played`);
-  else toast(`${last.by} removed ${what}`);
+  if (news.length === 1 && last.title) toast(titledText(last.title, last.by, isRemovedWhileClosed));
+  else toast(countedText(news.length, last.by, isRemovedWhileClosed));
+}
+
+/**
+ * @param {string} title
+ * @param {string} name Who has removed it. Empty for the server.
+ * @param {boolean} isClosed
+ */
+function titledText(title, name, isClosed) {
+  if (!name) return t('This room can no longer play your request {{title}}', { title });
+  if (isClosed) return t('Last song: requests are closed, so your request {{title}} will not be played', { title });
+  return t('{{name}} removed your request {{title}}', { name, title });
+}
+
+/**
+ * @param {number} count
+ * @param {string} name Who has removed them. Empty for the server.
+ * @param {boolean} isClosed
+ */
+function countedText(count, name, isClosed) {
+  if (!name) {
+    return plural(
+      count,
+      'This room can no longer play {{count}} of your requests',
+      'This room can no longer play {{count}} of your requests',
+    );
+  }
+  if (isClosed) {
+    return plural(
+      count,
+      'Last song: requests are closed, so {{count}} of your requests will not be played',
+      'Last song: requests are closed, so {{count}} of your requests will not be played',
+    );
+  }
+  return plural(count, '{{name}} removed {{count}} of your requests', '{{name}} removed {{count}} of your requests', {
+    name,
+  });
 }

@@ -2,6 +2,7 @@
 
 import { recall, recallInTab } from '../kept.js';
 import { randomHex } from '../net/random.js';
+import { t } from '../ui/language.js';
 import { events, hasAccount, isAdmitted, isGuest, nodes, offline, rpc, userName } from './app.js';
 import { connectedRoom } from './commands.js';
 import { visit } from './visit.js';
@@ -74,9 +75,9 @@ export async function makeFair(room = connectedRoom()) {
 
 export async function ensureRoom() {
   if (visit.room) await visit.ready;
-  else if (isGuest()) throw new Error('join a room first');
+  else if (isGuest()) throw new Error(t('Join a room first.'));
   else if (hasAccount()) await visit.open((await rpc('Speakers/PersonalRoom')).room);
-  else await createRoom(`${userName()}’s room`);
+  else await createRoom(t('{{name}}’s room', { name: userName() }));
   return connectedRoom();
 }
 

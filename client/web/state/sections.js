@@ -1,5 +1,7 @@
 // The sections of a room's order, laid out as one list with headings. Pure.
 
+import { t } from '../ui/language.js';
+
 /** @import {Order, Waiting} from './order.js' */
 /**
  * @typedef {{section: string, title: string, count: number, at: number}} Heading `at` is the position of its first
@@ -7,7 +9,9 @@
  */
 
 export const HEADINGS_MAX = 3;
+/** The room stores these titles, and pages of every language must recognise them. So they are translated when shown. */
 const SEARCH_PREFIX = 'Search: ';
+const HIDDEN_SEARCH = 'a search';
 
 /**
  * The title of the list that plays a search's results.
@@ -19,7 +23,14 @@ export const searchTitle = (words) => SEARCH_PREFIX + words;
  * A list's title for a screen that everybody sees. It leaves out what somebody typed into the search.
  * @param {string} title
  */
-export const publicTitle = (title) => (title.startsWith(SEARCH_PREFIX) ? 'a search' : title);
+export const publicTitle = (title) => (title.startsWith(SEARCH_PREFIX) ? HIDDEN_SEARCH : title);
+
+/**
+ * The title of a room's list, in this page's language.
+ * @param {string} title
+ */
+export const listTitle = (title) =>
+  title.startsWith(SEARCH_PREFIX) ? t('Search: {{words}}', { words: title.slice(SEARCH_PREFIX.length) }) : title;
 
 /** @param {Order} order */
 export const songCount = (order) => order.requests + order.from_list + order.picks;
@@ -31,11 +42,23 @@ export const songCount = (order) => order.requests + order.from_list + order.pic
  */
 export function headings({ isWhole, requests, from_list: listed, picks, list, radio }) {
   const all = [
-    { section: 'request', title: 'Requests', count: requests, at: 0 },
-    { section: 'list', title: `Next from ${list?.title || 'the list'}`, count: listed, at: requests },
-    { section: 'pick', title: radio ? `Radio from ${radio}` : 'Autoplay', count: picks, at: requests + listed },
+    { section: 'request', title: t('Requests'), count: requests, at: 0 },
+    { section: 'list', title: listHeading(list?.title), count: listed, at: requests },
+    {
+      section: 'pick',
+      title: radio ? t('Radio from {{title}}', { title: radio }) : t('Autoplay'),
+      count: picks,
+      at: requests + listed,
+    },
   ];
   return all.filter(({ count }) => isWhole && count > 0);
+}
+
+/** @param {string} [title] */
+function listHeading(title) {
+  if (!title) return t('Next from the list');
+  if (title === HIDDEN_SEARCH) return t('Next from a search');
+  return t('Next from {{title}}', { title: listTitle(title) });
 }
 
 /**

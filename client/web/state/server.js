@@ -1,5 +1,7 @@
 // Derives the figures and commands of the operator's view from the nodes' reports. Pure.
 
+import { number, t } from '../ui/language.js';
+
 /** @import {Installation, NodeReport} from '../calls.js' */
 
 /**
@@ -8,7 +10,8 @@
  */
 export function size(bytes) {
   const power = [1e6, 1e9, 1e12].filter((next) => bytes >= 0.999_95 * next).length;
-  return `${+(bytes / 1000 ** (power + 1)).toFixed(1)} ${['kB', 'MB', 'GB', 'TB'][power]}`;
+  const unit = ['kilobyte', 'megabyte', 'gigabyte', 'terabyte'][power];
+  return number(bytes / 1000 ** (power + 1), { style: 'unit', unit, maximumFractionDigits: 1 });
 }
 
 /**
@@ -20,24 +23,37 @@ export function lastBackups(reports, installation) {
   const newest = (/** @type {'last_backup_unix' | 'last_download_unix'} */ field) =>
     Math.max(0, ...reports.map(({ disk }) => disk?.[field] ?? 0));
   const second = installation?.host?.second_folder;
-  const advice = second ? '' : ' It is lost with that disk; “jam host --backup-folder DIR” keeps a copy elsewhere.';
+  const place = t('In “{{subfolder}}” in {{folder}}.', {
+    subfolder: 'backups',
+    folder: installation?.host?.data ?? '',
+  });
+  const advice = t('It is lost with that disk; “{{command}}” keeps a copy elsewhere.', {
+    command: 'jam host --backup-folder DIR',
+  });
+  const folder = second?.folder ?? '';
 
   return [
-    { unix: newest('last_backup_unix'), title: 'Written to a file or a store', about: 'By a command or a schedule.' },
+    {
+      unix: newest('last_backup_unix'),
+      title: t('Written to a file or a store'),
+      about: t('By a command or a schedule.'),
+    },
     {
       unix: newest('last_download_unix'),
-      title: 'Sent to a browser',
-      about: 'The server cannot tell whether it was saved.',
+      title: t('Sent to a browser'),
+      about: t('The server cannot tell whether it was saved.'),
     },
     {
       unix: installation?.host?.backup_unix ?? 0,
-      title: 'Automatic, on the same disk',
-      about: `In “backups” in ${installation?.host?.data}.${advice}`,
+      title: t('Automatic, on the same disk'),
+      about: second ? place : `${place} ${advice}`,
     },
     {
       unix: second?.copied_unix ?? 0,
-      title: 'Copied to the second folder',
-      about: `In ${second?.folder}, ${second?.encrypt_to ? 'encrypted' : 'not encrypted'}.`,
+      title: t('Copied to the second folder'),
+      about: second?.encrypt_to
+        ? t('In {{folder}}, encrypted.', { folder })
+        : t('In {{folder}}, not encrypted.', { folder }),
     },
   ]
     .filter(({ unix }) => unix > 0)
@@ -50,8 +66,10 @@ export function lastBackups(reports, installation) {
  */
 export function secondFolderProblem(installation) {
   const second = installation?.host?.second_folder;
-  if (second?.problem) return `The last copy to the second folder failed: ${second.problem}`;
-  return second && !second.copied_unix ? `No backup has been copied to ${second.folder} yet.` : null;
+  if (second?.problem) return t('The last copy to the second folder failed: {{problem}}', { problem: second.problem });
+  return second && !second.copied_unix
+    ? t('No backup has been copied to {{folder}} yet.', { folder: second.folder })
+    : null;
 }
 
 /**

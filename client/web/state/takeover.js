@@ -2,6 +2,7 @@
 
 import { keep, recall } from '../kept.js';
 import { speakerName } from '../texts.js';
+import { t } from '../ui/language.js';
 import { toast } from '../ui/overlays.js';
 import { changed } from './app.js';
 import { sound } from './sound.js';
@@ -38,6 +39,7 @@ export function noteTakeover(takeover) {
 
   const isBack = ownSpeaker(takeover)?.is_yours;
   if (!isBack && document.hidden) return;
-  if (!isBack) toast(`${takeover.by} has taken over ${speakerName(takeover.speaker)}`);
+  if (!isBack)
+    toast(t('{{name}} has taken over {{speaker}}', { name: takeover.by, speaker: speakerName(takeover.speaker) }));
   dismissTakeover();
 }

@@ -9,6 +9,7 @@ import { hasAccount, isGuest, nodes, rpc, userName } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { button, h, heading, lines, link, section } from '../../ui/dom.js';
 import { ask, field, setting, toggle } from '../../ui/forms.js';
+import { locale, plural, t } from '../../ui/language.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
 import { download, showLink } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
@@ -41,7 +42,8 @@ export async function accountLink(title, purpose) {
   await shareWithInvite(speakers, invite.id);
 
   const page = typeof purpose === 'string' ? 'register' : 'reset';
-  const linkDialog = showLink(title, `/${page}#${secret}`, `It works once, within ${LINK_DAYS} days.`);
+  const about = plural(LINK_DAYS, 'It works once, within {{count}} day.', 'It works once, within {{count}} days.');
+  const linkDialog = showLink(title, `/${page}#${secret}`, about);
   linkDialog.addEventListener('close', reload);
 }
 
@@ -57,41 +59,41 @@ export function accountView() {
       label,
       button(verb, () => attempt(run), { id }),
     );
-  const inviteFriend = () => attempt(() => accountLink('Link for a new account', 'account'));
+  const inviteFriend = () => attempt(() => accountLink(t('Link for a new account'), 'account'));
 
   return h(
     'div',
     'view narrow',
     heading(
       userName(),
-      hasAccount() && link('/people/me', 'button', 'Profile'),
-      !hasAccount() && link('/login', 'button', 'Log in'),
-      nodes.person && button('Log out', () => attempt(logOut), { id: 'log-out', glyph: 'leave' }),
+      hasAccount() && link('/people/me', 'button', t('Profile')),
+      !hasAccount() && link('/login', 'button', t('Log in')),
+      nodes.person && button(t('Log out'), () => attempt(logOut), { id: 'log-out', glyph: 'leave' }),
     ),
     hasAccount() && alarmsLink(),
-    nodes.person?.kind === 'operator' && h('div', 'phone', link('/server', 'button', 'Manage the server')),
+    nodes.person?.kind === 'operator' && h('div', 'phone', link('/server', 'button', t('Manage the server'))),
     h(
       'div',
       'group',
       languageSetting(),
-      action('Name', 'Change', 'rename', rename),
+      action(t('Name'), t('Change'), 'rename', rename),
       hasAccount() && later(loginMethods),
-      h('div', 'desktop', action('Keyboard shortcuts', 'Show', 'shortcuts', showShortcuts)),
+      h('div', 'desktop', action(t('Keyboard shortcuts'), t('Show'), 'shortcuts', showShortcuts)),
     ),
-    section('Privacy', null, h('div', 'group', later(privacySettings))),
-    hasAccount() && section('Logged-in devices', null, later(deviceList), connectDeviceButtons()),
+    section(t('Privacy'), null, h('div', 'group', later(privacySettings))),
+    hasAccount() && section(t('Logged-in devices'), null, later(deviceList), connectDeviceButtons()),
     hasAccount() && appPasswords(),
     hasAccount() && scrobbling(),
     hasAccount() &&
-      section('Invitations', button('Invite a friend', inviteFriend, { id: 'invite-account' }), accountInvites()),
+      section(t('Invitations'), button(t('Invite a friend'), inviteFriend, { id: 'invite-account' }), accountInvites()),
     section(
-      'Your data',
+      t('Your data'),
       null,
       h(
         'div',
         'group',
-        action('Download everything stored about you', 'Export', 'export', exportAll),
-        nodes.person && action('Delete your account', 'Delete', 'delete-account', deleteAccount),
+        action(t('Download everything stored about you'), t('Export'), 'export', exportAll),
+        nodes.person && action(t('Delete your account'), t('Delete'), 'delete-account', deleteAccount),
       ),
     ),
   );
@@ -115,10 +117,10 @@ async function endLogin(end) {
 }
 
 async function logOut() {
-  const about =
-    'As a guest, you cannot log in again. Your requests stay in the queue as “someone’s”, and you cannot get them ' +
-    'back. A link lets you join as a new guest.';
-  if (isGuest() && !(await confirm('Log out?', about, 'Log out'))) return;
+  const about = t(
+    'As a guest, you cannot log in again. Your requests stay in the queue as “someone’s”, and you cannot get them back. A link lets you join as a new guest.',
+  );
+  if (isGuest() && !(await confirm(t('Log out?'), about, t('Log out')))) return;
   await endLogin(() => nodes.logOut());
 }
 
@@ -126,25 +128,35 @@ function deleteAccount() {
   const about = h(
     'p',
     'quiet',
-    'Your playlists, likes and history are deleted, and your rooms pass to other members. This cannot be undone.',
+    t('Your playlists, likes and history are deleted, and your rooms pass to other members. This cannot be undone.'),
   );
-  ask('Delete your account?', 'Delete for good', [about, field('Type your name to confirm', 'name')], ({ name }) => {
-    if (name.trim() !== userName()) throw new Error('that is not your name');
-    return endLogin(() => nodes.post('/web/account', { action: 'delete', person: nodes.person?.id ?? '' }));
-  });
+  ask(
+    t('Delete your account?'),
+    t('Delete for good'),
+    [about, field(t('Type your name to confirm'), 'name')],
+    ({ name }) => {
+      if (name.trim() !== userName()) throw new Error(t('That is not your name.'));
+      return endLogin(() => nodes.post('/web/account', { action: 'delete', person: nodes.person?.id ?? '' }));
+    },
+  );
 }
 
 function rename() {
-  ask('Change your name', 'Save', [field('Name', 'name', { value: userName(), maxLength: 32 })], async ({ name }) => {
-    if (nodes.person) {
-      await nodes.post('/web/account', { action: 'rename', name });
-      await nodes.renew();
-    }
-    keep('name', name);
-    // Without a login, a room learns the name only when the page connects to it.
-    if (!nodes.person && visit.room) await visit.open(visit.code);
-    reload();
-  });
+  ask(
+    t('Change your name'),
+    t('Save'),
+    [field(t('Name'), 'name', { value: userName(), maxLength: 32 })],
+    async ({ name }) => {
+      if (nodes.person) {
+        await nodes.post('/web/account', { action: 'rename', name });
+        await nodes.renew();
+      }
+      keep('name', name);
+      // Without a login, a room learns the name only when the page connects to it.
+      if (!nodes.person && visit.room) await visit.open(visit.code);
+      reload();
+    },
+  );
 }
 
 async function privacySettings() {
@@ -158,8 +170,8 @@ async function privacySettings() {
   const flag = (name, label) => toggle(label, `privacy-${name}`, values[name], (isOn) => save({ [name]: isOn }));
 
   return [
-    flag('history', 'Keep my listening history'),
-    hasAccount() && flag('listening_now', 'Show others what I am listening to, and count my plays in Popular'),
+    flag('history', t('Keep my listening history')),
+    hasAccount() && flag('listening_now', t('Show others what I am listening to, and count my plays in Popular')),
   ];
 }
 
@@ -168,8 +180,8 @@ function connectDeviceButtons() {
   return h(
     'div',
     'actions',
-    button('Log in another device', offer, { id: 'offer-login' }),
-    link('/link', 'button', 'Enter a code'),
+    button(t('Log in another device'), offer, { id: 'offer-login' }),
+    link('/link', 'button', t('Enter a code')),
   );
 }
 
@@ -177,18 +189,18 @@ function connectDeviceButtons() {
 async function deviceList(refresh) {
   const { devices } = await nodes.post('/web/account', { action: 'show' });
   const rows = devices.map(({ id, name, seen_unix: seenUnix, is_this: isThis }) => {
-    if (isThis) return h('li', 'row', lines(name, 'This device'));
+    if (isThis) return h('li', 'row', lines(name, t('This device')));
 
-    const seenDate = new Date(seenUnix * 1000).toLocaleDateString(undefined, { timeZone: 'UTC' });
+    const seenDate = new Date(seenUnix * 1000).toLocaleDateString(locale, { timeZone: 'UTC' });
     const logOutDevice = () =>
       attempt(() => nodes.post('/web/account', { action: 'log_out', device: id }).then(refresh));
-    return h('li', 'row', lines(name, `Last used ${seenDate}`), button('Log out', logOutDevice));
+    return h('li', 'row', lines(name, t('Last used {{date}}', { date: seenDate })), button(t('Log out'), logOutDevice));
   });
   return h('ul', { id: 'devices' }, rows);
 }
 
 async function exportAll() {
-  toast('Collecting your data…');
+  toast(t('Collecting your data…'));
   const file = await readExport((cursor) => rpc('DataExport/Read', { cursor }));
   download('jam-export.json', file);
 }

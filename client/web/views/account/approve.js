@@ -11,6 +11,7 @@ import { explain } from '../../texts.js';
 import { button, fill, h, lines, link } from '../../ui/dom.js';
 import { field, form } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { t } from '../../ui/language.js';
 import { dialog, toast } from '../../ui/overlays.js';
 import { linkBox } from '../../ui/share.js';
 import { gate, later } from '../../ui/states.js';
@@ -53,10 +54,10 @@ const decline = (key) => sendStep('decline', key).catch(() => null);
  */
 export const linkView = ({ signal }) =>
   gate(
-    'Connect a device',
-    'Enter the code that your browser, terminal or TV shows.',
+    t('Connect a device'),
+    t('Enter the code that your browser, terminal or TV shows.'),
     codeForm(signal, () => go('/account', { replace: true })),
-    link('/account', 'button plain', 'Cancel'),
+    link('/account', 'button plain', t('Cancel')),
   );
 
 /**
@@ -72,14 +73,17 @@ export function codeForm(signal, done, { wallOnly = false } = {}) {
     let polls = 0;
     const device = await poll(signal, async () => {
       polls += 1;
-      if (polls > POLLS_MAX) throw new Error('no device shows this code; check it, and try again');
+      if (polls > POLLS_MAX) throw new Error(t('No device shows this code; check it, and try again.'));
       return sendStep('show', code);
     });
     if (!device || signal.aborted) return;
 
-    if (wallOnly && !device.is_wall) throw new Error('this code asks for your whole account, not for a wall screen');
+    if (wallOnly && !device.is_wall)
+      throw new Error(t('This code asks for your whole account, not for a wall screen.'));
     if (device.is_wall && !(visit.isJam && visit.may('invite'))) {
-      throw new Error('this is the code of a wall screen; in a jam that you host, choose Party, then “Wall screen”');
+      throw new Error(
+        t('This is the code of a wall screen; in a jam that you host, choose Party, then “Wall screen”.'),
+      );
     }
     confirmDevice(code, device, done);
   };
@@ -87,8 +91,8 @@ export function codeForm(signal, done, { wallOnly = false } = {}) {
   const input = { className: 'device-code', placeholder: 'XXXX-XXXX', maxLength: 12, autofocus: true };
   return form(
     submit,
-    field('Code', 'code', { ...input, autocapitalize: 'characters', spellcheck: false }),
-    h('button', { id: 'submit', className: 'primary' }, 'Continue'),
+    field(t('Code'), 'code', { ...input, autocapitalize: 'characters', spellcheck: false }),
+    h('button', { id: 'submit', className: 'primary' }, t('Continue')),
   );
 }
 
@@ -97,12 +101,12 @@ export function codeForm(signal, done, { wallOnly = false } = {}) {
  * @param {() => void} done Called once the device is approved.
  */
 export function offerLogin(done) {
-  dialog('Log in another device', ({ signal, close }) =>
+  dialog(t('Log in another device'), ({ signal, close }) =>
     later(async (reload) => {
       const key = randomHex(16);
       await sendStep('open', key);
       const url = await publicLink(`/login#${key}`);
-      const about = 'Scan this with the other device, then confirm here. It works once, within 2 minutes.';
+      const about = t('Scan this with the other device, then confirm here. It works once, within 2 minutes.');
       const box = h('div', 'contents', await linkBox(url, about));
 
       /** @param {Applicant | null} device */
@@ -119,7 +123,7 @@ export function offerLogin(done) {
         fill(
           box,
           h('p', { role: 'alert' }, explain(failure)),
-          button('Show a new code', reload, { className: 'primary' }),
+          button(t('Show a new code'), reload, { className: 'primary' }),
         );
 
       poll(signal, () => sendStep('show', key)).then(handleDevice, showFailure);
@@ -136,11 +140,13 @@ export function offerLogin(done) {
  */
 function confirmDevice(key, { name, code, address, is_wall: isWall }, done) {
   const about = isWall
-    ? `It will show “${visit.state?.name}” and a guest link. It controls nothing.`
-    : `It gets full access to your account, ${userName()}. ` +
-      'Allow it only if it is in front of you and shows this code, never because somebody asks you to.';
+    ? t('It will show “{{room}}” and a guest link. It controls nothing.', { room: visit.state?.name ?? '' })
+    : t(
+        'It gets full access to your account, {{name}}. Allow it only if it is in front of you and shows this code, never because somebody asks you to.',
+        { name: userName() },
+      );
 
-  dialog(isWall ? 'Use this screen as a wall?' : 'Log this device in?', ({ signal, close }) => {
+  dialog(isWall ? t('Use this screen as a wall?') : t('Log this device in?'), ({ signal, close }) => {
     signal.onabort = () => decline(key);
     const approve = async () => {
       const wall = isWall ? await wallAccess(WALL_INVITE) : undefined;
@@ -148,19 +154,21 @@ function confirmDevice(key, { name, code, address, is_wall: isWall }, done) {
       signal.onabort = null;
       close();
       done();
-      toast(isWall ? `${name} may show the wall` : `${name} is logged in`);
+      toast(
+        isWall ? t('{{device}} may show the wall', { device: name }) : t('{{device}} is logged in', { device: name }),
+      );
     };
 
     return form(
       approve,
-      h('div', { id: 'applicant' }, icon('screen'), lines(name, address && `Address ${address}`)),
+      h('div', { id: 'applicant' }, icon('screen'), lines(name, address && t('Address {{address}}', { address }))),
       h('p', 'device-code', code),
       h('p', 'quiet', about),
       h(
         'div',
         'actions end',
-        button('Decline', close, { id: 'cancel' }),
-        h('button', { id: 'confirm', className: 'primary' }, 'Allow'),
+        button(t('Decline'), close, { id: 'cancel' }),
+        h('button', { id: 'confirm', className: 'primary' }, t('Allow')),
       ),
     );
   });

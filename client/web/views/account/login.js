@@ -8,10 +8,11 @@ import { proceed, returnFromProvider, visitProvider } from '../../state/logins.j
 import { explain } from '../../texts.js';
 import { h, link } from '../../ui/dom.js';
 import { field, form, passwordField } from '../../ui/forms.js';
+import { t } from '../../ui/language.js';
 import { gate, loading } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 
-const nameField = () => field('Your name', 'name', { autocomplete: 'username', maxLength: 32, autofocus: true });
+const nameField = () => field(t('Your name'), 'name', { autocomplete: 'username', maxLength: 32, autofocus: true });
 const submitButton = (/** @type {string} */ label) => h('button', { id: 'come-in', className: 'primary' }, label);
 
 /**
@@ -31,32 +32,35 @@ export async function loginRoute(context) {
  */
 function callbackView(query) {
   history.replaceState(history.state, '', location.pathname);
-  const back = link(hasAccount() ? '/account' : '/login', 'button primary', 'Back');
-  return returnFromProvider(query).then(loading, (failure) => gate('That did not work', explain(failure), back));
+  const back = link(hasAccount() ? '/account' : '/login', 'button primary', t('Back'));
+  return returnFromProvider(query).then(loading, (failure) => gate(t('That did not work'), explain(failure), back));
 }
 
 /** @param {string} name */
 const providerButton = (name) =>
-  form(() => visitProvider(), h('button', { id: 'with-provider', className: 'primary' }, `Log in with ${name}`));
+  form(
+    () => visitProvider(),
+    h('button', { id: 'with-provider', className: 'primary' }, t('Log in with {{provider}}', { provider: name })),
+  );
 
 export async function loginView() {
   const server = await preview('');
   if (server.needs_setup && currentPath() === '/') return setupView('');
 
   return gate(
-    'Welcome to Jam',
-    'Guests need no login: open the link that you were given.',
+    t('Welcome to Jam'),
+    t('Guests need no login: open the link that you were given.'),
     server.provider && providerButton(server.provider),
     form(
       ({ name, password }) => nodes.logIn(name, password).then(() => proceed()),
       nameField(),
-      passwordField('Password', 'password', 'current'),
-      server.provider ? h('button', { id: 'come-in' }, 'Log in with a password') : submitButton('Log in'),
+      passwordField(t('Password'), 'password', 'current'),
+      server.provider ? h('button', { id: 'come-in' }, t('Log in with a password')) : submitButton(t('Log in')),
     ),
-    link('/login/code', 'button plain', 'Log in with a code'),
+    link('/login/code', 'button plain', t('Log in with a code')),
     (server.open_registration || server.needs_setup) &&
-      link('/register', 'button plain', server.needs_setup ? 'Set up this server' : 'Create an account'),
-    h('p', 'quiet small', 'Forgot your password? An operator of this server can send you a reset link.'),
+      link('/register', 'button plain', server.needs_setup ? t('Set up this server') : t('Create an account')),
+    h('p', 'quiet small', t('Forgot your password? An operator of this server can send you a reset link.')),
   );
 }
 
@@ -64,13 +68,13 @@ export async function loginView() {
 export async function registerView() {
   const secret = linkSecret();
   const { invite, needs_setup: needsSetup, open_registration: isOpen } = await preview(secret);
-  const logIn = link('/login', 'button plain', 'I have an account');
+  const logIn = link('/login', 'button plain', t('I have an account'));
 
   if (invite?.purpose === 'reset') {
     return gate(
-      'Choose a new password',
-      `For the account ${invite.name}.`,
-      passwordForm('recover', secret, 'Set the password', []),
+      t('Choose a new password'),
+      t('For the account {{name}}.', { name: invite.name }),
+      passwordForm('recover', secret, t('Set the password'), []),
     );
   }
 
@@ -80,16 +84,16 @@ export async function registerView() {
   const mayRegister = invite || (isOpen && !location.hash && currentPath() === '/register');
   if (mayRegister) {
     return gate(
-      'Create your account',
-      'Browse the library, keep playlists and host jams.',
-      passwordForm('register', secret, 'Create the account', [nameField()]),
+      t('Create your account'),
+      t('Browse the library, keep playlists and host jams.'),
+      passwordForm('register', secret, t('Create the account'), [nameField()]),
       logIn,
     );
   }
 
   return gate(
-    location.hash ? 'This link has ended' : 'You need a link',
-    'Ask an operator of this server for a new one.',
+    location.hash ? t('This link has ended') : t('You need a link'),
+    t('Ask an operator of this server for a new one.'),
     logIn,
   );
 }
@@ -102,18 +106,20 @@ function setupView(secret) {
   const codeFields = secret
     ? []
     : [
-        field('Setup code', 'claim', { spellcheck: false }),
+        field(t('Setup code'), 'claim', { spellcheck: false }),
         h(
           'p',
           'quiet small',
-          'The server printed it when it started. It is also in the file “claim” in its data folder.',
+          t('The server printed it when it started. It is also in the file “{{file}}” in its data folder.', {
+            file: 'claim',
+          }),
         ),
       ];
   return gate(
-    'Set up Jam',
-    'The first account operates this server.',
-    passwordForm('register', secret, 'Create the account', [...codeFields, nameField()]),
-    link('/login', 'button plain', 'I have an account'),
+    t('Set up Jam'),
+    t('The first account operates this server.'),
+    passwordForm('register', secret, t('Create the account'), [...codeFields, nameField()]),
+    link('/login', 'button plain', t('I have an account')),
   );
 }
 
@@ -131,13 +137,20 @@ function passwordForm(action, secret, verb, fields) {
   /** @param {Record<string, string>} values */
   const submit = async ({ claim, name, password }) => {
     const invite = claim === undefined ? secret : claim.match(/[0-9a-f]{32}/i)?.[0];
-    if (invite === undefined) throw new Error('a setup code has 32 letters and digits');
+    if (invite === undefined) throw new Error(t('A setup code has 32 letters and digits.'));
 
     await nodes.admit({ action, attempt, invite, name, password }).catch((failure) => {
-      throw claim && failure.code === 'invite_void' ? new Error('this setup code is wrong or has expired') : failure;
+      throw claim && failure.code === 'invite_void'
+        ? new Error(t('This setup code is wrong or has expired.'))
+        : failure;
     });
     proceed();
   };
 
-  return form(submit, fields, passwordField('Password, at least 8 characters', 'password', 'new'), submitButton(verb));
+  return form(
+    submit,
+    fields,
+    passwordField(t('Password, at least 8 characters'), 'password', 'new'),
+    submitButton(verb),
+  );
 }

@@ -6,6 +6,7 @@ import { HOME, visitProvider } from '../../state/logins.js';
 import { button, h } from '../../ui/dom.js';
 import { capital } from '../../ui/format.js';
 import { ask, passwordField, setting } from '../../ui/forms.js';
+import { t, tIn } from '../../ui/language.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
 
 /** @import {LoginMethods} from '../../calls.js' */
@@ -30,41 +31,53 @@ export async function loginMethods() {
     );
 
   return [
-    row('Password', methods.asks_password ? 'Change' : 'Set', 'change-password', setPassword),
-    provider && !isLinked && row(capital(provider.name), 'Link', 'link-provider', linkProvider),
-    issuer && row(`Linked to ${isLinked ? provider?.name : issuer}`, 'Unlink', 'unlink-provider', unlinkProvider),
+    row(t('Password'), methods.asks_password ? t('Change') : t('Set'), 'change-password', setPassword),
+    provider && !isLinked && row(capital(provider.name), tIn('verb', 'Link'), 'link-provider', linkProvider),
+    issuer &&
+      row(
+        t('Linked to {{provider}}', { provider: isLinked && provider ? provider.name : issuer }),
+        t('Unlink'),
+        'unlink-provider',
+        unlinkProvider,
+      ),
   ];
 }
 
 /** @param {LoginMethods} methods */
 function setPassword({ asks_password: asksPassword }) {
   const fields = [
-    asksPassword && passwordField('Current password', 'old', 'current'),
-    passwordField('New password, at least 8 characters', 'password', 'new'),
-    h('p', 'quiet small', 'This logs out your other devices and apps.'),
+    asksPassword && passwordField(t('Current password'), 'old', 'current'),
+    passwordField(t('New password, at least 8 characters'), 'password', 'new'),
+    h('p', 'quiet small', t('This logs out your other devices and apps.')),
   ];
 
-  ask(asksPassword ? 'Change your password' : 'Set a password', 'Save', fields, async ({ old, password }) => {
+  ask(asksPassword ? t('Change your password') : t('Set a password'), t('Save'), fields, async ({ old, password }) => {
     if (asksPassword) await nodes.post('/web/account', { action: 'set_password', old, password });
     else await nodes.post(PATH, { action: 'set_password', password }, HOME);
     reload();
-    toast(`Password ${asksPassword ? 'changed' : 'set'}. Your other devices are logged out.`);
+    toast(
+      asksPassword
+        ? t('Password changed. Your other devices are logged out.')
+        : t('Password set. Your other devices are logged out.'),
+    );
   });
 }
 
 /** @param {LoginMethods} methods */
 function linkProvider({ asks_password: asksPassword, provider }) {
   const fields = [
-    h('p', 'quiet', 'You log in there next. From then on, that login opens this account.'),
-    asksPassword && passwordField('Your Jam password', 'password', 'current'),
+    h('p', 'quiet', t('You log in there next. From then on, that login opens this account.')),
+    asksPassword && passwordField(t('Your Jam password'), 'password', 'current'),
   ];
-  ask(`Link to ${provider?.name}`, 'Continue', fields, ({ password }) => visitProvider({ password }));
+  const title = t('Link to {{provider}}', { provider: provider?.name ?? '' });
+  ask(title, t('Continue'), fields, ({ password }) => visitProvider({ password }));
 }
 
 /** @param {LoginMethods} methods */
 async function unlinkProvider({ has_password: hasPassword }) {
-  if (!hasPassword) throw new Error('set a password first, or you could not log in again');
-  if (!(await confirm('Unlink?', 'Your devices stay logged in. New logins need your password.', 'Unlink'))) return;
+  if (!hasPassword) throw new Error(t('Set a password first, or you could not log in again.'));
+  if (!(await confirm(t('Unlink?'), t('Your devices stay logged in. New logins need your password.'), t('Unlink'))))
+    return;
 
   await nodes.post(PATH, { action: 'unlink' }, HOME);
   reload();

@@ -3,15 +3,15 @@
 import { reload } from '../../state/address.js';
 import { rpc } from '../../state/app.js';
 import { button, h, lines, link, section } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
+import { plural, t } from '../../ui/language.js';
 import { toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 
 /** @typedef {{type: string, id: string, title: string, regions?: string[]}} Rule */
 
 /** The headings of the rules, by their type. */
-const GROUPS = { source: 'Music folders', account: 'Accounts', room: 'Rooms', item: 'Songs' };
+const GROUPS = { source: t('Music folders'), account: t('Accounts'), room: t('Rooms'), item: t('Songs') };
 
 /**
  * An empty request changes nothing and returns the rules.
@@ -33,35 +33,44 @@ export async function editRegions({ type, id, title, regions }) {
   // Music is limited to a list of regions, while an account or a room is in one region.
   const isLimit = type === 'source' || type === 'item';
   const fields = [
-    field(isLimit ? 'Regions, such as DE, AT' : 'Region, such as DE', 'regions', {
+    field(isLimit ? t('Regions, such as DE, AT') : t('Region, such as DE'), 'regions', {
       value: before?.join(', ') ?? '',
       required: false,
       autocapitalize: 'characters',
     }),
     type === 'item' &&
       !id.startsWith('song-') &&
-      h('p', 'quiet small', 'This replaces the limit of each of its songs.'),
-    h('p', 'quiet small', `Leave it empty to remove the ${isLimit ? 'limit' : 'region'}.`),
+      h('p', 'quiet small', t('This replaces the limit of each of its songs.')),
+    h(
+      'p',
+      'quiet small',
+      isLimit ? t('Leave it empty to remove the limit.') : t('Leave it empty to remove the region.'),
+    ),
   ];
 
-  ask(isLimit ? `Limit ${title} to regions` : `Region of ${title}`, 'Save', fields, async (values) => {
-    await rpc('Regions/Set', { type, id, regions: values.regions.split(/[\s,]+/).filter(Boolean) });
-    reload();
-    toast('Saved');
-  });
+  ask(
+    isLimit ? t('Limit {{title}} to regions', { title }) : t('Region of {{name}}', { name: title }),
+    t('Save'),
+    fields,
+    async (values) => {
+      await rpc('Regions/Set', { type, id, regions: values.regions.split(/[\s,]+/).filter(Boolean) });
+      reload();
+      toast(t('Saved'));
+    },
+  );
 }
 
 export async function regionRules() {
   const { rules, total } = await loadRules();
-  const instructions =
-    'Limit a folder under Library, and a song in its details. Accounts get a region under People, ' +
-    'and rooms in their settings. Once there is a rule, the menus of songs, albums and artists offer limits too.';
+  const instructions = t(
+    'Limit a folder under Library, and a song in its details. Accounts get a region under People, and rooms in their settings. Once there is a rule, the menus of songs, albums and artists offer limits too.',
+  );
   if (total === 0) {
     return empty(
       'globe',
-      'All music is available everywhere',
+      t('All music is available everywhere'),
       instructions,
-      link('/server/library', 'button', 'Library'),
+      link('/server/library', 'button', t('Library')),
     );
   }
 
@@ -72,13 +81,16 @@ export async function regionRules() {
   return [
     h('p', 'quiet', instructions),
     ...groups,
-    total > rules.length && h('p', 'quiet', `and ${counted(total - rules.length, 'other')}`),
+    total > rules.length &&
+      h('p', 'quiet', plural(total - rules.length, 'and {{count}} other', 'and {{count}} others')),
   ];
 }
 
 /** @param {Rule} rule */
 function ruleRow(rule) {
   const title = rule.title || rule.id;
-  const change = button('Change', () => editRegions({ ...rule, title }), { ariaLabel: `Change ${title}` });
+  const change = button(t('Change'), () => editRegions({ ...rule, title }), {
+    ariaLabel: t('Change {{title}}', { title }),
+  });
   return h('li', 'row', lines(title, rule.regions?.join(', ')), change);
 }

@@ -3,8 +3,9 @@
 import { reload } from '../../state/address.js';
 import { changed, nodes, rpc } from '../../state/app.js';
 import { avatar, button, chips, fill, h, heading, iconButton, lines, link, section } from '../../ui/dom.js';
-import { capital, counted, dateTime } from '../../ui/format.js';
+import { capital, dateTime } from '../../ui/format.js';
 import { ask, field, setting, toggle } from '../../ui/forms.js';
+import { locale, number, plural, t, tIn } from '../../ui/language.js';
 import { attempt, confirm, dialog, menu, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { loadStyles } from '../../ui/styles.js';
@@ -23,26 +24,32 @@ import { editRegions, regionRules } from './regions.js';
 
 const POLL_MS = 2_000;
 const PEOPLE_SHOWN = 100;
+const KINDS = { guest: t('Guest'), account: t('Account'), operator: t('Operator') };
 
 /** @param {import('../../types.js').Context} context */
 export async function serverView({ signal, id }) {
   if (nodes.person?.kind !== 'operator') {
     return empty(
       'server',
-      'This page is for operators',
-      'Log in with an operator’s account.',
-      link('/account', 'button', 'Your account'),
+      t('This page is for operators'),
+      t('Log in with an operator’s account.'),
+      link('/account', 'button', t('Your account')),
     );
   }
 
   nodes.onNeedsOperator = () => leaveIfDemoted(signal);
   await loadStyles('server');
   const tabs = chips(
-    { '/server': 'Overview', '/server/library': 'Library', '/server/people': 'People', '/server/regions': 'Regions' },
+    {
+      '/server': t('Overview'),
+      '/server/library': t('Library'),
+      '/server/people': t('People'),
+      '/server/regions': t('Regions'),
+    },
     id && id !== 'nodes' ? `/server/${id}` : '/server',
   );
   const content = await tabContent(id, signal);
-  return h('div', 'view narrow', heading('Server'), tabs, content);
+  return h('div', 'view narrow', heading(t('Server')), tabs, content);
 }
 
 /**
@@ -72,21 +79,21 @@ function tabContent(tab, signal) {
 /** @param {Reply<'Sources/Status'>} status */
 function libraryTab({ items, copied, missing, sources }) {
   const counts = figures({
-    Songs: items.toLocaleString('en'),
-    Copied: copied.toLocaleString('en'),
-    Missing: missing.toLocaleString('en'),
+    [t('Songs')]: number(items),
+    [tIn('songs', 'Copied')]: number(copied),
+    [t('Missing')]: number(missing),
   });
   const none = empty(
     'library',
-    'No music folders',
-    'Add a folder, or upload music.',
-    link('/library', 'button', 'Open the library'),
+    t('No music folders'),
+    t('Add a folder, or upload music.'),
+    link('/library', 'button', t('Open the library')),
   );
   const add = h(
     'div',
     'actions',
-    button('Add a folder', addFolder, { glyph: 'add', id: 'add-folder' }),
-    button('Hidden songs', showHiddenSongs, { id: 'show-hidden' }),
+    button(t('Add a folder'), addFolder, { glyph: 'add', id: 'add-folder' }),
+    button(t('Hidden songs'), showHiddenSongs, { id: 'show-hidden' }),
   );
   const folders = sources.length > 0 ? sources.map(folderSection) : [none];
   return [counts, add, ...folders];
@@ -99,26 +106,26 @@ function libraryTab({ items, copied, missing, sources }) {
  */
 function folderSection({ name: source, ...status }, index) {
   const progress = status.scanning
-    ? `Scanning: ${counted(status.files_seen, 'file')} so far`
-    : status.scanned_unix > 0 && `Scanned ${dateTime(status.scanned_unix)}`;
+    ? plural(status.files_seen, 'Scanning: {{count}} file so far', 'Scanning: {{count}} files so far')
+    : status.scanned_unix > 0 && t('Scanned {{date}}', { date: dateTime(status.scanned_unix) });
 
   /** @param {Request<'Library/Configure'>} change */
   const configure = (change) => rpc('Library/Configure', { source, ...change });
-  const scan = () => attempt(() => rpc('Sources/Scan', { source }).then(() => toast('Scan started')));
+  const scan = () => attempt(() => rpc('Sources/Scan', { source }).then(() => toast(t('Scan started'))));
   const limit = () => attempt(() => editRegions({ type: 'source', id: source, title: source }));
   // Only an offline source reports its uses. A folder that is not in the catalog has nothing to forget.
   const mayForget = !!status.used_by;
   const forget = () => attempt(() => forgetSource({ name: source, ...status }));
   const showSkipped = () =>
-    dialog('Skipped files', () =>
+    dialog(t('Skipped files'), () =>
       status.skipped_files.map(({ path, reason }) => h('p', 'small', h('b', '', path), ': ', reason)),
     );
   const editAccounts = () => {
-    const input = field('Accounts, separated by commas', 'names', {
+    const input = field(t('Accounts, separated by commas'), 'names', {
       value: status.accounts.join(', '),
       required: false,
     });
-    ask('Who else may use it', 'Save', [input], ({ names }) => {
+    ask(t('Who else may use it'), t('Save'), [input], ({ names }) => {
       const accounts = names
         .split(',')
         .map((name) => name.trim())
@@ -129,28 +136,31 @@ function folderSection({ name: source, ...status }, index) {
 
   return section(
     source,
-    button('Scan now', scan, { id: `scan-${index}`, disabled: status.scanning }),
+    button(t('Scan now'), scan, { id: `scan-${index}`, disabled: status.scanning }),
     h(
       'div',
       'group',
       h(
         'div',
         'setting',
-        lines(counted(status.items, 'song'), progress),
-        health(status.online ? 'Online' : 'Offline', status.online),
+        lines(plural(status.items, '{{count}} song', '{{count}} songs'), progress),
+        health(status.online ? t('Online') : t('Offline'), status.online),
       ),
       status.problem && h('p', 'setting problem', capital(status.problem)),
       status.skipped > 0 &&
-        setting(`${counted(status.skipped, 'file')} skipped`, button('Show', showSkipped, { id: `skipped-${index}` })),
-      toggle('Copy every song to the nodes', `copy-${index}`, status.copy_all, (isOn) =>
+        setting(
+          plural(status.skipped, '{{count}} file skipped', '{{count}} files skipped'),
+          button(t('Show'), showSkipped, { id: `skipped-${index}` }),
+        ),
+      toggle(t('Copy every song to the nodes'), `copy-${index}`, status.copy_all, (isOn) =>
         attempt(() => configure({ copy_all: isOn })),
       ),
-      toggle('Only for some accounts', `restrict-${index}`, status.restricted, (isOn) =>
+      toggle(t('Only for some accounts'), `restrict-${index}`, status.restricted, (isOn) =>
         attempt(() => configure({ restricted: isOn })),
       ),
-      status.restricted && setting(['Operators', ...status.accounts].join(', '), button('Change', editAccounts)),
-      setting('Limit to regions', button('Change', limit, { id: `regions-${index}` })),
-      mayForget && setting('Take it out of the library', button('Forget', forget, { id: `forget-${index}` })),
+      status.restricted && setting([t('Operators'), ...status.accounts].join(', '), button(t('Change'), editAccounts)),
+      setting(t('Limit to regions'), button(t('Change'), limit, { id: `regions-${index}` })),
+      mayForget && setting(t('Take it out of the library'), button(t('Forget'), forget, { id: `forget-${index}` })),
     ),
   );
 }
@@ -160,22 +170,27 @@ async function peopleTab() {
   people.sort(byNameWithGuestsLast);
 
   const list = h('ul', { id: 'people' });
-  const filter = h('input', { type: 'search', ariaLabel: 'Filter by name', placeholder: 'Filter by name' });
+  const filter = h('input', { type: 'search', ariaLabel: t('Filter by name'), placeholder: t('Filter by name') });
   const draw = () => {
     const found = people.filter(({ name }) => name.toLowerCase().includes(filter.value.toLowerCase()));
     const shown = found.slice(0, PEOPLE_SHOWN);
-    const summary = `Showing ${shown.length} of ${counted(people.length, 'person', 'people')}`;
+    const summary = plural(
+      people.length,
+      'Showing {{shown}} of {{count}} person',
+      'Showing {{shown}} of {{count}} people',
+      { shown: shown.length },
+    );
     fill(list, shown.map(personRow), h('li', 'row quiet', summary));
   };
   filter.oninput = draw;
   draw();
 
   const invite = (/** @type {MouseEvent} */ event) =>
-    menu(event, 'Invite', [
-      { glyph: 'artist', label: 'A new account', run: () => accountLink('Link for a new account', 'account') },
-      { glyph: 'server', label: 'A new operator', run: () => accountLink('Link for a new operator', 'operator') },
+    menu(event, t('Invite'), [
+      { glyph: 'artist', label: t('A new account'), run: () => accountLink(t('Link for a new account'), 'account') },
+      { glyph: 'server', label: t('A new operator'), run: () => accountLink(t('Link for a new operator'), 'operator') },
     ]);
-  return [h('div', 'inline', filter, button('Add', invite, { glyph: 'add', id: 'add-person' })), list];
+  return [h('div', 'inline', filter, button(t('Add'), invite, { glyph: 'add', id: 'add-person' })), list];
 }
 
 /**
@@ -186,19 +201,19 @@ function byNameWithGuestsLast(a, b) {
   const isGuestA = a.kind === 'guest';
   const isGuestB = b.kind === 'guest';
   if (isGuestA !== isGuestB) return isGuestA ? 1 : -1;
-  return a.name.localeCompare(b.name);
+  return a.name.localeCompare(b.name, locale);
 }
 
 /** @param {Account} person */
 function personRow({ id, name, kind }) {
   const resetPassword = async () => {
-    const about = 'They are logged out everywhere until they use the link.';
-    if (!(await confirm(`Reset the password of ${name}?`, about, 'Reset'))) return;
-    await accountLink(`Reset link for ${name}`, { reset: id });
+    const about = t('They are logged out everywhere until they use the link.');
+    if (!(await confirm(t('Reset the password of {{name}}?', { name }), about, t('Reset')))) return;
+    await accountLink(t('Reset link for {{name}}', { name }), { reset: id });
   };
   const deletePerson = async () => {
-    const about = 'Their playlists, likes and history go too. This cannot be undone.';
-    if (!(await confirm(`Delete ${name}?`, about, 'Delete'))) return;
+    const about = t('Their playlists, likes and history go too. This cannot be undone.');
+    if (!(await confirm(t('Delete {{name}}?', { name }), about, t('Delete')))) return;
     await nodes.post('/web/account', { action: 'delete', person: id });
     reload();
   };
@@ -208,9 +223,15 @@ function personRow({ id, name, kind }) {
   const openMenu = (/** @type {MouseEvent} */ event) =>
     menu(event, name, [
       operatorItem({ id, name, kind }),
-      isOther && kind !== 'guest' && { glyph: 'edit', label: 'Reset the password', run: resetPassword },
-      kind !== 'guest' && { glyph: 'globe', label: 'Set the region', run: setRegion },
-      isOther && { glyph: 'close', label: 'Delete', run: deletePerson },
+      isOther && kind !== 'guest' && { glyph: 'edit', label: t('Reset the password'), run: resetPassword },
+      kind !== 'guest' && { glyph: 'globe', label: t('Set the region'), run: setRegion },
+      isOther && { glyph: 'close', label: t('Delete'), run: deletePerson },
     ]);
-  return h('li', 'row', avatar(name), lines(name, capital(kind)), iconButton('more', `Manage ${name}`, openMenu));
+  return h(
+    'li',
+    'row',
+    avatar(name),
+    lines(name, KINDS[kind]),
+    iconButton('more', t('Manage {{name}}', { name }), openMenu),
+  );
 }

@@ -9,6 +9,7 @@ import { HOME, poll, proceed } from '../../state/logins.js';
 import { listRooms } from '../../state/rooms.js';
 import { explain } from '../../texts.js';
 import { button, fill, h, link, write } from '../../ui/dom.js';
+import { t } from '../../ui/language.js';
 import { gate, loading } from '../../ui/states.js';
 
 /** @import {Context} from '../../types.js' */
@@ -22,8 +23,8 @@ export async function tvView({ signal, query }) {
   if (wall && !signal.aborted) go(wall, { replace: true });
   if (wall || signal.aborted) return loading();
 
-  const about = 'In your jam, choose Party, then “Wall screen”, and enter this code.';
-  const view = gate('Show a jam on this screen', about, codeBox(signal, { is_wall: true }));
+  const about = t('In your jam, choose Party, then “Wall screen”, and enter this code.');
+  const view = gate(t('Show a jam on this screen'), about, codeBox(signal, { is_wall: true }));
   view.classList.add('tv');
   return view;
 }
@@ -43,10 +44,10 @@ async function pairedWall() {
 /** @param {Context} context */
 export const codeView = ({ signal }) =>
   gate(
-    'Log in with a code',
-    'On a device where you are logged in, open your account, choose “Enter a code”, and type this one.',
+    t('Log in with a code'),
+    t('On a device where you are logged in, open your account, choose “Enter a code”, and type this one.'),
     codeBox(signal, {}),
-    link('/login', 'button plain', 'Back'),
+    link('/login', 'button plain', t('Back')),
   );
 
 /**
@@ -58,23 +59,24 @@ export const codeView = ({ signal }) =>
 export function scannedView(signal, offer) {
   const start = () => {
     history.replaceState(history.state, '', location.pathname);
-    const about = 'Check that it shows the same code.';
+    const about = t('Check that it shows the same code.');
     /** @param {HTMLElement} problem */
     const fail = (problem) => {
-      const useCode = link('/login/code', 'button primary', 'Log in with a code');
-      waiting.replaceWith(gate('That did not work', '', problem, useCode, cancel));
+      const useCode = link('/login/code', 'button primary', t('Log in with a code'));
+      waiting.replaceWith(gate(t('That did not work'), '', problem, useCode, cancel));
       useCode.focus();
     };
-    const waiting = gate('Confirm on your other device', about, codeBox(signal, { offer }, fail), cancel);
+    const waiting = gate(t('Confirm on your other device'), about, codeBox(signal, { offer }, fail), cancel);
     view.replaceWith(waiting);
   };
 
-  const cancel = link('/', 'button plain', 'Cancel');
-  const replaced = nodes.person ? ` It replaces your login as ${nodes.person.name}.` : '';
+  const cancel = link('/', 'button plain', t('Cancel'));
+  const warning = t('Continue only if you scanned the QR code on a device of your own.');
+  const replaced = nodes.person && t('It replaces your login as {{name}}.', { name: nodes.person.name });
   const view = gate(
-    'Log in on this device?',
-    `Continue only if you scanned the QR code on a device of your own.${replaced}`,
-    button('Continue', start, { id: 'come-in', className: 'primary' }),
+    t('Log in on this device?'),
+    replaced ? `${warning} ${replaced}` : warning,
+    button(t('Continue'), start, { id: 'come-in', className: 'primary' }),
     cancel,
   );
   return view;
@@ -97,7 +99,7 @@ function codeBox(signal, request, fail) {
       const reply = await nodes.post('/web/session/wait', { attempt, ...request }, HOME);
       if (reply.login || reply.wall) return reply;
       write(code, reply.code ?? '');
-      write(status, reply.approver ? `Waiting for ${reply.approver} to confirm…` : 'Waiting…');
+      write(status, reply.approver ? t('Waiting for {{name}} to confirm…', { name: reply.approver }) : t('Waiting…'));
       return null;
     };
 
@@ -114,7 +116,7 @@ function codeBox(signal, request, fail) {
     waitForApproval().catch(({ message }) => {
       const problem = h('p', { className: 'problem', role: 'alert' }, explain({ message }));
       if (fail) return fail(problem);
-      const retry = button('Get a new code', start, { id: 'new-code', className: 'primary' });
+      const retry = button(t('Get a new code'), start, { id: 'new-code', className: 'primary' });
       fill(box, problem, retry);
       retry.focus();
     });

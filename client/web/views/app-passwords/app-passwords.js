@@ -6,6 +6,7 @@ import { isLoopback, publicLink } from '../../state/links.js';
 import { button, h, lines, section } from '../../ui/dom.js';
 import { dateTime } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
+import { t } from '../../ui/language.js';
 import { attempt, confirm, dialog, toast } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 
@@ -27,9 +28,9 @@ export function appPasswords() {
   });
 
   return section(
-    'App passwords',
-    button('Connect an app', () => create(reload), { id: 'new-app-password' }),
-    h('p', 'quiet', 'Each Subsonic app logs in with its own password. Your account’s password does not work there.'),
+    t('App passwords'),
+    button(t('Connect an app'), () => create(reload), { id: 'new-app-password' }),
+    h('p', 'quiet', t('Each Subsonic app logs in with its own password. Your account’s password does not work there.')),
     list,
   );
 }
@@ -40,15 +41,16 @@ export function appPasswords() {
  */
 function passwordRow({ id, name, created_unix: created }, reload) {
   const revoke = async () => {
-    if (!(await confirm(`Revoke ${name}?`, 'The app that uses it is logged out.', 'Revoke'))) return;
+    if (!(await confirm(t('Revoke {{name}}?', { name }), t('The app that uses it is logged out.'), t('Revoke'))))
+      return;
     await manage({ revoke: id });
     await reload();
   };
   return h(
     'li',
     'row',
-    lines(name, `Created ${dateTime(created)}`),
-    button('Revoke', () => attempt(revoke), { ariaLabel: `Revoke ${name}` }),
+    lines(name, t('Created {{date}}', { date: dateTime(created) })),
+    button(t('Revoke'), () => attempt(revoke), { ariaLabel: t('Revoke {{name}}', { name }) }),
   );
 }
 
@@ -59,20 +61,25 @@ function create(reload) {
    * @type {Map<string, string>}
    */
   const requestIds = new Map();
-  ask('Connect an app', 'Create a password', [field('Name of the app or device', 'name')], async ({ name }) => {
-    if (!requestIds.has(name)) requestIds.set(name, randomHex(16));
-    const address = await publicLink('');
-    const { user, password } = await manage({ create: name.trim(), request: requestIds.get(name) });
-    reload();
+  ask(
+    t('Connect an app'),
+    t('Create a password'),
+    [field(t('Name of the app or device'), 'name')],
+    async ({ name }) => {
+      if (!requestIds.has(name)) requestIds.set(name, randomHex(16));
+      const address = await publicLink('');
+      const { user, password } = await manage({ create: name.trim(), request: requestIds.get(name) });
+      reload();
 
-    dialog('Enter this in the app', () => [
-      copyField('Server address', 'app-server', address),
-      isLoopback(address) && h('p', 'problem small', 'This address works only on this computer.'),
-      copyField('User name', 'app-user', user),
-      copyField('Password or API key', 'app-password', password),
-      h('p', 'quiet', 'The password is shown only now.'),
-    ]);
-  });
+      dialog(t('Enter this in the app'), () => [
+        copyField(t('Server address'), 'app-server', address),
+        isLoopback(address) && h('p', 'problem small', t('This address works only on this computer.')),
+        copyField(t('User name'), 'app-user', user),
+        copyField(t('Password or API key'), 'app-password', password),
+        h('p', 'quiet', t('The password is shown only now.')),
+      ]);
+    },
+  );
 }
 
 /**
@@ -85,9 +92,9 @@ function copyField(label, id, value) {
   const copy = () => {
     input.select();
     // Unlike the Clipboard API, this also works over plain HTTP.
-    toast(document.execCommand('copy') ? 'Copied' : 'The text is selected: copy it');
+    toast(document.execCommand('copy') ? t('Copied') : t('The text is selected: copy it'));
   };
 
-  const row = h('div', 'inline', input, button('Copy', copy, { ariaLabel: `Copy: ${label}` }));
+  const row = h('div', 'inline', input, button(t('Copy'), copy, { ariaLabel: t('Copy: {{label}}', { label }) }));
   return h('div', 'field', h('label', { htmlFor: id }, label), row);
 }

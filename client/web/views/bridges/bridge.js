@@ -4,9 +4,9 @@ import { rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
 import { button, fill, h, iconButton, lines, write } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
 import { ask, field, select, setting } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, confirm, dialog, menu, toast } from '../../ui/overlays.js';
 import { copyBox } from '../../ui/share.js';
 
@@ -17,9 +17,14 @@ import { copyBox } from '../../ui/share.js';
 
 const POLL_MS = { controlling: 1_000, watching: 5_000 };
 /** @type {Record<string, string>} */
-const STATES = { offline: 'Offline', available: 'Off', connecting: 'Connecting…', playing: 'Sound is on' };
+const STATES = { offline: t('Offline'), available: t('Off'), connecting: t('Connecting…'), playing: t('Sound is on') };
 /** @type {Record<string, string>} */
-const FORMATS = { wav: 'WAV (least delay)', flac: 'FLAC', opus: 'Opus (least data)', mp3: 'MP3 (with titles)' };
+const FORMATS = {
+  wav: t('WAV (least delay)'),
+  flac: 'FLAC',
+  opus: t('Opus (least data)'),
+  mp3: t('MP3 (with titles)'),
+};
 
 /**
  * Keeps `section` current until `signal` aborts. The section stays hidden while the room has no bridge.
@@ -51,7 +56,7 @@ class BridgesView {
   /** @param {HTMLElement} section */
   constructor(section) {
     this.section = section;
-    section.append(h('h3', '', 'Network speakers'), this.#summary, this.#problem, this.#list);
+    section.append(h('h3', '', t('Network speakers')), this.#summary, this.#problem, this.#list);
   }
 
   /** @param {string} room */
@@ -61,7 +66,7 @@ class BridgesView {
       const list = await rpc('Bridges/List', { room });
       if (changes === this.#changes) this.#draw(room, list);
     } catch (failure) {
-      write(this.#problem, `This list may be outdated. ${explain(failure)}`);
+      write(this.#problem, `${t('This list may be outdated.')} ${explain(failure)}`);
     }
   }
 
@@ -73,7 +78,7 @@ class BridgesView {
     const oldRows = this.#rows;
     this.#rows = new Map();
     for (const bridge of bridges) {
-      const via = bridges.length > 1 ? `via ${bridge.name}` : '';
+      const via = bridges.length > 1 ? t('via {{bridge}}', { bridge: bridge.name }) : '';
       for (const device of bridge.devices) {
         const key = `${bridge.id}/${device.id}`;
         const old = oldRows.get(key);
@@ -91,8 +96,13 @@ class BridgesView {
     const hasOtherRows = [...oldRows.keys()].join() !== [...this.#rows.keys()].join();
     if (hasOtherRows) fill(this.#list, elements);
 
-    const idle = elements.length > 0 ? 'None is playing this room.' : 'The bridge has found none yet.';
-    write(this.#summary, attached > 0 ? `This room plays on ${counted(attached, 'network device')}.` : idle);
+    const idle = elements.length > 0 ? t('None is playing this room.') : t('The bridge has found none yet.');
+    const playing = plural(
+      attached,
+      'This room plays on {{count}} network device.',
+      'This room plays on {{count}} network devices.',
+    );
+    write(this.#summary, attached > 0 ? playing : idle);
     write(this.#problem, '');
     this.section.hidden = bridges.length === 0 && attached === 0;
     this.pollMs = bridges.length > 0 ? POLL_MS.controlling : POLL_MS.watching;
@@ -141,7 +151,7 @@ class DeviceRow {
 
     this.power = h('input', { type: 'checkbox', role: 'switch', id: `power-${key}` });
     this.volume = h('input', { type: 'range', id: `volume-${key}` });
-    this.more = iconButton('more', 'More', (event) => this.#openMenu(event), { id: `more-${key}` });
+    this.more = iconButton('more', t('More'), (event) => this.#openMenu(event), { id: `more-${key}` });
     this.level = h('div', 'level', icon('sound'), this.volume);
     this.#bind(this.power, () => ({ action: this.power.checked ? 'on' : 'off' }));
     this.#bind(this.volume, () => ({ action: 'volume', value: this.volume.valueAsNumber }));
@@ -159,20 +169,20 @@ class DeviceRow {
     this.#via = via;
     const { name, state, on, volume, delay_ms: delayMs, problem } = device;
 
-    const syncState = device.in_step ? 'In sync' : 'Not in sync';
+    const syncState = device.in_step ? t('In sync') : t('Not in sync');
     const label = lines(
       name,
       STATES[state] ?? state,
       (state === 'playing' || !device.in_step) && syncState,
-      !!delayMs && `${delayMs} ms`,
+      !!delayMs && t('{{ms}} ms', { ms: delayMs }),
       via,
     );
     if (label.textContent !== this.#label.textContent) fill(this.#label, label);
     this.#label.parentElement?.classList.toggle('current', state === 'playing');
 
-    this.power.ariaLabel = `Play on ${name}`;
-    this.volume.ariaLabel = `Volume of ${name}`;
-    this.more.ariaLabel = `More for ${name}`;
+    this.power.ariaLabel = t('Play on {{speaker}}', { speaker: name });
+    this.volume.ariaLabel = t('Volume of {{speaker}}', { speaker: name });
+    this.more.ariaLabel = t('More for {{speaker}}', { speaker: name });
 
     if (!this.#held.has(this.power)) this.power.checked = on;
     if (!this.#held.has(this.volume)) this.volume.valueAsNumber = volume ?? 0;
@@ -213,19 +223,24 @@ class DeviceRow {
   #openMenu(event) {
     const { name, delay_ms: delayMs } = this.device;
     const fields = [
-      h('p', 'quiet', 'If this speaker sounds late, raise its delay, and Jam plays it that much earlier.'),
-      field('Milliseconds', 'delay', { type: 'number', value: `${delayMs}`, min: '-1000', max: '2000' }),
+      h('p', 'quiet', t('If this speaker sounds late, raise its delay, and Jam plays it that much earlier.')),
+      field(t('Milliseconds'), 'delay', { type: 'number', value: `${delayMs}`, min: '-1000', max: '2000' }),
     ];
     const setDelay = () =>
-      ask(`Delay of ${name}`, 'Save', fields, ({ delay }) => this.send({ action: 'delay', value: Number(delay) }));
+      ask(t('Delay of {{speaker}}', { speaker: name }), t('Save'), fields, ({ delay }) =>
+        this.send({ action: 'delay', value: Number(delay) }),
+      );
     const forget = async () => {
-      if (!(await confirm(`Forget ${name}?`, 'This deletes its approval and its settings.', 'Forget'))) return;
+      if (
+        !(await confirm(t('Forget {{name}}?', { name }), t('This deletes its approval and its settings.'), t('Forget')))
+      )
+        return;
       await this.send({ action: 'forget' });
     };
 
     menu(event, name, [
-      delayMs !== null && { glyph: 'history', label: 'Speaker delay', run: setDelay },
-      { glyph: 'close', label: 'Forget', run: forget },
+      delayMs !== null && { glyph: 'history', label: t('Speaker delay'), run: setDelay },
+      { glyph: 'close', label: t('Forget'), run: forget },
     ]);
   }
 }
@@ -241,7 +256,9 @@ class StreamRow {
   constructor(bridge, send) {
     this.bridge = bridge;
     this.send = send;
-    const open = button('Get link', () => dialog('Radio stream', () => this.#links()), { id: `stream-${bridge.id}` });
+    const open = button(t('Get link'), () => dialog(t('Radio stream'), () => this.#links()), {
+      id: `stream-${bridge.id}`,
+    });
     this.element = h('li', 'row', icon('radio'), this.#label, open);
   }
 
@@ -251,7 +268,7 @@ class StreamRow {
    */
   show(bridge, via) {
     this.bridge = bridge;
-    const label = lines('Radio stream', 'Not in step', via);
+    const label = lines(t('Radio stream'), t('Not in step'), via);
     if (label.textContent !== this.#label.textContent) fill(this.#label, label);
     return this;
   }
@@ -268,16 +285,20 @@ class StreamRow {
     draw();
 
     const revoke = async () => {
-      if (!(await confirm('Replace the link?', 'Players with the old link stop at once.', 'Replace'))) return;
+      if (!(await confirm(t('Replace the link?'), t('Players with the old link stop at once.'), t('Replace')))) return;
       await this.send({ action: 'revoke' });
       draw();
-      toast('The old link no longer works');
+      toast(t('The old link no longer works'));
     };
     return [
-      h('p', 'quiet', 'Open this link in VLC, mpv or a network player. Anybody on your network who has it can listen.'),
-      setting('Format', chosen),
+      h(
+        'p',
+        'quiet',
+        t('Open this link in VLC, mpv or a network player. Anybody on your network who has it can listen.'),
+      ),
+      setting(t('Format'), chosen),
       box,
-      button('Replace the link', () => attempt(revoke), { id: 'revoke-stream', className: 'danger' }),
+      button(t('Replace the link'), () => attempt(revoke), { id: 'revoke-stream', className: 'danger' }),
     ];
   }
 }

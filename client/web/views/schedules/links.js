@@ -5,7 +5,7 @@ import { changed, changes, watch } from '../../state/app.js';
 import { showOrder, watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { h, lines, link, live } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 import { notices } from '../room/status.js';
 
 const schedulePath = () => `/j/${visit.code}/schedule`;
@@ -13,17 +13,17 @@ const schedulePath = () => `/j/${visit.code}/schedule`;
 const missesPath = () => (visit.isJam ? schedulePath() : '/speakers');
 
 export function scheduleLink() {
-  const open = Object.assign(link(schedulePath(), 'button', 'Open'), {
+  const open = Object.assign(link(schedulePath(), 'button', t('Open')), {
     id: 'open-schedule',
-    ariaLabel: 'Open the schedule',
+    ariaLabel: t('Open the schedule'),
   });
-  return h('div', 'row', lines('Schedule of this room', 'Opening hours, announcements'), open);
+  return h('div', 'row', lines(t('Schedule of this room'), t('Opening hours, announcements')), open);
 }
 
 export function alarmsLink() {
-  const open = link('/speakers', 'button', 'Open');
-  Object.assign(open, { id: 'open-speakers', ariaLabel: 'Open speakers and alarms' });
-  return h('div', 'row', lines('Speakers and alarms', 'Wake up to music'), open);
+  const open = link('/speakers', 'button', t('Open'));
+  Object.assign(open, { id: 'open-speakers', ariaLabel: t('Open speakers and alarms') });
+  return h('div', 'row', lines(t('Speakers and alarms'), t('Wake up to music')), open);
 }
 
 /** Keeps the notice about missed times current. Only the room's owner sees it. */
@@ -48,8 +48,16 @@ export function startMissedTimes() {
   const count = () => (missed.code === visit.code && visit.may('manage') && !isExplained() ? missed.count : 0);
   const notice = () =>
     count() > 0 && [
-      h('p', '', `${counted(count(), 'scheduled time')} did not go as planned`),
-      link(missesPath(), 'button', 'See why'),
+      h(
+        'p',
+        '',
+        plural(
+          count(),
+          '{{count}} scheduled time did not go as planned',
+          '{{count}} scheduled times did not go as planned',
+        ),
+      ),
+      link(missesPath(), 'button', t('See why')),
     ];
   notices.append(
     live(undefined, () => [count(), missesPath()], notice, h('div', { id: 'missed', className: 'notice' })),

@@ -5,8 +5,9 @@ import { changed, nodes, rpc } from '../../state/app.js';
 import { watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, lines, live, section } from '../../ui/dom.js';
-import { capital, counted, minutes } from '../../ui/format.js';
+import { capital, minutes } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { roomTabs } from '../room/status.js';
 import { editTime } from './time-form.js';
@@ -28,11 +29,15 @@ const DAY_MINUTES = 1440;
 
 /** The words for a room's weekly times, and for those of the personal room. */
 const TIMES = {
-  title: 'Weekly times',
-  add: 'Add a time',
-  about: 'Open and close the room at the same hours each week.',
+  title: t('Weekly times'),
+  add: t('Add a time'),
+  about: t('Open and close the room at the same hours each week.'),
 };
-const ALARMS = { title: 'Alarms', add: 'Add an alarm', about: 'Wake up to a playlist or a station, on any speaker.' };
+const ALARMS = {
+  title: t('Alarms'),
+  add: t('Add an alarm'),
+  about: t('Wake up to a playlist or a station, on any speaker.'),
+};
 
 /** @param {import('../../types.js').Context} context */
 export async function scheduleView({ signal }) {
@@ -42,7 +47,7 @@ export async function scheduleView({ signal }) {
     announcementsSection(editor, schedule.announcements),
     wallTextSection(editor, schedule.wall_text),
   ]);
-  return h('div', 'view narrow schedule', roomTabs('/settings'), h('h1', '', 'Schedule'), sections);
+  return h('div', 'view narrow schedule', roomTabs('/settings'), h('h1', '', t('Schedule')), sections);
 }
 
 /**
@@ -98,9 +103,9 @@ function missesSection({ room, show }, misses) {
   const dismiss = () => attempt(() => rpc('Schedule/Dismiss', { room, through: lastNumber }).then(show));
   const rows = [...misses].reverse().map(({ action, due_unix: due, partly, reason }) => {
     const title = `${describeInstant(due)}: ${ACTIONS[action] ?? action}`;
-    return h('li', 'row', lines(title, partly ? 'Only in part' : 'Did not happen', capital(reason)));
+    return h('li', 'row', lines(title, partly ? t('Only in part') : t('Did not happen'), capital(reason)));
   });
-  return section('Missed', button('Dismiss', dismiss, { id: 'dismiss-misses' }), h('ul', { id: 'misses' }, rows));
+  return section(t('Missed'), button(t('Dismiss'), dismiss, { id: 'dismiss-misses' }), h('ul', { id: 'misses' }, rows));
 }
 
 /**
@@ -121,7 +126,7 @@ function timesSection(editor, schedule, words) {
     attempt(() => editTime({ room: editor.room, title: words.add, existing: null }, (time) => saveTime(editor, time)));
   return section(
     words.title,
-    button('Add', add, { id: 'add-time', glyph: 'add', ariaLabel: words.add }),
+    button(t('Add'), add, { id: 'add-time', glyph: 'add', ariaLabel: words.add }),
     rows.length > 0 ? h('ul', { id: 'times' }, rows) : h('p', 'quiet', words.about),
   );
 }
@@ -136,12 +141,12 @@ function timeRow(editor, schedule, time) {
   const name = describeTime(time);
   const edit = () =>
     attempt(() =>
-      editTime({ room: editor.room, title: 'Edit the time', existing: time }, (edited) => saveTime(editor, edited)),
+      editTime({ room: editor.room, title: t('Edit the time'), existing: time }, (edited) => saveTime(editor, edited)),
     );
   const remove = async () => {
     const reply = await rpc('Schedule/Remove', { room: editor.room, id });
     editor.show(reply);
-    toast(`Removed ${name}`, () => saveTime(editor, { ...time, id: 0 }));
+    toast(t('Removed {{title}}', { title: name }), () => saveTime(editor, { ...time, id: 0 }));
   };
 
   const box = h('input', { type: 'checkbox', role: 'switch', id: `time-${id}`, ariaLabel: name, checked: !off });
@@ -157,7 +162,7 @@ function timeRow(editor, schedule, time) {
     'row',
     h('button', { type: 'button', className: 'main', id: `edit-${id}`, onclick: edit }, about),
     box,
-    iconButton('close', `Remove ${name}`, () => attempt(remove)),
+    iconButton('close', t('Remove {{title}}', { title: name }), () => attempt(remove)),
   );
 }
 
@@ -169,11 +174,11 @@ function announcementsSection(editor, announcements) {
   const rows = announcements.map((announcement) => announcementRow(editor, announcement));
   const add = () => editAnnouncement(editor, null);
   return section(
-    'Announcements',
-    button('Add', add, { id: 'add-announcement', ariaLabel: 'Add an announcement', glyph: 'add' }),
+    t('Announcements'),
+    button(t('Add'), add, { id: 'add-announcement', ariaLabel: t('Add an announcement'), glyph: 'add' }),
     rows.length > 0
       ? h('ul', { id: 'announcements' }, rows)
-      : h('p', 'quiet', 'A short clip that plays between songs. Guests cannot skip it.'),
+      : h('p', 'quiet', t('A short clip that plays between songs. Guests cannot skip it.')),
   );
 }
 
@@ -187,21 +192,26 @@ function announcementRow(editor, announcement) {
   const edit = () => editAnnouncement(editor, announcement);
   const play = async () => {
     show(await rpc('Schedule/Announce', { room, track, next: true }));
-    toast(`${title} is next`);
+    toast(t('{{title}} is next', { title }));
   };
   const remove = async () => {
     show(await rpc('Schedule/Remove', { room, id }));
-    toast(`Removed ${title}`, () => rpc('Schedule/Announce', { room, track, title, every_minutes: every }).then(show));
+    toast(t('Removed {{title}}', { title }), () =>
+      rpc('Schedule/Announce', { room, track, title, every_minutes: every }).then(show),
+    );
   };
 
-  const when = every > 0 ? `Every ${counted(every, 'minute')}` : 'On request';
-  const about = lines(title, when, minutes(lengthMs), lost && 'Its clip is lost; add the file again');
+  const when = every > 0 ? plural(every, 'Every {{count}} minute', 'Every {{count}} minutes') : t('On request');
+  const about = lines(title, when, minutes(lengthMs), lost && t('Its clip is lost; add the file again'));
   return h(
     'li',
     'row',
     h('button', { type: 'button', className: 'main', id: `edit-${id}`, onclick: edit }, about),
-    button('Play next', () => attempt(play), { id: `announce-${id}`, ariaLabel: `Play next: ${title}` }),
-    iconButton('close', `Remove ${title}`, () => attempt(remove)),
+    button(t('Play next'), () => attempt(play), {
+      id: `announce-${id}`,
+      ariaLabel: t('Play next: {{title}}', { title }),
+    }),
+    iconButton('close', t('Remove {{title}}', { title }), () => attempt(remove)),
   );
 }
 
@@ -211,14 +221,20 @@ function announcementRow(editor, announcement) {
  */
 function editAnnouncement({ room, show }, existing) {
   const fileInput = h('input', { type: 'file', id: 'clip', required: true });
-  const interval = { type: 'number', min: '1', max: `${DAY_MINUTES}`, required: false, placeholder: 'Only on request' };
+  const interval = {
+    type: 'number',
+    min: '1',
+    max: `${DAY_MINUTES}`,
+    required: false,
+    placeholder: t('Only on request'),
+  };
   const fields = [
-    !existing && h('label', 'field', 'An audio file of up to two minutes', fileInput),
-    field('Title', 'clip-title', { value: existing?.title ?? '', required: false, maxLength: 100 }),
-    field('Every so many minutes', 'every', { ...interval, value: `${existing?.every_minutes || ''}` }),
+    !existing && h('label', 'field', t('An audio file of up to two minutes'), fileInput),
+    field(t('Title'), 'clip-title', { value: existing?.title ?? '', required: false, maxLength: 100 }),
+    field(t('Every so many minutes'), 'every', { ...interval, value: `${existing?.every_minutes || ''}` }),
   ];
 
-  ask(existing ? 'Edit the announcement' : 'Add an announcement', 'Save', fields, async (values) => {
+  ask(existing ? t('Edit the announcement') : t('Add an announcement'), t('Save'), fields, async (values) => {
     const file = fileInput.files?.[0];
     const clip = file ? await upload(nodes, file, () => {}) : existing;
     const request = { room, track: clip?.track, title: values['clip-title'], every_minutes: Number(values.every) };
@@ -232,12 +248,18 @@ function editAnnouncement({ room, show }, existing) {
  */
 function wallTextSection({ room, show }, current) {
   const edit = () => {
-    const input = field('One line, or nothing', 'text', { value: current, required: false, maxLength: 120 });
-    ask('Text on the wall', 'Save', [input], ({ text }) => rpc('Schedule/SetWallText', { room, text }).then(show));
+    const input = field(t('One line, or nothing'), 'text', { value: current, required: false, maxLength: 120 });
+    ask(t('Text on the wall'), t('Save'), [input], ({ text }) =>
+      rpc('Schedule/SetWallText', { room, text }).then(show),
+    );
   };
   return section(
-    'On the wall',
-    button('Edit', edit, { id: 'edit-wall-text', glyph: 'edit', ariaLabel: 'Edit the text on the wall' }),
-    h('p', { className: current ? '' : 'quiet', dir: 'auto' }, current || 'A line of your own, such as today’s offer.'),
+    t('On the wall'),
+    button(t('Edit'), edit, { id: 'edit-wall-text', glyph: 'edit', ariaLabel: t('Edit the text on the wall') }),
+    h(
+      'p',
+      { className: current ? '' : 'quiet', dir: 'auto' },
+      current || t('A line of your own, such as today’s offer.'),
+    ),
   );
 }

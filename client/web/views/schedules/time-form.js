@@ -4,11 +4,11 @@ import { hasAccount, isGuest, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { speakerName } from '../../texts.js';
 import { button, fill, h } from '../../ui/dom.js';
-import { capital } from '../../ui/format.js';
 import { ask, field, select, setting } from '../../ui/forms.js';
+import { t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { proposedSpeakers } from './proposal.js';
-import { ACTIONS, clockOf, DAYS, ownZone } from './wording.js';
+import { ACTIONS, clockOf, dayName, ownZone } from './wording.js';
 
 /** @import {HouseSpeaker, Input, ScheduledSpeaker, WeeklyTime} from '../../wire.js' */
 /** @typedef {ScheduledSpeaker & {isOn: boolean, lender?: string}} SpeakerChoice A `lender` has shared it. */
@@ -18,6 +18,7 @@ const MATCHES_MAX = 8;
 const SEARCH_AFTER_MS = 250;
 /** A new time starts out as 07:00 from Monday to Friday. */
 const DEFAULT_TIME = { minute: 7 * 60, days: [1, 2, 3, 4, 5] };
+const DAYS = [1, 2, 3, 4, 5, 6, 7];
 
 /**
  * @param {{room: string, title: string, existing: WeeklyTime | null}} subject Without `existing`, it adds a new time.
@@ -35,7 +36,7 @@ export async function editTime({ room, title, existing }, save) {
   const action = select(ACTIONS, existing?.action ?? 'start', { id: 'time-action', name: 'action' });
   const lists = [
     ...playlists.map(({ row }) => row),
-    ...stations.map(({ id, name }) => ({ id, title: `Station: ${name}` })),
+    ...stations.map(({ id, name }) => ({ id, title: t('Station: {{name}}', { name }) })),
   ];
 
   // The music and the speakers matter only for a time that starts the music.
@@ -50,16 +51,16 @@ export async function editTime({ room, title, existing }, save) {
     h(
       'div',
       'action-and-time',
-      field('Time', 'time', { type: 'time', value: clockOf(existing?.minute ?? DEFAULT_TIME.minute) }),
-      h('label', 'field', 'What', action),
+      field(t('Time'), 'time', { type: 'time', value: clockOf(existing?.minute ?? DEFAULT_TIME.minute) }),
+      h('label', 'field', t('What'), action),
     ),
     dayButtons(days),
-    h('label', 'field', 'Time zone', zoneSelect(existing?.zone ?? ownZone())),
+    h('label', 'field', t('Time zone'), zoneSelect(existing?.zone ?? ownZone())),
     starting,
   ];
 
-  ask(title, 'Save', fields, (values) => {
-    if (days.size === 0) throw new Error('choose at least one day');
+  ask(title, t('Save'), fields, (values) => {
+    if (days.size === 0) throw new Error(t('Choose at least one day.'));
     const [hours, minutes] = values.time.split(':').map(Number);
     const when = { id: existing?.id ?? 0, days: [...days], minute: 60 * hours + minutes, zone: values.zone };
     if (values.action !== 'start') return save({ ...when, action: values.action });
@@ -81,18 +82,20 @@ export async function editTime({ room, title, existing }, save) {
  * @param {Set<number>} days The buttons change this set in place.
  */
 function dayButtons(days) {
-  const buttons = DAYS.map((name, index) => {
-    const day = index + 1;
+  const buttons = DAYS.map((day) => {
     const flip = () => {
       if (days.has(day)) days.delete(day);
       else days.add(day);
       element.ariaPressed = `${days.has(day)}`;
     };
     /** @type {HTMLButtonElement} */
-    const element = button(name.slice(0, 3), flip, { title: name, ariaPressed: `${days.has(day)}` });
+    const element = button(dayName(day, 'short'), flip, {
+      title: dayName(day, 'long'),
+      ariaPressed: `${days.has(day)}`,
+    });
     return element;
   });
-  return h('div', { className: 'chips days', role: 'group', ariaLabel: 'Days' }, buttons);
+  return h('div', { className: 'chips days', role: 'group', ariaLabel: t('Days') }, buttons);
 }
 
 /** @param {string} chosen */
@@ -108,15 +111,19 @@ function zoneSelect(chosen) {
  */
 function musicFields(existing, lists) {
   /** @type {Record<string, string>} */
-  const labels = { '': 'What the room has queued', library: 'The whole library', 'daily-mix': 'Your daily mix' };
+  const labels = {
+    '': t('What the room has queued'),
+    library: t('The whole library'),
+    'daily-mix': t('Your daily mix'),
+  };
   for (const { id, title } of lists) labels[id] = title;
   if (existing?.list) labels[existing.list] ??= existing.list_title;
   const music = select(labels, existing ? existing.list : 'library', { id: 'time-list', name: 'list' });
 
   return [
-    h('label', 'field', 'Music', music),
+    h('label', 'field', t('Music'), music),
     musicSearch(music),
-    setting('Shuffle', switchBox('shuffle', existing ? existing.shuffle : true)),
+    setting(t('Shuffle'), switchBox('shuffle', existing ? existing.shuffle : true)),
   ];
 }
 
@@ -125,19 +132,19 @@ function musicFields(existing, lists) {
  * @param {HTMLSelectElement} music
  */
 function musicSearch(music) {
-  const found = music.appendChild(h('optgroup', { label: 'Found', hidden: true }));
+  const found = music.appendChild(h('optgroup', { label: t('Found'), hidden: true }));
   const search = h('input', { id: 'time-search', type: 'search', autocomplete: 'off' });
   const status = h('span', { className: 'quiet', role: 'status' });
   const label = (/** @type {import('../../wire.js').Row} */ row) =>
-    [`${capital(row.type)}: ${row.title}`, row.type !== 'artist' && row.artist].filter(Boolean).join(' · ');
+    [titleWithType(row), row.type !== 'artist' && row.artist].filter(Boolean).join(' · ');
 
   const find = async () => {
     const words = search.value.trim();
     if (!words) return;
-    const { rows } = await catalog('Search', { words, also: ['genre'], limit: MATCHES_MAX });
+    const { rows } = await catalog(t('Search'), { words, also: ['genre'], limit: MATCHES_MAX });
     if (words !== search.value.trim()) return;
 
-    status.textContent = rows.length > 0 ? '' : 'Nothing found';
+    status.textContent = rows.length > 0 ? '' : t('Nothing found');
     if (rows.length === 0) return;
     const options = rows.map((row) => h('option', { value: row.id }, label(row)));
     fill(found, options);
@@ -154,7 +161,16 @@ function musicSearch(music) {
   search.onkeydown = (event) => {
     if (event.key === 'Enter') event.preventDefault();
   };
-  return h('label', 'field', 'Or find an album, an artist or a song', search, status);
+  return h('label', 'field', t('Or find an album, an artist or a song'), search, status);
+}
+
+/** @param {import('../../wire.js').Row} row */
+function titleWithType({ type, title }) {
+  if (type === 'song') return t('Song: {{title}}', { title });
+  if (type === 'album') return t('Album: {{title}}', { title });
+  if (type === 'artist') return t('Artist: {{name}}', { name: title });
+  if (type === 'genre') return t('Genre: {{name}}', { name: title });
+  return title;
 }
 
 /**
@@ -178,15 +194,16 @@ function speakerChoices(house, chosen) {
  */
 function speakerFields(existing, speakers) {
   if (speakers.length === 0) {
-    const warning =
-      'You have no speaker that stays on. It plays only on devices that are in the room then, such as this page.';
+    const warning = t(
+      'You have no speaker that stays on. It plays only on devices that are in the room then, such as this page.',
+    );
     return [h('p', { id: 'no-speaker', className: 'quiet small' }, warning)];
   }
 
-  const limits = { type: 'number', min: '0', max: '100', required: false, placeholder: 'As it is then' };
+  const limits = { type: 'number', min: '0', max: '100', required: false, placeholder: t('As it is then') };
   return [
     ...speakers.map(speakerSwitch),
-    field('Volume of these speakers, from 0 to 100', 'volume', {
+    field(t('Volume of these speakers, from 0 to 100'), 'volume', {
       ...limits,
       id: 'time-volume',
       value: `${existing?.volume ?? ''}`,
@@ -196,12 +213,14 @@ function speakerFields(existing, speakers) {
 
 /** @param {SpeakerChoice} speaker */
 function speakerSwitch({ id, name, isOn, lender }) {
-  const warning = `It belongs to ${lender}. If somebody else’s music is playing on it then, yours will not.`;
+  const warning =
+    lender &&
+    t('It belongs to {{name}}. If somebody else’s music is playing on it then, yours will not.', { name: lender });
   return h(
     'div',
     '',
-    setting(`Play on ${speakerName(name)}`, switchBox(id, isOn)),
-    lender && h('p', 'quiet small', warning),
+    setting(t('Play on {{speaker}}', { speaker: speakerName(name) }), switchBox(id, isOn)),
+    warning && h('p', 'quiet small', warning),
   );
 }
 

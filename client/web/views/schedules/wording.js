@@ -1,15 +1,20 @@
 // Describes weekly times in words.
 
 import { speakerName } from '../../texts.js';
+import { list, locale, number, t } from '../../ui/language.js';
 
 /** @import {RoomSchedule, WeeklyTime} from '../../wire.js' */
 
-/** The schedule numbers them from 1, which is Monday. */
-export const DAYS = ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday', 'Sunday'];
 /** @type {Record<string, string>} */
-export const ACTIONS = { start: 'Start the music', 'last-song': 'Call the last song', pause: 'Pause' };
+export const ACTIONS = { start: t('Start the music'), 'last-song': t('Call the last song'), pause: t('Pause') };
 /** The names of common sets of days. @type {Record<string, string>} */
-const DAY_SETS = { '1,2,3,4,5,6,7': 'Every day', '1,2,3,4,5': 'Weekdays', '6,7': 'Weekends' };
+const DAY_SETS = { '1,2,3,4,5,6,7': t('Every day'), '1,2,3,4,5': t('Weekdays'), '6,7': t('Weekends') };
+
+/**
+ * @param {number} day The schedule numbers the days from 1, which is Monday. So does January 2024.
+ * @param {'short' | 'long'} weekday
+ */
+export const dayName = (day, weekday) => new Date(2024, 0, day).toLocaleDateString(locale, { weekday });
 
 export const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
@@ -31,12 +36,12 @@ export const clockOf = (minute) =>
  * @param {WeeklyTime} time
  */
 export function describeTime({ minute, days }) {
-  const dayNames = DAY_SETS[days.join()] ?? days.map((day) => DAYS[day - 1].slice(0, 3)).join(', ');
+  const dayNames = DAY_SETS[days.join()] ?? days.map((day) => dayName(day, 'short')).join(', ');
   return `${clockOf(minute)} ${dayNames}`;
 }
 
 /** @param {number} unix */
-const dayOf = (unix) => new Date(unix * 1000).toLocaleDateString(undefined, { month: 'short', day: 'numeric' });
+const dayOf = (unix) => new Date(unix * 1000).toLocaleDateString(locale, { month: 'short', day: 'numeric' });
 
 /**
  * A date and a time, on the same 24-hour clock as `describeTime`, but in the browser's zone.
@@ -52,7 +57,9 @@ export function describeInstant(unix) {
  * @param {WeeklyTime} time
  */
 export function describeNext({ next_unix: next, zone }) {
-  return isOwnZone(zone) ? `next ${dayOf(next)}` : `next ${describeInstant(next)} your time`;
+  return isOwnZone(zone)
+    ? t('next {{date}}', { date: dayOf(next) })
+    : t('next {{time}} your time', { time: describeInstant(next) });
 }
 
 /**
@@ -60,10 +67,22 @@ export function describeNext({ next_unix: next, zone }) {
  * @param {WeeklyTime} time
  */
 export function describeAction({ action, list_title: title, shuffle, speakers, volume }) {
-  const verb = shuffle ? 'Shuffle' : 'Play';
-  const what = title ? `${verb} ${title}` : (ACTIONS[action] ?? action);
-  const names = new Intl.ListFormat('en').format(speakers.map(({ name }) => speakerName(name)));
-  return [what, names && `on ${names}`, volume !== null && `at ${volume}%`].filter(Boolean).join(' ');
+  if (speakers.length === 0) {
+    if (!title) return ACTIONS[action] ?? action;
+    return shuffle ? t('Shuffle {{title}}', { title }) : t('Play {{title}}', { title });
+  }
+
+  const names = list(speakers.map(({ name }) => speakerName(name)));
+  if (volume === null) {
+    if (!title) return t('Start the music on {{speakers}}', { speakers: names });
+    const values = { title, speakers: names };
+    return shuffle ? t('Shuffle {{title}} on {{speakers}}', values) : t('Play {{title}} on {{speakers}}', values);
+  }
+
+  const values = { title, speakers: names, volume: number(volume / 100, { style: 'percent' }) };
+  if (!title) return t('Start the music on {{speakers}} at {{volume}}', values);
+  if (shuffle) return t('Shuffle {{title}} on {{speakers}} at {{volume}}', values);
+  return t('Play {{title}} on {{speakers}} at {{volume}}', values);
 }
 
 /**
@@ -87,9 +106,9 @@ export const willFire = (time, schedule) =>
  * @param {RoomSchedule} schedule
  */
 export function warningsOf(time, schedule) {
-  if (schedule.without_music.includes(time.id)) return ['Its music is gone; choose other music'];
+  if (schedule.without_music.includes(time.id)) return [t('Its music is gone; choose other music')];
 
   const warnings = ownWarnings(time, schedule).map(({ text }) => `It ${text}`);
   const isOverdue = time.id === schedule.next_time && schedule.next_due_unix * 1000 < Date.now();
-  return isOverdue ? [...warnings, 'Due, but it has not fired yet'] : warnings;
+  return isOverdue ? [...warnings, t('Due, but it has not fired yet')] : warnings;
 }

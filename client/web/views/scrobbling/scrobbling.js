@@ -5,6 +5,7 @@ import { nodes, rpc } from '../../state/app.js';
 import { button, h, lines, section } from '../../ui/dom.js';
 import { dateTime } from '../../ui/format.js';
 import { ask, field, setting } from '../../ui/forms.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, confirm } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 
@@ -13,9 +14,9 @@ import { later } from '../../ui/states.js';
 
 export function scrobbling() {
   return section(
-    'Scrobbling',
+    t('Scrobbling'),
     null,
-    h('p', 'quiet', 'A song is sent once you have heard half of it or four minutes, in Jam or in a Subsonic app.'),
+    h('p', 'quiet', t('A song is sent once you have heard half of it or four minutes, in Jam or in a Subsonic app.')),
     later(services),
   );
 }
@@ -38,20 +39,20 @@ async function services(reload) {
 
   const rows = list.scrobblers.map((scrobbler) => serviceRow(scrobbler, reload));
   const isOperator = nodes.person?.kind === 'operator';
-  const keyVerb = list.has_lastfm_key ? 'Change' : 'Set';
+  const keyVerb = list.has_lastfm_key ? t('Change') : t('Set');
   return [
     list.is_history_off &&
       rows.length > 0 &&
-      h('p', 'problem small', 'Your listening history is off, so nothing new is sent.'),
+      h('p', 'problem small', t('Your listening history is off, so nothing new is sent.')),
     h('ul', { id: 'scrobblers' }, rows),
     h(
       'div',
       'group',
-      action('ListenBrainz, or a server with its API', 'Connect', 'connect-listenbrainz', () =>
+      action(t('ListenBrainz, or a server with its API'), t('Connect'), 'connect-listenbrainz', () =>
         connectListenBrainz('', reload),
       ),
-      mayConnectLastFm && action('Last.fm', 'Connect', 'connect-lastfm', () => connectLastFm(reload)),
-      isOperator && action('This server’s key for Last.fm', keyVerb, 'lastfm-key', () => setLastFmKey(reload)),
+      mayConnectLastFm && action('Last.fm', t('Connect'), 'connect-lastfm', () => connectLastFm(reload)),
+      isOperator && action(t('This server’s key for Last.fm'), keyVerb, 'lastfm-key', () => setLastFmKey(reload)),
     ),
   ];
 }
@@ -63,8 +64,11 @@ async function services(reload) {
 function serviceRow(scrobbler, reload) {
   const { id, title, user, state, problem, waiting, sent, rejected, dropped } = scrobbler;
   const disconnect = async () => {
-    const loss = waiting > 0 ? ` The plays that are waiting (${waiting}) are never sent.` : '';
-    if (!(await confirm(`Disconnect ${title}?`, `Jam deletes its token.${loss}`, 'Disconnect'))) return;
+    const about =
+      waiting > 0
+        ? t('Jam deletes its token. The plays that are waiting ({{waiting}}) are never sent.', { waiting })
+        : t('Jam deletes its token.');
+    if (!(await confirm(t('Disconnect {{service}}?', { service: title }), about, t('Disconnect')))) return;
     await rpc('Scrobbling/Remove', { id });
     await reload();
   };
@@ -77,24 +81,50 @@ function serviceRow(scrobbler, reload) {
     h(
       'div',
       'row',
-      lines(title, user, `${sent} sent`, waiting > 0 && `${waiting} waiting`),
-      button('Disconnect', () => attempt(disconnect), { ariaLabel: `Disconnect ${title}` }),
+      lines(
+        title,
+        user,
+        plural(sent, '{{count}} sent', '{{count}} sent'),
+        waiting > 0 && plural(waiting, '{{count}} waiting', '{{count}} waiting'),
+      ),
+      button(t('Disconnect'), () => attempt(disconnect), {
+        ariaLabel: t('Disconnect {{service}}', { service: title }),
+      }),
     ),
-    sent > 0 && h('p', 'quiet small', `Last sent ${dateTime(scrobbler.sent_unix)}`),
-    rejected > 0 && h('p', 'quiet small', `${rejected} rejected. The last was ${scrobbler.rejection}`),
-    dropped > 0 && h('p', 'quiet small', `${dropped} dropped, because too many were waiting.`),
+    sent > 0 && h('p', 'quiet small', t('Last sent {{date}}', { date: dateTime(scrobbler.sent_unix) })),
+    rejected > 0 &&
+      h(
+        'p',
+        'quiet small',
+        plural(
+          rejected,
+          '{{count}} rejected. The last was {{rejection}}',
+          '{{count}} rejected. The last was {{rejection}}',
+          { rejection: scrobbler.rejection },
+        ),
+      ),
+    dropped > 0 &&
+      h(
+        'p',
+        'quiet small',
+        plural(
+          dropped,
+          '{{count}} dropped, because too many were waiting.',
+          '{{count}} dropped, because too many were waiting.',
+        ),
+      ),
     state === 'needs_token' &&
-      h('p', 'problem small', `Stopped: ${problem}. Your plays are kept until you connect again.`),
+      h('p', 'problem small', t('Stopped: {{problem}}. Your plays are kept until you connect again.', { problem })),
     state === 'needs_token' &&
       h(
         'div',
         'actions',
-        button('Connect again', () => attempt(reconnect), {
+        button(t('Connect again'), () => attempt(reconnect), {
           className: 'primary',
-          ariaLabel: `Connect again: ${title}`,
+          ariaLabel: t('Connect again: {{service}}', { service: title }),
         }),
       ),
-    state === 'delayed' && h('p', 'problem small', `Delayed, and Jam keeps trying: ${problem}.`),
+    state === 'delayed' && h('p', 'problem small', t('Delayed, and Jam keeps trying: {{problem}}.', { problem })),
   );
 }
 
@@ -111,11 +141,11 @@ const externalLink = (href, label) =>
  */
 function connectListenBrainz(address, reload) {
   const fields = [
-    externalLink('https://listenbrainz.org/settings/', 'Find your token at ListenBrainz'),
-    field('User token', 'token', { type: 'password' }),
-    field('Address, for another server such as Maloja', 'url', { type: 'url', required: false, value: address }),
+    externalLink('https://listenbrainz.org/settings/', t('Find your token at ListenBrainz')),
+    field(t('User token'), 'token', { type: 'password' }),
+    field(t('Address, for another server such as Maloja'), 'url', { type: 'url', required: false, value: address }),
   ];
-  ask('Connect ListenBrainz', 'Connect', fields, async ({ token, url }) => {
+  ask(t('Connect ListenBrainz'), t('Connect'), fields, async ({ token, url }) => {
     await rpc('Scrobbling/Add', { service: 'listenbrainz', token, url });
     reload();
   });
@@ -127,13 +157,13 @@ async function connectLastFm(reload) {
   // Last.fm accepts the token only once, so submitting the form again must get the first response.
   const request = randomHex(16);
   const steps = [
-    h('p', 'quiet', 'Allow access at Last.fm, and then come back here.'),
-    externalLink(url, 'Open Last.fm'),
+    h('p', 'quiet', t('Allow access at Last.fm, and then come back here.')),
+    externalLink(url, t('Open Last.fm')),
   ];
 
-  ask('Connect Last.fm', 'I have allowed it', steps, async () => {
+  ask(t('Connect Last.fm'), t('I have allowed it'), steps, async () => {
     const { added } = await rpc('Scrobbling/Add', { service: 'lastfm', token, request });
-    if (!added) throw new Error('Last.fm has no permission yet; open it and allow access');
+    if (!added) throw new Error(t('Last.fm has no permission yet; open it and allow access.'));
     reload();
   });
 }
@@ -141,12 +171,12 @@ async function connectLastFm(reload) {
 /** @param {Reload} reload */
 function setLastFmKey(reload) {
   const fields = [
-    h('p', 'quiet', 'With an API account of yours, everybody on this server can connect Last.fm.'),
-    externalLink('https://www.last.fm/api/account/create', 'Create an API account'),
-    field('API key', 'api_key'),
-    field('Shared secret', 'secret', { type: 'password' }),
+    h('p', 'quiet', t('With an API account of yours, everybody on this server can connect Last.fm.')),
+    externalLink('https://www.last.fm/api/account/create', t('Create an API account')),
+    field(t('API key'), 'api_key'),
+    field(t('Shared secret'), 'secret', { type: 'password' }),
   ];
-  ask('Key for Last.fm', 'Save', fields, async ({ api_key: key, secret }) => {
+  ask(t('Key for Last.fm'), t('Save'), fields, async ({ api_key: key, secret }) => {
     await rpc('Scrobbling/SetKey', { api_key: key, secret });
     reload();
   });

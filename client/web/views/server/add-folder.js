@@ -5,16 +5,20 @@ import { nodes } from '../../state/app.js';
 import { withFolder } from '../../state/server.js';
 import { fill, h } from '../../ui/dom.js';
 import { field } from '../../ui/forms.js';
+import { t } from '../../ui/language.js';
 import { dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { snippet } from './parts.js';
 
-export const addFolder = () => dialog('Add a folder', () => later(build));
+export const addFolder = () => dialog(t('Add a folder'), () => later(build));
 
 async function build() {
   const installation = await nodes.post('/web/installation', {});
   const placeholder = installation.system === 'windows' ? 'D:\\Music' : '/mnt/music';
-  const label = `Its full path on node ${installation.node} (${new URL(nodes.origin).hostname})`;
+  const label = t('Its full path on node {{id}} ({{host}})', {
+    id: `${installation.node}`,
+    host: new URL(nodes.origin).hostname,
+  });
   const pathField = field(label, 'folder', { placeholder, autocapitalize: 'off' });
 
   const steps = h('div', 'contents');
@@ -25,7 +29,7 @@ async function build() {
   pathField.oninput = draw;
   draw();
 
-  return [h('p', 'quiet', 'For safety, a folder can be added only on the machine that has it.'), pathField, steps];
+  return [h('p', 'quiet', t('For safety, a folder can be added only on the machine that has it.')), pathField, steps];
 }
 
 /**
@@ -36,17 +40,18 @@ function stepsFor(installation, path) {
   const { command, setting, flags } = withFolder(installation, path);
   if (command) {
     return [
-      snippet('Run this there, as the user who started Jam:', command),
-      h('p', 'quiet', 'The music plays on, and Jam remembers the folder.'),
+      snippet(t('Run this there, as the user who started Jam:'), command),
+      h('p', 'quiet', t('The music plays on, and Jam remembers the folder.')),
     ];
   }
 
-  const serviceHint =
-    'The packaged service reads /etc/jam/jamd.toml, and restarts with “systemctl restart jamd”. ' +
-    'It runs as the user jam, and cannot see /home.';
+  const serviceHint = t(
+    'The packaged service reads {{file}}, and restarts with “{{command}}”. It runs as the user {{user}}, and cannot see {{folder}}.',
+    { file: '/etc/jam/jamd.toml', command: 'systemctl restart jamd', user: 'jam', folder: '/home' },
+  );
   return [
-    snippet('Put this in jamd’s settings file, and restart it:', setting),
-    snippet('Or, if its command line names the folders:', flags),
+    snippet(t('Put this in jamd’s settings file, and restart it:'), setting),
+    snippet(t('Or, if its command line names the folders:'), flags),
     installation.system === 'linux' && h('p', 'quiet', serviceHint),
   ];
 }

@@ -7,14 +7,15 @@ import { quote } from '../../state/server.js';
 import { fill, h } from '../../ui/dom.js';
 import { duration } from '../../ui/format.js';
 import { form, select } from '../../ui/forms.js';
+import { t } from '../../ui/language.js';
 import { dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { caution, snippet } from './parts.js';
 
 const PROGRAMS = {
-  'jam host': 'A computer that also plays the music',
-  jamd: 'A server without speakers',
-  'jamd --edge': 'An edge, which only serves listeners',
+  'jam host': t('A computer that also plays the music'),
+  jamd: t('A server without speakers'),
+  'jamd --edge': t('An edge, which only serves listeners'),
 };
 
 /** @param {number[]} ids The node ids that are in use. */
@@ -23,27 +24,39 @@ export function addMachine(ids) {
     const { setup, host } = await nodes.post('/web/installation', {});
     if (setup === 'manual') return manualSteps(ids);
 
-    const exposure = isSecureContext ? '' : ' This connection is not encrypted, so use a network that you trust.';
+    const warning = t('A machine that joins gains full control, including all songs and accounts.');
+    const exposure = t('This connection is not encrypted, so use a network that you trust.');
     return form(
       async ({ program }) => fill(body, await joinSteps(program)),
-      h('p', '', 'With three machines, the music goes on when any one of them stops. Edges do not count.'),
-      h('label', 'field', 'The new machine is', select(PROGRAMS, host ? 'jam host' : 'jamd', { name: 'program' })),
-      caution(`A machine that joins gains full control, including all songs and accounts.${exposure}`),
-      h('button', { className: 'primary', id: 'submit' }, 'Create the command'),
+      h('p', '', t('With three machines, the music goes on when any one of them stops. Edges do not count.')),
+      h('label', 'field', t('The new machine is'), select(PROGRAMS, host ? 'jam host' : 'jamd', { name: 'program' })),
+      caution(isSecureContext ? warning : `${warning} ${exposure}`),
+      h('button', { className: 'primary', id: 'submit' }, t('Create the command')),
     );
   });
-  dialog('Add a machine', () => body);
+  dialog(t('Add a machine'), () => body);
 }
 
 /** @param {string} program */
 async function joinSteps(program) {
   const { token, lifetime_secs: secs, address, is_https: isHttps } = await createJoinToken(nodes);
+  const terms = t('It works once, within {{duration}}. The machine must be able to reach {{address}}.', {
+    duration: duration(secs * 1000),
+    address,
+  });
+  const certificateHint = t(
+    'This cluster uses HTTPS, so it takes jamd with {{domainFlag}}, or with {{certFlag}} and {{keyFlag}}.',
+    { domainFlag: '--domain NAME', certFlag: '--cert', keyFlag: '--key' },
+  );
+  const loopbackHint = t(
+    'Other machines cannot reach that address. Check the first machine’s network and its {{flag}}.',
+    { flag: '--listen' },
+  );
   return [
-    snippet('Install Jam on the new machine, and run:', `${program} --join ${quote(token)}`),
-    h('p', 'quiet', `It works once, within ${duration(secs * 1000)}. The machine must be able to reach ${address}.`),
-    isHttps && caution('This cluster uses HTTPS, so it takes jamd with --domain NAME, or with --cert and --key.'),
-    isLoopback(`http://${address}`) &&
-      caution('Other machines cannot reach that address. Check the first machine’s network and its --listen.'),
+    snippet(t('Install Jam on the new machine, and run:'), `${program} --join ${quote(token)}`),
+    h('p', 'quiet', terms),
+    isHttps && caution(certificateHint),
+    isLoopback(`http://${address}`) && caution(loopbackHint),
   ];
 }
 
@@ -52,14 +65,17 @@ function manualSteps(ids) {
   let id = 1;
   while (ids.includes(id)) id += 1;
 
+  const flags = { idFlag: '--id', peersFlag: '--peers' };
   return [
-    h('p', '', 'This cluster was set up with --id and --peers, so it has no join tokens.'),
-    snippet('As an operator, reserve an id for the new machine’s address:', `jam cluster add ${id}=HOST:PORT`),
+    h('p', '', t('This cluster was set up with {{idFlag}} and {{peersFlag}}, so it has no join tokens.', flags)),
+    snippet(t('As an operator, reserve an id for the new machine’s address:'), `jam cluster add ${id}=HOST:PORT`),
     h(
       'p',
       'quiet',
-      'Then start jamd there with that --id, all nodes in --peers, an empty data folder, ' +
-        'and the cluster’s peer token or a certificate.',
+      t(
+        'Then start jamd there with that {{idFlag}}, all nodes in {{peersFlag}}, an empty data folder, and the cluster’s peer token or a certificate.',
+        flags,
+      ),
     ),
   ];
 }

@@ -4,8 +4,9 @@ import { BACKUP_URL, prepareBackup } from '../../net/operator.js';
 import { nodes } from '../../state/app.js';
 import { secondFolderProblem, size } from '../../state/server.js';
 import { button, fill, h, section } from '../../ui/dom.js';
-import { counted, duration } from '../../ui/format.js';
+import { duration } from '../../ui/format.js';
 import { form, setting } from '../../ui/forms.js';
+import { locale, plural, t } from '../../ui/language.js';
 import { dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { caution, snippet } from './parts.js';
@@ -19,22 +20,22 @@ import { caution, snippet } from './parts.js';
  */
 export function backupSection(backups, isComplete, installation) {
   const rows = backups.map(({ unix, title, about }) => {
-    const date = new Date(unix * 1000).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short' });
+    const date = new Date(unix * 1000).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short' });
     const names = h('span', 'lines', h('b', '', title), h('span', 'quiet wraps', about));
     return h('div', 'setting', names, h('span', 'small', date));
   });
 
   const everySecs = installation?.backup_every_secs;
   const notes = [
-    isComplete && rows.length === 0 && 'There is no backup yet. Download one, and keep it on another disk.',
-    !isComplete && 'A machine that has not reported may know of a later backup.',
+    isComplete && rows.length === 0 && t('There is no backup yet. Download one, and keep it on another disk.'),
+    !isComplete && t('A machine that has not reported may know of a later backup.'),
     secondFolderProblem(installation),
-    !!everySecs && `A backup is scheduled every ${duration(everySecs * 1000)}.`,
+    !!everySecs && t('A backup is scheduled every {{duration}}.', { duration: duration(everySecs * 1000) }),
   ].map((text) => text && h('p', 'setting quiet', text));
 
   return section(
-    'Backups',
-    button('Download a backup', askToDownload, { glyph: 'download', id: 'download-backup' }),
+    t('Backups'),
+    button(t('Download a backup'), askToDownload, { glyph: 'download', id: 'download-backup' }),
     h('div', { id: 'backups', className: 'group' }, rows, notes),
   );
 }
@@ -47,22 +48,30 @@ function askToDownload() {
     ]);
 
     const songs = h('input', { type: 'checkbox', role: 'switch', id: 'with-songs', checked: true });
-    const exposure = isSecureContext ? '' : ' Neither is this connection, so use a network that you trust.';
+    const warning = isSecureContext
+      ? t('The file holds password hashes and private rooms, and is not encrypted.')
+      : t(
+          'The file holds password hashes and private rooms, and is not encrypted. Neither is this connection, so use a network that you trust.',
+        );
+    const lacking = plural(
+      uncopied,
+      'It lacks {{count}} song that only your music folders have. Back those up too.',
+      'It lacks {{count}} songs that only your music folders have. Back those up too.',
+    );
     const submit = async () => {
       const name = await startDownload(songs.checked);
       fill(body, nextSteps(name, !!host));
     };
     return form(
       submit,
-      h('p', '', 'One file with all accounts, rooms, playlists and history.'),
-      h('div', 'group', setting(`With uploads and copied songs (${size(bytes)})`, songs)),
-      uncopied > 0 &&
-        h('p', 'quiet', `It lacks ${counted(uncopied, 'song')} that only your music folders have. Back those up too.`),
-      caution(`The file holds password hashes and private rooms, and is not encrypted.${exposure}`),
-      h('button', { className: 'primary', id: 'submit' }, 'Download'),
+      h('p', '', t('One file with all accounts, rooms, playlists and history.')),
+      h('div', 'group', setting(t('With uploads and copied songs ({{size}})', { size: size(bytes) }), songs)),
+      uncopied > 0 && h('p', 'quiet', lacking),
+      caution(warning),
+      h('button', { className: 'primary', id: 'submit' }, t('Download')),
     );
   });
-  dialog('Download a backup', () => body);
+  dialog(t('Download a backup'), () => body);
 }
 
 /**
@@ -85,7 +94,10 @@ async function startDownload(withSongs) {
  * @param {boolean} isHosted Whether the node runs as `jam host`.
  */
 const nextSteps = (name, isHosted) => [
-  h('p', { role: 'status' }, 'Your browser’s downloads show the progress, and whether it failed. Stay logged in.'),
-  snippet('To verify the file:', `jam cluster backup check ${name}`),
-  snippet('To restore it:', isHosted ? `jam host --restore ${name}` : `jam cluster restore ${name} --data NEW_FOLDER`),
+  h('p', { role: 'status' }, t('Your browser’s downloads show the progress, and whether it failed. Stay logged in.')),
+  snippet(t('To verify the file:'), `jam cluster backup check ${name}`),
+  snippet(
+    t('To restore it:'),
+    isHosted ? `jam host --restore ${name}` : `jam cluster restore ${name} --data NEW_FOLDER`,
+  ),
 ];

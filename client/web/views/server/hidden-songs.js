@@ -3,7 +3,7 @@
 import { reload } from '../../state/address.js';
 import { nodes, rpc } from '../../state/app.js';
 import { button, h, lines } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, dialog, toast } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 
@@ -16,20 +16,20 @@ import { later } from '../../ui/states.js';
  */
 export function hideSongItem(row) {
   const mayHide = nodes.person?.kind === 'operator' && row.type === 'song' && !!row.source;
-  return mayHide && { glyph: 'close', label: 'Hide from the library', run: () => hide(row) };
+  return mayHide && { glyph: 'close', label: t('Hide from the library'), run: () => hide(row) };
 }
 
 /** @param {Row} song */
 async function hide({ id, title }) {
   await rpc('Library/Remove', { ids: [id] });
   reload();
-  toast(`Hid ${title} for everybody`, () => rpc('Library/Restore', { ids: [id] }).then(reload));
+  toast(t('Hid {{title}} for everybody', { title }), () => rpc('Library/Restore', { ids: [id] }).then(reload));
 }
 
 export function showHiddenSongs() {
   // The offsets of the pages before the one that is shown, and then its own.
   const offsets = [0];
-  dialog('Hidden songs', () => later((load) => hiddenPage(offsets, load)));
+  dialog(t('Hidden songs'), () => later((load) => hiddenPage(offsets, load)));
 }
 
 /**
@@ -40,7 +40,7 @@ export function showHiddenSongs() {
 async function hiddenPage(offsets, load) {
   const offset = offsets[offsets.length - 1];
   const { rows, total } = await rpc('Library/Hidden', { offset });
-  if (total === 0) return [h('p', 'quiet', 'No songs are hidden. To hide one, open its menu in the library.')];
+  if (total === 0) return [h('p', 'quiet', t('No songs are hidden. To hide one, open its menu in the library.'))];
 
   const previous = () => {
     offsets.pop();
@@ -50,12 +50,17 @@ async function hiddenPage(offsets, load) {
     offsets.push(offset + rows.length);
     load();
   };
+  const about = plural(
+    total,
+    '{{count}} song is hidden from everybody. Hiding never deletes a file.',
+    '{{count}} songs are hidden from everybody. Hiding never deletes a file.',
+  );
   const songs = rows.map((song) => hiddenRow(song, load));
   return [
-    h('p', 'quiet', `${counted(total, 'song is', 'songs are')} hidden from everybody. Hiding never deletes a file.`),
+    h('p', 'quiet', about),
     h('ul', { id: 'hidden-songs' }, songs),
-    offset > 0 && button('Previous page', previous),
-    offset + rows.length < total && button('Next page', next),
+    offset > 0 && button(t('Previous page'), previous),
+    offset + rows.length < total && button(t('Next page'), next),
   ];
 }
 
@@ -66,10 +71,10 @@ async function hiddenPage(offsets, load) {
 function hiddenRow({ id, title, artist, source }, load) {
   const restore = async () => {
     await rpc('Library/Restore', { ids: [id] });
-    toast(`Restored ${title}`);
+    toast(t('Restored {{title}}', { title }));
     await load();
   };
-  const action = button('Restore', () => attempt(restore));
-  action.ariaLabel = `Restore ${title}`;
+  const action = button(t('Restore'), () => attempt(restore));
+  action.ariaLabel = t('Restore {{title}}', { title });
   return h('li', 'row', lines(title, artist, source), action);
 }

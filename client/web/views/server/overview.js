@@ -4,8 +4,8 @@ import { nodes, rpc } from '../../state/app.js';
 import { lastBackups, size } from '../../state/server.js';
 import { explain } from '../../texts.js';
 import { button, h, iconButton, lines, section } from '../../ui/dom.js';
-import { capital, counted } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { listOr, locale, plural, t, tIn } from '../../ui/language.js';
 import { menu } from '../../ui/overlays.js';
 import { figures } from '../plays/stats.js';
 import { addMachine } from './add-machine.js';
@@ -18,6 +18,8 @@ import { removeMachine } from './removals.js';
 
 /** Polls are rare, because a node looks through all its songs for each report. */
 const POLL_MS = 5_000;
+/** The roles of the nodes that vote. @type {Record<string, string>} */
+const ROLES = { leader: t('Leader'), voter: t('Voter') };
 
 /** @param {AbortSignal} signal */
 export const overview = (signal) => polled(signal, POLL_MS, load, build);
@@ -48,22 +50,25 @@ function build(status) {
 
   const backups = lastBackups(reports, installation);
   const isComplete = !problem && reports.filter(({ disk }) => disk).length === members.length;
-  const noBackup = isComplete ? 'Never' : 'Unknown';
+  const noBackup = isComplete ? t('Never') : t('Unknown');
   const lastBackup = backups[0]
-    ? new Date(backups[0].unix * 1000).toLocaleDateString(undefined, { dateStyle: 'medium' })
+    ? new Date(backups[0].unix * 1000).toLocaleDateString(locale, { dateStyle: 'medium' })
     : noBackup;
 
   return [
     faultTolerance(status),
-    problem && h('p', 'problem', `Some details are missing. ${problem}`),
+    problem && h('p', 'problem', `${t('Some details are missing.')} ${problem}`),
     figures({
-      'Machines up': `${members.filter(({ alive }) => alive).length} of ${members.length}`,
-      Version: [...versions].join(', ') || 'Unknown',
-      'Last backup': lastBackup,
+      [t('Machines up')]: t('{{up}} of {{total}}', {
+        up: members.filter(({ alive }) => alive).length,
+        total: members.length,
+      }),
+      [t('Version')]: [...versions].join(', ') || t('Unknown'),
+      [t('Last backup')]: lastBackup,
     }),
     section(
-      'Machines',
-      button('Add a machine', () => addMachine(ids), { glyph: 'add', id: 'add-machine' }),
+      t('Machines'),
+      button(t('Add a machine'), () => addMachine(ids), { glyph: 'add', id: 'add-machine' }),
       h('ul', { id: 'nodes' }, rows),
     ),
     backupSection(backups, isComplete, installation),
@@ -78,16 +83,22 @@ function faultTolerance({ members, failover }) {
   if (!failover) {
     const voters = members.filter(({ role }) => role !== 'learner');
     const up = voters.filter(({ alive }) => alive);
-    return h('p', { id: 'survival' }, `Voters that are up: ${up.length} of ${voters.length}.`);
+    return h(
+      'p',
+      { id: 'survival' },
+      t('Voters that are up: {{up}} of {{total}}.', { up: up.length, total: voters.length }),
+    );
   }
   if (members.length === 1 && failover.has_quorum) return singleMachine();
 
-  const critical = failover.machines.filter((machine) => !machine.survives_loss).map(({ name }) => `“${name}”`);
+  const critical = failover.machines
+    .filter((machine) => !machine.survives_loss)
+    .map(({ name }) => t('“{{name}}”', { name }));
   const isSafe = failover.has_quorum && critical.length === 0;
   const risk = failover.has_quorum
-    ? `The music stops if the machine ${critical.join(' or ')} fails`
-    : 'Too few machines are running';
-  const title = isSafe ? 'The music goes on if any one machine fails' : risk;
+    ? t('The music stops if the machine {{names}} fails', { names: listOr(critical) })
+    : t('Too few machines are running');
+  const title = isSafe ? t('The music goes on if any one machine fails') : risk;
 
   const awaited = new Set(failover.machines.map((machine) => machine.waits_for).filter(Boolean));
   const about =
@@ -105,12 +116,12 @@ function faultTolerance({ members, failover }) {
 
 /** One machine is the usual setup at home, so this is not styled as a warning. */
 function singleMachine() {
-  const about = 'The music stops while it is off. With three machines, it goes on if any one fails.';
+  const about = t('The music stops while it is off. With three machines, it goes on if any one fails.');
   return h(
     'div',
     { id: 'survival', className: 'single' },
     icon('server'),
-    h('div', '', h('h2', '', 'Jam runs on one machine'), h('p', 'quiet', about)),
+    h('div', '', h('h2', '', t('Jam runs on one machine')), h('p', 'quiet', about)),
   );
 }
 
@@ -121,17 +132,22 @@ function singleMachine() {
 function machineRow({ id, role, address, alive, is_drained, is_edge }, { members, failover, reports, installation }) {
   const machine = failover?.machines.find(({ node }) => node === id);
   const report = reports.find(({ node }) => node === id);
-  const title = machine && machine.name !== `node ${id}` ? `${machine.name} (node ${id})` : `Node ${id}`;
+  const hasName = machine && machine.name !== `node ${id}`;
+  const title = hasName
+    ? t('{{name}} (node {{id}})', { name: machine.name, id: `${id}` })
+    : t('Node {{id}}', { id: `${id}` });
 
-  const upState = is_drained ? 'Drained' : 'Up';
-  const downState = machine?.is_away ? 'Away' : 'Down';
-  const learner = is_edge ? 'Edge' : 'No vote yet';
-  const details = [role === 'learner' ? learner : capital(role), address, report && `Jam ${report.version}`];
+  const upState = is_drained ? t('Drained') : tIn('machine', 'Up');
+  const downState = machine?.is_away ? tIn('machine', 'Away') : tIn('machine', 'Down');
+  const learner = is_edge ? t('Edge') : t('No vote yet');
+  const details = [role === 'learner' ? learner : ROLES[role], address, report && `Jam ${report.version}`];
 
   const remove = () => removeMachine(id, title, installation?.setup);
   const openMenu = (/** @type {MouseEvent} */ event) =>
-    menu(event, title, [{ glyph: 'close', label: 'Remove the machine', run: remove }]);
-  const manage = members.length > 1 && iconButton('more', `Manage ${title}`, openMenu, { id: `manage-node-${id}` });
+    menu(event, title, [{ glyph: 'close', label: t('Remove the machine'), run: remove }]);
+  const manage =
+    members.length > 1 &&
+    iconButton('more', t('Manage {{name}}', { name: title }), openMenu, { id: `manage-node-${id}` });
   return h(
     'li',
     '',
@@ -143,20 +159,26 @@ function machineRow({ id, role, address, alive, is_drained, is_edge }, { members
 /** @param {NodeReport} report */
 function storage({ disk, stall, store_problem, songs_missing }) {
   const problems = [
-    !disk && 'Its disk did not answer in time.',
-    disk?.is_full && 'Its disk is full, so it takes no more songs.',
-    stall && `It cannot save changes: ${stall}`,
-    store_problem && `The song store has a problem: ${store_problem}`,
-    songs_missing > 0 && `It has yet to copy ${counted(songs_missing, 'file')}.`,
+    !disk && t('Its disk did not answer in time.'),
+    disk?.is_full && t('Its disk is full, so it takes no more songs.'),
+    stall && t('It cannot save changes: {{problem}}', { problem: stall }),
+    store_problem && t('The song store has a problem: {{problem}}', { problem: store_problem }),
+    songs_missing > 0 &&
+      plural(songs_missing, 'It has yet to copy {{count}} file.', 'It has yet to copy {{count}} files.'),
   ].map((text) => text && h('p', 'small problem', text));
   if (!disk) return problems;
 
   const { songs_bytes: songs, log_bytes: log, free_bytes: free } = disk;
   const usedBytes = (songs ?? 0) + log;
-  const used = `${songs === null ? '' : `Songs ${size(songs)} · `}Database ${size(log)}`;
+  const database = t('Database {{size}}', { size: size(log) });
+  const used = songs === null ? database : `${t('Songs {{size}}', { size: size(songs) })} · ${database}`;
   return [
-    h('progress', { value: usedBytes, max: usedBytes + free, ariaLabel: 'Share of the available space that Jam uses' }),
-    h('p', 'setting small quiet', h('span', '', used), `${size(free)} free`),
+    h('progress', {
+      value: usedBytes,
+      max: usedBytes + free,
+      ariaLabel: t('Share of the available space that Jam uses'),
+    }),
+    h('p', 'setting small quiet', h('span', '', used), t('{{size}} free', { size: size(free) })),
     ...problems,
   ];
 }

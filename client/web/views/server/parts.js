@@ -4,6 +4,7 @@ import { changed } from '../../state/app.js';
 import { explain } from '../../texts.js';
 import { button, h, live, write } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
+import { t } from '../../ui/language.js';
 import { toast } from '../../ui/overlays.js';
 
 /** @import {Child} from '../../ui/dom.js' */
@@ -27,7 +28,7 @@ export async function polled(signal, everyMs, load, build) {
       if (!document.hidden) status = await load();
       write(problem, '');
     } catch (failure) {
-      write(problem, `This may be out of date. ${explain(failure)}`);
+      write(problem, `${t('This may be out of date.')} ${explain(failure)}`);
     }
     changed();
     setTimeout(poll, everyMs);
@@ -68,7 +69,7 @@ export function snippet(label, text) {
   const copy = () => {
     getSelection()?.selectAllChildren(code);
     // Unlike the Clipboard API, this also works over plain HTTP.
-    toast(document.execCommand('copy') ? 'Copied' : 'The line is selected: copy it');
+    toast(document.execCommand('copy') ? t('Copied') : t('The line is selected: copy it'));
   };
-  return h('div', 'snippet', h('p', '', label), code, button('Copy', copy));
+  return h('div', 'snippet', h('p', '', label), code, button(t('Copy'), copy));
 }

@@ -3,13 +3,14 @@
 import { reload } from '../../state/address.js';
 import { nodes, rpc } from '../../state/app.js';
 import { effectsOfForgetting, effectsOfRemoval } from '../../state/consequences.js';
+import { t } from '../../ui/language.js';
 import { confirm, toast } from '../../ui/overlays.js';
 
 /** @param {import('../../wire.js').SourceStatus} source One that is offline. */
 export async function forgetSource(source) {
-  if (!(await confirm(`Forget ${source.name}?`, effectsOfForgetting(source), 'Forget'))) return;
+  if (!(await confirm(t('Forget {{name}}?', { name: source.name }), effectsOfForgetting(source), t('Forget')))) return;
   await rpc('Library/Configure', { source: source.name, forget: true });
-  toast(`Forgot ${source.name}`);
+  toast(t('Forgot {{name}}', { name: source.name }));
   reload();
 }
 
@@ -19,9 +20,9 @@ export async function forgetSource(source) {
  * @param {string | undefined} setup How the node that serves the page was set up.
  */
 export async function removeMachine(node, title, setup) {
-  if (!(await confirm(`Remove ${title}?`, effectsOfRemoval(node, setup), 'Remove'))) return;
+  if (!(await confirm(t('Remove {{name}}?', { name: title }), effectsOfRemoval(node, setup), t('Remove')))) return;
   await rpc('Cluster/Remove', { node });
-  toast(`Removed ${title}`);
+  toast(t('Removed {{title}}', { title }));
   reload();
 }
 
@@ -33,22 +34,22 @@ export async function removeMachine(node, title, setup) {
 export function operatorItem(person) {
   if (person.kind === 'guest') return false;
   if (person.kind === 'operator')
-    return { glyph: 'artist', label: 'Make an ordinary account', run: () => demote(person) };
-  return { glyph: 'server', label: 'Make an operator', run: () => promote(person) };
+    return { glyph: 'artist', label: t('Make an ordinary account'), run: () => demote(person) };
+  return { glyph: 'server', label: t('Make an operator'), run: () => promote(person) };
 }
 
 /** @param {import('../../types.js').Account} person */
 async function promote({ id, name }) {
-  const about = 'An operator controls the library, the machines, the backups and every account, including yours.';
-  if (!(await confirm(`Make ${name} an operator?`, about, 'Make an operator'))) return;
+  const about = t('An operator controls the library, the machines, the backups and every account, including yours.');
+  if (!(await confirm(t('Make {{name}} an operator?', { name }), about, t('Make an operator')))) return;
   await nodes.post('/web/account', { action: 'set_operator', person: id, is_operator: true });
   reload();
 }
 
 /** @param {import('../../types.js').Account} person */
 async function demote({ id, name }) {
-  const about = 'The account keeps its logins, playlists and rooms. Its links for new operators and resets end.';
-  if (!(await confirm(`Make ${name} an ordinary account?`, about, 'Make an ordinary account'))) return;
+  const about = t('The account keeps its logins, playlists and rooms. Its links for new operators and resets end.');
+  if (!(await confirm(t('Make {{name}} an ordinary account?', { name }), about, t('Make an ordinary account')))) return;
   await nodes.post('/web/account', { action: 'set_operator', person: id, is_operator: false });
 
   // The page learns the user's own rights when it loads.

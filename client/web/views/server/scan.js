@@ -3,7 +3,7 @@
 import { reload } from '../../state/address.js';
 import { isGuest, rpc } from '../../state/app.js';
 import { button, h, write } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { plural, t, tIn } from '../../ui/language.js';
 
 const POLL_MS = 2_000;
 /** A status counts every song. So after one without a scan, new views do not ask again for this long. */
@@ -29,8 +29,8 @@ export function scanNotice(signal, isEmpty) {
   const title = h('b', { role: 'status' });
   const count = h('span', 'quiet wraps');
   // A first scan reads files while it lists them, so it has no total.
-  const bar = h('progress', { ariaLabel: 'Scan' });
-  const refresh = button('Refresh', reload, { hidden: true });
+  const bar = h('progress', { ariaLabel: tIn('noun', 'Scan') });
+  const refresh = button(t('Refresh'), reload, { hidden: true });
   const row = h('div', 'setting', h('span', 'lines', title, count, bar), refresh);
   const notice = h('div', { id: 'scan', className: 'group', hidden: true }, row);
 
@@ -51,8 +51,13 @@ export function scanNotice(signal, isEmpty) {
 
     const running = sources.filter((source) => source.scanning);
     const files = running.reduce((sum, source) => sum + source.files_seen, 0);
-    write(title, scanning ? `Scanning ${running.map(({ name }) => name).join(', ')}` : 'The scan has ended');
-    write(count, counted(items, 'song') + (scanning ? ` so far · ${counted(files, 'file')} seen` : ''));
+    const folders = running.map(({ name }) => name).join(', ');
+    const progress = [
+      plural(items, '{{count}} song so far', '{{count}} songs so far'),
+      plural(files, '{{count}} file seen', '{{count}} files seen'),
+    ];
+    write(title, scanning ? t('Scanning {{folders}}', { folders }) : t('The scan has ended'));
+    write(count, scanning ? progress.join(' · ') : plural(items, '{{count}} song', '{{count}} songs'));
     bar.hidden = !scanning;
     refresh.hidden = !hasNewSongs;
     notice.hidden = !scanning && !hasNewSongs;

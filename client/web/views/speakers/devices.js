@@ -7,25 +7,25 @@ import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { speakerName, sound as texts } from '../../texts.js';
 import { button, h, lines, link, live } from '../../ui/dom.js';
-import { capital } from '../../ui/format.js';
 import { select, setting, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { t } from '../../ui/language.js';
 import { attempt, dialog } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { boundMs } from '../room/status.js';
-import { houseDevice, houseSpeakers } from './house.js';
+import { houseDevice, houseSpeakers, speakerTitle } from './house.js';
 
-const TRIM_ABOUT =
-  'A phone or a Bluetooth speaker can play up to a third of a second later than the browser reports. ' +
-  'Play the clicks here and on another device. If this one is late, raise the delay until you hear one click.';
+const TRIM_ABOUT = t(
+  'A phone or a Bluetooth speaker can play up to a third of a second later than the browser reports. Play the clicks here and on another device. If this one is late, raise the delay until you hear one click.',
+);
 /** The buttons change the delay by these amounts. */
 const TRIM_STEPS_MS = { down: [-20, -2], up: [2, 20] };
-const CHANNELS = { stereo: 'Stereo', left: 'Left channel', right: 'Right channel', mono: 'Mono' };
-const QUALITIES = { automatic: 'Automatic', saver: 'Data saver', highest: 'Highest' };
+const CHANNELS = { stereo: t('Stereo'), left: t('Left channel'), right: t('Right channel'), mono: t('Mono') };
+const QUALITIES = { automatic: t('Automatic'), saver: t('Data saver'), highest: t('Highest') };
 const QUALITY_ABOUT = {
-  automatic: 'Follows the speed of your connection.',
-  saver: 'Uses as little data as possible.',
-  highest: 'The best that the server has and your connection carries.',
+  automatic: t('Follows the speed of your connection.'),
+  saver: t('Uses as little data as possible.'),
+  highest: t('The best that the server has and your connection carries.'),
 };
 
 const soundsHere = () => sound.speaker?.sounds ?? player.state !== 'remote';
@@ -34,12 +34,12 @@ const otherDevices = () => sound.speaker?.list.filter(({ id, house }) => id !== 
 
 export function openDevices() {
   if (decks.local) return openLocalDevices();
-  dialog('Devices and sound', ({ signal }) => [
+  dialog(t('Devices and sound'), ({ signal }) => [
     ...speakerList(signal),
     qualitySetting(signal),
     channelSetting(),
     delaySetting(signal),
-    hasAccount() && link('/speakers', 'button', icon('bell'), 'Speakers and alarms'),
+    hasAccount() && link('/speakers', 'button', icon('bell'), t('Speakers and alarms')),
   ]);
 }
 
@@ -57,7 +57,7 @@ export function speakerList(signal) {
 
 /** The dialog while this device plays by itself. Other speakers can play only a room, so it offers to move to one. */
 function openLocalDevices() {
-  dialog('Devices and sound', ({ close, signal }) => {
+  dialog(t('Devices and sound'), ({ close, signal }) => {
     const listenToJam = () => {
       close();
       sound.listen();
@@ -67,12 +67,12 @@ function openLocalDevices() {
       attempt(() => moveToRoom().then(openDevices));
     };
     return [
-      h('div', 'row current', icon('speaker'), lines('This device', 'Playing by itself')),
+      h('div', 'row current', icon('speaker'), lines(t('This device'), t('Playing by itself'))),
       qualitySetting(signal),
-      h('p', 'quiet', 'Other speakers stream from the server, at normal speed.'),
+      h('p', 'quiet', t('Other speakers stream from the server, at normal speed.')),
       visit.isJam
-        ? button('Listen to the jam', listenToJam)
-        : button('Play on other speakers', move, { id: 'move-to-room', disabled: offline.isOn }),
+        ? button(t('Listen to the jam'), listenToJam)
+        : button(t('Play on other speakers'), move, { id: 'move-to-room', disabled: offline.isOn }),
     ];
   });
 }
@@ -96,13 +96,13 @@ function delaySetting(signal) {
   return h(
     'details',
     '',
-    h('summary', { id: 'calibration' }, h('b', '', 'Speaker delay'), icon('down')),
+    h('summary', { id: 'calibration' }, h('b', '', t('Speaker delay')), icon('down')),
     h(
       'div',
       '',
       h('p', 'quiet small', TRIM_ABOUT),
       h('div', { id: 'trim-steps', className: 'inline' }, steps),
-      toggle('Play clicks instead of the music', 'clicks', false, setClicks),
+      toggle(t('Play clicks instead of the music'), 'clicks', false, setClicks),
       live(signal, accuracy, accuracy, h('p', 'quiet small')),
     ),
   );
@@ -120,20 +120,20 @@ function qualitySetting(signal) {
   const choice = select(QUALITIES, sound.quality, { id: 'quality' });
   choice.onchange = () => sound.setQuality(choice.value);
   const note = live(signal, qualityNote, qualityNote, h('p', { id: 'quality-note', className: 'quiet small' }));
-  return h('div', '', setting('Sound quality', choice), note);
+  return h('div', '', setting(t('Sound quality'), choice), note);
 }
 
 function qualityNote() {
   const followsBrowser = sound.quality === 'automatic' && sound.savesData;
-  const about = followsBrowser ? 'Saves data, as your browser asks.' : QUALITY_ABOUT[sound.quality];
+  const about = followsBrowser ? t('Saves data, as your browser asks.') : QUALITY_ABOUT[sound.quality];
   const kbps = sound.state === 'playing' && player.report().kbps;
-  return kbps ? `${about} Now ${kbps} kbit/s.` : about;
+  return kbps ? `${about} ${t('Now {{bitrate}} kbit/s.', { bitrate: kbps })}` : about;
 }
 
 function channelSetting() {
   const choice = select(CHANNELS, sound.channel, { id: 'channel' });
   choice.onchange = () => sound.setChannel(choice.value);
-  return setting('This device plays', choice);
+  return setting(t('This device plays'), choice);
 }
 
 /** Describes this device's error bound and dropouts, or returns an empty string unless it plays. */
@@ -151,17 +151,17 @@ function thisDevice() {
     changed();
   };
   const actions = soundsHere()
-    ? [button('Stop', () => sound.stop(), { id: 'stop-here' })]
+    ? [button(t('Stop'), () => sound.stop(), { id: 'stop-here' })]
     : [
-        sound.elsewhere && button('Also here', () => playHere({ also: true })),
-        button('Play here', () => playHere({ also: false }), { id: 'play-here', className: 'primary' }),
+        sound.elsewhere && button(t('Also here'), () => playHere({ also: true })),
+        button(t('Play here'), () => playHere({ also: false }), { id: 'play-here', className: 'primary' }),
       ];
 
   return h(
     'li',
     soundsHere() ? 'row current' : 'row',
     icon('speaker'),
-    lines('This device', soundsHere() ? 'Sound is on' : 'Silent'),
+    lines(t('This device'), soundsHere() ? t('Sound is on') : t('Silent')),
     actions,
   );
 }
@@ -169,28 +169,21 @@ function thisDevice() {
 /** @param {import('../../sound/speaker.js').SpeakerRow} row */
 function otherDevice({ id, name, sounds, room, volume, asked_room: askedRoom }) {
   const isOn = sounds && room === visit.code;
-  const displayName = speakerName(name);
   const slider = h('input', {
     type: 'range',
     id: `volume-${id}`,
     value: `${volume}`,
-    ariaLabel: `Volume of ${displayName}`,
+    ariaLabel: t('Volume of {{speaker}}', { speaker: speakerName(name) }),
   });
   slider.onchange = () => sound.speaker?.setVolume(id, slider.valueAsNumber, false);
 
-  let state = 'Silent';
-  if (isOn) state = 'Sound is on';
-  else if (askedRoom) state = 'Getting ready…';
-  else if (sounds) state = 'In another room';
+  let state = t('Silent');
+  if (isOn) state = t('Sound is on');
+  else if (askedRoom) state = t('Getting ready…');
+  else if (sounds) state = t('In another room');
 
   const actions = isOn
-    ? [slider, button('Stop', () => sound.speaker?.stop(id))]
-    : button('Play there', () => sound.speaker?.send(id));
-  return h(
-    'li',
-    isOn ? 'row current' : 'row',
-    icon('speaker'),
-    lines(displayName === name ? name : capital(displayName), state),
-    actions,
-  );
+    ? [slider, button(t('Stop'), () => sound.speaker?.stop(id))]
+    : button(t('Play there'), () => sound.speaker?.send(id));
+  return h('li', isOn ? 'row current' : 'row', icon('speaker'), lines(speakerTitle(name), state), actions);
 }

@@ -7,9 +7,9 @@ import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { speakerName } from '../../texts.js';
 import { avatar, button, h, iconButton, lines, live } from '../../ui/dom.js';
-import { capital } from '../../ui/format.js';
 import { field, form } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { t } from '../../ui/language.js';
 import { attempt, confirm, dialog, menu } from '../../ui/overlays.js';
 
 /** @import {HouseSpeaker} from '../../wire.js' */
@@ -19,8 +19,11 @@ export const houseSpeakers = () =>
   sound.speaker?.house.filter((speaker) => speaker.is_running || !speaker.is_own || speaker.shared_with.length > 0) ??
   [];
 
-/** @param {HouseSpeaker} speaker */
-const titleOf = ({ name }) => (speakerName(name) === name ? name : capital(speakerName(name)));
+/**
+ * A speaker's name where it stands alone.
+ * @param {string} name
+ */
+export const speakerTitle = (name) => (speakerName(name) === name ? name : t('The host computer'));
 
 /**
  * Whether a speaker plays the room that this page is in.
@@ -33,17 +36,22 @@ export function houseDevice(speaker) {
   const { id, name, is_running: isRunning } = speaker;
   const isOn = playsHere(speaker);
 
-  const more = iconButton('more', `More for ${speakerName(name)}`, (event) => openMenu(event, speaker), {
-    id: `more-${id}`,
-  });
-  const label = lines(titleOf(speaker), stateOf(speaker), sharingOf(speaker));
+  const more = iconButton(
+    'more',
+    t('More for {{speaker}}', { speaker: speakerName(name) }),
+    (event) => openMenu(event, speaker),
+    {
+      id: `more-${id}`,
+    },
+  );
+  const label = lines(speakerTitle(name), stateOf(speaker), sharingOf(speaker));
   const head = h('div', isOn ? 'row current' : 'row', icon('speaker'), label, isRunning && mainAction(speaker), more);
 
   const slider = h('input', {
     type: 'range',
     id: `volume-${id}`,
     value: `${speaker.muted ? 0 : speaker.volume}`,
-    ariaLabel: `Volume of ${speakerName(name)}`,
+    ariaLabel: t('Volume of {{speaker}}', { speaker: speakerName(name) }),
   });
   slider.onchange = () => sound.speaker?.setVolume(id, slider.valueAsNumber, false);
   return h('li', 'house', head, isOn && h('div', 'level', icon('sound'), slider));
@@ -51,17 +59,17 @@ export function houseDevice(speaker) {
 
 /** @param {HouseSpeaker} speaker */
 function stateOf(speaker) {
-  if (!speaker.is_running) return 'Not running';
-  if (playsHere(speaker)) return 'Sound is on';
-  if (speaker.is_busy) return `In use by ${speaker.user}`;
-  if (speaker.is_preparing) return 'Getting ready…';
-  return speaker.is_yours ? 'In another room' : 'Silent';
+  if (!speaker.is_running) return t('Not running');
+  if (playsHere(speaker)) return t('Sound is on');
+  if (speaker.is_busy) return t('In use by {{name}}', { name: speaker.user });
+  if (speaker.is_preparing) return t('Getting ready…');
+  return speaker.is_yours ? t('In another room') : t('Silent');
 }
 
 /** @param {HouseSpeaker} speaker */
 function sharingOf({ is_own: isOwn, owner, shared_with: users }) {
-  if (!isOwn) return `Shared by ${owner}`;
-  return users.length > 0 && 'Shared';
+  if (!isOwn) return t('Shared by {{name}}', { name: owner });
+  return users.length > 0 && t('Shared');
 }
 
 /** @param {HouseSpeaker} speaker */
@@ -69,14 +77,14 @@ function mainAction(speaker) {
   const { id } = speaker;
   const properties = { id: `use-${id}` };
   const stop = () => sound.speaker?.stop(id);
-  if (speaker.is_own && speaker.is_borrowed) return button('Take back', stop, properties);
+  if (speaker.is_own && speaker.is_borrowed) return button(t('Take back'), stop, properties);
 
   if (playsHere(speaker) || (speaker.is_yours && speaker.is_preparing)) {
     // A bridge in its own room is not in the list, and its devices have their own switches.
     const isListed = sound.speaker?.list.some((row) => row.house === id);
-    return isListed && button('Stop', stop, properties);
+    return isListed && button(t('Stop'), stop, properties);
   }
-  return button('Play there', () => attempt(() => playOn(speaker, { also: false })), properties);
+  return button(t('Play there'), () => attempt(() => playOn(speaker, { also: false })), properties);
 }
 
 /**
@@ -84,8 +92,9 @@ function mainAction(speaker) {
  * @param {{also: boolean}} options `also` keeps the other speakers playing.
  */
 async function playOn({ id, name, user, is_busy: takeOver }, { also }) {
-  const about = `${user} is using it, and will be told.`;
-  if (takeOver && !(await confirm(`Take over ${speakerName(name)}?`, about, 'Take over'))) return;
+  const about = t('{{name}} is using it, and will be told.', { name: user });
+  if (takeOver && !(await confirm(t('Take over {{speaker}}?', { speaker: speakerName(name) }), about, t('Take over'))))
+    return;
   await ensureRoom();
   sound.speaker?.send(id, { also, takeOver });
 }
@@ -97,12 +106,12 @@ async function playOn({ id, name, user, is_busy: takeOver }, { also }) {
 function openMenu(event, speaker) {
   const canPlay = speaker.is_running && !playsHere(speaker);
   const canStop = sound.speaker?.list.some((row) => row.house === speaker.id && row.sounds);
-  menu(event, titleOf(speaker), [
-    canPlay && { glyph: 'speaker', label: 'Also play there', run: () => playOn(speaker, { also: true }) },
-    canStop && { glyph: 'close', label: 'Stop', run: () => sound.speaker?.stop(speaker.id) },
+  menu(event, speakerTitle(speaker.name), [
+    canPlay && { glyph: 'speaker', label: t('Also play there'), run: () => playOn(speaker, { also: true }) },
+    canStop && { glyph: 'close', label: t('Stop'), run: () => sound.speaker?.stop(speaker.id) },
     speaker.is_own
-      ? { glyph: 'people', label: 'Share…', run: () => openSharing(speaker) }
-      : { glyph: 'leave', label: 'Remove from my list', run: () => giveUp(speaker) },
+      ? { glyph: 'people', label: t('Share…'), run: () => openSharing(speaker) }
+      : { glyph: 'leave', label: t('Remove from my list'), run: () => giveUp(speaker) },
   ]);
 }
 
@@ -111,7 +120,8 @@ function openMenu(event, speaker) {
  * @param {HouseSpeaker} speaker
  */
 async function giveUp({ id, name, owner }) {
-  if (!(await confirm(`Remove ${speakerName(name)}?`, `Only ${owner} can share it with you again.`, 'Remove'))) return;
+  const about = t('Only {{name}} can share it with you again.', { name: owner });
+  if (!(await confirm(t('Remove {{name}}?', { name: speakerName(name) }), about, t('Remove')))) return;
   await changeShare(id, userName(), { withdraw: true });
 }
 
@@ -130,20 +140,26 @@ function openSharing({ id, name }) {
   const users = () => sound.speaker?.house.find((speaker) => speaker.id === id)?.shared_with ?? [];
   const row = (/** @type {string} */ user) => {
     const remove = () => attempt(() => changeShare(id, user, { withdraw: true }));
-    return h('li', 'row', avatar(user), lines(user), button('Remove', remove, { ariaLabel: `Remove ${user}` }));
+    return h(
+      'li',
+      'row',
+      avatar(user),
+      lines(user),
+      button(t('Remove'), remove, { ariaLabel: t('Remove {{name}}', { name: user }) }),
+    );
   };
 
-  dialog(`Share ${speakerName(name)}`, ({ signal }) => {
+  dialog(t('Share {{speaker}}', { speaker: speakerName(name) }), ({ signal }) => {
     const shareForm = form(
       async ({ account }) => {
         await changeShare(id, account, { withdraw: false });
         shareForm.reset();
       },
-      field('Name of an account', 'account', { pattern: '.*\\S.*' }),
-      h('button', { className: 'primary', id: 'share-speaker' }, 'Share'),
+      field(t('Name of an account'), 'account', { pattern: '.*\\S.*' }),
+      h('button', { className: 'primary', id: 'share-speaker' }, t('Share')),
     );
     return [
-      h('p', 'quiet', 'They can play their own music on it and set its volume. You can take it back at any time.'),
+      h('p', 'quiet', t('They can play their own music on it and set its volume. You can take it back at any time.')),
       live(signal, users, () => users().map(row), h('ul', { id: 'shared-with' })),
       shareForm,
     ];

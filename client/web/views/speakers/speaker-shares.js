@@ -4,6 +4,7 @@ import { rpc } from '../../state/app.js';
 import { speakerName } from '../../texts.js';
 import { button, h } from '../../ui/dom.js';
 import { toggle } from '../../ui/forms.js';
+import { t } from '../../ui/language.js';
 import { dialog } from '../../ui/overlays.js';
 
 /**
@@ -19,7 +20,7 @@ export async function chooseSpeakers() {
   /** @type {Set<string>} */
   const chosen = new Set();
   const switches = own.map(({ id, name }) =>
-    toggle(`May play on ${speakerName(name)}`, `share-${id}`, false, (isOn) => {
+    toggle(t('May play on {{speaker}}', { speaker: speakerName(name) }), `share-${id}`, false, (isOn) => {
       if (isOn) chosen.add(id);
       else chosen.delete(id);
       return true;
@@ -27,16 +28,16 @@ export async function chooseSpeakers() {
   );
 
   return new Promise((resolve) => {
-    dialog('Invite a friend', ({ signal, close }) => {
+    dialog(t('Invite a friend'), ({ signal, close }) => {
       signal.onabort = () => resolve(null);
       const finish = () => {
         resolve([...chosen]);
         close();
       };
       return [
-        h('p', 'quiet', 'Somebody who lives with you can use your speakers. You can take them back at any time.'),
+        h('p', 'quiet', t('Somebody who lives with you can use your speakers. You can take them back at any time.')),
         h('div', 'group', switches),
-        button('Create the link', finish, { className: 'primary', id: 'submit' }),
+        button(t('Create the link'), finish, { className: 'primary', id: 'submit' }),
       ];
     });
   });

@@ -3,6 +3,7 @@
 import { hasAccount, rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { button, h, heading, lines, live, section } from '../../ui/dom.js';
+import { t } from '../../ui/language.js';
 import { later } from '../../ui/states.js';
 import { chooseSleep, sleepState } from '../player/timing.js';
 import { scheduleLink } from '../schedules/links.js';
@@ -18,8 +19,8 @@ export function speakersView({ signal }) {
   return h(
     'div',
     'view narrow',
-    heading('Speakers and alarms'),
-    section('Speakers', null, speakerList(signal)),
+    heading(t('Speakers and alarms')),
+    section(t('Speakers'), null, speakerList(signal)),
     h(
       'div',
       'contents schedule',
@@ -30,6 +31,6 @@ export function speakersView({ signal }) {
 }
 
 function sleepRow() {
-  const set = button('Set', chooseSleep, { id: 'set-sleep', ariaLabel: 'Set the sleep timer' });
-  return h('div', 'row', lines('Sleep timer', sleepState() || 'Off'), set);
+  const set = button(t('Set'), chooseSleep, { id: 'set-sleep', ariaLabel: t('Set the sleep timer') });
+  return h('div', 'row', lines(t('Sleep timer'), sleepState() || t('Off')), set);
 }

@@ -6,6 +6,7 @@ import { dismissTakeover, takenSpeaker } from '../../state/takeover.js';
 import { visit } from '../../state/visit.js';
 import { speakerName } from '../../texts.js';
 import { button, h, iconButton, live } from '../../ui/dom.js';
+import { parts, t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { notices } from '../room/status.js';
 
@@ -19,10 +20,11 @@ function banner() {
   if (!speaker) return null;
 
   const { id, name, user } = speaker;
+  const names = { name: h('bdi', '', user), speaker: h('bdi', '', speakerName(name)) };
   return [
-    h('p', { role: 'alert' }, h('bdi', '', user), ' has taken over ', h('bdi', '', speakerName(name))),
-    button('Take back', () => attempt(() => takeBack(id)), { id: 'take-back', className: 'primary' }),
-    iconButton('close', `Leave it to ${user}`, dismissTakeover),
+    h('p', { role: 'alert' }, parts('{{name}} has taken over {{speaker}}', names)),
+    button(t('Take back'), () => attempt(() => takeBack(id)), { id: 'take-back', className: 'primary' }),
+    iconButton('close', t('Leave it to {{name}}', { name: user }), dismissTakeover),
   ];
 }
 
