@@ -233,7 +233,7 @@ step('in a new jam a guest’s “Add all” is capped, and undone in one step',
   await kim.enter(link, 'Kim');
   await open(sam, 'Mara Okonde', 'artist');
   await sam.tap('#request-all:not(.primary)', 'Add all');
-  await sam.says('#toast', '10 songs. 123 songs left out');
+  await sam.says('#toast', '10 songs · 123 songs left out');
   await sam.tap('#undo');
   await sam.says('#toast', 'Removed 10 songs of Mara Okonde');
   await open(sam, 'Blue Hour', 'album');

@@ -1,6 +1,5 @@
 // Reads the library. A guest reads it through the room that they are in.
 
-import { t } from '../ui/language.js';
 import { batched, events, isGuest, rpc } from './app.js';
 import { visit } from './visit.js';
 
@@ -26,7 +25,7 @@ export function catalog(method, request) {
  * @param {Request<'Catalog/List'>} request
  * @returns {Source<Row>}
  */
-export const listing = (request) => (offset, limit) => catalog(t('List'), { ...request, offset, limit });
+export const listing = (request) => (offset, limit) => catalog('List', { ...request, offset, limit });
 
 /**
  * A queue entry or an upload as a row.
@@ -44,7 +43,7 @@ export const asRow = ({ title, artist, album, length_ms, track, has_cover }) => 
   cover: has_cover ? `track-${track}` : '',
 });
 
-const lookUp = batched((ids) => catalog(t('Get'), { ids }));
+const lookUp = batched((ids) => catalog('Get', { ids }));
 /** @type {Map<string, Promise<Row | undefined>>} */
 const byTrack = new Map();
 events.addEventListener('room', () => byTrack.clear());

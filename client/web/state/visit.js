@@ -5,6 +5,7 @@ import { Probes } from '../net/probes.js';
 import { Room } from '../net/room.js';
 import { isPhone } from '../sound/phone.js';
 import { handoverOf, positionAt, spanAt } from '../sound/timeline.js';
+import { t } from '../ui/language.js';
 import { changed, clock, events, nodes, player, userName } from './app.js';
 import { playingOf } from './playing.js';
 import { tellRemovals } from './removals.js';
@@ -174,7 +175,7 @@ class Visit {
 
   /** @param {import('../api.js').Person} person */
   nameOf(person) {
-    return !this.isWall && this.room?.isYou(person) ? 'you' : person.name;
+    return !this.isWall && this.room?.isYou(person) ? t('you') : person.name;
   }
 
   get #span() {

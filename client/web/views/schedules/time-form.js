@@ -141,7 +141,7 @@ function musicSearch(music) {
   const find = async () => {
     const words = search.value.trim();
     if (!words) return;
-    const { rows } = await catalog(t('Search'), { words, also: ['genre'], limit: MATCHES_MAX });
+    const { rows } = await catalog('Search', { words, also: ['genre'], limit: MATCHES_MAX });
     if (words !== search.value.trim()) return;
 
     status.textContent = rows.length > 0 ? '' : t('Nothing found');
