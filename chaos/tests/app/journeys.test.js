@@ -160,7 +160,8 @@ step('a guest adds a misspelled song, is told when it plays, and is asked about 
   await sam.lists('#queue', ['Electric Weather', 'Northern Signals', 'Paper Rivers']);
   await sam.audit('queue');
   await sam.tap('.chips a', 'About');
-  await sam.says('#view', 'Guests may search the library');
+  await sam.says('#view', 'Guests may');
+  await sam.says('#view', 'Search the library');
   await sam.lacks('#view :is(input, select)');
   await sam.tap('#tab-queue');
 });

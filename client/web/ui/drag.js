@@ -1,6 +1,7 @@
 // Moving a row by its grip or with the arrow keys, and removing it by a swipe.
 
 import { iconButton } from './dom.js';
+import { t } from './language.js';
 import { attempt } from './overlays.js';
 
 /** @import {VirtualList} from './list.js' */
@@ -29,7 +30,7 @@ export function grip(list, { index, id, title }, move) {
     attempt(async () => {
       if (to !== index) await move(to > index ? to + 1 : to);
     });
-  const element = iconButton('grip', `Move ${title}: drag, or press the up and down arrows`, null, {
+  const element = iconButton('grip', t('Move {{title}}: drag, or press the up and down arrows', { title }), null, {
     id,
     className: 'grip',
   });

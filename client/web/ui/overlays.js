@@ -2,6 +2,7 @@
 
 import { explainCommand } from '../texts.js';
 import { button, fill, h, iconButton } from './dom.js';
+import { t } from './language.js';
 
 /** @import {Child, IconName} from './dom.js' */
 /** @typedef {{glyph: IconName, label: string, run: () => unknown}} MenuAction */
@@ -31,7 +32,7 @@ export function toast(text, undo) {
       dismiss();
       attempt(undo);
     };
-    message.append(button('Undo', onclick, { id: 'undo' }));
+    message.append(button(t('Undo'), onclick, { id: 'undo' }));
   }
 
   raiseToasts();
@@ -68,7 +69,7 @@ export function dialog(title, build, className = '') {
     'div',
     'heading',
     h('h2', { dir: 'auto' }, title),
-    iconButton('close', 'Close', close, { id: 'close-dialog' }),
+    iconButton('close', t('Close'), close, { id: 'close-dialog' }),
   );
   element.append(h('div', 'sheet', head, build({ signal: controller.signal, close })));
 
@@ -106,7 +107,7 @@ export const confirm = (title, about, verb) =>
         resolve(true);
       };
       const yes = button(verb, agree, { className: 'primary', id: 'confirm' });
-      return [h('p', 'quiet', about), h('div', 'actions end', button('Cancel', close, { id: 'cancel' }), yes)];
+      return [h('p', 'quiet', about), h('div', 'actions end', button(t('Cancel'), close, { id: 'cancel' }), yes)];
     });
   });
 

@@ -3,6 +3,7 @@
 import { nodes } from '../state/app.js';
 import { isLoopback, publicLink } from '../state/links.js';
 import { button, h } from './dom.js';
+import { t } from './language.js';
 import { dialog, toast } from './overlays.js';
 import { later } from './states.js';
 
@@ -21,7 +22,7 @@ export async function qrCode(text) {
   const canvas = h('canvas', {
     className: 'qr',
     role: 'img',
-    ariaLabel: 'QR code of the link',
+    ariaLabel: t('QR code of the link'),
     width: side,
     height: side,
   });
@@ -39,19 +40,19 @@ export async function qrCode(text) {
  * @param {string} url
  */
 export function copyBox(url) {
-  const text = h('input', { id: 'invite-link', readOnly: true, value: url, ariaLabel: 'Link' });
+  const text = h('input', { id: 'invite-link', readOnly: true, value: url, ariaLabel: t('Link') });
   const copy = () => {
     text.select();
     // Unlike the Clipboard API, this also works over plain HTTP.
-    toast(document.execCommand('copy') ? 'Link copied' : 'The link is selected: copy it');
+    toast(document.execCommand('copy') ? t('Link copied') : t('The link is selected: copy it'));
   };
 
   const report = (/** @type {DOMException} */ failure) => {
     // A user who cancels needs no message.
-    if (failure.name !== 'AbortError') toast('The link could not be shared. Copy it instead.');
+    if (failure.name !== 'AbortError') toast(t('The link could not be shared. Copy it instead.'));
   };
-  const share = 'share' in navigator && button('Share', () => navigator.share({ url }).catch(report));
-  return h('div', 'inline', text, button('Copy', copy, { className: 'primary' }), share);
+  const share = 'share' in navigator && button(t('Share'), () => navigator.share({ url }).catch(report));
+  return h('div', 'inline', text, button(t('Copy'), copy, { className: 'primary' }), share);
 }
 
 /**
@@ -64,7 +65,7 @@ export async function linkBox(url, about) {
     await qrCode(url),
     h('p', { id: 'invite-state', className: 'quiet centered' }, about),
     isLoopback(url) &&
-      h('p', 'problem', 'This link works only on this computer, because the server has no network address.'),
+      h('p', 'problem', t('This link works only on this computer, because the server has no network address.')),
     copyBox(url),
   ];
 }

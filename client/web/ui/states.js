@@ -5,10 +5,11 @@ import { isOutdated } from '../net/version.js';
 import { explain } from '../texts.js';
 import { button, fill, h, link } from './dom.js';
 import { icon } from './icons.js';
+import { t } from './language.js';
 
 /** @import {Child, IconName} from './dom.js' */
 
-export const loading = () => h('div', { className: 'loading', role: 'status', ariaLabel: 'Loading' }, icon('jam'));
+export const loading = () => h('div', { className: 'loading', role: 'status', ariaLabel: t('Loading') }, icon('jam'));
 
 /**
  * @param {IconName} glyph
@@ -27,15 +28,15 @@ export const empty = (glyph, title, about, ...actions) =>
 export function failed(failure, retry) {
   const { code } = /** @type {{code?: string}} */ (failure);
   if (isOutdated(failure)) {
-    const reload = button('Reload', () => location.reload(), { id: 'reload', className: 'primary' });
-    return empty('warning', 'Jam has been updated', explain(failure), reload);
+    const reload = button(t('Reload'), () => location.reload(), { id: 'reload', className: 'primary' });
+    return empty('warning', t('Jam has been updated'), explain(failure), reload);
   }
 
   if (failure instanceof Error) console.error(failure);
   const action = ['logged_out', 'unauthenticated'].includes(code ?? '')
-    ? button('Log in', () => location.assign(`${BASE}/login`), { className: 'primary' })
-    : button('Try again', retry, { className: 'primary' });
-  return empty('warning', 'This could not be loaded', explain(failure), action, link('/', 'button', 'Home'));
+    ? button(t('Log in'), () => location.assign(`${BASE}/login`), { className: 'primary' })
+    : button(t('Try again'), retry, { className: 'primary' });
+  return empty('warning', t('This could not be loaded'), explain(failure), action, link('/', 'button', t('Home')));
 }
 
 /**

@@ -7,6 +7,7 @@ import { queuePath } from '../state/deck.js';
 import { whenLinkIsSpare } from '../state/priority.js';
 import { visit } from '../state/visit.js';
 import { button, isFramed } from '../ui/dom.js';
+import { t } from '../ui/language.js';
 import { toast } from '../ui/overlays.js';
 import { lazy, loadersForRole } from './lazy.js';
 import { notices } from './room/status.js';
@@ -59,7 +60,7 @@ async function loadInTurn(loaders) {
 }
 
 /** The page does not reload by itself after an update, because that would stop the music. */
-const reloadNotice = button('Jam has been updated. Tap to reload', () => location.reload(), {
+const reloadNotice = button(t('Jam has been updated. Tap to reload'), () => location.reload(), {
   id: 'outdated',
   className: 'notice',
 });

@@ -7,6 +7,7 @@ import { visit } from '../state/visit.js';
 import { cover } from '../ui/cover.js';
 import { fill, h, iconButton, isFramed, lines, link, live } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
+import { t } from '../ui/language.js';
 import { attempt } from '../ui/overlays.js';
 import { lazy } from './lazy.js';
 import { peopleLabel } from './room/status.js';
@@ -18,7 +19,7 @@ export function navigation() {
   const key = () => [currentPath(), queuePath(), visit.code, visit.isJam, peopleLabel(), nodes.person];
   return h(
     'nav',
-    { ariaLabel: 'Main' },
+    { ariaLabel: t('Main') },
     link('/', 'brand desktop', h('span', 'logo', icon('jam')), 'Jam'),
     live(undefined, key, mainTabs),
     live(undefined, () => [nodes.person?.id, offline.isOn, isFramed()], playlistSection),
@@ -37,19 +38,19 @@ function tab(glyph, label, path, isCurrent = currentPath() === path) {
 }
 
 const mainTabs = () => [
-  (!isGuest() || !visit.code) && tab('home', 'Home', '/'),
-  tab('search', 'Search', '/search'),
-  tab('library', 'Library', '/library', LIBRARY_PATHS.test(currentPath())),
-  queuePath() && tab('queue', 'Queue', queuePath()),
+  (!isGuest() || !visit.code) && tab('home', t('Home'), '/'),
+  tab('search', t('Search'), '/search'),
+  tab('library', t('Library'), '/library', LIBRARY_PATHS.test(currentPath())),
+  queuePath() && tab('queue', t('Queue'), queuePath()),
   visit.isJam && tab('people', peopleLabel(), `/j/${visit.code}/people`),
 ];
 
 /** On a phone, these links are on Home and on the account page instead. */
 const minorTabs = () => [
-  !isGuest() && tab('history', 'History', '/history'),
-  !isGuest() && tab('stats', 'Statistics', '/stats'),
-  hasAccount() && tab('artist', 'Friends', '/people'),
-  nodes.person?.kind === 'operator' && tab('server', 'Server', '/server'),
+  !isGuest() && tab('history', t('History'), '/history'),
+  !isGuest() && tab('stats', t('Statistics'), '/stats'),
+  hasAccount() && tab('artist', t('Friends'), '/people'),
+  nodes.person?.kind === 'operator' && tab('server', t('Server'), '/server'),
 ];
 
 const shortlist = h('div', 'shortlist');
@@ -72,14 +73,14 @@ function playlistSection() {
   if (isFramed()) loadPlaylists();
 
   const create = () => attempt(async () => (await lazy.menu()).newPlaylist());
-  const title = 'Liked songs';
+  const title = t('Liked songs');
   const likes = link('/playlist/likes', 'row', cover({ type: 'playlist', id: 'likes', title }), lines(title));
   return [
     h(
       'div',
       'heading desktop',
-      link('/library/playlists', 'eyebrow quiet', 'Playlists'),
-      iconButton('add', 'New playlist', create, { disabled: offline.isOn }),
+      link('/library/playlists', 'eyebrow quiet', t('Playlists')),
+      iconButton('add', t('New playlist'), create, { disabled: offline.isOn }),
     ),
     h('div', 'playlists desktop', Object.assign(likes, { id: 'tab-heart' }), shortlist),
   ];

@@ -8,6 +8,7 @@ import { changed, events, hasAccount, isAdmitted, nodes, offline } from '../stat
 import { resume } from '../state/rooms.js';
 import { visit } from '../state/visit.js';
 import { fill, link } from '../ui/dom.js';
+import { t } from '../ui/language.js';
 import { empty, failed, loading } from '../ui/states.js';
 import { startBackgroundWork } from './background.js';
 import { languagePicker } from './language-picker.js';
@@ -63,7 +64,7 @@ const VIEWS = new Map(
 );
 
 const notFound = () =>
-  empty('search', 'There is no such page', 'The link may be incomplete.', link('/', 'button primary', 'Home'));
+  empty('search', t('There is no such page'), t('The link may be incomplete.'), link('/', 'button primary', t('Home')));
 
 /** Splits the current path, which has the form `/SECTION/ID/PART`. Missing segments are empty. */
 function currentRoute() {

@@ -10,6 +10,7 @@ import { visit } from '../state/visit.js';
 import { links, speakerName } from '../texts.js';
 import { avatar, button, h, iconButton, isFramed, link, live, write } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
+import { plural, t } from '../ui/language.js';
 import { attempt, toasts } from '../ui/overlays.js';
 import { later } from '../ui/states.js';
 import { lazy } from './lazy.js';
@@ -36,14 +37,16 @@ export function shell() {
     for (const part of parts) part.inert = isExpanded();
   });
 
+  const root = h('div', { id: 'app' }, parts, playerBar(), toasts);
+  root.dataset.dropHint = t('Drop songs or playlists');
   acceptDroppedFiles();
-  return { root: h('div', { id: 'app' }, parts, playerBar(), toasts), outlet };
+  return { root, outlet };
 }
 
 /** The room's name, which opens the room switcher, and below it the state of the sound. */
 function roomTitle() {
   const name = h('b', { id: 'room-name', dir: 'auto' });
-  watch(undefined, () => write(name, visit.state?.name || (isGuest() ? 'Jams' : 'My music')));
+  watch(undefined, () => write(name, visit.state?.name || (isGuest() ? t('Jams') : t('My music'))));
 
   const onclick = () => attempt(async () => (await lazy.switcher()).openSwitcher());
   const switcher = h('button', { id: 'switch-room', ariaHasPopup: 'dialog', onclick }, name, icon('down'));
@@ -62,10 +65,9 @@ function soundState() {
     const label = syncLabel(state, state === 'playing' ? player.boundNs() : null);
     const speakers = sound.speaker?.list.filter(({ sounds, room }) => sounds && room === visit.code).length ?? 0;
 
-    const more = speakers > 1 ? ` and ${speakers - 1} more` : '';
-    if (elsewhere) write(element, `Sound on ${speakerName(elsewhere.name)}${more}`);
-    else if (local && !local.isBuffering) write(element, 'Playing something else here');
-    else if (state === 'remote') write(element, 'This device is silent');
+    if (elsewhere) write(element, soundOn(speakerName(elsewhere.name), speakers - 1));
+    else if (local && !local.isBuffering) write(element, t('Playing something else here'));
+    else if (state === 'remote') write(element, t('This device is silent'));
     else write(element, label.text);
 
     const involvesOthers = visit.isJam || (!local && (elsewhere || speakers > 1));
@@ -76,6 +78,17 @@ function soundState() {
   return element;
 }
 
+/**
+ * @param {string} speaker
+ * @param {number} others How many other speakers play too.
+ */
+function soundOn(speaker, others) {
+  if (others < 1) return t('Sound on {{speaker}}', { speaker });
+  return plural(others, 'Sound on {{speaker}} and {{count}} more', 'Sound on {{speaker}} and {{count}} more', {
+    speaker,
+  });
+}
+
 function header() {
   const invite = () => attempt(async () => (await lazy.switcher()).invite());
   const inbox = h('div', { id: 'inbox-slot', className: 'contents' });
@@ -84,15 +97,15 @@ function header() {
     () => [visit.may('invite'), visit.isJam, userName()],
     () => [
       visit.may('invite') &&
-        button(visit.isJam ? 'Invite' : 'Start a jam', invite, { id: 'open-invite', glyph: 'people' }),
+        button(visit.isJam ? t('Invite') : t('Start a jam'), invite, { id: 'open-invite', glyph: 'people' }),
       inbox,
-      Object.assign(link('/account', 'me', avatar(userName())), { id: 'open-account', ariaLabel: 'Your account' }),
+      Object.assign(link('/account', 'me', avatar(userName())), { id: 'open-account', ariaLabel: t('Your account') }),
     ],
   );
 
   notices.append(connectionNotice(), splitWarning(), listenNotice(), liveNotice());
 
-  const back = iconButton('left', 'Back', () => history.back());
+  const back = iconButton('left', t('Back'), () => history.back());
   watch(undefined, () => {
     back.hidden = !DETAIL_PATHS.test(currentPath());
   });
@@ -107,7 +120,7 @@ function connectionNotice() {
 
 /** Asks for the tap that a browser needs before it plays sound. */
 function listenNotice() {
-  const notice = button('Tap to hear the music', () => sound.listen(), {
+  const notice = button(t('Tap to hear the music'), () => sound.listen(), {
     id: 'listen',
     className: 'primary notice',
     glyph: 'sound',
@@ -152,7 +165,7 @@ function splitWarning() {
 }
 
 function queuePanel() {
-  const panel = h('aside', { id: 'panel', className: 'scroller', ariaLabel: 'Queue' });
+  const panel = h('aside', { id: 'panel', className: 'scroller', ariaLabel: t('Queue') });
   const isShown = () =>
     wide.matches &&
     !!(decks.local ?? visit.state) &&

@@ -103,7 +103,7 @@ test('many edits are one item, and only for the others', async () => {
   await bea.rpc('Playlists/Remove', { playlist, entries: [1] });
   assert.equal((await inbox(bea)).unread, 1);
   await bea.tap('#open-inbox');
-  await bea.says('#inbox', 'Ann added 12 songs');
+  await bea.says('#inbox', 'Ann edited a playlist · 12 songs added');
 });
 
 test('new songs of a followed artist are one item, and moved or copied files are not new', async () => {

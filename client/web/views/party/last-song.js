@@ -3,18 +3,20 @@
 import { rpc } from '../../state/app.js';
 import { connectedRoom } from '../../state/commands.js';
 import { visit } from '../../state/visit.js';
+import { t } from '../../ui/language.js';
 import { confirm, toast } from '../../ui/overlays.js';
 
 export async function callLastSong() {
   const { code } = connectedRoom();
-  const stops = visit.current ? ', the music stops after the current song,' : '';
-  const about = `Requests close${stops} and everybody gets a recap. You can undo this.`;
-  const verb = visit.current ? 'Make it the last song' : 'End the evening';
-  if (!(await confirm('End the evening?', about, verb))) return;
+  const about = visit.current
+    ? t('Requests close, the music stops after the current song, and everybody gets a recap. You can undo this.')
+    : t('Requests close and everybody gets a recap. You can undo this.');
+  const verb = visit.current ? t('Make it the last song') : t('End the evening');
+  if (!(await confirm(t('End the evening?'), about, verb))) return;
   await rpc('Party/LastSong', { room: code });
 }
 
 export async function openRequests() {
   await rpc('Party/LastSong', { room: connectedRoom().code, cancel: true });
-  toast('Requests are open');
+  toast(t('Requests are open'));
 }

@@ -5,6 +5,7 @@ import { isGuest, watch } from '../../state/app.js';
 import { addedNumber } from '../../state/numbered-name.js';
 import { visit } from '../../state/visit.js';
 import { isFramed } from '../../ui/dom.js';
+import { t } from '../../ui/language.js';
 import { toast } from '../../ui/overlays.js';
 
 export function watchOwnName() {
@@ -19,6 +20,8 @@ export function watchOwnName() {
     if (document.querySelector('dialog[open]')) return;
 
     keep('numbered', news);
-    toast(`Somebody else is called ${typed} too, so here you are ${person.name}.`);
+    toast(
+      t('Somebody else is called {{name}} too, so here you are {{newName}}.', { name: typed, newName: person.name }),
+    );
   });
 }

@@ -4,8 +4,8 @@ import { events, isGuest, rpc } from '../../state/app.js';
 import { roomUrl, standingLink } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
 import { button, h, lines, link, live } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { plural, t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { qrCode } from '../../ui/share.js';
 import { empty, later } from '../../ui/states.js';
@@ -21,7 +21,12 @@ const CHECK_WISHES_MS = 15_000;
 /** @param {import('../../types.js').Context} context */
 export async function panelView({ signal }) {
   if (!visit.state) {
-    return empty('people', 'You are not at a party', 'Start or join one on Home.', link('/', 'button primary', 'Home'));
+    return empty(
+      'people',
+      t('You are not at a party'),
+      t('Start or join one on Home.'),
+      link('/', 'button primary', t('Home')),
+    );
   }
 
   const sharesLink = () => visit.isJam && mayInviteGuests();
@@ -34,7 +39,7 @@ export async function panelView({ signal }) {
   return h(
     'div',
     'view narrow',
-    h('h1', 'unseen', visit.may('invite') ? 'Party' : 'People'),
+    h('h1', 'unseen', visit.may('invite') ? t('Party') : t('People')),
     roomTabs('/people'),
     live(signal, sharesLink, card),
     controls,
@@ -51,12 +56,12 @@ function linkCard(signal) {
 
     return [
       code,
-      h('div', '', h('h2', '', 'Guest link'), h('p', 'quiet small', describeLink(standing))),
+      h('div', '', h('h2', '', t('Guest link')), h('p', 'quiet small', describeLink(standing))),
       h(
         'div',
         'actions',
-        button('Share', () => attempt(openInvite), { id: 'share-link', className: 'primary' }),
-        visit.may('manage') && button('Replace', () => attempt(replaceStandingLink), { id: 'replace-link' }),
+        button(t('Share'), () => attempt(openInvite), { id: 'share-link', className: 'primary' }),
+        visit.may('manage') && button(t('Replace'), () => attempt(replaceStandingLink), { id: 'replace-link' }),
       ),
     ];
   });
@@ -74,13 +79,14 @@ const tile = (id, glyph, label, run) =>
 /** @param {HTMLElement} wishes The label of the wish list. */
 function controlTiles(wishes) {
   const ending = visit.state?.requests_closed
-    ? tile('reopen', 'add', lines('Open requests', 'They are closed'), openRequests)
-    : tile('last-song', 'moon', lines('Last song', 'End the evening'), callLastSong);
+    ? tile('reopen', 'add', lines(tIn('verb', 'Open requests'), t('They are closed')), openRequests)
+    : tile('last-song', 'moon', lines(t('Last song'), t('End the evening')), callLastSong);
   const wishList = Object.assign(link('/wishes', 'button', icon('song'), wishes), { id: 'open-wish-list' });
 
   return [
-    mayInviteGuests() && tile('open-wall', 'screen', lines('Wall screen', 'Show it on a TV'), openWall),
-    visit.may('invite') && tile('open-links', 'share', lines('Other links', 'For DJs or listeners'), openOtherLinks),
+    mayInviteGuests() && tile('open-wall', 'screen', lines(t('Wall screen'), t('Show it on a TV')), openWall),
+    visit.may('invite') &&
+      tile('open-links', 'share', lines(t('Other links'), t('For DJs or listeners')), openOtherLinks),
     visit.may('manage') && !isGuest() && wishList,
     visit.isDj && ending,
   ];
@@ -96,10 +102,11 @@ function followWishes(signal, label) {
     if (document.hidden || !visit.may('manage')) return;
     // The list's own view reports errors.
     const reply = await rpc('Party/Wishes').catch(() => null);
-    if (reply) label.replaceChildren(lines('Wish list', counted(reply.wishes.length, 'wish', 'wishes')));
+    if (reply)
+      label.replaceChildren(lines(t('Wish list'), plural(reply.wishes.length, '{{count}} wish', '{{count}} wishes')));
   };
 
-  label.append(lines('Wish list'));
+  label.append(lines(t('Wish list')));
   const timer = setInterval(load, CHECK_WISHES_MS);
   signal.addEventListener('abort', () => clearInterval(timer));
   load();

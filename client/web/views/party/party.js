@@ -6,6 +6,7 @@ import { changed, changes, events, isGuest, rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, lines, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
+import { t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { slots } from '../player/player.js';
 import { startMissedTimes } from '../schedules/links.js';
@@ -95,19 +96,19 @@ function forgetIfRefused({ code }) {
 
 function banner() {
   const next = ownNextEntry();
-  if (next) return [icon('song'), lines('Your song is next', next.title)];
+  if (next) return [icon('song'), lines(t('Your song is next'), next.title)];
 
   const recapLink =
     offeredRecap &&
     showsRecap() &&
-    Object.assign(link(`/recap/${offeredRecap.code}`, 'button primary', 'Recap'), { id: 'open-recap' });
+    Object.assign(link(`/recap/${offeredRecap.code}`, 'button primary', t('Recap')), { id: 'open-recap' });
   const phase = endingPhase();
   if (phase) {
     return [
       icon('moon'),
-      lines(phase === 'last' ? 'Last song' : 'That was it', 'Requests are closed'),
+      lines(phase === 'last' ? t('Last song') : t('That was it'), t('Requests are closed')),
       visit.isDj &&
-        button(phase === 'last' ? 'Cancel' : 'Reopen', () => attempt(openRequests), { id: 'open-requests' }),
+        button(phase === 'last' ? t('Cancel') : t('Reopen'), () => attempt(openRequests), { id: 'open-requests' }),
       phase === 'over' && offeredRecap?.code === visit.code && recapLink,
     ];
   }
@@ -122,8 +123,8 @@ function banner() {
   const mayDismiss = !isGuest() || !!visit.code;
   return [
     icon('moon'),
-    lines('The evening’s songs', name),
+    lines(t('The evening’s songs'), name),
     recapLink,
-    mayDismiss && iconButton('close', 'Dismiss the recap', dismiss),
+    mayDismiss && iconButton('close', t('Dismiss the recap'), dismiss),
   ];
 }

@@ -6,8 +6,9 @@ import { recapCsv, recapDate, recapText } from '../../state/recap-files.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, dotted, h, lines, link, section } from '../../ui/dom.js';
-import { counted, minutes } from '../../ui/format.js';
+import { minutes } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { plural, t } from '../../ui/language.js';
 import { menu } from '../../ui/overlays.js';
 import { download } from '../../ui/share.js';
 import { empty, later } from '../../ui/states.js';
@@ -28,9 +29,9 @@ export async function recapView({ id }) {
   if (!recap) {
     return empty(
       'moon',
-      'There is no recap yet',
-      'It appears when the last song is called.',
-      link('/', 'button', 'Home'),
+      t('There is no recap yet'),
+      t('It appears when the last song is called.'),
+      link('/', 'button', t('Home')),
     );
   }
 
@@ -40,8 +41,8 @@ export async function recapView({ id }) {
     'view recap',
     hero(recap),
     wishes,
-    recap.most_upvoted.length > 0 && section('Most upvoted', null, list('most-upvoted', recap.most_upvoted)),
-    section(recap.since_arrival ? 'Set list since you came' : 'Set list', null, list('set-list', recap.songs)),
+    recap.most_upvoted.length > 0 && section(t('Most upvoted'), null, list('most-upvoted', recap.most_upvoted)),
+    section(recap.since_arrival ? t('Set list since you came') : t('Set list'), null, list('set-list', recap.songs)),
   );
 }
 
@@ -50,9 +51,9 @@ function figures({ songs }) {
   const requests = songs.filter(({ by }) => by).length;
   const upvotes = songs.reduce((sum, song) => sum + song.upvotes, 0);
   return [
-    counted(songs.length, 'song'),
-    requests > 0 && counted(requests, 'request'),
-    upvotes > 0 && counted(upvotes, 'upvote'),
+    plural(songs.length, '{{count}} song', '{{count}} songs'),
+    requests > 0 && plural(requests, '{{count}} request', '{{count}} requests'),
+    upvotes > 0 && plural(upvotes, '{{count}} upvote', '{{count}} upvotes'),
   ];
 }
 
@@ -66,19 +67,19 @@ function hero(recap) {
   const text = h(
     'div',
     'text',
-    h('span', 'eyebrow', `Recap · ${recapDate(recap)}`),
+    h('span', 'eyebrow', `${t('Recap')} · ${recapDate(recap)}`),
     h('h1', { dir: 'auto', className: recap.name.length > LONG_TITLE_CHARS ? 'long' : '' }, recap.name),
     h('p', 'quiet', dotted(figures(recap))),
     h(
       'div',
       'actions',
       maySave &&
-        button('Save as a playlist', () => newPlaylist({ ids }, playlistName), {
+        button(t('Save as a playlist'), () => newPlaylist({ ids }, playlistName), {
           id: 'save-recap',
           className: 'primary',
           glyph: 'add',
         }),
-      button('Download', (event) => downloadMenu(event, recap), {
+      button(t('Download'), (event) => downloadMenu(event, recap), {
         id: 'download-recap',
         className: maySave ? '' : 'primary',
         glyph: 'download',
@@ -86,7 +87,15 @@ function hero(recap) {
     ),
     maySave &&
       missing > 0 &&
-      h('p', 'quiet small', `A playlist leaves out ${counted(missing, 'song')} that you cannot play.`),
+      h(
+        'p',
+        'quiet small',
+        plural(
+          missing,
+          'A playlist leaves out {{count}} song that you cannot play.',
+          'A playlist leaves out {{count}} songs that you cannot play.',
+        ),
+      ),
   );
 
   const root = h('div', 'hero');
@@ -107,9 +116,9 @@ function downloadMenu(event, recap) {
    * @param {string} text
    */
   const save = (extension, type, text) => download(`${recap.name}.${extension}`, new Blob(['\ufeff', text], { type }));
-  menu(event, 'Download', [
-    { glyph: 'lyrics', label: 'Text, to read', run: () => save('txt', 'text/plain', recapText(recap)) },
-    { glyph: 'queue', label: 'CSV, to import', run: () => save('csv', 'text/csv', recapCsv(recap)) },
+  menu(event, t('Download'), [
+    { glyph: 'lyrics', label: t('Text, to read'), run: () => save('txt', 'text/plain', recapText(recap)) },
+    { glyph: 'queue', label: t('CSV, to import'), run: () => save('csv', 'text/csv', recapCsv(recap)) },
   ]);
 }
 
@@ -120,7 +129,7 @@ function downloadMenu(event, recap) {
 function recapRow({ song, by, own, upvotes }, index) {
   const names = lines(
     song.title,
-    by && h('span', 'who', own ? 'you' : by),
+    by && h('span', 'who', own ? t('you') : by),
     song.artist && h('span', 'credit', artistLinks(song)),
   );
   return h(
@@ -136,7 +145,7 @@ function recapRow({ song, by, own, upvotes }, index) {
 /** @param {number} upvotes */
 function upvoteCount(upvotes) {
   if (upvotes === 0) return h('span', 'votes');
-  const ariaLabel = counted(upvotes, 'upvote');
+  const ariaLabel = plural(upvotes, '{{count}} upvote', '{{count}} upvotes');
   return h('span', { className: 'votes', role: 'img', ariaLabel }, icon('upvote'), `${upvotes}`);
 }
 
@@ -150,10 +159,10 @@ export const wallRecap = () =>
       h('li', '', cover(song), lines(song.title, `▲ ${upvotes}`, by, song.artist)),
     );
     return [
-      h('h2', '', 'Thanks for coming'),
+      h('h2', '', t('Thanks for coming')),
       reply?.recap && h('p', 'quiet', dotted(figures(reply.recap))),
-      reply?.recap && h('p', '', 'Download the recap on your phone before you leave.'),
-      top.length > 0 && h('h3', 'eyebrow', 'Most upvoted'),
+      reply?.recap && h('p', '', t('Download the recap on your phone before you leave.')),
+      top.length > 0 && h('h3', 'eyebrow', t('Most upvoted')),
       h('ol', '', items),
     ];
   });

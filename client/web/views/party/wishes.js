@@ -4,8 +4,9 @@ import { isGuest, rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, h, heading, iconButton, lines, link } from '../../ui/dom.js';
-import { counted, dateTime } from '../../ui/format.js';
+import { dateTime } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
 
@@ -16,15 +17,23 @@ import { empty, later } from '../../ui/states.js';
  * @param {string} words
  */
 export function askWish(words) {
-  const { code: room, state } = visit;
-  const host = state?.members.find(({ role }) => role === 'owner')?.person.name ?? 'the host';
-  const list = `${visit.may('manage') ? 'your' : `${host}’s`} wish list`;
+  const room = visit.code;
+  const { title, added } = wishTexts();
 
-  const input = field('Artist and title', 'wish', { value: words, maxLength: 200 });
-  ask(`Add to ${list}`, 'Add the wish', [input], async ({ wish }) => {
+  const input = field(t('Artist and title'), 'wish', { value: words, maxLength: 200 });
+  ask(title, t('Add the wish'), [input], async ({ wish }) => {
     const { id } = await rpc('Party/AddWish', { room, text: wish });
-    toast(`Added to ${list}`, () => rpc('Party/RemoveWishes', { room, ids: [id] }));
+    toast(added, () => rpc('Party/RemoveWishes', { room, ids: [id] }));
   });
+}
+
+/** The form's title and its confirmation, which both say whose list it is. */
+function wishTexts() {
+  if (visit.may('manage')) return { title: t('Add to your wish list'), added: t('Added to your wish list') };
+
+  const name = visit.state?.members.find(({ role }) => role === 'owner')?.person.name;
+  if (!name) return { title: t('Add to the host’s wish list'), added: t('Added to the host’s wish list') };
+  return { title: t('Add to {{name}}’s wish list', { name }), added: t('Added to {{name}}’s wish list', { name }) };
 }
 
 /** A link to the wish list, or null if the list is empty. */
@@ -38,8 +47,11 @@ export async function wishTile() {
   const tile = link(
     '/wishes',
     'tile',
-    cover({ type: 'song', id: '', title: 'Wish list' }),
-    lines('Wish list', `${counted(count, 'song')} that the library lacks`),
+    cover({ type: 'song', id: '', title: t('Wish list') }),
+    lines(
+      t('Wish list'),
+      plural(count, '{{count}} song that the library lacks', '{{count}} songs that the library lacks'),
+    ),
   );
   return h('div', { id: 'open-wishes', className: 'tiles' }, tile);
 }
@@ -50,14 +62,18 @@ export const wishesView = () => h('div', 'view narrow', later(wishList));
 async function wishList(reload) {
   const { wishes } = await rpc('Party/Wishes');
   if (wishes.length === 0) {
-    return [heading('Wish list'), empty('song', 'No wishes', 'Guests can leave one here when a search finds nothing.')];
+    return [
+      heading(t('Wish list')),
+      empty('song', t('No wishes'), t('Guests can leave one here when a search finds nothing.')),
+    ];
   }
 
   // Wishes are removed by id, so that one that has arrived since the list was loaded stays.
   const remove = (/** @type {Wish[]} */ gone) =>
     rpc('Party/RemoveWishes', { ids: gone.map(({ id }) => id) }).then(reload);
   const clear = async () => {
-    if (await confirm(`Clear ${counted(wishes.length, 'wish', 'wishes')}?`, 'This cannot be undone.', 'Clear')) {
+    const question = plural(wishes.length, 'Clear {{count}} wish?', 'Clear {{count}} wishes?');
+    if (await confirm(question, t('This cannot be undone.'), t('Clear'))) {
       await remove(wishes);
     }
   };
@@ -66,7 +82,7 @@ async function wishList(reload) {
     const { text, by } = wish;
     const removeThis = async () => {
       await remove([wish]);
-      toast(`Removed ${text}`, () => rpc('Party/AddWish', { text }).then(reload));
+      toast(t('Removed {{title}}', { title: text }), () => rpc('Party/AddWish', { text }).then(reload));
     };
     return h(
       'li',
@@ -74,18 +90,18 @@ async function wishList(reload) {
       link(
         `/search?${new URLSearchParams({ q: text })}`,
         'main',
-        lines(text, by.join(', ') || 'someone', dateTime(wish.added_unix)),
+        lines(text, by.join(', ') || t('someone'), dateTime(wish.added_unix)),
       ),
-      iconButton('close', `Remove ${text}`, () => attempt(removeThis)),
+      iconButton('close', t('Remove {{title}}', { title: text }), () => attempt(removeThis)),
     );
   });
 
   return [
     heading(
-      'Wish list',
-      button('Clear', () => attempt(clear), { id: 'clear-wishes' }),
+      t('Wish list'),
+      button(t('Clear'), () => attempt(clear), { id: 'clear-wishes' }),
     ),
-    h('p', 'quiet', 'What your guests and your imports did not find, the most wanted first.'),
+    h('p', 'quiet', t('What your guests and your imports did not find, the most wanted first.')),
     h('ul', { id: 'wishes' }, rows),
   ];
 }

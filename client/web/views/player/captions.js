@@ -7,6 +7,7 @@ import { deck } from '../../state/deck.js';
 import { JUMP_SECS } from '../../state/lock-screen.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, link, live, write } from '../../ui/dom.js';
+import { t } from '../../ui/language.js';
 import { chapterTitle } from '../podcasts/details.js';
 import { followCues, liveScope } from './cues.js';
 import { isExpanded, slots } from './player.js';
@@ -32,7 +33,7 @@ function addLyricsButton() {
   };
 
   const build = () => {
-    const label = showsEpisode() ? 'Chapters and notes' : 'Lyrics';
+    const label = showsEpisode() ? t('Chapters and notes') : t('Lyrics');
     return iconButton('lyrics', label, toggle, { id: 'open-lyrics', ariaPressed: `${isOpen()}` });
   };
   live(undefined, () => [showsEpisode(), isOpen()], build, slots.lyrics);
@@ -56,7 +57,7 @@ const jumpButton = (id, text, secs) =>
   button(text, () => deck().seek(deck().positionMs + 1000 * secs), {
     id,
     className: 'round',
-    ariaLabel: `${text} seconds`,
+    ariaLabel: t('{{seconds}} seconds', { seconds: text }),
   });
 
 /**

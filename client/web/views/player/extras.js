@@ -6,6 +6,7 @@ import { resolve } from '../../state/catalog.js';
 import { currentEpisode, currentLyrics } from '../../state/current.js';
 import { deck, queuePath } from '../../state/deck.js';
 import { dotted, fill, h, iconButton, link, live } from '../../ui/dom.js';
+import { t } from '../../ui/language.js';
 import { later } from '../../ui/states.js';
 import { openMenu, pathOf } from '../library/rows.js';
 import { likeButton } from '../playlists/likes.js';
@@ -49,7 +50,10 @@ function followCredits() {
 function actions() {
   const { song } = deck();
   if (!song) return null;
-  return [!isGuest() && likeButton(song), iconButton('more', 'More about this song', (event) => openMenu(event, song))];
+  return [
+    !isGuest() && likeButton(song),
+    iconButton('more', t('More about this song'), (event) => openMenu(event, song)),
+  ];
 }
 
 /**
@@ -81,6 +85,6 @@ function sidePanel(signal) {
   const queue = later(() => queueContent(signal));
   return [
     liveScope(signal, key, (signal) => hasText() && lyricsOrNotes(signal), h('div', 'words')),
-    h('div', { className: 'scroller upcoming', role: 'region', ariaLabel: 'Queue', tabIndex: 0 }, queue),
+    h('div', { className: 'scroller upcoming', role: 'region', ariaLabel: t('Queue'), tabIndex: 0 }, queue),
   ];
 }

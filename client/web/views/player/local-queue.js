@@ -8,6 +8,7 @@ import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, h, iconButton, lines, live, section } from '../../ui/dom.js';
 import { grip } from '../../ui/drag.js';
+import { t } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
 import { toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
@@ -16,7 +17,7 @@ import { empty } from '../../ui/states.js';
 
 /** @param {import('../../types.js').Context} context */
 export async function localQueueView({ signal }) {
-  const view = h('div', 'view', h('h1', 'unseen', 'Queue'), await localQueue(signal));
+  const view = h('div', 'view', h('h1', 'unseen', t('Queue')), await localQueue(signal));
   watch(signal, () => {
     if (!decks.local && !signal.aborted) go(queuePath() || '/', { replace: true });
   });
@@ -45,10 +46,14 @@ export async function localQueue(signal) {
     if (isNew([local.key, local.list, local.queue.revision])) list.refresh();
   });
 
-  const leave = button(visit.isJam ? 'Back to the jam' : 'Stop', () => local.stop(), { id: 'stop-local' });
+  const leave = button(visit.isJam ? t('Back to the jam') : t('Stop'), () => local.stop(), { id: 'stop-local' });
   const isLast = () => !local.queue.following;
-  const none = live(signal, isLast, () => isLast() && empty('queue', 'Nothing is queued', 'It stops after this one.'));
-  return [live(signal, () => local.key, nowPlaying), section('Up next', leave, list.element, none)];
+  const none = live(
+    signal,
+    isLast,
+    () => isLast() && empty('queue', t('Nothing is queued'), t('It stops after this one.')),
+  );
+  return [live(signal, () => local.key, nowPlaying), section(t('Up next'), leave, list.element, none)];
 }
 
 function nowPlaying() {
@@ -57,7 +62,7 @@ function nowPlaying() {
 
   const card = h('div', 'now-card');
   const names = lines(song.title, song.artist || song.album);
-  names.prepend(h('span', 'eyebrow', 'On this device'));
+  names.prepend(h('span', 'eyebrow', t('On this device')));
   card.append(cover(song, card), names);
   return card;
 }
@@ -78,7 +83,7 @@ function row(list, { song, rank }, index) {
       queue.insert([removed], queue.index + 1 + index);
       changed();
     };
-    toast(`Removed ${song.title}`, undo);
+    toast(t('Removed {{title}}', { title: song.title }), undo);
     changed();
   };
   const move = async (/** @type {number} */ before) => {
@@ -90,7 +95,7 @@ function row(list, { song, rank }, index) {
     'li',
     'row',
     h('button', { className: 'main', onclick: () => local.jump(item()) }, cover(song), lines(song.title, song.artist)),
-    iconButton('close', `Remove ${song.title}`, remove),
+    iconButton('close', t('Remove {{title}}', { title: song.title }), remove),
     grip(list, { index, id: `reorder-${rank}-${song.id}`, title: song.title }, move),
   );
 }

@@ -5,6 +5,7 @@ import { deck, queuePath } from '../../state/deck.js';
 import { explain } from '../../texts.js';
 import { cover } from '../../ui/cover.js';
 import { h, lines, link } from '../../ui/dom.js';
+import { t } from '../../ui/language.js';
 import { empty, loading } from '../../ui/states.js';
 import { episodeDetails } from '../podcasts/details.js';
 import { followCues, liveScope, markCurrent } from './cues.js';
@@ -28,13 +29,13 @@ export function lyricsView({ signal }) {
     const { song: current } = deck();
     const isUntimed = currentLyrics().value?.lines.length && !currentLyrics().value?.synced;
     return [
-      h('h1', 'unseen', currentEpisode().value ? 'Chapters and notes' : 'Lyrics'),
+      h('h1', 'unseen', currentEpisode().value ? t('Chapters and notes') : t('Lyrics')),
       current &&
         h(
           'div',
           'row',
           cover(current, root),
-          lines(current.title, current.artist, !!isUntimed && 'These lyrics have no timing'),
+          lines(current.title, current.artist, !!isUntimed && t('These lyrics have no timing')),
         ),
       lyricsOrNotes(signal),
     ];
@@ -47,22 +48,27 @@ export function lyricsView({ signal }) {
  * @param {AbortSignal} signal
  */
 export function lyricsOrNotes(signal) {
-  if (deck().live) return empty('lyrics', 'Live sound has no lyrics', 'They return with the next song.');
+  if (deck().live) return empty('lyrics', t('Live sound has no lyrics'), t('They return with the next song.'));
   if (!deck().song) {
-    return empty('lyrics', 'Nothing is playing', 'Lyrics appear here.', link('/search', 'button', 'Find songs'));
+    return empty(
+      'lyrics',
+      t('Nothing is playing'),
+      t('Lyrics appear here.'),
+      link('/search', 'button', t('Find songs')),
+    );
   }
 
   const { value: lyrics, failure } = currentLyrics();
   const episode = currentEpisode().value;
-  const queueLink = link(queuePath(), 'button', 'Show the queue');
-  if (episode) return scrollable('Chapters and notes', 'view', episodeDetails(signal, episode));
-  if (failure) return empty('warning', 'The lyrics could not be loaded', explain(failure), queueLink);
+  const queueLink = link(queuePath(), 'button', t('Show the queue'));
+  if (episode) return scrollable(t('Chapters and notes'), 'view', episodeDetails(signal, episode));
+  if (failure) return empty('warning', t('The lyrics could not be loaded'), explain(failure), queueLink);
   if (!lyrics) return loading();
   if (lyrics.lines.length > 0) return lyricsPane(signal, lyrics);
   return empty(
     'lyrics',
-    'This song has no lyrics',
-    'Jam reads them from tags, or an .lrc file beside the song.',
+    t('This song has no lyrics'),
+    t('Jam reads them from tags, or an .lrc file beside the song.'),
     queueLink,
   );
 }
@@ -105,7 +111,7 @@ function lyricsPane(signal, { synced, lines }) {
     const content = maySeek ? h('button', { className: 'main', onclick }, text) : text || (synced && '♪');
     return h('p', { dir: 'auto' }, content);
   });
-  const pane = scrollable('Lyrics', synced ? 'lyrics synced' : 'lyrics', rows);
+  const pane = scrollable(t('Lyrics'), synced ? 'lyrics synced' : 'lyrics', rows);
   if (!synced) return pane;
 
   /** @param {ScrollBehavior} behavior */

@@ -9,10 +9,14 @@ import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { h, iconButton, live, write } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
+import { t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { activity, soundOrigin } from '../room/status.js';
 import { timeline } from './timeline.js';
+
+/** @type {Record<string, string>} */
+const REPEAT_LABELS = { off: t('Repeat: off'), all: t('Repeat: all'), one: t('Repeat: one') };
 
 const slot = () => h('div', 'contents');
 /** Places in the player that extras.js, captions.js and party.js fill once they have loaded. */
@@ -54,7 +58,7 @@ export function toggleExpanded() {
 }
 
 export function playerBar() {
-  const root = h('section', { id: 'player', ariaLabel: 'Player' });
+  const root = h('section', { id: 'player', ariaLabel: t('Player') });
   const title = h('b', { id: 'title', dir: 'auto' });
   const artist = h('span', { id: 'artist', className: 'quiet', dir: 'auto' });
   const about = h('p', 'about quiet');
@@ -70,11 +74,11 @@ export function playerBar() {
 
   const expand = h(
     'button',
-    { id: 'expand', className: 'lines', title: 'Full-screen player', onclick: toggleExpanded },
+    { id: 'expand', className: 'lines', title: t('Full-screen player'), onclick: toggleExpanded },
     title,
   );
   const parts = [
-    iconButton('down', 'Close the player', toggleExpanded, { id: 'collapse' }),
+    iconButton('down', t('Close the player'), toggleExpanded, { id: 'collapse' }),
     art,
     slots.caption,
     h('div', 'song', h('div', 'names lines', expand, slots.credits, artist), slots.extras, slots.react),
@@ -89,10 +93,10 @@ export function playerBar() {
     const current = deck().live ?? deck().song;
     root.hidden = !hasDeck();
     root.className = isExpanded() ? 'full' : 'docked';
-    write(title, current?.title ?? 'Nothing is playing');
+    write(title, current?.title ?? t('Nothing is playing'));
     write(artist, subtitle(current));
     const notes = decks.local
-      ? ['On this device']
+      ? [t('On this device')]
       : [soundOrigin(), visit.playing.entry?.note, visit.isJam && activity()];
     write(about, notes.filter(Boolean).join(' · '));
   });
@@ -110,9 +114,9 @@ export function playerBar() {
  * @param {import('../../types.js').Row | null} current
  */
 function subtitle(current) {
-  if (current) return current.artist || (deck().live ? 'Live' : '');
+  if (current) return current.artist || (deck().live ? t('Live') : '');
   const mayAdd = visit.may('add') && !visit.state?.requests_closed;
-  return mayAdd ? 'Add a song to begin' : '';
+  return mayAdd ? t('Add a song to begin') : '';
 }
 
 function transportControls() {
@@ -139,18 +143,20 @@ function transportButtons(deck) {
   const disabled = !deck.song && !deck.live;
   const plays = deck.isPlaying && !disabled;
   const isClosed = !decks.local && !!visit.state?.requests_closed;
-  const verb = `${plays ? 'Pause' : 'Play'}${deck.isShared ? ' for everybody' : ''}`;
-  const skipLabel = deck.live ? 'End the live sound' : 'Next song';
+  const pauseLabel = deck.isShared ? t('Pause for everybody') : t('Pause');
+  const playLabel = deck.isShared ? t('Play for everybody') : t('Play');
+  const verb = plays ? pauseLabel : playLabel;
+  const skipLabel = deck.live ? t('End the live sound') : t('Next song');
 
   return [
     deck.may('move') &&
-      iconButton('shuffle', 'Shuffle', () => attempt(() => deck.shuffle()), {
+      iconButton('shuffle', t('Shuffle'), () => attempt(() => deck.shuffle()), {
         id: 'shuffle',
         disabled: !deck.song,
         ariaPressed: list && `${list.shuffle}`,
       }),
     deck.may('back') &&
-      iconButton('back', 'Previous song', () => deck.back(), {
+      iconButton('back', t('Previous song'), () => deck.back(), {
         id: 'back',
         disabled: isClosed || !!deck.forbids?.('go_back'),
       }),
@@ -161,7 +167,7 @@ function transportButtons(deck) {
       ? iconButton('skip', skipLabel, () => deck.skip(), { id: 'skip', disabled })
       : !disabled && voteButton(),
     deck.may('back') &&
-      iconButton(repeat === 'one' ? 'repeatOne' : 'repeat', `Repeat: ${repeat}`, () => deck.cycleRepeat(), {
+      iconButton(repeat === 'one' ? 'repeatOne' : 'repeat', REPEAT_LABELS[repeat], () => deck.cycleRepeat(), {
         id: 'repeat',
         disabled: isClosed,
         ariaPressed: `${repeat !== 'off'}`,
@@ -181,8 +187,8 @@ function voteButton() {
     'button',
     { id: 'vote', className: 'plain', ariaPressed: `${hasVoted}`, onclick },
     icon('skip'),
-    h('span', 'label', 'Vote to skip'),
-    by.length > 0 && `${by.length} of ${needed}`,
+    h('span', 'label', t('Vote to skip')),
+    by.length > 0 && t('{{votes}} of {{needed}}', { votes: by.length, needed }),
   );
 }
 
@@ -192,7 +198,7 @@ const controlledDevice = () => (decks.local ? null : sound.elsewhere);
 const level = () => controlledDevice() ?? { volume: sound.volume, muted: sound.isMuted };
 
 function volumeSlider() {
-  const slider = h('input', { id: 'volume', type: 'range', ariaLabel: 'Volume' });
+  const slider = h('input', { id: 'volume', type: 'range', ariaLabel: t('Volume') });
   slider.oninput = () => {
     const device = controlledDevice();
     if (device) sound.speaker?.setVolume(device.id, slider.valueAsNumber, false);
@@ -214,7 +220,7 @@ function muteButton() {
     else sound.mute(!sound.isMuted);
   };
   return live(undefined, isMuted, () =>
-    iconButton(isMuted() ? 'muted' : 'sound', 'Mute', toggleMute, { id: 'mute', ariaPressed: `${isMuted()}` }),
+    iconButton(isMuted() ? 'muted' : 'sound', t('Mute'), toggleMute, { id: 'mute', ariaPressed: `${isMuted()}` }),
   );
 }
 
@@ -229,9 +235,9 @@ function outputControls() {
     'output',
     slots.timing,
     slots.lyrics,
-    iconButton('speaker', 'Devices and sound', openDevices, { id: 'open-devices' }),
+    iconButton('speaker', t('Devices and sound'), openDevices, { id: 'open-devices' }),
     muteButton(),
     volumeSlider(),
-    iconButton('queue', 'Queue', showQueue),
+    iconButton('queue', t('Queue'), showQueue),
   );
 }

@@ -5,6 +5,7 @@ import { events } from '../../state/app.js';
 import { deck } from '../../state/deck.js';
 import { undoLastEdit } from '../../state/undo.js';
 import { h } from '../../ui/dom.js';
+import { t, tIn } from '../../ui/language.js';
 import { dialog } from '../../ui/overlays.js';
 import { isExpanded, toggleExpanded } from './player.js';
 import { SEEK_STEP_MS } from './timeline.js';
@@ -26,37 +27,38 @@ const seekBy = (ms) => () => {
   if (deck().may('seek')) deck().seek(deck().positionMs + ms);
 };
 
-/** Keyed by the name of the key, as the help shows it. @type {Record<string, {label: string, run: () => unknown}>} */
+/** Keyed by the name or the symbol of the key. @type {Record<string, {label: string, run: () => unknown}>} */
 const SHORTCUTS = {
-  Space: { label: 'Play or pause', run: press('#toggle') },
-  N: { label: 'Next song', run: press('#skip') },
-  P: { label: 'Previous song', run: press('#back') },
-  '←': { label: 'Back 5 seconds', run: seekBy(-SEEK_STEP_MS) },
-  '→': { label: 'Forward 5 seconds', run: seekBy(SEEK_STEP_MS) },
-  M: { label: 'Mute', run: press('#mute') },
-  S: { label: 'Shuffle', run: press('#shuffle') },
-  R: { label: 'Repeat', run: press('#repeat') },
-  L: { label: 'Like the current song', run: press('#player .like') },
-  Z: { label: 'Undo', run: undoLastEdit },
-  Q: { label: 'Queue', run: () => events.dispatchEvent(new Event('panel')) },
-  Y: { label: 'Lyrics, or an episode’s chapters', run: press('#open-lyrics') },
-  F: { label: 'Full-screen player', run: press('#expand') },
-  '/': { label: 'Search', run: () => go('/search') },
-  '?': { label: 'This list', run: showShortcuts },
+  Space: { label: t('Play or pause'), run: press('#toggle') },
+  N: { label: t('Next song'), run: press('#skip') },
+  P: { label: t('Previous song'), run: press('#back') },
+  '←': { label: t('Back 5 seconds'), run: seekBy(-SEEK_STEP_MS) },
+  '→': { label: t('Forward 5 seconds'), run: seekBy(SEEK_STEP_MS) },
+  M: { label: t('Mute'), run: press('#mute') },
+  S: { label: t('Shuffle'), run: press('#shuffle') },
+  R: { label: t('Repeat'), run: press('#repeat') },
+  L: { label: t('Like the current song'), run: press('#player .like') },
+  Z: { label: t('Undo'), run: undoLastEdit },
+  Q: { label: t('Queue'), run: () => events.dispatchEvent(new Event('panel')) },
+  Y: { label: t('Lyrics, or an episode’s chapters'), run: press('#open-lyrics') },
+  F: { label: t('Full-screen player'), run: press('#expand') },
+  '/': { label: t('Search'), run: () => go('/search') },
+  '?': { label: t('This list'), run: showShortcuts },
 };
 
 /** These are listed only for the help. library/keys.js handles them. */
 const LIST_KEYS = {
-  '↑ ↓': { label: 'Move through a list; with Shift, select' },
-  '← →': { label: 'In a list: move through a row’s buttons' },
-  X: { label: 'Select a song' },
-  A: { label: 'Actions for the selected songs, or for the row' },
+  '↑ ↓': { label: t('Move through a list; with Shift, select') },
+  '← →': { label: t('In a list: move through a row’s buttons') },
+  X: { label: t('Select a song') },
+  A: { label: t('Actions for the selected songs, or for the row') },
 };
 
 export function showShortcuts() {
   const entries = Object.entries({ ...LIST_KEYS, ...SHORTCUTS });
-  const cells = entries.flatMap(([key, { label }]) => [h('kbd', '', key), h('span', '', label)]);
-  dialog('Keyboard shortcuts', () => h('div', 'keys', cells));
+  const keyName = (/** @type {string} */ key) => (key === 'Space' ? tIn('key', 'Space') : key);
+  const cells = entries.flatMap(([key, { label }]) => [h('kbd', '', keyName(key)), h('span', '', label)]);
+  dialog(t('Keyboard shortcuts'), () => h('div', 'keys', cells));
 }
 
 export function startShortcuts() {

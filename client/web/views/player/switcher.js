@@ -13,6 +13,7 @@ import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { h, lines } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
+import { t } from '../../ui/language.js';
 import { attempt, confirm, dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
@@ -20,7 +21,7 @@ import { lazy } from '../lazy.js';
 /** @import {RoomSummary} from '../../types.js' */
 
 export function openSwitcher() {
-  dialog('Where to listen', ({ close }) => later(() => choices(close)));
+  dialog(t('Where to listen'), ({ close }) => later(() => choices(close)));
 }
 
 /** @param {() => void} close */
@@ -34,7 +35,7 @@ async function choices(close) {
     close();
     if (!isInOwnRoom) attempt(switchToOwnMusic);
   };
-  const ownRow = !isGuest() && row('My music', 'Only you', ownRoom, isInOwnRoom, chooseOwn);
+  const ownRow = !isGuest() && row(t('My music'), t('Only you'), ownRoom, isInOwnRoom, chooseOwn);
 
   const playingFirst = [...jams.filter((jam) => jam.playing), ...jams.filter((jam) => !jam.playing)];
   const jamRows = playingFirst.map((jam) => {
@@ -43,10 +44,16 @@ async function choices(close) {
       close();
       if (!isCurrent) attempt(() => switchToJam(jam.room));
     };
-    return row(jam.name, jam.owner ? `Hosted by ${jam.owner.name}` : 'Jam', jam, isCurrent, choose);
+    return row(
+      jam.name,
+      jam.owner ? t('Hosted by {{name}}', { name: jam.owner.name }) : t('Jam'),
+      jam,
+      isCurrent,
+      choose,
+    );
   });
 
-  const about = jams.length > 0 ? 'A jam goes on for the others when you switch.' : 'Jams you join appear here.';
+  const about = jams.length > 0 ? t('A jam goes on for the others when you switch.') : t('Jams you join appear here.');
   return [h('ul', { id: 'room-choices' }, ownRow, jamRows), h('p', 'quiet small', about)];
 }
 
@@ -63,7 +70,7 @@ function row(name, about, room, isCurrent, onclick) {
   const parts = [
     cover(song ?? { type: 'room', id: '', title: name }),
     lines(name, about, song?.title),
-    isCurrent ? icon('check') : room?.playing && h('span', 'badge', 'Live'),
+    isCurrent ? icon('check') : room?.playing && h('span', 'badge', t('Live')),
   ];
   const main = h('button', { className: 'main', onclick, ariaCurrent: `${isCurrent}` }, parts);
   return h('li', isCurrent ? 'row current' : 'row', main);
@@ -117,8 +124,8 @@ function rebuildView() {
 /** Opens the invite dialog. In the personal room it asks first, because inviting turns that room into a jam. */
 export async function invite() {
   if (!visit.isJam) {
-    const about = 'What you are playing becomes a jam. People with its link can listen along and add songs.';
-    if (!(await confirm('Start a jam?', about, 'Start a jam'))) return;
+    const about = t('What you are playing becomes a jam. People with its link can listen along and add songs.');
+    if (!(await confirm(t('Start a jam?'), about, t('Start a jam')))) return;
     if (decks.local) await moveToRoom();
   }
 

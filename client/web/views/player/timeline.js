@@ -4,6 +4,7 @@ import { changed, changes, nodes, watch } from '../../state/app.js';
 import { deck } from '../../state/deck.js';
 import { h, write } from '../../ui/dom.js';
 import { minutes } from '../../ui/format.js';
+import { t } from '../../ui/language.js';
 
 /** The bars of the waveform. Without a waveform, they form a flat line. */
 const BAR_PX = { width: 2, pitch: 4, minHeight: 2, flatHeight: 4 };
@@ -15,7 +16,7 @@ export function timeline(signal) {
   const position = h('span', '');
   const length = h('span', '');
   const { canvas, draw: drawWaveform } = waveform();
-  const slider = h('input', { id: 'seek', type: 'range', ariaLabel: 'Position in the song' });
+  const slider = h('input', { id: 'seek', type: 'range', ariaLabel: t('Position in the song') });
   const root = h('div', 'timeline quiet', position, h('div', 'wave', canvas, slider), length);
 
   // While the user seeks, the timeline shows the slider's position instead of the song's.
@@ -44,12 +45,13 @@ export function timeline(signal) {
     const isLive = !!deck().live;
     position.hidden = isLive;
     write(position, minutes(positionMs));
-    write(length, isLive ? 'Live' : minutes(lengthMs));
+    write(length, isLive ? t('Live') : minutes(lengthMs));
 
     slider.max = `${lengthMs}`;
     slider.value = `${positionMs}`;
     slider.disabled = !lengthMs || !deck().may('seek');
-    slider.ariaValueText = isLive ? 'Live' : `${minutes(positionMs)} of ${minutes(lengthMs)}`;
+    const times = { position: minutes(positionMs), length: minutes(lengthMs) };
+    slider.ariaValueText = isLive ? t('Live') : t('{{position}} of {{length}}', times);
 
     const songShare = lengthMs ? positionMs / lengthMs : 0;
     const playedShare = isLive ? 1 : songShare;

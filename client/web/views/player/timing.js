@@ -13,6 +13,7 @@ import { speakerName } from '../../texts.js';
 import { button, h, iconButton, link, live } from '../../ui/dom.js';
 import { duration } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { number, t } from '../../ui/language.js';
 import { attempt, dialog, toast } from '../../ui/overlays.js';
 
 const SLEEP_MINUTES = [5, 10, 15, 20, 30, 45, 60, 90];
@@ -20,10 +21,13 @@ const MINUTE_MS = 60_000;
 const NS_PER_MS = 1e6;
 
 export function speedButton() {
-  const label = () => !deck().isShared && isEpisode() && `${deck().rate}×`;
+  const label = () => !deck().isShared && isEpisode() && `${number(deck().rate)}×`;
   return live(undefined, label, () => {
     const text = label();
-    return text && button(text, chooseSpeed, { id: 'speed', className: 'plain', ariaLabel: `Speed: ${text}` });
+    return (
+      text &&
+      button(text, chooseSpeed, { id: 'speed', className: 'plain', ariaLabel: t('Speed: {{speed}}', { speed: text }) })
+    );
   });
 }
 
@@ -34,38 +38,72 @@ function chooseSpeed() {
     if (!decks.local && episode && speed !== 1) attempt(() => playEpisodeHere(episode, deck().positionMs));
   };
 
-  dialog('Speed', ({ close }) => {
+  dialog(t('Speed'), ({ close }) => {
     const presets = SPEEDS.map((speed) => {
       const onclick = () => {
         close();
         choose(speed);
       };
-      return button(`${speed}×`, onclick, { ariaPressed: `${speed === deck().rate}` });
+      return button(`${number(speed)}×`, onclick, { ariaPressed: `${speed === deck().rate}` });
     });
-    const about = decks.local ? 'For podcasts and audiobooks.' : 'At another speed, it plays on this device only.';
+    const about = decks.local
+      ? t('For podcasts and audiobooks.')
+      : t('At another speed, it plays on this device only.');
     return [h('p', 'quiet', about), h('div', 'presets', presets)];
   });
 }
 
 /**
- * Describes the effect of the sleep timer.
+ * The texts for the effect of the sleep timer, by when it ends.
  * @param {ReturnType<typeof remoteAction>} action Null unless this page is a remote control.
  */
-function effectOf(action) {
-  if (action === 'mute') {
-    const speakers = controlled();
-    return `Mutes ${speakers.length === 1 ? speakerName(speakers[0].name) : 'your speakers'}`;
+function effectTexts(action, time = '') {
+  const speakers = action === 'mute' ? controlled() : [];
+  if (speakers.length === 1) {
+    const speaker = speakerName(speakers[0].name);
+    return {
+      song: t('Mutes {{speaker}} at the end of this song', { speaker }),
+      episode: t('Mutes {{speaker}} at the end of this episode', { speaker }),
+      timed: t('Mutes {{speaker}} in {{time}}', { speaker, time }),
+      later: t('Mutes {{speaker}} later', { speaker }),
+    };
   }
-  return action === 'pause' || !deck().isShared ? 'Pauses' : 'Mutes this device';
+
+  if (action === 'mute') {
+    return {
+      song: t('Mutes your speakers at the end of this song'),
+      episode: t('Mutes your speakers at the end of this episode'),
+      timed: t('Mutes your speakers in {{time}}', { time }),
+      later: t('Mutes your speakers later'),
+    };
+  }
+
+  if (action === 'pause' || !deck().isShared) {
+    return {
+      song: t('Pauses at the end of this song'),
+      episode: t('Pauses at the end of this episode'),
+      timed: t('Pauses in {{time}}', { time }),
+      later: t('Pauses later'),
+    };
+  }
+
+  return {
+    song: t('Mutes this device at the end of this song'),
+    episode: t('Mutes this device at the end of this episode'),
+    timed: t('Mutes this device in {{time}}', { time }),
+    later: t('Mutes this device later'),
+  };
 }
 
 /**
- * Describes when the sleep timer ends.
- * @param {number | 'song'} leftMs
+ * Describes what the sleep timer does, and when.
+ * @param {ReturnType<typeof remoteAction>} action
+ * @param {number | 'song' | null} leftMs Null while the time is not known.
  */
-function timeOf(leftMs) {
-  if (leftMs === 'song') return `at the end of this ${isEpisode() ? 'episode' : 'song'}`;
-  return `in ${duration(Math.max(MINUTE_MS, leftMs))}`;
+function describeTimer(action, leftMs) {
+  if (leftMs === null) return effectTexts(action).later;
+  if (leftMs === 'song') return isEpisode() ? effectTexts(action).episode : effectTexts(action).song;
+  return effectTexts(action, duration(Math.max(MINUTE_MS, leftMs))).timed;
 }
 
 /** Describes the sleep timer that is running, or returns an empty string if there is none. */
@@ -74,32 +112,39 @@ export function sleepState() {
   const { until } = sleep;
   if (until) {
     const action = remoteAction();
-    const when = timeOf(until === 'song' ? until : until - Date.now());
-    return `${effectOf(action)} ${when}${action ? ', if this page stays open' : ''}`;
+    const text = describeTimer(action, until === 'song' ? until : until - Date.now());
+    return action ? `${text} · ${t('Keep this page open')}` : text;
   }
 
   // The cluster runs the timer.
   const timer = sound.speaker?.sleep;
   if (!timer) return '';
-  if (timer.room !== visit.code) return 'It is set for another room';
+  if (timer.room !== visit.code) return t('It is set for another room');
   const nowNs = player.nowNs();
-  const effect = effectOf(timer.mutes ? 'mute' : 'pause');
-  if (timer.after_song) return `${effect} ${timeOf('song')}`;
-  return nowNs === null ? `${effect} later` : `${effect} ${timeOf(timer.at_ms - nowNs / NS_PER_MS)}`;
+  const leftMs = nowNs === null ? null : timer.at_ms - nowNs / NS_PER_MS;
+  return describeTimer(timer.mutes ? 'mute' : 'pause', timer.after_song ? 'song' : leftMs);
 }
 
 /** Describes what a new sleep timer would do. */
 function aboutSleep() {
   const action = remoteAction();
-  const mayClose = action && sound.speaker ? ' You can close this page meanwhile.' : '';
-  if (action === 'pause' && deck().isShared) return `Pauses the music for everybody in the room.${mayClose}`;
-  if (!deck().isShared && action !== 'mute') return `Pauses what is playing.${mayClose}`;
-  return `${effectOf(action)}. The jam goes on for the others.${mayClose}`;
+  const mayClose = action && sound.speaker ? ` ${t('You can close this page meanwhile.')}` : '';
+  if (action === 'pause' && deck().isShared) return t('Pauses the music for everybody in the room.') + mayClose;
+  if (!deck().isShared && action !== 'mute') return t('Pauses what is playing.') + mayClose;
+  return `${aboutMuting(action)} ${t('The jam goes on for the others.')}${mayClose}`;
+}
+
+/** @param {ReturnType<typeof remoteAction>} action */
+function aboutMuting(action) {
+  if (action !== 'mute') return t('Mutes this device.');
+  const speakers = controlled();
+  if (speakers.length !== 1) return t('Mutes your speakers.');
+  return t('Mutes {{speaker}}.', { speaker: speakerName(speakers[0].name) });
 }
 
 export const sleepButton = () =>
   live(undefined, sleepState, () =>
-    iconButton('moon', ['Sleep timer', sleepState()].filter(Boolean).join(': '), chooseSleep, {
+    iconButton('moon', [t('Sleep timer'), sleepState()].filter(Boolean).join(': '), chooseSleep, {
       id: 'sleep',
       ariaPressed: `${!!sleepState()}`,
     }),
@@ -110,10 +155,10 @@ export function chooseSleep() {
   /** @param {Parameters<typeof setSleep>[0]} value */
   const set = async (value) => {
     await setSleep(value);
-    toast(sleepState() || 'The sleep timer is off');
+    toast(sleepState() || t('The sleep timer is off'));
   };
 
-  dialog('Sleep timer', ({ close, signal }) => {
+  dialog(t('Sleep timer'), ({ close, signal }) => {
     /**
      * @param {string} label
      * @param {Parameters<typeof setSleep>[0]} value
@@ -130,11 +175,11 @@ export function chooseSleep() {
       h(
         'div',
         'presets',
-        SLEEP_MINUTES.map((minutes) => choice(`${minutes} min`, minutes)),
-        !deck().live && choice(`End of this ${isEpisode() ? 'episode' : 'song'}`, 'song', 'whole'),
-        !!sleepState() && choice('Turn off', null, 'whole danger'),
+        SLEEP_MINUTES.map((minutes) => choice(number(minutes, { style: 'unit', unit: 'minute' }), minutes)),
+        !deck().live && choice(isEpisode() ? t('End of this episode') : t('End of this song'), 'song', 'whole'),
+        !!sleepState() && choice(t('Turn off'), null, 'whole danger'),
       ),
-      hasAccount() && link('/speakers', 'button', icon('bell'), 'Set an alarm'),
+      hasAccount() && link('/speakers', 'button', icon('bell'), t('Set an alarm')),
     ];
   });
 }

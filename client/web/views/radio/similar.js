@@ -6,6 +6,7 @@ import { catalog } from '../../state/catalog.js';
 import { startRadio } from '../../state/radio.js';
 import { visit } from '../../state/visit.js';
 import { button, h, heading, iconButton, link, section } from '../../ui/dom.js';
+import { t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { pathOf, shelf, songRow } from '../library/rows.js';
@@ -27,24 +28,27 @@ export function radioButton(row, isCompact = false) {
   if (!mayAdd('now')) return null;
   const start = () => attempt(() => startRadio(row));
   const id = 'start-radio';
-  return isCompact ? iconButton('radio', 'Start radio', start, { id }) : button('Radio', start, { id, glyph: 'radio' });
+  return isCompact
+    ? iconButton('radio', t('Start radio'), start, { id })
+    : button(t('Radio'), start, { id, glyph: 'radio' });
 }
 
 /** @param {import('../../types.js').Context} context */
 export async function similarView({ id }) {
   const [{ rows }, { songs, artists }] = await Promise.all([catalog('Get', { ids: [id] }), similar(id, LIMITS.view)]);
   const [row] = rows;
+  const title = row ? t('More like {{title}}', { title: row.title }) : t('More like this');
   return h(
     'div',
     'view',
-    heading(`More like ${row?.title ?? 'this'}`, row && songs.length > 0 && radioButton(row)),
-    shelf('Similar artists', artists.slice(0, LIMITS.artists)),
+    heading(title, row && songs.length > 0 && radioButton(row)),
+    shelf(t('Similar artists'), artists.slice(0, LIMITS.artists)),
     songList(songs) ||
       empty(
         'radio',
-        'Nothing similar yet',
-        'Suggestions come from the library’s tags, plays, likes and playlists.',
-        link('/library', 'button', 'Open the library'),
+        t('Nothing similar yet'),
+        t('Suggestions come from the library’s tags, plays, likes and playlists.'),
+        link('/library', 'button', t('Open the library')),
       ),
   );
 }
@@ -56,7 +60,7 @@ export async function similarView({ id }) {
 export async function similarPreview({ type, id }) {
   const { songs, artists } = await similar(id, LIMITS.preview);
   const path = pathOf({ type: 'similar', id });
-  return type === 'song' ? songList(songs, path) : shelf('Similar artists', artists, path);
+  return type === 'song' ? songList(songs, path) : shelf(t('Similar artists'), artists, path);
 }
 
 /**
@@ -66,10 +70,10 @@ export async function similarPreview({ type, id }) {
 function songList(suggestions, path) {
   if (suggestions.length === 0) return null;
 
-  const title = 'Similar songs';
+  const title = t('Similar songs');
   const songs = suggestions.map(({ song }) => song);
   const rows = suggestions.map(({ song, reason }, index) =>
     songRow(song, { from: { among: { title, songs, index } }, detail: reason }),
   );
-  return section(title, path && link(path, 'quiet small', 'Show all'), h('ul', { id: 'similar' }, rows));
+  return section(title, path && link(path, 'quiet small', t('Show all')), h('ul', { id: 'similar' }, rows));
 }

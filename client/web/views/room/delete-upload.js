@@ -3,7 +3,7 @@
 import { currentPath, go, reload } from '../../state/address.js';
 import { isGuest, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
-import { counted } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 import { confirm, toast } from '../../ui/overlays.js';
 
 /** @import {Row} from '../../types.js' */
@@ -33,23 +33,35 @@ export async function uploadsIn(row) {
  */
 export function deleteUploadsItem(songs) {
   const uploads = isGuest() ? [] : songs.filter(isUpload);
-  const label = uploads.length === 1 ? 'Delete the upload' : `Delete ${counted(uploads.length, 'upload')}`;
+  const label =
+    uploads.length === 1
+      ? t('Delete the upload')
+      : plural(uploads.length, 'Delete {{count}} upload', 'Delete {{count}} uploads');
   return uploads.length > 0 && { glyph: 'close', label, run: () => deleteUploads(uploads) };
 }
 
 /** @param {Row[]} songs */
 async function deleteUploads(songs) {
-  const name = songs.length === 1 ? songs[0].title : counted(songs.length, 'song');
-  const about =
-    'Queues and playlists keep their songs, and the uploader can still find a file until the server clears it away. ' +
-    'To undo this, upload the same files again.';
-  if (!(await confirm(`Delete ${name} from the library?`, about, 'Delete'))) return;
+  const [{ title }] = songs;
+  const count = songs.length;
+  const question =
+    count === 1
+      ? t('Delete {{title}} from the library?', { title })
+      : plural(count, 'Delete {{count}} song from the library?', 'Delete {{count}} songs from the library?');
+  const about = t(
+    'Queues and playlists keep their songs, and the uploader can still find a file until the server clears it away. To undo this, upload the same files again.',
+  );
+  if (!(await confirm(question, about, t('Delete')))) return;
 
   await rpc('Library/Remove', { ids: songs.map(({ id }) => id) }).catch((failure) => {
-    const why = 'only its uploader or an operator may delete an upload, so nothing was deleted';
+    const why = t('Only its uploader or an operator may delete an upload, so nothing was deleted.');
     throw failure.code === 'forbidden' ? new Error(why) : failure;
   });
-  toast(`Deleted ${name}`);
+  toast(
+    count === 1
+      ? t('Deleted {{title}}', { title })
+      : plural(count, 'Deleted {{count}} song', 'Deleted {{count}} songs'),
+  );
 
   if (await isShownItemGone(songs)) go('/library', { replace: true });
   else reload();

@@ -12,9 +12,9 @@ import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { explain, guestNames } from '../../texts.js';
 import { button, h, lines, link } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
 import { field, form } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { gate, loading } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
@@ -71,13 +71,13 @@ export async function entryView(context) {
     const { loginView } = await lazy.login();
     view.replaceWith(await loginView());
   };
-  const logIn = button('I have an account', () => attempt(showLogin), { id: 'has-account', className: 'plain' });
+  const logIn = button(t('I have an account'), () => attempt(showLogin), { id: 'has-account', className: 'plain' });
   /** @type {HTMLElement} */
   let view;
   if (location.hash && !invite && !knownRoom) {
     view = invalidLinkView(code, secret, logIn);
   } else if (!invite && !isAdmitted()) {
-    view = gate('This room needs an invite', 'Ask somebody in the room for a link, or log in.', logIn);
+    view = gate(t('This room needs an invite'), t('Ask somebody in the room for a link, or log in.'), logIn);
   } else {
     view = await joinView(code, secret, invite, knownRoom, logIn);
   }
@@ -90,14 +90,14 @@ export async function entryView(context) {
  * @param {HTMLElement} logIn
  */
 function invalidLinkView(code, secret, logIn) {
-  const title = secret ? 'This link has ended' : 'This link is incomplete';
-  const reason = secret ? 'It has expired, is used up, or was withdrawn.' : 'A part of it is missing.';
+  const title = secret ? t('This link has ended') : t('This link is incomplete');
+  const reason = secret ? t('It has expired, is used up, or was withdrawn.') : t('A part of it is missing.');
   return gate(
     title,
-    `${reason} Ask the host for a new one.`,
+    `${reason} ${t('Ask the host for a new one.')}`,
     recapLink(code),
     !hasAccount() && logIn,
-    link('/', 'button', 'Home'),
+    link('/', 'button', t('Home')),
   );
 }
 
@@ -115,19 +115,19 @@ async function joinView(code, secret, invite, knownRoom, logIn) {
   const roster = invite && nodes.person ? await nodes.post('/web/members', { room: code }).catch(() => null) : null;
   const others = countOthers(invite?.members ?? 0, roster?.members ?? [], nodes.person?.id);
   const about = [
-    invite && 'You are invited.',
-    host && `${host} is hosting.`,
-    others > 0 && `${counted(others, 'other has', 'others have')} joined.`,
-    nodes.person && `You are joining as ${nodes.person.name}.`,
+    invite && t('You are invited.'),
+    host && t('{{name}} is hosting.', { name: host }),
+    others > 0 && plural(others, '{{count}} other has joined.', '{{count}} others have joined.'),
+    nodes.person && t('You are joining as {{name}}.', { name: nodes.person.name }),
   ];
 
   return gate(
-    invite?.name ?? knownRoom?.name ?? 'Join the jam',
+    invite?.name ?? knownRoom?.name ?? t('Join the jam'),
     about.filter(Boolean).join(' '),
     nowPlaying(invite?.song ?? (knownRoom?.playing ? knownRoom.current : null)),
     !invite && !knownRoom && recapLink(code),
     entryForm(invite?.room ?? code, invite ? secret : '', invite?.role),
-    hasAccount() ? link('/', 'button plain', 'Not now') : logIn,
+    hasAccount() ? link('/', 'button plain', t('Not now')) : logIn,
   );
 }
 
@@ -138,7 +138,7 @@ const nowPlaying = (song) =>
     'div',
     'now-card',
     icon('jam'),
-    h('div', 'lines', h('span', 'eyebrow', 'Now playing'), lines(song.title, song.artist)),
+    h('div', 'lines', h('span', 'eyebrow', t('Now playing')), lines(song.title, song.artist)),
   );
 
 /**
@@ -146,7 +146,7 @@ const nowPlaying = (song) =>
  * @param {string} room
  */
 function recapLink(room) {
-  const anchor = Object.assign(link(`/recap/${room}`, 'button primary', 'See the recap'), { hidden: true });
+  const anchor = Object.assign(link(`/recap/${room}`, 'button primary', t('See the recap')), { hidden: true });
   if (isAdmitted()) {
     rpc('Party/Recap', { room }).then(
       ({ recap }) => anchor.toggleAttribute('hidden', !recap),
@@ -193,9 +193,9 @@ function entryForm(code, secret, role) {
     await openRoom(code, !!secret);
   };
 
-  const silentLabel = role === 'listener' ? 'Join without sound' : 'Join and choose songs';
+  const silentLabel = role === 'listener' ? t('Join without sound') : t('Join and choose songs');
   const joinSilently = h('button', { id: 'as-remote' }, icon('queue'), silentLabel);
-  const listen = h('button', { id: 'come-in' }, icon('sound'), 'Listen on this device');
+  const listen = h('button', { id: 'come-in' }, icon('sound'), t('Listen on this device'));
   // Invited guests mostly stand next to the speakers, where their phones should stay silent.
   const isSilentFirst = role === 'guest' || role === 'dj';
   const first = isSilentFirst ? joinSilently : listen;
@@ -205,7 +205,7 @@ function entryForm(code, secret, role) {
   return form(
     enter,
     !nodes.person &&
-      field('Your name', 'name', {
+      field(t('Your name'), 'name', {
         required: false,
         maxLength: 32,
         placeholder,
@@ -213,7 +213,7 @@ function entryForm(code, secret, role) {
         autocapitalize: 'words',
       }),
     first,
-    isSilentFirst && h('p', 'quiet small', 'This device stays silent. Joining from elsewhere?'),
+    isSilentFirst && h('p', 'quiet small', t('This device stays silent. Joining from elsewhere?')),
     second,
   );
 }
@@ -249,9 +249,9 @@ async function redeemHostLogin(code) {
   hostLogin.secret = '';
   if (failure && !hasAccount()) {
     return gate(
-      'This login link has ended',
+      t('This login link has ended'),
       explain({ message: failure.message }),
-      link('/login', 'button', 'Log in with a password'),
+      link('/login', 'button', t('Log in with a password')),
     );
   }
 
@@ -265,18 +265,18 @@ async function redeemHostLogin(code) {
 export function endedView() {
   const { failure, code, wasInside } = /** @type {NonNullable<typeof visit.ended>} */ (visit.ended);
   visit.ended = null;
-  const home = link('/', failure.code === 'room_closed' ? 'button' : 'button primary', 'Home');
+  const home = link('/', failure.code === 'room_closed' ? 'button' : 'button primary', t('Home'));
 
   if (['logged_out', 'unauthenticated'].includes(failure.code)) {
     return gate(
-      'You are logged out',
+      t('You are logged out'),
       explain(failure),
-      button('Log in', () => location.assign(`${BASE}/login`), { className: 'primary' }),
+      button(t('Log in'), () => location.assign(`${BASE}/login`), { className: 'primary' }),
     );
   }
 
-  if (failure.code === 'room_closed') return gate('The jam is over', explain(failure), recapLink(code), home);
+  if (failure.code === 'room_closed') return gate(t('The jam is over'), explain(failure), recapLink(code), home);
   const title =
-    wasInside && failure.code === 'not_member' ? 'You were removed from the room' : 'You cannot enter this room';
-  return gate(title, explain(failure), home, link(`/j/${code}`, 'button', 'Try again'));
+    wasInside && failure.code === 'not_member' ? t('You were removed from the room') : t('You cannot enter this room');
+  return gate(title, explain(failure), home, link(`/j/${code}`, 'button', t('Try again')));
 }

@@ -18,7 +18,8 @@ import {
 import { makeFair } from '../../state/rooms.js';
 import { visit } from '../../state/visit.js';
 import { button, fill, h, iconButton, link } from '../../ui/dom.js';
-import { counted, dateTime, ROLES } from '../../ui/format.js';
+import { dateTime, ROLES } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, confirm, dialog, toast } from '../../ui/overlays.js';
 import { linkBox } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
@@ -29,7 +30,13 @@ import { notices } from './status.js';
 /** @import {Link} from '../../state/room-links.js' */
 
 const CHECK_WALL_MS = 20_000;
-/** A link can be valid for at most 90 days. */
+/** By the role of the link that a ban has ended. @type {Record<string, string>} */
+const REPLACEMENTS = {
+  listener: t('This Listener link replaces it.'),
+  guest: t('This Guest link replaces it.'),
+  dj: t('This DJ link replaces it.'),
+  owner: t('This Owner link replaces it.'),
+};
 
 /**
  * Turns the personal room into an ordinary one. That way the music goes on, and guests never see what the user listens
@@ -37,7 +44,7 @@ const CHECK_WALL_MS = 20_000;
  */
 async function startJam() {
   const room = connectedRoom();
-  await room.send({ kind: 'rename', name: `${userName()}’s jam` });
+  await room.send({ kind: 'rename', name: t('{{name}}’s jam', { name: userName() }) });
   await rpc('Library/ChangeRoom', { room: room.code, guests_search: true });
   await makeFair(room);
   await room.send({ kind: 'configure', setting: 'personal', value: 'off' });
@@ -45,7 +52,9 @@ async function startJam() {
 
 /** @param {Link} link */
 export const describeLink = ({ uses_left: uses, expires_unix: expires }) =>
-  `It lets ${counted(uses, 'person', 'people')} in until ${dateTime(expires)}.`;
+  plural(uses, 'It lets {{count}} person in until {{time}}.', 'It lets {{count}} people in until {{time}}.', {
+    time: dateTime(expires),
+  });
 
 /**
  * A link to the current room, as a QR code and as text.
@@ -62,8 +71,8 @@ export function showLinkAfterBan(title, closed) {
   // An older cluster ends only the person's own link, and does not report its uses.
   const isStanding = closed.role === 'guest' && closed.uses > 0;
   const about = isStanding
-    ? 'The link that they came by and all earlier guest links no longer work. This Guest link replaces them.'
-    : `The link that they came by no longer works for anybody. This ${ROLES[closed.role]} link replaces it.`;
+    ? t('The link that they came by and all earlier guest links no longer work. This Guest link replaces them.')
+    : `${t('The link that they came by no longer works for anybody.')} ${REPLACEMENTS[closed.role]}`;
 
   const terms = termsAfterBan(closed, Date.now() / 1000);
   const build = async () => {
@@ -75,16 +84,16 @@ export function showLinkAfterBan(title, closed) {
 }
 
 export async function replaceStandingLink() {
-  const about = 'The old link and its QR code stop working. People who have joined stay.';
-  if (!(await confirm('Replace the guest link?', about, 'Replace'))) return;
+  const about = t('The old link and its QR code stop working. People who have joined stay.');
+  if (!(await confirm(t('Replace the guest link?'), about, t('Replace')))) return;
 
   const { id } = await standingLink();
   await withdrawLink(id).catch((failure) => {
     // Below feature level 20, a link is withdrawn only by the person who made it.
-    throw failure.code === 'invite_void' ? new Error('only the person who made this link can replace it') : failure;
+    throw failure.code === 'invite_void' ? new Error(t('Only the person who made this link can replace it.')) : failure;
   });
   await standingLink().finally(linksChanged);
-  toast('The guest link is new');
+  toast(t('The guest link is new'));
 }
 
 /** The labels of the roles that the user can invite people as: up to their own role, but never as the owner. */
@@ -99,9 +108,9 @@ export const mayInviteGuests = () => visit.may('invite') && 'guest' in invitable
 export async function openInvite() {
   if (!visit.isJam && visit.may('manage')) await startJam();
 
-  const panel = link(`/j/${visit.code}/people`, 'button', 'Wall screen and other links');
+  const panel = link(`/j/${visit.code}/people`, 'button', t('Wall screen and other links'));
   panel.id = 'open-party';
-  dialog('Invite people', ({ close }) => [
+  dialog(t('Invite people'), ({ close }) => [
     mayInviteGuests() && later(async () => inviteBox(await standingLink())),
     inviteToJam(visit.code, invitableRoles(), close),
     !document.getElementById('guest-link') && panel,
@@ -109,7 +118,7 @@ export async function openInvite() {
 }
 
 export function openWall() {
-  dialog('Wall screen', ({ signal, close }) =>
+  dialog(t('Wall screen'), ({ signal, close }) =>
     later(async () => {
       const [{ here, elsewhere }, tv, { codeForm }] = await Promise.all([
         wallLink(),
@@ -117,15 +126,20 @@ export function openWall() {
         lazy.approve(),
       ]);
       const address = h('b', { id: 'tv-address' }, tv);
-      const longLink = await linkBox(elsewhere, 'Open this on the screen. Do not give it to guests.');
+      const longLink = await linkBox(elsewhere, t('Open this on the screen. Do not give it to guests.'));
       checkWall();
 
       return [
-        h('p', 'quiet', 'A wall shows the music and a guest link, and controls nothing.'),
-        hasAccount() && h('p', 'quiet', 'Open this address on the TV, and enter the code that it shows.', address),
+        h('p', 'quiet', t('A wall shows the music and a guest link, and controls nothing.')),
+        hasAccount() && h('p', 'quiet', t('Open this address on the TV, and enter the code that it shows.'), address),
         hasAccount() && codeForm(signal, close, { wallOnly: true }),
-        h('details', { id: 'wall-link', open: !hasAccount() }, h('summary', '', 'Use a link'), h('div', '', longLink)),
-        h('a', { id: 'open-screen', className: 'button', href: here, target: '_blank' }, 'Open it on this device'),
+        h(
+          'details',
+          { id: 'wall-link', open: !hasAccount() },
+          h('summary', '', t('Use a link')),
+          h('div', '', longLink),
+        ),
+        h('a', { id: 'open-screen', className: 'button', href: here, target: '_blank' }, t('Open it on this device')),
       ];
     }),
   );
@@ -148,7 +162,7 @@ export async function checkWall() {
     await wallInvite(key, { create: true });
     linksChanged();
     fill(wallNotice);
-    toast('The wall shows a new link in a few seconds');
+    toast(t('The wall shows a new link in a few seconds'));
   };
   const dismiss = () => {
     forgetWall();
@@ -156,9 +170,9 @@ export async function checkWall() {
   };
   fill(
     wallNotice,
-    h('p', { role: 'alert' }, 'The link on the wall has ended.'),
-    button('Replace it', () => attempt(replace), { id: 'replace-wall-link' }),
-    iconButton('close', 'I no longer use the wall', dismiss),
+    h('p', { role: 'alert' }, t('The link on the wall has ended.')),
+    button(t('Replace it'), () => attempt(replace), { id: 'replace-wall-link' }),
+    iconButton('close', t('I no longer use the wall'), dismiss),
   );
 }
 

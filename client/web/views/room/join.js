@@ -4,25 +4,26 @@ import { go } from '../../state/address.js';
 import { nodes } from '../../state/app.js';
 import { h } from '../../ui/dom.js';
 import { field, form } from '../../ui/forms.js';
+import { t } from '../../ui/language.js';
 import { gate } from '../../ui/states.js';
 
-const WRONG_CODE = 'this code is wrong or has expired. Type the one that the screen shows now';
+const WRONG_CODE = t('This code is wrong or has expired. Type the one that the screen shows now.');
 /** By the failure's code. The usual texts speak of links. @type {Record<string, string>} */
 const REFUSALS = {
-  invalid: 'a code has eight letters, such as BCDF-GHJK',
+  invalid: t('A code has eight letters, such as {{code}}.', { code: 'BCDF-GHJK' }),
   invite_void: WRONG_CODE,
-  too_fast: 'too many codes were tried. Wait a moment, or scan the QR code',
+  too_fast: t('Too many codes were tried. Wait a moment, or scan the QR code.'),
 };
 
 export function joinView() {
   const input = { className: 'device-code', placeholder: 'XXXX-XXXX', maxLength: 12, autofocus: true };
   return gate(
-    'Join the party',
-    'Type the code that you see on the screen.',
+    t('Join the party'),
+    t('Type the code that you see on the screen.'),
     form(
       ({ code }) => redeem(code),
-      field('Code', 'code', { ...input, autocapitalize: 'characters', spellcheck: false }),
-      h('button', { id: 'submit', className: 'primary' }, 'Continue'),
+      field(t('Code'), 'code', { ...input, autocapitalize: 'characters', spellcheck: false }),
+      h('button', { id: 'submit', className: 'primary' }, t('Continue')),
     ),
   );
 }

@@ -6,8 +6,8 @@ import { connectedRoom } from '../../state/commands.js';
 import { editOrder, nullIfLevelNeeded, showOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
 import { form, setting } from '../../ui/forms.js';
+import { parts, plural, t } from '../../ui/language.js';
 import { attempt, dialog, toast } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 
@@ -53,7 +53,10 @@ export function mayModerate(person, role) {
  * @returns {MenuItem}
  */
 export function moderationItem(person, role) {
-  const label = visit.may('manage') ? `Remove or ban ${person.name}` : `Remove ${person.name} from the room`;
+  const { name } = person;
+  const label = visit.may('manage')
+    ? t('Remove or ban {{name}}', { name })
+    : t('Remove {{name}} from the room', { name });
   return mayModerate(person, role) && { glyph: 'leave', label, run: () => askToModerate(person) };
 }
 
@@ -99,10 +102,17 @@ async function askToModerate(person) {
   const mayBan = visit.may('manage');
 
   const box = h('input', { type: 'checkbox', role: 'switch', id: 'with-requests', checked: true });
-  const requestsLabel = `Also remove their ${count === 1 ? 'request' : counted(count, 'request')}`;
-  const aboutBan = ' keeps them out. It ends the link that they came by and every guest link, and you get a new one.';
+  const requestsLabel =
+    count === 1
+      ? t('Also remove their request')
+      : plural(count, 'Also remove their {{count}} request', 'Also remove their {{count}} requests');
+  const aboutRemove = parts('{{button}} lets them come back with a valid link.', { button: h('b', '', t('Remove')) });
+  const aboutBan = parts(
+    '{{button}} keeps them out. It ends the link that they came by and every guest link, and you get a new one.',
+    { button: h('b', '', t('Ban')) },
+  );
 
-  dialog(`Remove ${person.name}?`, ({ close }) => {
+  dialog(t('Remove {{name}}?', { name: person.name }), ({ close }) => {
     /**
      * @param {unknown} _values
      * @param {string} submitter
@@ -118,16 +128,16 @@ async function askToModerate(person) {
 
     return form(
       apply,
-      h('p', 'quiet', h('b', '', 'Remove'), ' lets them come back with a valid link.'),
-      mayBan && h('p', 'quiet', h('b', '', 'Ban'), aboutBan),
+      h('p', 'quiet', aboutRemove),
+      mayBan && h('p', 'quiet', aboutBan),
       count > 0 && h('div', 'group', setting(requestsLabel, box)),
       h(
         'div',
         'actions end',
-        button('Cancel', close, { id: 'cancel' }),
+        button(t('Cancel'), close, { id: 'cancel' }),
         // Enter chooses the first of these, so that is the milder one.
-        h('button', { id: 'kick', className: 'primary' }, 'Remove'),
-        mayBan && h('button', { id: 'ban', className: 'danger' }, 'Ban'),
+        h('button', { id: 'kick', className: 'primary' }, t('Remove')),
+        mayBan && h('button', { id: 'ban', className: 'danger' }, t('Ban')),
       ),
     );
   });
@@ -139,10 +149,33 @@ async function askToModerate(person) {
  * @param {{change: 'ban' | 'kick', withRequests: boolean, closedLink?: import('../../api.js').ClosedLink}} outcome
  */
 async function finish(person, { change, withRequests, closedLink }) {
-  const title = `${person.name} ${change === 'ban' ? 'is banned' : 'was removed'}`;
+  const { name } = person;
+  const title = change === 'ban' ? t('{{name}} is banned', { name }) : t('{{name}} was removed', { name });
   if (closedLink) (await lazy.invite()).showLinkAfterBan(title, closedLink);
 
   const count = withRequests ? await removeRequests(person) : 0;
-  if (count > 0) toast(`${title}, and ${counted(count, 'request was', 'requests were')} taken out of the queue`);
+  if (count > 0) toast(outcomeWithRequests(change, name, count));
   else if (!closedLink) toast(title);
+}
+
+/**
+ * @param {'ban' | 'kick'} change
+ * @param {string} name
+ * @param {number} count
+ */
+function outcomeWithRequests(change, name, count) {
+  if (change === 'ban') {
+    return plural(
+      count,
+      '{{name}} is banned, and {{count}} request was taken out of the queue',
+      '{{name}} is banned, and {{count}} requests were taken out of the queue',
+      { name },
+    );
+  }
+  return plural(
+    count,
+    '{{name}} was removed, and {{count}} request was taken out of the queue',
+    '{{name}} was removed, and {{count}} requests were taken out of the queue',
+    { name },
+  );
 }

@@ -4,8 +4,9 @@ import { LINK_HOURS_MAX } from '../../state/link-terms.js';
 import { createLink, forgetWall, listInvites, standingLink, withdrawLink } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, lines } from '../../ui/dom.js';
-import { capital, counted, dateTime, ROLES } from '../../ui/format.js';
+import { dateTime, ROLES } from '../../ui/format.js';
 import { ask, field, select } from '../../ui/forms.js';
+import { number, plural, t } from '../../ui/language.js';
 import { attempt, dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { checkWall, invitableRoles, inviteBox, mayInviteGuests } from './invite.js';
@@ -13,24 +14,37 @@ import { checkWall, invitableRoles, inviteBox, mayInviteGuests } from './invite.
 /** @import {Invite} from '../../types.js' */
 
 const NAME_BYTES_MAX = 64;
-const USES = { 1: '1', 10: '10', 100: '100', 1000: '1,000' };
-const HOURS = { 1: '1 hour', 24: '1 day', 168: '1 week', [LINK_HOURS_MAX]: '90 days' };
+const USES = Object.fromEntries([1, 10, 100, 1000].map((uses) => [uses, number(uses)]));
+const HOURS = { 1: t('1 hour'), 24: t('1 day'), 168: t('1 week'), [LINK_HOURS_MAX]: t('90 days') };
+/** The titles of links without a name, by their purpose. @type {Record<string, string>} */
+const TITLES = {
+  listener: t('Listener link'),
+  guest: t('Guest link'),
+  dj: t('DJ link'),
+  owner: t('Owner link'),
+  account: t('Account link'),
+  operator: t('Operator link'),
+  reset: t('Reset link'),
+};
+
+/** @param {number} unix */
+const until = (unix) => t('until {{time}}', { time: dateTime(unix) });
 
 /** The open invitations of new accounts. */
 export const accountInvites = () =>
   later(async (reload) => {
     const invites = await listInvites(null);
     const rows = invites.map((invite) => inviteRow(invite, reload));
-    return inviteList(rows, 'You have no open links.');
+    return inviteList(rows, t('You have no open links.'));
   });
 
 export function openOtherLinks() {
-  dialog('Other links', ({ close }) => {
+  dialog(t('Other links'), ({ close }) => {
     const create = () => {
       close();
       askForLink();
     };
-    return [later(roomLinks), button('New link', create, { id: 'new-link', className: 'primary', glyph: 'add' })];
+    return [later(roomLinks), button(t('New link'), create, { id: 'new-link', className: 'primary', glyph: 'add' })];
   });
 }
 
@@ -51,7 +65,7 @@ async function roomLinks(reload) {
 
   const rows = others.map((invite) => inviteRow(invite, reload));
   if (walls.length > 0) rows.push(wallRow(walls, reload));
-  return inviteList(rows, 'Make a link with another role, for fewer people, or for a shorter time.');
+  return inviteList(rows, t('Make a link with another role, for fewer people, or for a shorter time.'));
 }
 
 /**
@@ -60,8 +74,7 @@ async function roomLinks(reload) {
  */
 function inviteRow(invite, reload) {
   const { id, name, secret, purpose, uses_left: uses, expires_unix: expires } = invite;
-  const role = ROLES[purpose] ?? capital(purpose);
-  const title = name || `${role} link`;
+  const title = name || (TITLES[purpose] ?? t('Link'));
   const withdraw = async () => {
     await withdrawLink(id);
     await reload();
@@ -72,9 +85,9 @@ function inviteRow(invite, reload) {
   return h(
     'li',
     'row',
-    lines(title, name && role, `${counted(uses, 'use')} left`, `until ${dateTime(expires)}`),
-    secret && iconButton('share', `Show ${title}`, show),
-    button('Withdraw', () => attempt(withdraw), { ariaLabel: `Withdraw ${title}` }),
+    lines(title, name && ROLES[purpose], plural(uses, '{{count}} use left', '{{count}} uses left'), until(expires)),
+    secret && iconButton('share', t('Show {{title}}', { title }), show),
+    button(t('Withdraw'), () => attempt(withdraw), { ariaLabel: t('Withdraw {{title}}', { title }) }),
   );
 }
 
@@ -94,26 +107,26 @@ function wallRow(invites, reload) {
   return h(
     'li',
     'row',
-    lines('Wall screen', `until ${dateTime(expires)}`),
-    button('Withdraw', () => attempt(withdraw), { ariaLabel: 'Withdraw Wall screen' }),
+    lines(t('Wall screen'), until(expires)),
+    button(t('Withdraw'), () => attempt(withdraw), { ariaLabel: t('Withdraw Wall screen') }),
   );
 }
 
 function askForLink() {
   const fields = [
-    field('Name', 'name', { placeholder: 'Such as Neighbours', pattern: '.*\\S.*', maxLength: NAME_BYTES_MAX }),
+    field(t('Name'), 'name', { placeholder: t('Such as Neighbours'), pattern: '.*\\S.*', maxLength: NAME_BYTES_MAX }),
     h(
       'div',
       'inline',
-      h('label', 'field', 'Role', select(invitableRoles(), 'guest', { id: 'invite-role', name: 'role' })),
-      h('label', 'field', 'People', select(USES, '10', { id: 'invite-uses', name: 'uses' })),
-      h('label', 'field', 'Valid for', select(HOURS, '24', { name: 'hours' })),
+      h('label', 'field', t('Role'), select(invitableRoles(), 'guest', { id: 'invite-role', name: 'role' })),
+      h('label', 'field', t('People'), select(USES, '10', { id: 'invite-uses', name: 'uses' })),
+      h('label', 'field', t('Valid for'), select(HOURS, '24', { name: 'hours' })),
     ),
   ];
 
-  ask('New link', 'Create the link', fields, async (values) => {
+  ask(t('New link'), t('Create the link'), fields, async (values) => {
     const name = values.name.trim();
-    if (new TextEncoder().encode(name).length > NAME_BYTES_MAX) throw new Error('this name is too long');
+    if (new TextEncoder().encode(name).length > NAME_BYTES_MAX) throw new Error(t('This name is too long.'));
     const made = await createLink({ name, role: values.role, uses: Number(values.uses), hours: Number(values.hours) });
     dialog(name, () => [later(() => inviteBox(made)), later(() => warnUnlessKept(made.id))]);
   });
@@ -126,5 +139,5 @@ function askForLink() {
 async function warnUnlessKept(id) {
   const invites = await listInvites(visit.code);
   const isLost = invites.some((invite) => invite.id === id && !invite.secret);
-  return isLost && h('p', 'problem', 'Copy it now. Until the server is upgraded, it cannot show a link again.');
+  return isLost && h('p', 'problem', t('Copy it now. Until the server is upgraded, it cannot show a link again.'));
 }

@@ -1,15 +1,16 @@
 // The people of a room: who is here and how well their devices are in sync, what they have requested, and the bans.
 
 import { changed, changes, nodes, watch } from '../../state/app.js';
-import { attendees, isWall } from '../../state/attendance.js';
+import { attendees, isWall, WALL_NAME } from '../../state/attendance.js';
 import { command } from '../../state/commands.js';
 import { watchOrder } from '../../state/order.js';
 import { titleOf } from '../../state/queue.js';
 import { linksChanged } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
 import { avatar, button, dotted, h, iconButton, lines, live, section } from '../../ui/dom.js';
-import { counted, ROLES } from '../../ui/format.js';
+import { ROLES } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { number, plural, t } from '../../ui/language.js';
 import { attempt, confirm, menu, toast } from '../../ui/overlays.js';
 import { mayModerate, moderationItem, naming, removeRequests, waitingRequests } from './moderation.js';
 import { headcount, syncLabel } from './status.js';
@@ -19,10 +20,11 @@ import { headcount, syncLabel } from './status.js';
 /** @typedef {Extract<import('../../wire.js').Command, {kind: 'member'}>['change']} MemberChange */
 /** @import {MenuItem} from '../../ui/overlays.js' */
 
-const OUTDATED = { state: 'out-of-step', text: 'Must upgrade', title: 'This player is too old for live sound' };
+const OUTDATED = { state: 'out-of-step', text: t('Must upgrade'), title: t('This player is too old for live sound') };
 /** A person with several devices is shown in the first of these states that one of them is in. */
 const NOTABLE_STATES = ['out-of-step', 'starved', 'blocked', 'playing', 'paused'];
 const TITLES_SHOWN = 3;
+const ROLE_CHANGES = { dj: t('Make DJ'), guest: t('Make Guest'), listener: t('Make Listener') };
 
 /** @param {AbortSignal} signal */
 export async function peopleSections(signal) {
@@ -72,13 +74,13 @@ function memberSections(everybody) {
     'div',
     { id: 'members' },
     section(
-      `Here now · ${peopleHere}`,
+      `${t('Here now')} · ${number(peopleHere)}`,
       null,
       h('ul', { id: 'listeners' }, present.map(personRow)),
-      unlisted > 0 && h('p', 'quiet', `and ${counted(unlisted, 'other')}`),
+      unlisted > 0 && h('p', 'quiet', plural(unlisted, 'and {{count}} other', 'and {{count}} others')),
     ),
-    others.length > 0 && section('Other members', null, h('ul', '', others.map(personRow))),
-    walls.length > 0 && section('Screens', null, h('ul', { id: 'walls' }, walls.map(wallRow))),
+    others.length > 0 && section(t('Other members'), null, h('ul', '', others.map(personRow))),
+    walls.length > 0 && section(t('Screens'), null, h('ul', { id: 'walls' }, walls.map(wallRow))),
   );
 }
 
@@ -91,9 +93,9 @@ function bannedSection(banned, reload) {
 
   const rows = banned.map((person) => {
     const unban = () => changeMember(person, 'unban').then(reload);
-    return h('li', 'row', avatar(person.name), lines(person.name), button('Lift the ban', unban));
+    return h('li', 'row', avatar(person.name), lines(person.name), button(t('Lift the ban'), unban));
   });
-  return section('Banned', null, h('ul', { id: 'banned' }, rows));
+  return section(t('Banned'), null, h('ul', { id: 'banned' }, rows));
 }
 
 /** @param {Attendee} attendee */
@@ -103,8 +105,8 @@ function personRow(attendee) {
   const names = lines(
     person.name,
     ROLES[role],
-    visit.room?.isYou(person) && 'you',
-    requests.length > 0 && counted(requests.length, 'request'),
+    visit.room?.isYou(person) && t('you'),
+    requests.length > 0 && plural(requests.length, '{{count}} request', '{{count}} requests'),
     [...deviceNames].join(', '),
   );
   if (requests.length > 0)
@@ -119,24 +121,28 @@ function personRow(attendee) {
     devices.length > 0 && syncBadge(devices),
     !!role &&
       mayModerate(person, role) &&
-      iconButton('more', `Manage ${person.name}`, more, { id: `manage-${person.id ?? person.name}` }),
+      iconButton('more', t('Manage {{name}}', { name: person.name }), more, {
+        id: `manage-${person.id ?? person.name}`,
+      }),
   );
 }
 
 /** @param {Attendee} wall */
 function wallRow({ person, role, devices }) {
+  const name = person.name.replace(WALL_NAME, t('Wall screen'));
   const remove = async () => {
-    const about = 'It can come back with its link, until you withdraw that under “Other links”.';
-    if (await confirm(`Remove ${person.name}?`, about, 'Remove')) await changeMember(person, 'kick');
+    const about = t('It can come back with its link, until you withdraw that under “Other links”.');
+    if (await confirm(t('Remove {{name}}?', { name }), about, t('Remove'))) await changeMember(person, 'kick');
   };
 
   return h(
     'li',
     'row',
     icon('screen'),
-    lines(person.name),
+    lines(name),
     devices.length > 0 && syncBadge(devices),
-    mayModerate(person, role) && button('Remove', () => attempt(remove), { ariaLabel: `Remove ${person.name}` }),
+    mayModerate(person, role) &&
+      button(t('Remove'), () => attempt(remove), { ariaLabel: t('Remove {{name}}', { name }) }),
   );
 }
 
@@ -169,27 +175,34 @@ function personItems({ person, role, requests }) {
   const isOwner = visit.may('manage');
 
   const handOver = async () => {
-    const isAgreed = await confirm(`Hand the room over to ${name}?`, 'You become a DJ.', 'Hand over');
+    const isAgreed = await confirm(
+      t('Hand the room over to {{name}}?', { name }),
+      t('You become a DJ.'),
+      t('Hand over'),
+    );
     if (isAgreed) await changeMember(person, 'owner');
   };
   const clearRequests = async () => {
-    const about = `${name} stays in the room, and is told.`;
-    if (!(await confirm(`Remove ${counted(requests.length, 'request')}?`, about, 'Remove'))) return;
-    toast(`Removed ${counted(await removeRequests(person), 'request')} of ${name}`);
+    const question = plural(requests.length, 'Remove {{count}} request?', 'Remove {{count}} requests?');
+    const about = t('{{name}} stays in the room, and is told.', { name });
+    if (!(await confirm(question, about, t('Remove')))) return;
+
+    const count = await removeRequests(person);
+    toast(plural(count, 'Removed {{count}} request of {{name}}', 'Removed {{count}} requests of {{name}}', { name }));
   };
 
   const otherRoles = /** @type {const} */ (['dj', 'guest', 'listener']).filter((other) => isOwner && other !== role);
   /** @type {MenuItem[]} */
   const roleItems = otherRoles.map((other) => ({
     glyph: 'artist',
-    label: `Make ${ROLES[other]}`,
+    label: ROLE_CHANGES[other],
     run: () => changeMember(person, other),
   }));
   return [
     ...roleItems,
-    isOwner && { glyph: 'people', label: 'Hand the room over', run: handOver },
+    isOwner && { glyph: 'people', label: t('Hand the room over'), run: handOver },
     requests.length > 0 &&
-      visit.may('remove') && { glyph: 'close', label: 'Remove their requests', run: clearRequests },
+      visit.may('remove') && { glyph: 'close', label: t('Remove their requests'), run: clearRequests },
     moderationItem(person, role),
   ];
 }

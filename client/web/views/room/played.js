@@ -5,12 +5,12 @@ import { asRow } from '../../state/catalog.js';
 import { watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h, link, live } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { plural, t } from '../../ui/language.js';
 import { empty } from '../../ui/states.js';
 import { newPlaylist } from '../library/menu.js';
 import { songRow } from '../library/rows.js';
-import { roomTabs } from './status.js';
+import { addedBy, roomTabs } from './status.js';
 
 /** @import {TimedEntry} from '../../types.js' */
 
@@ -33,11 +33,12 @@ export async function playedView({ signal }) {
 
   const count = () => list.children.length;
   const hasRecap = () => !!visit.state?.recap_unix;
-  const recap = () => hasRecap() && h('div', 'actions', link(`/recap/${visit.code}`, 'button', icon('moon'), 'Recap'));
+  const recap = () =>
+    hasRecap() && h('div', 'actions', link(`/recap/${visit.code}`, 'button', icon('moon'), t('Recap')));
   return h(
     'div',
     'view',
-    h('h1', 'unseen', 'Played'),
+    h('h1', 'unseen', t('Played')),
     roomTabs('/played'),
     live(signal, hasRecap, recap),
     h(
@@ -52,16 +53,16 @@ export async function playedView({ signal }) {
 /** @param {number} count */
 function head(count) {
   if (count === 0) {
-    const findSongs = link('/search', 'button', 'Find songs');
-    return empty('history', 'Nothing has been played yet', 'Finished songs appear here.', findSongs);
+    const findSongs = link('/search', 'button', t('Find songs'));
+    return empty('history', t('Nothing has been played yet'), t('Finished songs appear here.'), findSongs);
   }
 
   const save = () => newPlaylist({ room: visit.code, evening: true });
   return h(
     'div',
     'heading',
-    h('h2', '', `Last ${counted(count, 'song')}`),
-    !isGuest() && button('Save as a playlist', save, { id: 'save-played' }),
+    h('h2', '', plural(count, 'Last {{count}} song', 'Last {{count}} songs')),
+    !isGuest() && button(t('Save as a playlist'), save, { id: 'save-played' }),
   );
 }
 
@@ -75,7 +76,10 @@ function listUpdater(list) {
   return (/** @type {TimedEntry[]} */ entries) => {
     const songs = entries.map((entry) => ({ ...asRow(entry), entry: entry.entry }));
     const build = (/** @type {number} */ index) =>
-      songRow(songs[index], { from: { among: { title: 'Played', songs, index } }, detail: originOf(entries[index]) });
+      songRow(songs[index], {
+        from: { among: { title: t('Played'), songs, index } },
+        detail: originOf(entries[index]),
+      });
 
     const earlier = rows;
     rows = new Map(entries.map(({ entry }, index) => [entry, earlier.get(entry) ?? build(index)]));
@@ -94,8 +98,9 @@ function listUpdater(list) {
  * @param {TimedEntry} entry
  */
 function originOf({ added_by: by, requested, list }) {
-  if (by.id === null && ['radio', 'autoplay'].includes(by.name)) return `from ${by.name}`;
+  if (by.id === null && by.name === 'radio') return t('from radio');
+  if (by.id === null && by.name === 'autoplay') return t('from autoplay');
   if (!visit.isJam) return '';
-  if (list) return `from ${list}`;
-  return requested ? `added by ${visit.nameOf(by)}` : '';
+  if (list) return t('from {{title}}', { title: list });
+  return requested ? addedBy(by) : '';
 }

@@ -10,8 +10,9 @@ import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, dotted, h, iconButton, lines } from '../../ui/dom.js';
 import { grip, swipe } from '../../ui/drag.js';
-import { counted, minutes } from '../../ui/format.js';
+import { minutes } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, menu } from '../../ui/overlays.js';
 import { albumLink, artistLinks, openMenu } from '../library/rows.js';
 import { requesterItem } from './moderation.js';
@@ -25,14 +26,18 @@ import { requesterItem } from './moderation.js';
 export function headingRow({ section, title, count }) {
   const isShuffled = section === 'list' && !!visit.state?.list?.shuffle;
   const hasTurns = section === 'request' && visit.state?.settings['fair-turns'] === 'on';
-  const details = dotted([counted(count, 'song'), isShuffled && 'shuffled', hasTurns && 'people take turns']);
+  const details = dotted([
+    plural(count, '{{count}} song', '{{count}} songs'),
+    isShuffled && t('shuffled'),
+    hasTurns && t('people take turns'),
+  ]);
   return h(
     'li',
     'row part',
     h('div', 'lines', h('h3', { title }, title), h('span', 'quiet', details)),
     section === 'list' &&
       visit.may('move') &&
-      iconButton('shuffle', 'Shuffle', () => attempt(shuffle), { id: 'shuffle-list', ariaPressed: `${isShuffled}` }),
+      iconButton('shuffle', t('Shuffle'), () => attempt(shuffle), { id: 'shuffle-list', ariaPressed: `${isShuffled}` }),
   );
 }
 
@@ -61,15 +66,13 @@ export function waitingRow(list, item, index, isWhole) {
   };
 
   const more = (/** @type {MouseEvent} */ event) => {
-    const group = groupTitleOf(item, isWhole);
     /** @type {MenuItem[]} */
     const queueing = [
-      visit.isDj && { glyph: 'play', label: 'Play now', run: playNow },
-      mayMove && item.at > 0 && { glyph: 'skip', label: 'Play next', run: () => moveBefore(0) },
+      visit.isDj && { glyph: 'play', label: t('Play now'), run: playNow },
+      mayMove && item.at > 0 && { glyph: 'skip', label: t('Play next'), run: () => moveBefore(0) },
       noteItem(item),
-      mayRemove && { glyph: 'close', label: 'Remove from the queue', run: removeSong },
-      mayRemove &&
-        group && { glyph: 'close', label: `Remove all of ${group}`, run: () => removeGroup(item.row, group) },
+      mayRemove && { glyph: 'close', label: t('Remove from the queue'), run: removeSong },
+      mayRemove && removeGroupItem(item, isWhole),
       requesterItem(item),
     ];
     event.preventDefault();
@@ -87,9 +90,9 @@ export function waitingRow(list, item, index, isWhole) {
     h('span', { className: 'album quiet', dir: 'auto' }, albumLink(song)),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
     h('span', 'upvotes', isJamRequest(item) && isWhole && !item.announcement && upvoteButton(item)),
-    mayRemove && !mayMove && iconButton('close', `Remove ${title}`, removeSong, { className: 'remove' }),
+    mayRemove && !mayMove && iconButton('close', t('Remove {{title}}', { title }), removeSong, { className: 'remove' }),
     (!!song.id || mayRemove) &&
-      iconButton('more', `More about ${title}`, more, { id: `more-${item.row}`, className: 'more' }),
+      iconButton('more', t('More about {{title}}', { title }), more, { id: `more-${item.row}`, className: 'more' }),
     hasGrip && grip(list, { index, id: `move-${item.row}`, title }, moveBefore),
   );
 
@@ -114,7 +117,7 @@ function songLines(item) {
   const namesRequester = isJamRequest(item) || section === 'pick' || item.announcement;
   const names = lines(
     titleOf(item),
-    namesRequester && h('span', 'who', own ? 'you' : item.by),
+    namesRequester && h('span', 'who', own ? t('you') : item.by),
     song.artist && h('span', 'credit', artistLinks(song)),
   );
 
@@ -125,14 +128,19 @@ function songLines(item) {
 }
 
 /**
- * A name for the songs that were requested together with this one, or an empty string if there are none.
+ * The menu item that removes the songs which were requested together with this one, if there are any.
  * @param {Waiting} item
  * @param {boolean} isWhole
+ * @returns {MenuItem}
  */
-function groupTitleOf({ song, section, group, group_title: title }, isWhole) {
-  if (group > 0) return title || 'this request';
+function removeGroupItem({ row, song, section, group, group_title: groupTitle }, isWhole) {
   const isUploadRequest = isWhole && section === 'request' && song.id.startsWith('track-');
-  return isUploadRequest ? (song.album ?? '') : '';
+  const isInGroup = group > 0 || (isUploadRequest && song.album);
+  if (!isInGroup) return null;
+
+  const title = (group > 0 ? groupTitle : song.album) ?? '';
+  const label = title ? t('Remove all of {{title}}', { title }) : t('Remove all of this request');
+  return { glyph: 'close', label, run: () => removeGroup(row, title) };
 }
 
 /**
@@ -179,7 +187,9 @@ function upvoteButton(item) {
     className: 'upvote',
     glyph: 'upvote',
     disabled,
-    ariaLabel: `Upvote ${titleOf(item)}, ${counted(upvotes, 'upvote')}`,
+    ariaLabel: plural(upvotes, 'Upvote {{title}}, {{count}} upvote', 'Upvote {{title}}, {{count}} upvotes', {
+      title: titleOf(item),
+    }),
     ariaPressed: `${upvoted}`,
   });
 }
@@ -194,9 +204,9 @@ function noteItem({ entry, own, note, section, song }) {
 
   const writeNote = () => {
     const input = field(song.title, 'text', { value: note, maxLength: 140, required: false });
-    ask('Note for everybody', 'Save', [input], ({ text }) => visit.room?.send({ kind: 'note', entry, text }));
+    ask(t('Note for everybody'), t('Save'), [input], ({ text }) => visit.room?.send({ kind: 'note', entry, text }));
   };
   const deleteNote = () => command({ kind: 'note', entry, text: '' });
-  if (own) return visit.isJam && { glyph: 'edit', label: 'Write a note', run: writeNote };
-  return visit.isDj && note && { glyph: 'edit', label: 'Delete the note', run: deleteNote };
+  if (own) return visit.isJam && { glyph: 'edit', label: t('Write a note'), run: writeNote };
+  return visit.isDj && note && { glyph: 'edit', label: t('Delete the note'), run: deleteNote };
 }

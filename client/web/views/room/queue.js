@@ -13,6 +13,7 @@ import { cover } from '../../ui/cover.js';
 import { button, dotted, fill, h, iconButton, lines, link, live, write } from '../../ui/dom.js';
 import { toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { number, parts, t } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
 import { attempt, menu } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
@@ -32,7 +33,7 @@ const isClosed = () => !!visit.state?.requests_closed;
 export async function queueView({ signal }) {
   const tabs = roomTabs('');
   const content = await queue(signal);
-  return h('div', 'view', h('h1', 'unseen', 'Queue'), tabs, content);
+  return h('div', 'view', h('h1', 'unseen', t('Queue')), tabs, content);
 }
 
 /**
@@ -47,12 +48,12 @@ export async function queue(signal) {
     signal,
     () => [upcomingCount(), visit.room?.you, isClosed()],
     () => [
-      h('h2', '', 'Up next ', upcomingCount() > 0 && h('span', 'quiet small', upcomingCount().toLocaleString('en'))),
+      h('h2', '', t('Up next'), ' ', upcomingCount() > 0 && h('span', 'quiet small', number(upcomingCount()))),
       visit.may('add') &&
         !isClosed() &&
-        Object.assign(link('/search', 'button', icon('add'), 'Add songs'), { id: 'open-add' }),
+        Object.assign(link('/search', 'button', icon('add'), t('Add songs')), { id: 'open-add' }),
       (visit.may('move') || !isGuest()) &&
-        iconButton('more', 'More about the queue', (event) => queueMenu(event, order(), library()), {
+        iconButton('more', t('More about the queue'), (event) => queueMenu(event, order(), library()), {
           id: 'queue-menu',
         }),
     ],
@@ -134,16 +135,16 @@ async function orderList(signal) {
 
 /** @param {boolean} hasAutoplay */
 function nothingQueued(hasAutoplay) {
-  const stops = 'The music stops after this song.';
-  if (isClosed()) return empty('moon', 'Requests are closed', visit.current ? stops : 'The evening is over.');
+  const stops = t('The music stops after this song.');
+  if (isClosed()) return empty('moon', t('Requests are closed'), visit.current ? stops : t('The evening is over.'));
   const willStop = visit.current && !hasAutoplay && !visit.state?.live;
-  return empty('queue', 'Nothing is queued', willStop ? stops : 'Songs that are added appear here.');
+  return empty('queue', t('Nothing is queued'), willStop ? stops : t('Songs that are added appear here.'));
 }
 
 function nowPlaying() {
   const { current } = visit;
   const row = liveRow();
-  const state = visit.isPlaying ? 'Now playing' : 'Paused';
+  const state = visit.isPlaying ? t('Now playing') : t('Paused');
   if (!row) return current && card(asRow(current), state, current.note || soundOrigin() || current.album);
 
   return [
@@ -152,7 +153,11 @@ function nowPlaying() {
       h(
         'p',
         { id: 'after-live', className: 'setting quiet small' },
-        h('span', '', 'After the live sound: ', dotted([current.title, current.artist])),
+        h(
+          'span',
+          '',
+          parts('After the live sound: {{song}}', { song: h('span', '', dotted([current.title, current.artist])) }),
+        ),
       ),
   ];
 }
@@ -185,8 +190,8 @@ function interruptedStation() {
   return h(
     'p',
     'setting quiet small',
-    h('span', '', h('bdi', '', station.name), ' goes on after the requests'),
-    visit.isDj && button('Stop', () => command({ kind: 'skip', entry: station.stream }), { className: 'plain' }),
+    h('span', '', parts('{{station}} goes on after the requests', { station: h('bdi', '', station.name) })),
+    visit.isDj && button(t('Stop'), () => command({ kind: 'skip', entry: station.stream }), { className: 'plain' }),
   );
 }
 
@@ -197,17 +202,21 @@ function interruptedStation() {
  */
 function queueMenu(event, { list, can_undo_clear: canUndo }, library) {
   const turnsAutoplayOn = !library?.autoplay;
-  const autoplayLabel = `Turn autoplay ${turnsAutoplayOn ? 'on' : 'off'}`;
+  const autoplayLabel = turnsAutoplayOn ? t('Turn autoplay on') : t('Turn autoplay off');
   const toggleAutoplay = () => changeRoom({ autoplay: turnsAutoplayOn });
 
-  menu(event, 'Queue', [
-    visit.may('move') && { glyph: 'shuffle', label: list?.shuffle ? 'Turn shuffle off' : 'Shuffle', run: shuffle },
+  menu(event, t('Queue'), [
+    visit.may('move') && {
+      glyph: 'shuffle',
+      label: list?.shuffle ? t('Turn shuffle off') : t('Shuffle'),
+      run: shuffle,
+    },
     // Autoplay also has a switch at the end of the queue, but that may be far away.
     library && visit.may('manage') && !isClosed() && { glyph: 'radio', label: autoplayLabel, run: toggleAutoplay },
-    !isGuest() && { glyph: 'add', label: 'Save as a playlist', run: () => newPlaylist({ room: visit.code }) },
-    visit.isDj && list && { glyph: 'pause', label: 'End the list early', run: endList },
-    visit.isDj && { glyph: 'close', label: 'Clear', run: clear },
-    visit.isDj && canUndo && { glyph: 'history', label: 'Undo the last clear', run: undoClear },
+    !isGuest() && { glyph: 'add', label: t('Save as a playlist'), run: () => newPlaylist({ room: visit.code }) },
+    visit.isDj && list && { glyph: 'pause', label: t('End the list early'), run: endList },
+    visit.isDj && { glyph: 'close', label: t('Clear'), run: clear },
+    visit.isDj && canUndo && { glyph: 'history', label: t('Undo the last clear'), run: undoClear },
   ]);
 }
 
@@ -225,15 +234,22 @@ function continuation(library, { isWhole, radio }) {
     h(
       'p',
       'setting quiet small',
-      h('span', '', `${shuffle ? 'Shuffling' : 'More follows from'} `, h('bdi', '', title)),
-      visit.isDj && button('Stop', () => attempt(() => changeRoom({ stop_cursor: cursor })), { className: 'plain' }),
+      h('span', '', cursorText(h('bdi', '', title), shuffle)),
+      visit.isDj && button(t('Stop'), () => attempt(() => changeRoom({ stop_cursor: cursor })), { className: 'plain' }),
     ),
   );
 
   const autoplay = visit.may('manage')
-    ? toggle('Autoplay when the queue ends', 'autoplay', library.autoplay, (autoplay) =>
+    ? toggle(t('Autoplay when the queue ends'), 'autoplay', library.autoplay, (autoplay) =>
         attempt(() => changeRoom({ autoplay })),
       )
-    : library.autoplay && h('p', 'setting', 'Autoplay is on. People’s songs go first.');
+    : library.autoplay && h('p', 'setting', t('Autoplay is on. People’s songs go first.'));
   return h('div', 'continuation quiet small', autoplay, cursors);
 }
+
+/**
+ * @param {HTMLElement} title
+ * @param {boolean} isShuffled
+ */
+const cursorText = (title, isShuffled) =>
+  isShuffled ? parts('Shuffling {{title}}', { title }) : parts('More follows from {{title}}', { title });

@@ -7,8 +7,9 @@ import { namesOf, offerNextParty, scheduleOfRoom, speakersOfRoom } from '../../s
 import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
 import { visit } from '../../state/visit.js';
 import { button, h, lines, live, section } from '../../ui/dom.js';
-import { counted, ROLES } from '../../ui/format.js';
+import { ROLES } from '../../ui/format.js';
 import { ask, field, select, setting, toggle } from '../../ui/forms.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, confirm } from '../../ui/overlays.js';
 import { editRegions } from '../account/regions.js';
 import { alarmsLink, scheduleLink } from '../schedules/links.js';
@@ -22,13 +23,13 @@ const ENDED_AS_ASKED = ['room_closed', 'room_unknown', 'not_member'];
 
 /** The labels of the guests' rights, by the name of their setting. */
 const GUESTS_MAY = {
-  'guests-add': 'Add songs',
-  'guests-add-next': 'Put a song next',
-  'guests-skip': 'Skip songs',
-  'guests-pause': 'Pause and play',
-  'guests-seek': 'Seek',
-  'guests-move': 'Reorder the queue',
-  'guests-remove': 'Remove other people’s songs',
+  'guests-add': t('Add songs'),
+  'guests-add-next': t('Put a song next'),
+  'guests-skip': t('Skip songs'),
+  'guests-pause': t('Pause and play'),
+  'guests-seek': t('Seek'),
+  'guests-move': t('Reorder the queue'),
+  'guests-remove': t('Remove other people’s songs'),
 };
 
 /** @param {import('../../types.js').Context} context */
@@ -41,24 +42,24 @@ export async function settingsView({ signal }) {
   const build = () => {
     const library = latestLibrary() ?? initialLibrary;
     const isOwner = visit.may('manage');
-    const names = lines(visit.state?.name, `Code ${visit.code}`);
+    const names = lines(visit.state?.name, t('Code {{code}}', { code: visit.code }));
     return [
-      h('div', 'row', names, isOwner && button('Rename', askToRename, { id: 'rename-room' })),
+      h('div', 'row', names, isOwner && button(t('Rename'), askToRename, { id: 'rename-room' })),
       isOwner && (visit.isJam ? scheduleLink() : alarmsLink()),
-      ...(isOwner ? ruleSettings(library) : [ruleSummary(library)]),
+      ...(isOwner ? ruleSettings(library) : ruleSummary(library)),
       regionSetting(initialLibrary.region),
       crossfade,
       h('div', 'actions', exitButtons()),
     ];
   };
 
-  const title = visit.may('manage') ? 'Room settings' : 'About the room';
+  const title = visit.may('manage') ? t('Room settings') : t('About the room');
   return h('div', 'view narrow', h('h1', 'unseen', title), roomTabs('/settings'), live(signal, key, build));
 }
 
 function askToRename() {
-  const input = field('Name', 'name', { value: visit.state?.name, maxLength: 100 });
-  ask('Rename the room', 'Rename', [input], ({ name }) => visit.room?.send({ kind: 'rename', name }));
+  const input = field(t('Name'), 'name', { value: visit.state?.name, maxLength: 100 });
+  ask(t('Rename the room'), t('Rename'), [input], ({ name }) => visit.room?.send({ kind: 'rename', name }));
 }
 
 /**
@@ -79,13 +80,18 @@ const libraryFlag = (library, name, id, label) =>
 /** @param {RoomLibrary} library */
 const sourceFlags = ({ restricted_sources: sources }) =>
   sources.map((source, index) =>
-    toggle(`Use the restricted source “${source.name}”`, `open-source-${index}`, source.open, (isOn) => {
-      const names = sources.filter((other) => (other === source ? isOn : other.open)).map(({ name }) => name);
-      return attempt(async () => {
-        await changeRoom({ open_sources: { names } });
-        source.open = isOn;
-      });
-    }),
+    toggle(
+      t('Use the restricted source “{{source}}”', { source: source.name }),
+      `open-source-${index}`,
+      source.open,
+      (isOn) => {
+        const names = sources.filter((other) => (other === source ? isOn : other.open)).map(({ name }) => name);
+        return attempt(async () => {
+          await changeRoom({ open_sources: { names } });
+          source.open = isOn;
+        });
+      },
+    ),
   );
 
 /**
@@ -94,8 +100,8 @@ const sourceFlags = ({ restricted_sources: sources }) =>
  */
 function regionSetting(name) {
   const edit = () => editRegions({ type: 'room', id: visit.code, title: visit.state?.name ?? '', regions: [name] });
-  const change = nodes.person?.kind === 'operator' && button('Change', edit, { id: 'room-region' });
-  return (name || change) && group('Region', h('div', 'setting', h('span', '', name || 'None'), change));
+  const change = nodes.person?.kind === 'operator' && button(t('Change'), edit, { id: 'room-region' });
+  return (name || change) && group(t('Region'), h('div', 'setting', h('span', '', name || t('None')), change));
 }
 
 /**
@@ -107,19 +113,28 @@ function ruleSummary(library) {
   const allowed = Object.entries(GUESTS_MAY)
     .filter(([name]) => values[name] === 'on')
     .map(([, label]) => label);
-  if (library.guests_search) allowed.unshift('Search the library');
+  if (library.guests_search) allowed.unshift(t('Search the library'));
 
   const waitingMax = Number(values.waiting);
   const sentences = [
-    allowed.length > 0 && `Guests may ${new Intl.ListFormat('en').format(allowed).toLowerCase()}.`,
-    waitingMax > 0 && `Each guest may have ${counted(waitingMax, 'song')} waiting.`,
-    values['fair-turns'] === 'on' && 'People take turns in the queue.',
-    values['listeners-vote'] === 'on' && 'Listeners can vote to skip a song.',
-    library.autoplay && 'Autoplay continues when the queue ends.',
-    library.exclude_explicit && 'Songs tagged explicit are excluded.',
+    waitingMax > 0 &&
+      plural(waitingMax, 'Each guest may have {{count}} song waiting.', 'Each guest may have {{count}} songs waiting.'),
+    values['fair-turns'] === 'on' && t('People take turns in the queue.'),
+    values['listeners-vote'] === 'on' && t('Listeners can vote to skip a song.'),
+    library.autoplay && t('Autoplay continues when the queue ends.'),
+    library.exclude_explicit && t('Songs tagged explicit are excluded.'),
   ];
-  const rows = sentences.filter(Boolean).map((text) => h('p', 'setting', text));
-  return rows.length > 0 && group('Rules', rows);
+  return [textGroup(t('Guests may'), allowed), textGroup(t('Rules'), sentences)];
+}
+
+/**
+ * A group with a row for each text, or false if there are none.
+ * @param {string} title
+ * @param {(string | false)[]} texts
+ */
+function textGroup(title, texts) {
+  const rows = texts.filter(Boolean).map((text) => h('p', 'setting', text));
+  return rows.length > 0 && group(title, rows);
 }
 
 /**
@@ -159,57 +174,57 @@ function choice(name, label, options) {
 
 /** @param {RoomLibrary} library */
 function ruleSettings(library) {
-  const autoplayLabel = visit.isJam ? 'Autoplay songs that suit who is here' : 'Autoplay when the queue ends';
+  const autoplayLabel = visit.isJam ? t('Autoplay songs that suit who is here') : t('Autoplay when the queue ends');
   const autoplay = libraryFlag(library, 'autoplay', 'setting-autoplay', autoplayLabel);
-  const explicit = libraryFlag(library, 'exclude_explicit', 'setting-explicit', 'Exclude songs tagged explicit');
-  const personal = hasAccount() && flag('personal', 'Personal room, which never expires');
-  if (!visit.isJam) return [group('Queue', autoplay, explicit), group('Room', personal)];
+  const explicit = libraryFlag(library, 'exclude_explicit', 'setting-explicit', t('Exclude songs tagged explicit'));
+  const personal = hasAccount() && flag('personal', t('Personal room, which never expires'));
+  if (!visit.isJam) return [group(t('Queue'), autoplay, explicit), group(t('Room'), personal)];
 
   return [
     group(
-      'Guests may',
-      libraryFlag(library, 'guests_search', 'guests-search', 'Search the library'),
+      t('Guests may'),
+      libraryFlag(library, 'guests_search', 'guests-search', t('Search the library')),
       sourceFlags(library),
       Object.entries(GUESTS_MAY).map(([name, label]) => flag(name, label)),
     ),
     group(
-      'Queue',
+      t('Queue'),
       autoplay,
       explicit,
-      flag('fair-turns', 'People take turns'),
-      flag('listeners-vote', 'Listeners vote to skip'),
-      choice('waiting', 'Waiting songs per guest', {
+      flag('fair-turns', t('People take turns')),
+      flag('listeners-vote', t('Listeners vote to skip')),
+      choice('waiting', t('Waiting songs per guest'), {
         1: '1',
         2: '2',
         3: '3',
         5: '5',
         10: '10',
         25: '25',
-        any: 'No limit',
+        any: t('No limit'),
       }),
     ),
     group(
-      'Access',
-      choice('access', 'Who can enter', {
-        private: 'Invited people',
-        open: 'Anyone with the code',
-        listed: 'Anyone on this server',
+      t('Access'),
+      choice('access', t('Who can enter'), {
+        private: t('Invited people'),
+        open: t('Anyone with the code'),
+        listed: t('Anyone on this server'),
       }),
-      choice('visitors', 'Role without an invite', { listener: ROLES.listener, guest: ROLES.guest, dj: ROLES.dj }),
-      choice('invite', 'Lowest role that may invite', ROLES),
+      choice('visitors', t('Role without an invite'), { listener: ROLES.listener, guest: ROLES.guest, dj: ROLES.dj }),
+      choice('invite', t('Lowest role that may invite'), ROLES),
       personal,
     ),
   ];
 }
 
 function exitButtons() {
-  const leave = button('Leave for now', leaveRoom, { id: 'leave', glyph: 'leave' });
+  const leave = button(t('Leave for now'), leaveRoom, { id: 'leave', glyph: 'leave' });
   if (visit.may('manage')) {
-    return [leave, button('Close the room', () => attempt(closeRoom), { id: 'close-room', className: 'danger' })];
+    return [leave, button(t('Close the room'), () => attempt(closeRoom), { id: 'close-room', className: 'danger' })];
   }
 
   const id = visit.room?.you?.person.id;
-  return [leave, id && button('Leave for good', () => leaveForGood(id), { className: 'danger' })];
+  return [leave, id && button(t('Leave for good'), () => leaveForGood(id), { className: 'danger' })];
 }
 
 function leaveRoom() {
@@ -220,21 +235,27 @@ function leaveRoom() {
 /** @param {string} id The user's own id. */
 async function leaveForGood(id) {
   const { room } = visit;
-  if (!room || !(await confirm('Leave for good?', 'You may need a new link to come back.', 'Leave'))) return;
+  if (!room || !(await confirm(t('Leave for good?'), t('You may need a new link to come back.'), t('Leave')))) return;
   await leaveWith(room, { kind: 'member', id, change: 'kick' });
 }
 
 async function closeRoom() {
   const speakers = speakersOfRoom();
   const schedule = await scheduleOfRoom();
-  const times = schedule && schedule.times.length > 0 ? ', with its weekly times' : '';
-  const lost = schedule ? ` So is its schedule${times}.` : '';
-  const kept = schedule ? ', with the same schedule' : '';
-  const next = speakers.length > 0 ? ` You can then start the next party on ${namesOf(speakers)}${kept}.` : '';
-  const about = `Its queue and its links are deleted for everybody.${lost}${next}`;
+  const lost = schedule?.times.length ? t('So is its schedule, with its weekly times.') : t('So is its schedule.');
+  const names = { speakers: namesOf(speakers) };
+  const next = schedule
+    ? t('You can then start the next party on {{speakers}}, with the same schedule.', names)
+    : t('You can then start the next party on {{speakers}}.', names);
+  const sentences = [
+    t('Its queue and its links are deleted for everybody.'),
+    schedule && lost,
+    speakers.length > 0 && next,
+  ];
+  const about = sentences.filter(Boolean).join(' ');
 
   const { room } = visit;
-  if (!room || !(await confirm('Close the room?', about, 'Close the room'))) return;
+  if (!room || !(await confirm(t('Close the room?'), about, t('Close the room')))) return;
   const isClosed = await leaveWith(room, { kind: 'close' });
   if (isClosed && speakers.length > 0) attempt(() => offerNextParty(speakers, schedule));
 }

@@ -4,9 +4,9 @@ import { player } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { sound } from '../../texts.js';
 import { chips, h } from '../../ui/dom.js';
-import { capital } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 
-/** @import {RoomState} from '../../api.js' */
+/** @import {Person, RoomState} from '../../api.js' */
 
 /** From about this offset on, two speakers in one room are heard as doubled beats. */
 const AUDIBLE_NS = 20e6;
@@ -41,16 +41,30 @@ export function syncLabel(state, boundNs) {
   return { state, text: sound.inStep, title };
 }
 
+/** A wall is read by everybody, so it calls nobody "you". @param {Person} person */
+const isYou = (person) => !visit.isWall && !!visit.room?.isYou(person);
+
+/** @param {Person} person */
+export function addedBy(person) {
+  const { id, name } = person;
+  if (id === null && name === 'radio') return t('added by radio');
+  if (id === null && name === 'autoplay') return t('added by autoplay');
+  return isYou(person) ? t('added by you') : t('added by {{name}}', { name });
+}
+
 /**
  * Where the current song or the live sound comes from.
- * @param {(title: string) => string} listName What to call a list of that title.
+ * @param {(title: string) => boolean} hidesSearch Whether a list of that title is a search whose words stay hidden.
  */
-export function soundOrigin(listName = (title) => title) {
+export function soundOrigin(hidesSearch = () => false) {
   const { current, live, state } = visit;
-  if (live) return `live, started by ${visit.nameOf(live.by)}`;
-  if (current && state?.list?.entries.includes(current.entry)) return `from ${listName(state.list.title)}`;
+  if (live) return isYou(live.by) ? t('live, started by you') : t('live, started by {{name}}', { name: live.by.name });
+  if (current && state?.list?.entries.includes(current.entry)) {
+    const { title } = state.list;
+    return hidesSearch(title) ? t('from a search') : t('from {{title}}', { title });
+  }
   if (state?.from_list) return '';
-  return current && visit.isJam ? `added by ${visit.nameOf(current.added_by)}` : '';
+  return current && visit.isJam ? addedBy(current.added_by) : '';
 }
 
 /** One line that says why the music has stopped, and reports the votes to skip or else the last action. */
@@ -64,34 +78,50 @@ export function activity() {
 /** @param {RoomState} state */
 function pauseText({ stopped, members }) {
   if (!visit.hasSound || visit.isPlaying) return '';
-  if (stopped?.what === 'paused') return stopped.by.name ? `Paused by ${visit.nameOf(stopped.by)}` : 'Paused';
-  if (visit.may('pause')) return 'Press play to start the music';
-  const owner = members.find(({ role }) => role === 'owner')?.person.name ?? 'a DJ';
-  return `Waiting for ${owner} to press play`;
+  if (stopped?.what === 'paused') {
+    const { name } = stopped.by;
+    if (!name) return t('Paused');
+    return isYou(stopped.by) ? t('Paused by you') : t('Paused by {{name}}', { name });
+  }
+  if (visit.may('pause')) return t('Press play to start the music');
+  const owner = members.find(({ role }) => role === 'owner')?.person;
+  return owner ? t('Waiting for {{name}} to press play', { name: owner.name }) : t('Waiting for a DJ to press play');
 }
 
 /** @param {RoomState} state */
 function votesText({ votes }) {
   const names = votes.by.slice(0, VOTERS_NAMED).map((person) => visit.nameOf(person));
   const more = votes.by.length > VOTERS_NAMED ? ', …' : '';
-  return `${votes.by.length} of ${votes.needed} votes to skip: ${names.join(', ')}${more}`;
+  return plural(
+    votes.needed,
+    '{{votes}} of {{count}} votes to skip: {{names}}',
+    '{{votes}} of {{count}} votes to skip: {{names}}',
+    { votes: votes.by.length, names: names.join(', ') + more },
+  );
 }
 
 /** @param {RoomState} state */
 function lastActionText({ last_action: action, requests_closed: isClosed }) {
   const isRecent = action && (player.nowNs() ?? Infinity) - action.at_ns < ACTION_SHOWN_NS;
   if (!isRecent) return '';
-  if (action.what === 'voted') return 'Previous song skipped by vote';
+  if (action.what === 'voted') return t('Previous song skipped by vote');
 
-  const verb = { skipped: 'previous song skipped', went_back: 'turned back', cleared: 'queue cleared' }[action.what];
   const isRefilled =
     action.what === 'cleared' && visit.entries.slice(1).some((entry) => entry.added_by.name !== 'autoplay');
-  if (!verb || !action.by.name || isRefilled || isClosed) return '';
-  return `${capital(verb)} by ${visit.nameOf(action.by)}`;
+  const { name } = action.by;
+  if (!name || isRefilled || isClosed) return '';
+
+  const isOwn = isYou(action.by);
+  const texts = {
+    skipped: isOwn ? t('Previous song skipped by you') : t('Previous song skipped by {{name}}', { name }),
+    went_back: isOwn ? t('Turned back by you') : t('Turned back by {{name}}', { name }),
+    cleared: isOwn ? t('Queue cleared by you') : t('Queue cleared by {{name}}', { name }),
+  };
+  return texts[action.what] ?? '';
 }
 
 /** The name of the party panel, in which people who cannot invite see only who is here. */
-export const peopleLabel = () => (visit.may('invite') ? 'Party' : 'Who’s here');
+export const peopleLabel = () => (visit.may('invite') ? t('Party') : t('Who’s here'));
 
 /**
  * The tabs of the room's views.
@@ -100,10 +130,10 @@ export const peopleLabel = () => (visit.may('invite') ? 'Party' : 'Who’s here'
 export function roomTabs(part) {
   const base = `/j/${visit.code}`;
   const labels = {
-    [base]: 'Queue',
-    [`${base}/played`]: 'Played',
+    [base]: t('Queue'),
+    [`${base}/played`]: t('Played'),
     ...(visit.isJam && { [`${base}/people`]: peopleLabel() }),
-    [`${base}/settings`]: visit.may('manage') ? 'Settings' : 'About',
+    [`${base}/settings`]: visit.may('manage') ? t('Settings') : t('About'),
   };
   return chips(labels, base + part);
 }

@@ -13,7 +13,7 @@ import { ensureRoom } from '../../state/rooms.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
 import { button, h, iconButton, write } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { plural, t, tIn } from '../../ui/language.js';
 import { attempt, menu, toast } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { notices } from './status.js';
@@ -47,9 +47,9 @@ export function chooseForLibrary(event) {
     input.onchange = () => attempt(() => uploadAll([...(input.files ?? [])], true));
     input.click();
   };
-  menu(event, 'Upload to the library', [
-    { glyph: 'song', label: 'Choose files', run: () => choose(false) },
-    { glyph: 'album', label: 'Choose a folder', run: () => choose(true) },
+  menu(event, t('Upload to the library'), [
+    { glyph: 'song', label: t('Choose files'), run: () => choose(false) },
+    { glyph: 'album', label: t('Choose a folder'), run: () => choose(true) },
   ]);
 }
 
@@ -60,7 +60,7 @@ export function chooseForLibrary(event) {
  * @param {boolean} toLibrary If false, the songs are queued in the room instead.
  */
 export async function uploadAll(dropped, toLibrary) {
-  if (!isAdmitted()) throw new Error('join a room or log in first');
+  if (!isAdmitted()) throw new Error(t('Join a room or log in first.'));
   const files = await findFiles(dropped);
   const lists = listsAmong(files);
   const listFiles = new Set(lists.map(({ file }) => file));
@@ -69,11 +69,11 @@ export async function uploadAll(dropped, toLibrary) {
   if (archives.length === songs.length) {
     // The import says of each archive that it must be unpacked.
     if (lists.length > 0) return (await lazy.imports()).importFiles([...lists, ...archives]);
-    if (archives.length > 0) throw new Error('unpack the ZIP archive, and then add the songs or playlists in it');
+    if (archives.length > 0) throw new Error(t('Unpack the ZIP archive, and then add the songs or playlists in it.'));
   }
 
-  if (!toLibrary && !mayAdd()) throw new Error('you may not add songs in this room');
-  if (songs.length === 0) throw new Error('there are no songs among these files');
+  if (!toLibrary && !mayAdd()) throw new Error(t('You may not add songs in this room.'));
+  if (songs.length === 0) throw new Error(t('There are no songs among these files.'));
   const room = toLibrary ? null : (await ensureRoom()).code;
 
   const notice = progressNotice(songs);
@@ -83,11 +83,22 @@ export async function uploadAll(dropped, toLibrary) {
     if (lists.length > 0 && !isGuest()) offerImport(lists);
     if (titles.length === 0) return;
 
-    const added = titles.length === 1 ? titles[0] : counted(titles.length, 'song');
-    toast(`Added ${added}${toLibrary ? ' to the library' : ''}`);
+    toast(addedText(titles, toLibrary));
     const showsLibraryOrHome = /^\/(library|$)/.test(currentPath());
     if (toLibrary && showsLibraryOrHome && !document.querySelector('dialog')) reload();
   });
+}
+
+/**
+ * @param {string[]} titles
+ * @param {boolean} toLibrary
+ */
+function addedText(titles, toLibrary) {
+  const [title] = titles;
+  const count = titles.length;
+  if (count === 1) return toLibrary ? t('Added {{title}} to the library', { title }) : t('Added {{title}}', { title });
+  if (toLibrary) return plural(count, 'Added {{count}} song to the library', 'Added {{count}} songs to the library');
+  return plural(count, 'Added {{count}} song', 'Added {{count}} songs');
 }
 
 /**
@@ -95,14 +106,19 @@ export async function uploadAll(dropped, toLibrary) {
  * @param {Found[]} lists
  */
 function offerImport(lists) {
-  const row = h('div', 'notice', h('p', '', `These files also have ${counted(lists.length, 'playlist')}.`));
+  const text = plural(
+    lists.length,
+    'These files also have {{count}} playlist.',
+    'These files also have {{count}} playlists.',
+  );
+  const row = h('div', 'notice', h('p', '', text));
   const open = async () => {
     (await lazy.imports()).importFiles(lists);
     row.remove();
   };
   row.append(
-    button('Import', () => attempt(open), { id: 'offer-import' }),
-    iconButton('close', 'Dismiss', () => row.remove()),
+    button(t('Import'), () => attempt(open), { id: 'offer-import' }),
+    iconButton('close', t('Dismiss'), () => row.remove()),
   );
   panel.append(row);
 }
@@ -112,24 +128,25 @@ function offerImport(lists) {
  * @param {Found[]} songs
  */
 function progressNotice(songs) {
-  const label = h('span', '', `${counted(songs.length, 'song')} waiting`);
+  const label = h('span', '', plural(songs.length, '{{count}} song waiting', '{{count}} songs waiting'));
   // The sum starts at 1, because the maximum of a progress bar must be positive.
   const totalBytes = songs.reduce((sum, { file }) => sum + file.size, 1);
-  const bar = h('progress', { ariaLabel: 'Upload', value: 0, max: totalBytes });
+  const bar = h('progress', { ariaLabel: tIn('noun', 'Upload'), value: 0, max: totalBytes });
 
   const controller = new AbortController();
   const cancel = () => {
     controller.abort();
     element.remove();
   };
-  const element = h('div', 'notice', h('span', 'lines', label, bar), button('Cancel', cancel));
+  const element = h('div', 'notice', h('span', 'lines', label, bar), button(t('Cancel'), cancel));
   panel.append(element);
 
   /** @param {Progress} progress */
   const show = ({ index, bytes, isSent, percent }) => {
-    const verb = isSent ? 'Checking' : 'Uploading';
-    const checked = percent === undefined ? '' : ` (${percent}%)`;
-    write(label, `${verb} ${index + 1} of ${songs.length}${checked}: ${songs[index].file.name}`);
+    const values = { position: index + 1, total: songs.length, file: songs[index].file.name };
+    if (!isSent) write(label, t('Uploading {{position}} of {{total}}: {{file}}', values));
+    else if (percent === undefined) write(label, t('Checking {{position}} of {{total}}: {{file}}', values));
+    else write(label, t('Checking {{position}} of {{total}} ({{percent}}%): {{file}}', { ...values, percent }));
     bar.value = bytes;
   };
   return { element, signal: controller.signal, show };
@@ -177,7 +194,7 @@ async function uploadSongs(songs, room, signal, onProgress) {
       try {
         if (!room) await rpc('Library/Keep', { track, ...locations.get(track) });
         else if (room === visit.code) await enqueue(asRow({ track, title }));
-        else throw new Error('you have left the room, so it was not queued');
+        else throw new Error(t('You have left the room, so it was not queued.'));
         titles.push(title);
       } catch (failure) {
         report(title, failure);
@@ -194,6 +211,6 @@ async function uploadSongs(songs, room, signal, onProgress) {
  */
 function report(name, failure) {
   const row = h('div', 'notice problem', h('p', { role: 'alert' }, h('bdi', '', name), ': ', explain(failure)));
-  row.append(iconButton('close', 'Dismiss', () => row.remove()));
+  row.append(iconButton('close', t('Dismiss'), () => row.remove()));
   panel.append(row);
 }

@@ -14,6 +14,7 @@ import { headings, publicTitle } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { avatar, button, fill, h, lines, live, write } from '../../ui/dom.js';
+import { parts, plural, t } from '../../ui/language.js';
 import { qrCode } from '../../ui/share.js';
 import { languagePicker } from '../language-picker.js';
 import { wallRecap } from '../party/recap.js';
@@ -70,13 +71,14 @@ const currentRow = () => liveRow() ?? (visit.current ? asRow(visit.current) : { 
 /** @param {AbortSignal} signal */
 function currentSong(signal) {
   const news = () =>
-    [visit.state?.requests_closed && 'Last song', liveProblem(), activity()].filter(Boolean).join(' · ');
-  const remarks = () => [soundOrigin(publicTitle), visit.playing.entry?.note].filter(Boolean).join(' · ');
+    [visit.state?.requests_closed && t('Last song'), liveProblem(), activity()].filter(Boolean).join(' · ');
+  const isSearch = (/** @type {string} */ title) => publicTitle(title) !== title;
+  const remarks = () => [soundOrigin(isSearch), visit.playing.entry?.note].filter(Boolean).join(' · ');
   return h(
     'div',
     'song',
     liveText(signal, news, h('p', { className: 'news', role: 'status' })),
-    liveText(signal, () => currentRow().title || 'Nothing is playing', h('h2', { id: 'title', dir: 'auto' })),
+    liveText(signal, () => currentRow().title || t('Nothing is playing'), h('h2', { id: 'title', dir: 'auto' })),
     liveText(signal, () => currentRow().artist, h('p', { className: 'by', dir: 'auto' })),
     liveText(signal, remarks, h('p', 'quiet')),
     wallLyrics(signal),
@@ -93,7 +95,7 @@ function upNext(signal) {
     const thisLoad = ++latestLoad;
     const order = await showOrder(0, NEXT_SONGS);
     const list = order.list && { ...order.list, title: publicTitle(order.list.title) };
-    const titles = order.isWhole ? headings({ ...order, list }) : [{ title: 'Up next', at: 0 }];
+    const titles = order.isWhole ? headings({ ...order, list }) : [{ title: t('Up next'), at: 0 }];
     if (thisLoad !== latestLoad || !isNew([order.rows, titles])) return;
 
     const items = order.rows.map((row) => {
@@ -143,9 +145,9 @@ function topBar(signal) {
     'top',
     liveText(signal, () => visit.state?.name, h('h1', { dir: 'auto' })),
     languagePicker(),
-    live(signal, isSilent, () => button(isSilent() ? 'Play sound here' : 'Stop sound here', toggleSound)),
+    live(signal, isSilent, () => button(isSilent() ? t('Play sound here') : t('Stop sound here'), toggleSound)),
     live(signal, names, () => names().map(avatar), h('div', 'faces')),
-    liveText(signal, () => `${headcount()} here`, h('span', '')),
+    liveText(signal, () => plural(headcount(), '{{count}} here', '{{count}} here'), h('span', '')),
   );
 }
 
@@ -188,7 +190,7 @@ function guestLink(signal, secret) {
       const base = await publicLink('');
       const fragment = invite?.secret ? `#${invite.secret}` : '';
       const url = invite && `${base}/j/${visit.code}${fragment}`;
-      const caption = url ? 'Scan to join' : 'The guest link has ended. The host can replace it in Jam.';
+      const caption = url ? t('Scan to join') : t('The guest link has ended. The host can replace it in Jam.');
       if (isNew([url, invite?.code])) {
         fill(figure, url && (await qrCode(url)), h('figcaption', '', caption));
         fill(address, url && (invite.code ? howToJoinByCode(base, invite.code) : howToJoin(url)));
@@ -211,19 +213,25 @@ function guestLink(signal, secret) {
 const asTyped = (url) => url.replace(/^http:\/\//, '');
 
 /** @param {string} url */
-const scanAdvice = (url) => (isOnLan(url) ? 'Join the host’s Wi-Fi first. Then scan the QR code' : 'Scan the QR code');
-
-/** @param {string} url */
-const howToJoin = (url) => [`${scanAdvice(url)}, or type `, h('b', '', asTyped(url))];
+function howToJoin(url) {
+  const address = h('b', '', asTyped(url));
+  return isOnLan(url)
+    ? parts('Join the host’s Wi-Fi first. Then scan the QR code, or type {{address}}', { address })
+    : parts('Scan the QR code, or type {{address}}', { address });
+}
 
 /**
  * @param {string} base The app's public URL.
  * @param {string} code
  */
-const howToJoinByCode = (base, code) => [
-  `${scanAdvice(base)}, or `,
-  h('span', 'by-code', 'go to ', h('b', '', asTyped(`${base}/join`)), ' and type ', h('b', { id: 'wall-code' }, code)),
-];
+function howToJoinByCode(base, code) {
+  const scan = isOnLan(base) ? t('Join the host’s Wi-Fi first. Then scan the QR code.') : t('Scan the QR code.');
+  const type = parts('Or go to {{address}} and type {{code}}', {
+    address: h('b', '', asTyped(`${base}/join`)),
+    code: h('b', { id: 'wall-code' }, code),
+  });
+  return [scan, ' ', h('span', 'by-code', type)];
+}
 
 /**
  * Keeps the screen on. Plain HTTP has no wake lock, but browsers also keep the screen on while a large video plays.

@@ -4,8 +4,9 @@ import { go } from '../../state/address.js';
 import { events, hasAccount, rpc, watch } from '../../state/app.js';
 import { cover } from '../../ui/cover.js';
 import { avatar, button, h, heading, iconButton, lines, link, live } from '../../ui/dom.js';
-import { counted, dateTime } from '../../ui/format.js';
+import { dateTime } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { pathOf } from '../library/rows.js';
@@ -40,15 +41,15 @@ export async function inboxView({ signal }) {
   });
 
   const items = () => (inbox.page?.items ?? []).map((item) => ({ ...item, unread: newIds.has(item.id) }));
-  const about = 'New songs of artists that you follow, invitations, and edits of shared playlists show up here.';
+  const about = t('New songs of artists that you follow, invitations, and edits of shared playlists show up here.');
   const build = () => {
     const rows = items().map(inboxRow);
-    return rows.length > 0 ? h('ul', { id: 'inbox' }, rows) : empty('bell', 'Nothing new', about);
+    return rows.length > 0 ? h('ul', { id: 'inbox' }, rows) : empty('bell', t('Nothing new'), about);
   };
   return h(
     'div',
     'view narrow',
-    heading('Inbox', link('/people', 'button', icon('people'), 'Find people')),
+    heading(t('Inbox'), link('/people', 'button', icon('people'), t('Find people'))),
     live(signal, items, build),
   );
 }
@@ -63,7 +64,7 @@ function inboxRow(item) {
   const dismiss = async () => {
     await answer(item, 'dismiss');
     document.getElementById('view')?.focus({ preventScroll: true });
-    toast('Dismissed', () => answer(item, 'restore'));
+    toast(t('Dismissed'), () => answer(item, 'restore'));
   };
 
   return h(
@@ -74,9 +75,11 @@ function inboxRow(item) {
       'div',
       '',
       h('p', '', words),
-      h('p', 'quiet small', item.unread && h('span', 'badge', 'New'), dateTime(item.at_unix)),
+      h('p', 'quiet small', item.unread && h('span', 'badge', t('New')), dateTime(item.at_unix)),
     ),
-    iconButton('close', `Dismiss ${item.rows[0]?.title ?? ''}`, () => attempt(dismiss), { id: `dismiss-${item.id}` }),
+    iconButton('close', t('Dismiss {{title}}', { title: item.rows[0]?.title ?? '' }), () => attempt(dismiss), {
+      id: `dismiss-${item.id}`,
+    }),
     h('div', 'subject', item.kind === 'invitation' ? invitation(item) : subjects(item)),
   );
 }
@@ -84,7 +87,11 @@ function inboxRow(item) {
 /** @param {Row} row */
 const summary = (row) => [
   cover(row),
-  lines(row.title, row.type === 'room' ? 'Jam' : row.artist, row.songs > 0 && counted(row.songs, 'song')),
+  lines(
+    row.title,
+    row.type === 'room' ? t('Jam') : row.artist,
+    row.songs > 0 && plural(row.songs, '{{count}} song', '{{count}} songs'),
+  ),
 ];
 
 /**
@@ -93,8 +100,8 @@ const summary = (row) => [
  */
 function subjects({ rows, rows_total: total }) {
   const tiles = rows.map((row) => link(pathOf(row), 'tile', summary(row)));
-  const rest = total > rows.length && link('/library/albums?order=added', 'button', 'All recently added albums');
-  const more = h('summary', 'quiet small', `${(total - FOLDED_ROWS).toLocaleString('en')} more`);
+  const rest = total > rows.length && link('/library/albums?order=added', 'button', t('All recently added albums'));
+  const more = h('summary', 'quiet small', plural(total - FOLDED_ROWS, '{{count}} more', '{{count}} more'));
   return [
     h('div', 'tiles', tiles.slice(0, FOLDED_ROWS)),
     total > FOLDED_ROWS && h('details', '', more, h('div', 'tiles', tiles.slice(FOLDED_ROWS), rest)),
@@ -116,10 +123,10 @@ function invitation(item) {
     const isAccepted = await attempt(accept);
     acceptButton.disabled = isAccepted;
   };
-  const acceptButton = button('Accept', onclick, {
+  const acceptButton = button(t('Accept'), onclick, {
     id: `accept-${item.id}`,
     className: 'primary',
-    ariaLabel: `Accept ${row.title}`,
+    ariaLabel: t('Accept {{title}}', { title: row.title }),
   });
   return h('div', 'tile', summary(row), acceptButton);
 }
@@ -133,7 +140,7 @@ async function answer({ id, serial }, action) {
     await rpc('Social/Answer', { id, serial, action });
   } catch (failure) {
     const hasEnded = /** @type {import('../../api.js').Failure} */ (failure).code === 'invite_void';
-    throw hasEnded ? new Error('this invitation has ended; ask for a new one') : failure;
+    throw hasEnded ? new Error(t('This invitation has ended; ask for a new one.')) : failure;
   } finally {
     // If this fails, the next poll catches up.
     await loadInbox().catch(() => {});

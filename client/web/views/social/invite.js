@@ -4,6 +4,7 @@ import { go } from '../../state/address.js';
 import { events, hasAccount, rpc, userName } from '../../state/app.js';
 import { avatar, button, h, iconButton, lines } from '../../ui/dom.js';
 import { select } from '../../ui/forms.js';
+import { t } from '../../ui/language.js';
 import { attempt, confirm, dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { nameField, relation } from './person.js';
@@ -30,7 +31,7 @@ export function inviteToJam(target, roles, close) {
     close();
     openPicker({ target, roles, role: 'guest' });
   };
-  return button('Invite friends on this server', open, { id: 'invite-friends', glyph: 'people' });
+  return button(t('Invite friends on this server'), open, { id: 'invite-friends', glyph: 'people' });
 }
 
 /**
@@ -39,16 +40,16 @@ export function inviteToJam(target, roles, close) {
  */
 export function inviteToPlaylist({ row, role, visibility, owner, editors, smart }) {
   const roles = {
-    ...(visibility !== 'private' && { follower: 'Follower' }),
-    ...(role === 'owner' && !smart && { editor: 'Editor' }),
+    ...(visibility !== 'private' && { follower: t('Follower') }),
+    ...(role === 'owner' && !smart && { editor: t('Editor') }),
   };
   const [firstRole] = Object.keys(roles);
   if (!hasAccount() || row.id === 'likes' || !firstRole) return null;
 
-  const members = new Map(editors.map(({ id }) => [id, 'Editor']));
-  members.set(owner.id, 'Owner');
+  const members = new Map(editors.map(({ id }) => [id, t('Editor')]));
+  members.set(owner.id, t('Owner'));
   const open = () => openPicker({ target: row.id, roles, role: firstRole, members });
-  return iconButton('people', 'Invite friends', open, { id: 'invite-to-playlist' });
+  return iconButton('people', t('Invite friends'), open, { id: 'invite-to-playlist' });
 }
 
 /**
@@ -56,8 +57,8 @@ export function inviteToPlaylist({ row, role, visibility, owner, editors, smart 
  * @param {import('../../types.js').Row} playlist
  */
 export async function stopEditing({ id, title }) {
-  const about = 'Only its owner can make you an editor again.';
-  if (!(await confirm(`Stop editing ${title}?`, about, 'Stop editing'))) return;
+  const about = t('Only its owner can make you an editor again.');
+  if (!(await confirm(t('Stop editing {{playlist}}?', { playlist: title }), about, t('Stop editing')))) return;
 
   await rpc('Playlists/Change', { playlist: id, remove_editors: [userName()] });
   events.dispatchEvent(new Event('playlists'));
@@ -74,13 +75,14 @@ function openPicker({ target, roles, role, members }) {
     const { id, name, invited } = person;
     const send = () =>
       rpc('Social/Invite', { person: id, target, role: roleSelect.value, withdraw: invited }).then(refresh);
-    const verb = invited ? 'Withdraw' : 'Invite';
-    const properties = { id: `invite-${id}`, className: invited ? '' : 'primary', ariaLabel: `${verb} ${name}` };
+    const verb = invited ? t('Withdraw') : t('Invite');
+    const ariaLabel = invited ? t('Withdraw {{name}}', { name }) : t('Invite {{name}}', { name });
+    const properties = { id: `invite-${id}`, className: invited ? '' : 'primary', ariaLabel };
     return h(
       'li',
       'row',
       avatar(name),
-      lines(name, members?.get(id) ?? (invited ? 'Invited' : relation(person))),
+      lines(name, members?.get(id) ?? (invited ? t('Invited') : relation(person))),
       !members?.has(id) && button(verb, () => attempt(send), properties),
     );
   };
@@ -88,19 +90,19 @@ function openPicker({ target, roles, role, members }) {
   const list = later(async (reload) => {
     refresh = reload;
     const { people, total } = await rpc('Social/People', { words, target, limit: SHOWN_MAX });
-    if (total === 0) return h('p', 'quiet', words ? 'Nobody has this name.' : 'Nobody else has an account yet.');
+    if (total === 0) return h('p', 'quiet', words ? t('Nobody has this name.') : t('Nobody else has an account yet.'));
     return [
       h('ul', { id: 'invitees' }, people.map(row)),
-      total > SHOWN_MAX && h('p', 'quiet', 'Type a name to find others.'),
+      total > SHOWN_MAX && h('p', 'quiet', t('Type a name to find others.')),
     ];
   });
 
-  dialog('Invite friends', ({ signal }) => [
+  dialog(t('Invite friends'), ({ signal }) => [
     nameField('', signal, (typed) => {
       words = typed;
       refresh();
     }),
-    h('label', 'field', 'Invite as', roleSelect),
+    h('label', 'field', t('Invite as'), roleSelect),
     list,
   ]);
 }

@@ -3,7 +3,7 @@
 import { setQuery } from '../../state/address.js';
 import { hasAccount, rpc } from '../../state/app.js';
 import { avatar, chips, dotted, fill, h, heading, link, tint } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { plural, t, tIn } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
 import { empty, later } from '../../ui/states.js';
 import { card } from '../library/rows.js';
@@ -15,9 +15,9 @@ import { isSelf, nameField, needsAccount, personActions, personRow, relation } f
 const LONG_NAME_CHARS = 20;
 /** The lists of a profile, and the title that each shows when it is empty. */
 const LISTS = new Map([
-  ['followers', 'No followers yet'],
-  ['following', 'Not following anybody yet'],
-  ['blocked', 'Nobody is blocked'],
+  ['followers', t('No followers yet')],
+  ['following', t('Not following anybody yet')],
+  ['blocked', t('Nobody is blocked')],
 ]);
 
 /** @param {Context} context */
@@ -37,12 +37,12 @@ function directoryView({ signal, query }) {
     controller = new AbortController();
     setQuery({ q: words });
 
-    const title = words ? 'Nobody has this name' : 'Nobody else has an account yet';
+    const title = words ? t('Nobody has this name') : t('Nobody else has an account yet');
     const none = empty(
       'people',
       title,
-      'Your account page has links for new people.',
-      link('/account', 'button', 'Account'),
+      t('Your account page has links for new people.'),
+      link('/account', 'button', t('Account')),
     );
     const list = later(() => peopleList({ words }, controller.signal, none));
     fill(found, list);
@@ -53,7 +53,7 @@ function directoryView({ signal, query }) {
   return h(
     'div',
     'view narrow',
-    heading('Friends', link('/people/me', 'button', 'Your profile')),
+    heading(t('Friends'), link('/people/me', 'button', t('Your profile'))),
     nameField(words, signal, search),
     found,
   );
@@ -104,7 +104,7 @@ async function profileView({ signal, id, query }) {
     // Only the user's own profile has a list of blocked people.
     const emptyTitle = (listName !== 'blocked' || isSelf(profile.person)) && LISTS.get(listName);
     if (!emptyTitle) return fill(body, playlists(profile));
-    const none = empty('people', emptyTitle, '', link('/people', 'button', 'Find people'));
+    const none = empty('people', emptyTitle, '', link('/people', 'button', t('Find people')));
     fill(body, await peopleList({ list: listName, person: profile.person.id }, signal, none, loadHead));
   };
 
@@ -115,18 +115,18 @@ async function profileView({ signal, id, query }) {
   if (!profile) {
     return empty(
       'people',
-      'There is no such account',
-      'It may have been deleted.',
-      link('/people', 'button', 'Find people'),
+      t('There is no such account'),
+      t('It may have been deleted.'),
+      link('/people', 'button', t('Find people')),
     );
   }
   await showBody(profile);
 
   const tabs = {
-    [path]: 'Playlists',
-    [`${path}?show=followers`]: 'Followers',
-    [`${path}?show=following`]: 'Following',
-    ...(isSelf(profile.person) && { [`${path}?show=blocked`]: 'Blocked' }),
+    [path]: t('Playlists'),
+    [`${path}?show=followers`]: t('Followers'),
+    [`${path}?show=following`]: tIn('list', 'Following'),
+    ...(isSelf(profile.person) && { [`${path}?show=blocked`]: t('Blocked') }),
   };
   return h('div', 'view', head, chips(tabs, listName ? `${path}?show=${listName}` : path), body);
 }
@@ -137,19 +137,23 @@ async function profileView({ signal, id, query }) {
  */
 function hero({ person, followers, following, playlists_total: lists }, refresh) {
   const counts = [
-    counted(lists, 'public playlist'),
-    counted(followers, 'follower'),
-    counted(following, 'following', 'following'),
+    plural(lists, '{{count}} public playlist', '{{count}} public playlists'),
+    plural(followers, '{{count}} follower', '{{count}} followers'),
+    plural(following, '{{count}} following', '{{count}} following'),
   ];
   return [
     avatar(person.name),
     h(
       'div',
       'text',
-      h('p', 'eyebrow', dotted(['Profile', relation(person)])),
+      h('p', 'eyebrow', dotted([t('Profile'), relation(person)])),
       h('h1', { dir: 'auto', className: person.name.length > LONG_NAME_CHARS ? 'long' : '' }, person.name),
       h('p', '', dotted(counts)),
-      h('div', 'actions', isSelf(person) ? link('/people', 'button', 'Find people') : personActions(person, refresh)),
+      h(
+        'div',
+        'actions',
+        isSelf(person) ? link('/people', 'button', t('Find people')) : personActions(person, refresh),
+      ),
     ),
   ];
 }
@@ -157,6 +161,6 @@ function hero({ person, followers, following, playlists_total: lists }, refresh)
 /** @param {PersonProfile} profile */
 function playlists({ person, playlists: rows }) {
   if (rows.length > 0) return h('ul', 'cards', rows.map(card));
-  const hint = isSelf(person) ? 'Edit a playlist and make it public to show it here.' : '';
-  return empty('library', 'No public playlists', hint);
+  const hint = isSelf(person) ? t('Edit a playlist and make it public to show it here.') : '';
+  return empty('library', t('No public playlists'), hint);
 }

@@ -3,6 +3,7 @@
 import { hasAccount, isGuest, nodes, rpc } from '../../state/app.js';
 import { avatar, button, h, iconButton, lines, link } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
+import { t } from '../../ui/language.js';
 import { attempt, confirm, menu, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 
@@ -17,9 +18,9 @@ export const isSelf = (/** @type {Link} */ { id }) => id === `person-${nodes.per
 export const needsAccount = () =>
   empty(
     'people',
-    'This needs an account',
-    isGuest() ? 'Ask the host for one.' : 'Log in to follow people and get invitations.',
-    link('/login', 'button primary', 'Log in'),
+    t('This needs an account'),
+    isGuest() ? t('Ask the host for one.') : t('Log in to follow people and get invitations.'),
+    link('/login', 'button primary', t('Log in')),
   );
 
 /**
@@ -35,14 +36,14 @@ export function personLink(person) {
  * How a person relates to the user, or false if there is nothing to say.
  * @param {PersonCard} person
  */
-export const relation = (person) => (person.blocked ? 'Blocked' : person.follows_you && 'Follows you');
+export const relation = (person) => (person.blocked ? t('Blocked') : person.follows_you && t('Follows you'));
 
 /**
  * @param {PersonCard} person
  * @param {() => unknown} refresh
  */
 export function personRow(person, refresh) {
-  const parts = [avatar(person.name), lines(person.name, isSelf(person) ? 'You' : relation(person))];
+  const parts = [avatar(person.name), lines(person.name, isSelf(person) ? t('You') : relation(person))];
   const main = hasProfile(person) ? link(`/people/${person.id}`, 'main', parts) : h('span', 'main', parts);
   return h('li', 'row', main, personActions(person, refresh));
 }
@@ -58,31 +59,36 @@ export function personActions(person, refresh) {
   const restrict = (/** @type {string} */ action) => rpc('Social/Restrict', { person: id, action }).then(refresh);
   const follow = () => attempt(() => rpc('Playlists/Like', { ids: [id], undo: followed }).then(refresh));
   const remove = async () => {
-    if (await confirm(`Remove ${name}?`, 'They are not notified, and can follow you again.', 'Remove')) {
+    if (
+      await confirm(t('Remove {{name}}?', { name }), t('They are not notified, and can follow you again.'), t('Remove'))
+    ) {
       await restrict('remove_follower');
     }
   };
   const block = async () => {
-    const about = 'They can no longer follow or invite you, and your inbox leaves out their edits.';
-    if (!(await confirm(`Block ${name}?`, about, 'Block'))) return;
+    const about = t('They can no longer follow or invite you, and your inbox leaves out their edits.');
+    if (!(await confirm(t('Block {{name}}?', { name }), about, t('Block')))) return;
     await restrict('block');
-    toast(`Blocked ${name}`, () => restrict('unblock'));
+    toast(t('Blocked {{name}}', { name }), () => restrict('unblock'));
   };
 
   const more = (/** @type {MouseEvent} */ event) =>
     menu(event, name, [
-      person.follows_you && { glyph: 'close', label: 'Remove this follower', run: remove },
+      person.follows_you && { glyph: 'close', label: t('Remove this follower'), run: remove },
       blocked
-        ? { glyph: 'check', label: 'Unblock', run: () => restrict('unblock') }
-        : { glyph: 'warning', label: 'Block', run: block },
+        ? { glyph: 'check', label: t('Unblock'), run: () => restrict('unblock') }
+        : { glyph: 'warning', label: t('Block'), run: block },
     ]);
-  const verb = followed ? 'Unfollow' : 'Follow';
+  const verb = followed ? t('Unfollow') : t('Follow');
   const properties = {
     id: `follow-${id}`,
     className: followed ? 'follow' : 'follow primary',
-    ariaLabel: `${verb} ${name}`,
+    ariaLabel: followed ? t('Unfollow {{name}}', { name }) : t('Follow {{name}}', { name }),
   };
-  return [hasProfile(person) && button(verb, follow, properties), iconButton('more', `More about ${name}`, more)];
+  return [
+    hasProfile(person) && button(verb, follow, properties),
+    iconButton('more', t('More about {{name}}', { name }), more),
+  ];
 }
 
 /**
@@ -91,7 +97,7 @@ export function personActions(person, refresh) {
  * @param {(words: string) => unknown} search
  */
 export function nameField(value, signal, search) {
-  const label = 'Find people by name';
+  const label = t('Find people by name');
   const input = h('input', { type: 'search', id: 'find-people', value, placeholder: label, ariaLabel: label });
   input.maxLength = 50;
 

@@ -2,9 +2,10 @@
 
 import { rpc } from '../../state/app.js';
 import { h, link, section } from '../../ui/dom.js';
+import { t } from '../../ui/language.js';
 import { card, songRow } from '../library/rows.js';
 
-const TITLE = 'Popular on this server';
+const TITLE = t('Popular on this server');
 const SHOWN = { songs: 5, albums: 10 };
 /** More songs are fetched than shown, so that a tap plays on through the others. */
 const SONGS_FETCHED = 25;
@@ -20,10 +21,10 @@ export async function popular() {
   const cards = albums.slice(0, SHOWN.albums).map(card);
   const element = section(
     TITLE,
-    !sharing && link('/account', 'quiet small', 'Share yours'),
+    !sharing && link('/account', 'quiet small', t('Share yours')),
     cards.length > 0 && h('ul', 'shelf', cards),
     h('ol', '', rows),
-    h('p', 'quiet small', 'From the last 30 days of people who share their listening.'),
+    h('p', 'quiet small', t('From the last 30 days of people who share their listening.')),
   );
   return Object.assign(element, { id: 'popular' });
 }

@@ -5,6 +5,7 @@
 import { changed, changes, hasAccount, nodes, offline, rpc } from '../../state/app.js';
 import { h, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
+import { plural, t } from '../../ui/language.js';
 
 const POLL_MS = 10_000;
 const BADGE_COUNT_MAX = 99;
@@ -42,7 +43,7 @@ function bell() {
   const badge = count > 0 && h('span', { id: 'unread', className: 'badge' }, text);
   return Object.assign(link('/inbox', 'button round', icon('bell'), badge), {
     id: 'open-inbox',
-    ariaLabel: count > 0 ? `Inbox, ${count} unread` : 'Inbox',
+    ariaLabel: count > 0 ? plural(count, 'Inbox, {{count}} unread', 'Inbox, {{count}} unread') : t('Inbox'),
   });
 }
 
