@@ -3,6 +3,7 @@
 /** The default of `jam invite`. An older cluster does not report how many uses were left. */
 const DEFAULT_USES = 100;
 export const HOUR_SECS = 3600;
+/** A link can be valid for at most 90 days. */
 export const LINK_HOURS_MAX = 2160;
 
 /**

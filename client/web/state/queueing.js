@@ -292,7 +292,9 @@ export async function removeGroup(row, title) {
   const undo = async () => {
     for (const removed of rows) await editOrder('restore', removed);
   };
-  const text = plural(count, 'Removed {{count}} song of {{title}}', 'Removed {{count}} songs of {{title}}', { title });
+  const text = title
+    ? plural(count, 'Removed {{count}} song of {{title}}', 'Removed {{count}} songs of {{title}}', { title })
+    : plural(count, 'Removed {{count}} song of this request', 'Removed {{count}} songs of this request');
   toast(text, count > 0 && count === rows.length && inThisRoom(undo));
 }
 

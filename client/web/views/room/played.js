@@ -3,6 +3,7 @@
 import { changed, isGuest, nodes } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { watchOrder } from '../../state/order.js';
+import { listTitle } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { button, h, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
@@ -101,6 +102,6 @@ function originOf({ added_by: by, requested, list }) {
   if (by.id === null && by.name === 'radio') return t('from radio');
   if (by.id === null && by.name === 'autoplay') return t('from autoplay');
   if (!visit.isJam) return '';
-  if (list) return t('from {{title}}', { title: list });
+  if (list) return t('from {{title}}', { title: listTitle(list) });
   return requested ? addedBy(by) : '';
 }

@@ -4,7 +4,7 @@ import { command } from '../../state/commands.js';
 import { editOrder, showOrder, waitOf } from '../../state/order.js';
 import { move, play, remove, shuffle, titleOf } from '../../state/queue.js';
 import { removeGroup } from '../../state/queueing.js';
-import { headings, songCount } from '../../state/sections.js';
+import { headings, listTitle, songCount } from '../../state/sections.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
@@ -138,7 +138,7 @@ function removeGroupItem({ row, song, section, group, group_title: groupTitle },
   const isInGroup = group > 0 || (isUploadRequest && song.album);
   if (!isInGroup) return null;
 
-  const title = (group > 0 ? groupTitle : song.album) ?? '';
+  const title = group > 0 ? listTitle(groupTitle) : (song.album ?? '');
   const label = title ? t('Remove all of {{title}}', { title }) : t('Remove all of this request');
   return { glyph: 'close', label, run: () => removeGroup(row, title) };
 }

@@ -7,7 +7,7 @@ import { liveRow } from '../../state/live.js';
 import { showOrder, waitOf, watchOrder } from '../../state/order.js';
 import { clear, endList, shuffle, undoClear } from '../../state/queue.js';
 import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
-import { HEADINGS_MAX, songCount, withHeadings } from '../../state/sections.js';
+import { HEADINGS_MAX, listTitle, songCount, withHeadings } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, dotted, fill, h, iconButton, lines, link, live, write } from '../../ui/dom.js';
@@ -234,7 +234,7 @@ function continuation(library, { isWhole, radio }) {
     h(
       'p',
       'setting quiet small',
-      h('span', '', cursorText(h('bdi', '', title), shuffle)),
+      h('span', '', cursorText(h('bdi', '', listTitle(title)), shuffle)),
       visit.isDj && button(t('Stop'), () => attempt(() => changeRoom({ stop_cursor: cursor })), { className: 'plain' }),
     ),
   );

@@ -1,6 +1,7 @@
 // The room's status as everybody sees it: who paused or skipped, the votes, and how well a device is in sync.
 
 import { player } from '../../state/app.js';
+import { listTitle } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { sound } from '../../texts.js';
 import { chips, h } from '../../ui/dom.js';
@@ -61,7 +62,7 @@ export function soundOrigin(hidesSearch = () => false) {
   if (live) return isYou(live.by) ? t('live, started by you') : t('live, started by {{name}}', { name: live.by.name });
   if (current && state?.list?.entries.includes(current.entry)) {
     const { title } = state.list;
-    return hidesSearch(title) ? t('from a search') : t('from {{title}}', { title });
+    return hidesSearch(title) ? t('from a search') : t('from {{title}}', { title: listTitle(title) });
   }
   if (state?.from_list) return '';
   return current && visit.isJam ? addedBy(current.added_by) : '';
@@ -112,6 +113,7 @@ function lastActionText({ last_action: action, requests_closed: isClosed }) {
   if (!name || isRefilled || isClosed) return '';
 
   const isOwn = isYou(action.by);
+  /** @type {Record<string, string>} */
   const texts = {
     skipped: isOwn ? t('Previous song skipped by you') : t('Previous song skipped by {{name}}', { name }),
     went_back: isOwn ? t('Turned back by you') : t('Turned back by {{name}}', { name }),
