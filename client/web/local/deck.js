@@ -10,6 +10,7 @@ import { decks } from '../state/deck.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
 import { explain } from '../texts.js';
+import { t } from '../ui/language.js';
 import { toast } from '../ui/overlays.js';
 import { Hearing } from './hearing.js';
 import { LocalQueue } from './queue.js';
@@ -351,7 +352,7 @@ class LocalDeck {
     if (!this.#watchdog.isFrozenFor(FROZEN_MS)) return;
     if (this.#isFrozen) {
       this.pause();
-      toast('The sound has stopped. Press Play to continue.');
+      toast(t('The sound has stopped. Press Play to continue.'));
     } else {
       this.#isFrozen = true;
       this.#attach(this.#source);
@@ -380,7 +381,7 @@ class LocalDeck {
     if (source.file) {
       // The next update fetches it again.
       if (code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED) removeFiles([source.file]);
-      return this.#giveUp('Its download is damaged or gone.');
+      return this.#giveUp(t('Its download is damaged or gone.'));
     }
 
     this.#source = null;
@@ -394,7 +395,7 @@ class LocalDeck {
     } else if (!isUnplayable) {
       this.#retry();
     } else if (this.#isConverted) {
-      this.#giveUp('This browser cannot play its format.');
+      this.#giveUp(t('This browser cannot play its format.'));
     } else {
       this.#isConverted = true;
       this.#open();
@@ -421,10 +422,10 @@ class LocalDeck {
   /**
    * Skips a song that cannot be played. It never wraps around, so a queue of broken songs ends. A book stops instead of
    * skipping a part.
-   * @param {string} why
+   * @param {string} why A whole sentence.
    */
   #giveUp(why) {
-    toast(`${this.song?.title} could not be played. ${why}`);
+    toast(`${t('{{title}} could not be played.', { title: this.song?.title ?? '' })} ${why}`);
     this.#select(this.isEpisode ? undefined : this.queue.upcoming[0]);
   }
 }

@@ -1,5 +1,7 @@
 // The queue of the songs that this device plays by itself. Pure.
 
+import { plural } from '../ui/language.js';
+
 /**
  * `rank` is the item's position without shuffle.
  * @typedef {{song: import('../types.js').Row, rank: number, isEpisode?: boolean, isRequest?: boolean}} Item
@@ -56,7 +58,15 @@ export class LocalQueue {
    * @param {boolean} isNext
    */
   request(songs, isNext) {
-    if (this.items.length + songs.length > ITEMS_MAX) throw new Error('the queue on this device holds 10,000 songs');
+    if (this.items.length + songs.length > ITEMS_MAX) {
+      throw new Error(
+        plural(
+          ITEMS_MAX,
+          'The queue on this device holds {{count}} song.',
+          'The queue on this device holds {{count}} songs.',
+        ),
+      );
+    }
 
     let at = this.index + 1;
     while (!isNext && this.items[at]?.isRequest) at += 1;

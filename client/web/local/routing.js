@@ -11,6 +11,7 @@ import { enqueue } from '../state/queueing.js';
 import { pauseIfAlone } from '../state/rooms.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
+import { t } from '../ui/language.js';
 import { attempt, toast } from '../ui/overlays.js';
 import { local } from './deck.js';
 import { ITEMS_MAX, LocalQueue } from './queue.js';
@@ -67,7 +68,7 @@ export const playListHere = (row, placement = {}) =>
     const first = among ? row.id : placement.first;
     const start = shuffle ? Math.floor(Math.random() * songs.length) : 0;
     const index = first ? indexOf(songs, first, placement) : start;
-    if (index < 0) throw new Error('this song is not downloaded');
+    if (index < 0) throw new Error(t('This song is not downloaded.'));
 
     const items = songs.map((song) => ({ song }));
     const queue = new LocalQueue(among ? { id: '', title: among.title } : row, items, index);
@@ -108,7 +109,9 @@ async function songsOf(row, { among, ids = [row.id], order, order_seed: seed, ..
 
   const canStream = (/** @type {Row} */ { state = '' }) => !offline.isOn && !/missing|offline|restricted/.test(state);
   const songs = all.filter((song) => downloadOf(song.id) || canStream(song));
-  if (songs.length === 0) throw new Error(offline.isOn ? 'this is not downloaded' : 'none of these songs is available');
+  if (songs.length === 0) {
+    throw new Error(offline.isOn ? t('This is not downloaded.') : t('None of these songs is available.'));
+  }
   return songs;
 }
 
@@ -162,7 +165,7 @@ async function requestHere(row, placement) {
 
   const { queue } = local;
   const added = queue.request(songs, placement.when === 'next');
-  toast(`Added ${row.title}`, () => {
+  toast(t('Added {{title}}', { title: row.title }), () => {
     queue.remove(added);
     changed();
   });
@@ -194,7 +197,7 @@ function queueWindow() {
 export async function moveToRoom() {
   const { queue, positionMs } = local;
   const { items, index } = queueWindow();
-  const title = [...(queue.list.title || 'Downloads')].slice(0, TITLE_CHARS_MAX).join('');
+  const title = [...(queue.list.title || t('Downloads'))].slice(0, TITLE_CHARS_MAX).join('');
   local.stop();
   sound.listen();
 

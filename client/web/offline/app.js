@@ -8,6 +8,7 @@ import { currentPath, go } from '../state/address.js';
 import { events, nodes, offline, rpc } from '../state/app.js';
 import { h } from '../ui/dom.js';
 import { ask, select } from '../ui/forms.js';
+import { t, tIn } from '../ui/language.js';
 import { retryForever, stayOfflineUntil, watchConnection } from './connection.js';
 import { add, exclusively, progress, update } from './downloads.js';
 import { sendPlays } from './plays.js';
@@ -22,11 +23,11 @@ const CHECK_IN_MS = 60_000;
 /** The owner of downloads that were made without a login. */
 const NOBODY = 'nobody';
 const QUALITIES = {
-  0: 'Original',
-  24: 'Low (24 kbit/s)',
-  96: 'Normal (96 kbit/s)',
-  160: 'High (160 kbit/s)',
-  320: 'Very high (320 kbit/s)',
+  0: tIn('quality', 'Original'),
+  24: t('Low (24 kbit/s)'),
+  96: t('Normal (96 kbit/s)'),
+  160: t('High (160 kbit/s)'),
+  320: t('Very high (320 kbit/s)'),
 };
 
 let timer = 0;
@@ -67,7 +68,7 @@ export async function startWithDownloads(startApp) {
 async function startOffline(startApp, connected) {
   const id = recall('downloads');
   if (id === NOBODY) nodes.needsLogin = false;
-  else nodes.person = { id, name: recall('downloads-name') || 'You' };
+  else nodes.person = { id, name: recall('downloads-name') || t('You') };
 
   const renewed = connected.then(() => {
     if (!nodes.token) nodes.person = null;
@@ -108,19 +109,24 @@ export function askToDownload({ id, title }) {
   const qualities = playsOpus() ? QUALITIES : { 0: QUALITIES[0] };
   const quality = select(qualities, recall('download-quality') ?? '160', { name: 'kbps', id: 'download-quality' });
 
-  ask(`Download ${title}`, 'Download', [h('label', 'field', 'Quality', quality)], async ({ kbps }) => {
-    await checkIn();
-    await saveShell();
-    keep('download-quality', kbps);
-    keep('downloads', nodes.person?.id ?? NOBODY);
-    // Without this, a browser that is short of space may delete them.
-    navigator.storage?.persist();
-    await add(id, Number(kbps));
+  ask(
+    t('Download {{title}}', { title }),
+    t('Download'),
+    [h('label', 'field', t('Quality'), quality)],
+    async ({ kbps }) => {
+      await checkIn();
+      await saveShell();
+      keep('download-quality', kbps);
+      keep('downloads', nodes.person?.id ?? NOBODY);
+      // Without this, a browser that is short of space may delete them.
+      navigator.storage?.persist();
+      await add(id, Number(kbps));
 
-    watchConnection();
-    startCheckIns();
-    go('/downloads');
-  });
+      watchConnection();
+      startCheckIns();
+      go('/downloads');
+    },
+  );
 }
 
 /**

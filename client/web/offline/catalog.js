@@ -1,5 +1,7 @@
 // Answers the library's reads from the downloads, so that its views work without a node. Pure.
 
+import { locale } from '../ui/language.js';
+
 /** @import {Row} from '../types.js' */
 /** @import {List} from './store.js' */
 /** @typedef {Partial<import('../wire.js').Arrangement>} Arrangement */
@@ -19,7 +21,7 @@
  */
 
 const PAGE_ROWS = 50;
-const collator = new Intl.Collator(undefined, { numeric: true, sensitivity: 'base' });
+const collator = new Intl.Collator(locale, { numeric: true, sensitivity: 'base' });
 /** Orders by plays or ratings need a node. @type {Record<string, (a: Row, b: Row) => number>} */
 const ORDERS = {
   name: (a, b) => collator.compare(a.title, b.title),

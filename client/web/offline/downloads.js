@@ -3,6 +3,7 @@
 import { keep, recall } from '../kept.js';
 import { changed, rpc } from '../state/app.js';
 import { explain } from '../texts.js';
+import { t } from '../ui/language.js';
 import { isPlaylist } from './catalog.js';
 import { pruneCovers, saveCover } from './covers.js';
 import { readList } from './lists.js';
@@ -97,7 +98,7 @@ export const update = () =>
  */
 function report(list, failure, about = '') {
   const isFull = failure.name === 'QuotaExceededError';
-  progress.problems.set(list.id, isFull ? 'This browser has no space left.' : about + explain(failure));
+  progress.problems.set(list.id, isFull ? t('This browser has no space left.') : about + explain(failure));
   progress.isInterrupted = failure.code === 'unreachable';
 }
 
@@ -145,7 +146,8 @@ async function complete(list, signal) {
     changed();
 
     try {
-      if (['missing', 'offline'].includes(song.state)) throw { message: `its file is ${song.state}` };
+      if (song.state === 'missing') throw { message: t('Its file is missing.') };
+      if (song.state === 'offline') throw { message: t('Its file is offline.') };
       await fetchSong({ song, kbps: list.kbps, bytesMax: bytesMax() - usedBytes() + ownBytes, signal });
       await removeFiles(replaced);
     } catch (caught) {

@@ -2,6 +2,7 @@
 
 import { BASE } from '../net/base.js';
 import { FILES_URL, INDEX_PATH } from '../net/version.js';
+import { t } from '../ui/language.js';
 
 const CACHE = `jam${BASE}`;
 const DOCUMENT_PATH = `${BASE}/downloads`;
@@ -19,7 +20,7 @@ export async function saveShell() {
   /** @type {{version: string, names: string[]}} */
   const { version, names } = await index.clone().json();
   const isSameVersion = (await page.clone().text()).includes(`web/app/${version}/`);
-  if (!isSameVersion) throw new Error('the server is being upgraded; try again');
+  if (!isSameVersion) throw new Error(t('The server is being upgraded; try again.'));
 
   const paths = [...names, ...ownLanguage(version)].map((name) => `${BASE}/web/app/${name}`);
   const savedIndex = await cache.match(INDEX_PATH, { ignoreVary: true });

@@ -2,6 +2,7 @@
 
 import { BASE } from '../net/base.js';
 import { changed } from '../state/app.js';
+import { locale } from '../ui/language.js';
 
 /**
  * The file `previous` plays until `file` is complete.
@@ -80,7 +81,7 @@ export async function load() {
     Promise.all([result(tables.lists.getAll()), result(tables.files.getAll())]),
   );
 
-  stored.lists = lists.sort((a, b) => a.title.localeCompare(b.title));
+  stored.lists = lists.sort((a, b) => a.title.localeCompare(b.title, locale));
   songs.clear();
   for (const song of lists.flatMap((list) => list.songs)) {
     // Earlier releases stored no type.

@@ -3,6 +3,7 @@
 import { failureOf, needsToken, UNANSWERED } from '../net/failure.js';
 import { playsOpus } from '../sound/opus.js';
 import { nodes } from '../state/app.js';
+import { t } from '../ui/language.js';
 import { append, removeFiles, stored, urlOf } from './store.js';
 
 /** @import {Failure} from '../api.js' */
@@ -20,7 +21,7 @@ const PARTIAL_CONTENT = 206;
 
 export const FULL = {
   outcome: 'refused',
-  message: 'the next song does not fit into the size limit. Raise it, choose a lower quality, or remove a download',
+  message: t('The next song does not fit into the size limit. Raise it, choose a lower quality, or remove a download.'),
 };
 
 /**
@@ -31,7 +32,7 @@ export async function fetchSong(wanted) {
   let info = await retrying(wanted, stored.files.get(wanted.song.file)?.isConverted ?? false);
   if (await isUnplayable(info)) {
     await removeFiles([info.name]);
-    if (!playsOpus()) throw { outcome: 'refused', message: 'this browser can’t play its format' };
+    if (!playsOpus()) throw { outcome: 'refused', message: t('This browser cannot play its format.') };
     info = await retrying(wanted, true);
   }
   await append({ ...info, isComplete: true });
@@ -86,7 +87,7 @@ async function transfer({ song, kbps, bytesMax }, isConverted, attempt) {
     const type = header('content-type');
     const bytes = Number(header('content-length'));
     if (!bytes) {
-      throw { outcome: 'refused', message: 'a proxy has removed its length. Ask the host not to compress audio' };
+      throw { outcome: 'refused', message: t('A proxy has removed its length. Ask the host not to compress audio.') };
     }
     info = { name: song.file, etag, type, bytes, stored: 0, isConverted, isComplete: false };
   }

@@ -4,8 +4,8 @@ import { playListHere } from '../local/routing.js';
 import { offline, watch } from '../state/app.js';
 import { cover } from '../ui/cover.js';
 import { button, h, heading, iconButton, lines, link, live, write } from '../ui/dom.js';
-import { counted } from '../ui/format.js';
 import { select, setting } from '../ui/forms.js';
+import { number, plural, t, tIn } from '../ui/language.js';
 import { attempt, confirm } from '../ui/overlays.js';
 import { empty } from '../ui/states.js';
 import { pathOf } from '../views/library/rows.js';
@@ -17,14 +17,18 @@ import { load, playable, stored, usedBytes } from './store.js';
 /** @import {List} from './store.js' */
 
 const LIMITS = [1e8, 5e8, 1e9, 2e9, 5e9, 1e10, 2e10, 5e10, 1e11];
-const UNSUPPORTED = 'Downloads need an HTTPS address, and a browser window that is not private.';
+const UNSUPPORTED = t('Downloads need an HTTPS address, and a browser window that is not private.');
 
 /** @param {number} bytes */
-const size = (bytes) => (bytes < 1e9 ? `${+(bytes / 1e6).toFixed(1)} MB` : `${+(bytes / 1e9).toFixed(1)} GB`);
+function size(bytes) {
+  const rounded = (/** @type {number} */ unit) => number(bytes / unit, { maximumFractionDigits: 1 });
+  return bytes < 1e9 ? t('{{size}} MB', { size: rounded(1e6) }) : t('{{size}} GB', { size: rounded(1e9) });
+}
 
 /** @param {{signal: AbortSignal}} context */
 export async function downloadsView({ signal }) {
-  if (!isSupported()) return h('div', 'view', heading('Downloads'), empty('download', 'Not available', UNSUPPORTED));
+  if (!isSupported())
+    return h('div', 'view', heading(t('Downloads')), empty('download', t('Not available'), UNSUPPORTED));
   await load();
 
   let sections = new AbortController();
@@ -36,22 +40,26 @@ export async function downloadsView({ signal }) {
       sections.abort();
       sections = new AbortController();
       if (stored.lists.length > 0) return stored.lists.map((list) => listSection(list, sections.signal));
-      return empty('download', 'No downloads', 'Choose “Download” in the menu of an album, a playlist or your likes.');
+      return empty(
+        'download',
+        t('No downloads'),
+        t('Choose “Download” in the menu of an album, a playlist or your likes.'),
+      );
     },
   );
 
   const action = button('', () => attempt(progress.isRunning ? pause : update), { id: 'update-downloads' });
   watch(signal, () => {
-    write(action, progress.isRunning ? 'Pause' : 'Update');
+    write(action, progress.isRunning ? t('Pause') : t('Update'));
     action.hidden = stored.lists.length === 0 || offline.isOn;
   });
-  return h('div', 'view narrow', heading('Downloads', action), status(signal), lists);
+  return h('div', 'view narrow', heading(t('Downloads'), action), status(signal), lists);
 }
 
 /** @param {AbortSignal} signal */
 function status(signal) {
   const text = h('p', { id: 'download-status', className: 'quiet' });
-  const bar = h('progress', { ariaLabel: 'Download' });
+  const bar = h('progress', { ariaLabel: tIn('noun', 'Download') });
   const limit = select(Object.fromEntries(LIMITS.map((bytes) => [bytes, size(bytes)])), `${bytesMax()}`, {
     id: 'download-limit',
   });
@@ -63,12 +71,13 @@ function status(signal) {
   watch(signal, () => {
     const { song } = progress;
     const file = song && stored.files.get(song.file);
-    write(text, `${size(usedBytes())} on this device${song ? ` · downloading ${song.title}` : ''}`);
+    const used = t('{{size}} on this device', { size: size(usedBytes()) });
+    write(text, song ? `${used} · ${t('downloading {{title}}', { title: song.title })}` : used);
     bar.hidden = !song;
     bar.value = file ? file.stored / file.bytes : 0;
   });
 
-  return [h('div', 'group', setting('Size limit', limit)), h('div', '', text, bar)];
+  return [h('div', 'group', setting(t('Size limit'), limit)), h('div', '', text, bar)];
 }
 
 /**
@@ -82,28 +91,35 @@ function listSection(list, signal) {
   const problem = h('p', { className: 'problem', role: 'status' });
 
   const erase = async () => {
-    if (await confirm(`Remove ${title}?`, 'It is removed from this device only.', 'Remove')) await remove(id);
+    const about = t('It is removed from this device only.');
+    if (await confirm(t('Remove {{title}}?', { title }), about, t('Remove'))) await remove(id);
   };
   const playButtons = [
-    iconButton('play', `Play ${title}`, () => attempt(() => playListHere(item))),
-    iconButton('shuffle', `Shuffle ${title}`, () => attempt(() => playListHere(item, { shuffle: true }))),
+    iconButton('play', t('Play {{title}}', { title }), () => attempt(() => playListHere(item))),
+    iconButton('shuffle', t('Shuffle {{title}}', { title }), () =>
+      attempt(() => playListHere(item, { shuffle: true })),
+    ),
   ];
 
   watch(signal, () => {
     const downloaded = songs.filter(playable).length;
-    write(count, `${downloaded} of ${counted(songs.length, 'song')}`);
+    write(
+      count,
+      plural(songs.length, '{{downloaded}} of {{count}} song', '{{downloaded}} of {{count}} songs', { downloaded }),
+    );
     write(problem, progress.problems.get(id) ?? '');
     for (const playButton of playButtons) playButton.disabled = downloaded === 0;
   });
 
-  const main = link(pathOf(item), 'main', cover(item), lines(title, count, kbps ? `${kbps} kbit/s` : 'original'));
+  const quality = kbps ? t('{{bitrate}} kbit/s', { bitrate: kbps }) : tIn('quality', 'original');
+  const main = link(pathOf(item), 'main', cover(item), lines(title, count, quality));
   main.id = `download-${id}`;
   const row = h(
     'div',
     'row',
     main,
     playButtons,
-    iconButton('close', `Remove ${title}`, () => attempt(erase)),
+    iconButton('close', t('Remove {{title}}', { title }), () => attempt(erase)),
   );
   return h('div', '', row, problem);
 }

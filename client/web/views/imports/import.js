@@ -8,7 +8,7 @@ import { isDue, partsOf, savePart } from '../../state/imports.js';
 import { listsAmong } from '../../state/list-files.js';
 import { explain } from '../../texts.js';
 import { button, fill, h, heading, lines, section, write } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { missingSection } from './missing.js';
@@ -26,9 +26,9 @@ import { partCard } from './part.js';
  */
 
 const FILES_MAX = 1_000;
-const ABOUT =
-  'Drop files or a folder here: CSV from Exportify or TuneMyMusic for Spotify, M3U, PLS, XSPF, the XML of iTunes or ' +
-  'Apple Music, and the smart playlists of Navidrome. A file may have 32 MiB, and XML from iTunes 64 MiB.';
+const ABOUT = t(
+  'Drop files or a folder here: CSV from Exportify or TuneMyMusic for Spotify, M3U, PLS, XSPF, the XML of iTunes or Apple Music, and the smart playlists of Navidrome. A file may have 32 MiB, and XML from iTunes 64 MiB.',
+);
 
 /** The files stay while the person looks at other views. @type {Source[]} */
 let sources = [];
@@ -47,10 +47,11 @@ addEventListener('beforeunload', (event) => {
 });
 
 export function importView() {
-  if (isGuest()) return empty('list', 'Playlists need an account', 'Ask the host for one, and then import your files.');
+  if (isGuest())
+    return empty('list', t('Playlists need an account'), t('Ask the host for one, and then import your files.'));
   forgetFilesOfOthers();
   draw();
-  return h('div', { id: 'import', className: 'view narrow' }, heading('Import playlists'), pickers(), status, body);
+  return h('div', { id: 'import', className: 'view narrow' }, heading(t('Import playlists')), pickers(), status, body);
 }
 
 /**
@@ -58,15 +59,19 @@ export function importView() {
  * @param {Found[]} files
  */
 export function importFiles(files) {
-  if (isGuest()) throw new Error('playlists need an account; ask the host for one');
-  if (isSaving) throw new Error('wait until the import has been saved');
-  if (files.length === 0) throw new Error('there are no playlists among these files');
+  if (isGuest()) throw new Error(t('Playlists need an account; ask the host for one.'));
+  if (isSaving) throw new Error(t('Wait until the import has been saved.'));
+  if (files.length === 0) throw new Error(t('There are no playlists among these files.'));
   forgetFilesOfOthers();
 
   const added = files.map(({ file, path }) => ({ file, path: path.replace(/^\//, '') }));
   const paths = new Set(added.map(({ path }) => path));
   const kept = sources.filter(({ path }) => !paths.has(path));
-  if (kept.length + added.length > FILES_MAX) throw new Error(`import at most ${counted(FILES_MAX, 'file')} at once`);
+  if (kept.length + added.length > FILES_MAX) {
+    throw new Error(
+      plural(FILES_MAX, 'Import at most {{count}} file at once.', 'Import at most {{count}} files at once.'),
+    );
+  }
 
   sources = [...kept, ...added];
   go('/import');
@@ -85,7 +90,8 @@ async function readAll() {
   isReading = true;
   const next = () => sources.find(({ parts }) => !parts);
   for (let source = next(); source; source = next()) {
-    write(status, `Reading ${sources.indexOf(source) + 1} of ${sources.length}: ${source.file.name}`);
+    const step = { position: sources.indexOf(source) + 1, total: sources.length, file: source.file.name };
+    write(status, t('Reading {{position}} of {{total}}: {{file}}', step));
     draw();
     try {
       const parts = partsOf(await previewImport(nodes, source.file, source.path, nodes.person ? '' : userName()));
@@ -99,7 +105,7 @@ async function readAll() {
   }
 
   isReading = false;
-  write(status, allParts().some(isDue) ? 'Check what was found, and then save.' : '');
+  write(status, allParts().some(isDue) ? t('Check what was found, and then save.') : '');
   draw();
 }
 
@@ -107,7 +113,8 @@ async function saveAll() {
   isSaving = true;
   const due = allParts().filter(isDue);
   for (const [index, part] of due.entries()) {
-    write(status, `Saving ${index + 1} of ${due.length}: ${part.name}`);
+    const step = { position: index + 1, total: due.length, playlist: part.name };
+    write(status, t('Saving {{position}} of {{total}}: {{playlist}}', step));
     draw();
     part.failure = await savePart(part, rpc).catch((failure) => failure);
     cards.delete(part);
@@ -118,8 +125,8 @@ async function saveAll() {
   isSaving = false;
   events.dispatchEvent(new Event('playlists'));
   const saved = due.filter(({ state }) => state === 'saved').length;
-  const advice = saved < due.length ? ' Save again to go on with the rest.' : '';
-  write(status, `Saved ${saved} of ${due.length}.${advice}`);
+  const outcome = t('Saved {{saved}} of {{total}}.', { saved, total: due.length });
+  write(status, saved < due.length ? `${outcome} ${t('Save again to go on with the rest.')}` : outcome);
   draw();
 }
 
@@ -154,7 +161,7 @@ function draw() {
     sources.length > 0 && actions(parts),
     failed.length > 0 && h('ul', { id: 'import-problems' }, failed.map(problemRow)),
     !isReading && missingSection(parts),
-    parts.length > 0 && section('What was found', null, list),
+    parts.length > 0 && section(t('What was found'), null, list),
   );
 }
 
@@ -172,23 +179,23 @@ function actions(parts) {
   return h(
     'div',
     'actions',
-    due > 0 && button(`Save ${counted(due, 'list')}`, saveAll, saving),
-    button(isReading ? 'Cancel' : 'Clear', clear, { id: 'clear-import', disabled: isSaving }),
-    hasRatings && button('Remove imported ratings', () => attempt(removeRatings), { disabled: isSaving }),
+    due > 0 && button(plural(due, 'Save {{count}} list', 'Save {{count}} lists'), saveAll, saving),
+    button(isReading ? t('Cancel') : t('Clear'), clear, { id: 'clear-import', disabled: isSaving }),
+    hasRatings && button(t('Remove imported ratings'), () => attempt(removeRatings), { disabled: isSaving }),
   );
 }
 
 async function removeRatings() {
-  const about = 'This removes the stars, ratings and play counts that you have imported. Those given in Jam stay.';
-  if (!(await confirm('Remove imported ratings?', about, 'Remove'))) return;
+  const about = t('This removes the stars, ratings and play counts that you have imported. Those given in Jam stay.');
+  if (!(await confirm(t('Remove imported ratings?'), about, t('Remove')))) return;
   // An import without records undoes the previous one.
   await rpc('Ratings/Import', { run: 1 + Math.floor(Math.random() * 2 ** 31), last: true });
-  toast('Removed the imported ratings');
+  toast(t('Removed the imported ratings'));
 }
 
 /** @param {Source} source */
 const problemRow = ({ path, failure }) =>
-  h('li', 'import-part', lines(path, 'This file cannot be imported'), h('p', 'problem', explain(failure)));
+  h('li', 'import-part', lines(path, t('This file cannot be imported')), h('p', 'problem', explain(failure)));
 
 function pickers() {
   const picker = (/** @type {boolean} */ isFolder) => {
@@ -203,7 +210,10 @@ function pickers() {
         importFiles(isFolder ? listsAmong(files) : files);
       });
     };
-    return [button(isFolder ? 'Choose a folder' : 'Choose files', () => input.click(), { glyph: 'upload' }), input];
+    return [
+      button(isFolder ? t('Choose a folder') : t('Choose files'), () => input.click(), { glyph: 'upload' }),
+      input,
+    ];
   };
   return h('div', 'contents', introduction, h('div', 'actions', picker(false), picker(true)));
 }

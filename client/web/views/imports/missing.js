@@ -4,7 +4,7 @@ import { rpc } from '../../state/app.js';
 import { addWishes, missingCsv, missingSongs, planWishes, WISHES_MAX } from '../../state/missing-songs.js';
 import { explain } from '../../texts.js';
 import { button, h, link, section, write } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
 import { download } from '../../ui/share.js';
 
@@ -20,7 +20,7 @@ export function missingSection(parts) {
   if (!isWishing) write(status, '');
   if (songs.length === 0) return null;
 
-  const save = () => download('Missing songs.csv', new Blob([missingCsv(songs)], { type: 'text/csv' }));
+  const save = () => download(`${t('Missing songs')}.csv`, new Blob([missingCsv(songs)], { type: 'text/csv' }));
   const wish = async () => {
     if (isWishing) return;
     isWishing = true;
@@ -29,15 +29,15 @@ export function missingSection(parts) {
   };
 
   return section(
-    `${counted(songs.length, 'song is', 'songs are')} not in the library`,
+    plural(songs.length, '{{count}} song is not in the library', '{{count}} songs are not in the library'),
     null,
-    h('p', 'quiet', 'Once they have been added, import the same files again to complete your playlists.'),
+    h('p', 'quiet', t('Once they have been added, import the same files again to complete your playlists.')),
     h(
       'div',
       'actions',
-      button('Download the list', save, { glyph: 'download', id: 'download-missing' }),
-      button('Add to my wish list', wish, { glyph: 'add', id: 'wish-missing' }),
-      link('/wishes', 'button', 'Open my wish list'),
+      button(t('Download the list'), save, { glyph: 'download', id: 'download-missing' }),
+      button(t('Add to my wish list'), wish, { glyph: 'add', id: 'wish-missing' }),
+      link('/wishes', 'button', t('Open my wish list')),
     ),
     status,
   );
@@ -48,24 +48,44 @@ async function wishFor(songs) {
   const { wishes } = await rpc('Party/Wishes');
   const wished = wishes.map(({ text }) => text);
   const { texts, leftOut } = planWishes(songs, wished);
-  const limit = `An import fills your wish list up to ${WISHES_MAX} wishes, so that guests can still add theirs.`;
+  const limit = plural(
+    WISHES_MAX,
+    'An import fills your wish list up to {{count}} wish, so that guests can still add theirs.',
+    'An import fills your wish list up to {{count}} wishes, so that guests can still add theirs.',
+  );
   if (texts.length === 0) {
     const hasLostLetters = songs.some((song) => song.hasLostLetters);
-    const done = hasLostLetters ? 'Songs that have lost letters do not become wishes.' : 'Your wish list has them all.';
-    write(status, leftOut > 0 ? `${limit} Download the list instead.` : done);
+    const done = hasLostLetters
+      ? t('Songs that have lost letters do not become wishes.')
+      : t('Your wish list has them all.');
+    write(status, leftOut > 0 ? `${limit} ${t('Download the list instead.')}` : done);
     return;
   }
 
   if (leftOut > 0) {
-    const about = `${limit} The download also has the other ${counted(leftOut, 'song')}.`;
-    if (!(await confirm(`Add the first ${counted(texts.length, 'song')}?`, about, 'Add'))) return;
+    const question = plural(texts.length, 'Add the first {{count}} song?', 'Add the first {{count}} songs?');
+    const rest = plural(
+      leftOut,
+      'The download also has the other {{count}} song.',
+      'The download also has the other {{count}} songs.',
+    );
+    if (!(await confirm(question, `${limit} ${rest}`, t('Add')))) return;
   }
 
-  const showProgress = (/** @type {number} */ count) => write(status, `Adding ${count} of ${texts.length}`);
+  const showProgress = (/** @type {number} */ position) =>
+    write(status, t('Adding {{position}} of {{total}}', { position, total: texts.length }));
   const { ids, failure } = await addWishes(texts, rpc, showProgress);
-  const added = `Added ${counted(ids.length, 'wish', 'wishes')}`;
-  write(status, failure ? `${added}, and then stopped. ${explain(failure)}` : `${added}.`);
+  if (failure) {
+    const stopped = plural(
+      ids.length,
+      'Added {{count}} wish, and then stopped.',
+      'Added {{count}} wishes, and then stopped.',
+    );
+    write(status, `${stopped} ${explain(failure)}`);
+  } else {
+    write(status, plural(ids.length, 'Added {{count}} wish.', 'Added {{count}} wishes.'));
+  }
 
   const undo = () => rpc('Party/RemoveWishes', { ids }).then(() => write(status, ''));
-  if (ids.length > 0) toast(added, undo);
+  if (ids.length > 0) toast(plural(ids.length, 'Added {{count}} wish', 'Added {{count}} wishes'), undo);
 }

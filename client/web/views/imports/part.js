@@ -3,24 +3,24 @@
 import { titleOf } from '../../state/missing-songs.js';
 import { explain } from '../../texts.js';
 import { button, h, lines, link } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
 import { select } from '../../ui/forms.js';
+import { number, plural, t, tIn } from '../../ui/language.js';
 
 /** @import {Choice, Part} from '../../state/imports.js' */
 /** @import {Child} from '../../ui/dom.js' */
 
 const PAGE_ROWS = 50;
-const LOST_LETTERS =
-  'This file seems to have lost letters, which are now “?”. Songs with such names may be in the library, and do not ' +
-  'become wishes. Import the original file, or save that as “CSV UTF-8”.';
+const LOST_LETTERS = t(
+  'This file seems to have lost letters, which are now “?”. Songs with such names may be in the library, and do not become wishes. Import the original file, or save that as “CSV UTF-8”.',
+);
 
 /** @type {Record<Choice, string>} */
 const LABELS = {
-  new: 'New playlist',
-  update: 'Update my playlist',
-  likes: 'Liked songs',
-  ratings: 'Import',
-  skip: 'Leave out',
+  new: t('New playlist'),
+  update: t('Update my playlist'),
+  likes: t('Liked songs'),
+  ratings: t('Import'),
+  skip: t('Leave out'),
 };
 
 /**
@@ -33,7 +33,7 @@ export function partCard(part, choose) {
   const missingRow = (/** @type {Part['missing'][number]} */ song) =>
     lines(titleOf(song), song.artist, song.album, !song.title && song.path);
   const foundRow = (/** @type {typeof matches[number]} */ { listed, found }) =>
-    lines(found.title || titleOf(listed), found.artist, `for ${titleOf(listed)}`);
+    lines(found.title || titleOf(listed), found.artist, tIn('match', 'for {{title}}', { title: titleOf(listed) }));
 
   return h(
     'li',
@@ -41,35 +41,41 @@ export function partCard(part, choose) {
     h('div', 'setting', lines(name, summary(part)), control(part, choose)),
     remarks(part).map((text) => h('p', 'quiet small', text)),
     !!failure && h('p', { className: 'problem', role: 'alert' }, explain(failure)),
-    folded('Missing', missing, missingRow),
-    folded('Found', matches, foundRow),
+    folded(t('Missing'), missing, missingRow),
+    folded(t('Found'), matches, foundRow),
   );
 }
 
 /** @param {Part} part */
 function summary({ songs, missing, smart, ratings }) {
-  if (smart) return `Smart playlist with ${counted(smart.songs, 'song')} now`;
+  if (smart) {
+    return plural(smart.songs, 'Smart playlist with {{count}} song now', 'Smart playlist with {{count}} songs now');
+  }
 
   const total = ratings ? ratings.records.length + missing.length : songs.length;
-  const found = (total - missing.length).toLocaleString('en');
-  return `Found ${found} of ${counted(total, ratings ? 'item' : 'song')}`;
+  const found = total - missing.length;
+  return ratings
+    ? plural(total, 'Found {{found}} of {{count}} item', 'Found {{found}} of {{count}} items', { found })
+    : plural(total, 'Found {{found}} of {{count}} song', 'Found {{found}} of {{count}} songs', { found });
 }
 
 /** @param {Part} part */
 function remarks({ state, earlier, smart, ratings, songs, missing, file }) {
   const isSaved = state === 'saved';
-  const added = earlier?.add.length ? counted(earlier.add.length, 'song') : 'no song';
+  const update = earlier?.add.length
+    ? plural(earlier.add.length, 'An update adds {{count}} song.', 'An update adds {{count}} songs.')
+    : t('An update adds no song.');
   const isAllStreams = songs.length > 0 && songs.every(({ listed, found }) => !found && /^https?:/.test(listed.path));
 
   const all = [
-    file?.includes('/') && `From ${file}`,
+    file?.includes('/') && t('From {{file}}', { file }),
     missing.some(({ hasLostLetters }) => hasLostLetters) && LOST_LETTERS,
-    earlier && !isSaved && `You have this playlist already. An update adds ${added}.`,
-    smart?.request.playlist && !isSaved && 'An update replaces the rules of your smart playlist of this name.',
-    smart?.request.visibility === 'public' && 'The file makes it public.',
-    smart?.unknown_keys.length && `These keys have no effect: ${smart.unknown_keys.join(', ')}.`,
-    ratings?.replaces && !isSaved && 'This replaces the stars, ratings and play counts that you imported before.',
-    isAllStreams && 'If these are radio stations, add the file under Library › Stations.',
+    earlier && !isSaved && `${t('You have this playlist already.')} ${update}`,
+    smart?.request.playlist && !isSaved && t('An update replaces the rules of your smart playlist of this name.'),
+    smart?.request.visibility === 'public' && t('The file makes it public.'),
+    smart?.unknown_keys.length && t('These keys have no effect: {{keys}}.', { keys: smart.unknown_keys.join(', ') }),
+    ratings?.replaces && !isSaved && t('This replaces the stars, ratings and play counts that you imported before.'),
+    isAllStreams && t('If these are radio stations, add the file under Library › Stations.'),
   ];
   return all.filter((text) => typeof text === 'string' && text !== '').map(String);
 }
@@ -80,12 +86,16 @@ function remarks({ state, earlier, smart, ratings, songs, missing, file }) {
  */
 function control({ name, state, choices, choice, playlist, request }, choose) {
   if (state === 'saved') {
-    return playlist ? link(`/playlist/${playlist}`, 'button', 'Saved. Open') : h('span', 'quiet', 'Saved');
+    return playlist ? link(`/playlist/${playlist}`, 'button', t('Saved. Open')) : h('span', 'quiet', t('Saved'));
   }
-  if (choices.length === 1) return h('span', 'quiet', 'Nothing to save');
+  if (choices.length === 1) return h('span', 'quiet', t('Nothing to save'));
 
   const labels = Object.fromEntries(choices.map((value) => [value, LABELS[value]]));
-  const more = { id: `choice-${request}`, ariaLabel: `Save ${name} as`, disabled: state === 'begun' };
+  const more = {
+    id: `choice-${request}`,
+    ariaLabel: t('Save {{playlist}} as', { playlist: name }),
+    disabled: state === 'begun',
+  };
   const element = select(labels, choice, more);
   element.onchange = () => choose(/** @type {Choice} */ (element.value));
   return element;
@@ -107,7 +117,7 @@ function folded(title, items, content) {
     rows.append(...page.map((item) => h('li', 'row', content(item))));
     more.hidden = rows.children.length === items.length;
   };
-  const more = button('Show more', showMore);
+  const more = button(t('Show more'), showMore);
   const ontoggle = () => rows.children.length === 0 && showMore();
-  return h('details', { ontoggle }, h('summary', '', `${title} (${items.length.toLocaleString('en')})`), rows, more);
+  return h('details', { ontoggle }, h('summary', '', `${title} (${number(items.length)})`), rows, more);
 }

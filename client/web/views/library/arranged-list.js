@@ -8,6 +8,7 @@ import { changed, isGuest, rpc } from '../../state/app.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { button, fill, h } from '../../ui/dom.js';
+import { t } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { empty, failed } from '../../ui/states.js';
@@ -35,6 +36,14 @@ import { toolbar } from './toolbar.js';
 
 /** Safari limits how often the address may change. */
 const ADDRESS_DELAY_MS = 300;
+/** By the type of the rows. @type {Record<string, string>} */
+const NO_MATCHES = {
+  song: t('No songs match'),
+  album: t('No albums match'),
+  artist: t('No artists match'),
+  genre: t('No genres match'),
+  playlist: t('No playlists match'),
+};
 /** Keeps the random order the same for as long as the page is open. */
 const seed = Math.floor(Math.random() * 2 ** 31);
 /**
@@ -144,7 +153,7 @@ export class ArrangedList {
   play(when, shuffle = false) {
     const { within } = this.options;
     const { shown } = this;
-    if (this.total === 0) return toast('No songs match the filters');
+    if (this.total === 0) return toast(t('No songs match the filters'));
 
     this.#noteStart();
     if (shuffle || !PERSONAL_ORDERS.includes(shown.order)) {
@@ -154,7 +163,9 @@ export class ArrangedList {
     // A room cannot follow a personal order, so it gets the songs one by one.
     if (when === 'now') sound.listenIfAlone();
     const title =
-      this.total > SONGS_MAX ? `The first ${SONGS_MAX.toLocaleString('en')} of ${within.title}` : within.title;
+      this.total > SONGS_MAX
+        ? t('The first {{limit}} of {{title}}', { limit: SONGS_MAX, title: within.title })
+        : within.title;
     return attempt(async () => {
       const songs = await loadRows(this.#source(shown), SONGS_MAX);
       await queueSongs(songs, when, title);
@@ -264,8 +275,8 @@ export class ArrangedList {
 
   #empty() {
     if (!isFiltered(this.shown)) return this.options.empty?.();
-    const clear = button('Clear the filters', () => this.arrange(NO_FILTERS));
-    return empty('search', `No ${this.options.type}s match`, 'Try fewer words or filters.', clear);
+    const clear = button(t('Clear the filters'), () => this.arrange(NO_FILTERS));
+    return empty('search', NO_MATCHES[this.options.type], t('Try fewer words or filters.'), clear);
   }
 }
 

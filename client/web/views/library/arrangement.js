@@ -1,6 +1,8 @@
 // The order and the filters of a list, and their conversion to and from the address and the node's requests. This
 // module has no side effects.
 
+import { plural, t, tIn } from '../../ui/language.js';
+
 /**
  * `all` adds guest artists to a list of artists, or public playlists to a list of playlists.
  * @typedef {import('../../wire.js').Arrangement & {all: boolean}} Arrangement
@@ -8,17 +10,17 @@
 
 /** @type {Record<string, string>} */
 export const ORDERS = {
-  name: 'Name',
-  artist: 'Artist',
-  album: 'Album',
-  added: 'Recently added',
-  year: 'Year',
-  length: 'Length',
-  songs: 'Most songs',
-  plays: 'Most played',
-  played: 'Recently played',
-  rating: 'Rating',
-  random: 'Random',
+  name: t('Name'),
+  artist: t('Artist'),
+  album: t('Album'),
+  added: t('Recently added'),
+  year: t('Year'),
+  length: t('Length'),
+  songs: t('Most songs'),
+  plays: t('Most played'),
+  played: t('Recently played'),
+  rating: t('Rating'),
+  random: t('Random'),
 };
 /** These orders change while the songs play, so a room is given the songs themselves instead of the order. */
 export const PERSONAL_ORDERS = ['plays', 'played', 'rating'];
@@ -48,10 +50,10 @@ export const isFiltered = (arrangement) => !!arrangement.words || countFilters(a
  * @type {Record<string, {liked?: string, all?: string}>}
  */
 const FLAG_LABELS = {
-  song: { liked: 'Liked' },
-  album: { liked: 'Saved' },
-  artist: { liked: 'Followed', all: 'With guest artists' },
-  playlist: { all: 'With public playlists' },
+  song: { liked: t('Liked') },
+  album: { liked: tIn('album', 'Saved') },
+  artist: { liked: t('Followed'), all: t('With guest artists') },
+  playlist: { all: t('With public playlists') },
 };
 
 /**
@@ -62,7 +64,7 @@ const FLAG_LABELS = {
  * @returns {{label: string, removal: Partial<Arrangement>}[]}
  */
 export function activeFilters(arrangement, type, genreName) {
-  const { liked = 'Liked', all = 'All' } = FLAG_LABELS[type] ?? {};
+  const { liked = t('Liked'), all = t('All') } = FLAG_LABELS[type] ?? {};
   const filters = [];
   if (arrangement.genre) filters.push({ label: genreName, removal: { genre: '' } });
   if (arrangement.year_min || arrangement.year_max) {
@@ -75,15 +77,16 @@ export function activeFilters(arrangement, type, genreName) {
 }
 
 /** @param {number} stars */
-function ratingLabel(stars) {
-  const label = `${stars} star${stars > 1 ? 's' : ''}`;
-  return stars < RATING_MAX ? `${label} or more` : label;
+export function ratingLabel(stars) {
+  return stars < RATING_MAX
+    ? plural(stars, '{{count}} star or more', '{{count}} stars or more')
+    : plural(stars, '{{count}} star', '{{count}} stars');
 }
 
 /** @param {Arrangement} arrangement */
 function yearsLabel({ year_min: from, year_max: to }) {
-  if (!to) return `From ${from}`;
-  if (!from) return `Until ${to}`;
+  if (!to) return t('From {{year}}', { year: `${from}` });
+  if (!from) return t('Until {{year}}', { year: `${to}` });
   return from === to ? `${from}` : `${from}–${to}`;
 }
 

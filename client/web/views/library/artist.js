@@ -4,7 +4,7 @@ import { isGuest, rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, dotted, h, link, section } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { plural, t, tIn } from '../../ui/language.js';
 import { pathOf } from './rows.js';
 
 /** A longer biography is cut off here until the user asks for more. */
@@ -25,7 +25,7 @@ export async function showProfile(artist, banner) {
   if (picture) banner.querySelector('.cover')?.replaceWith(cover({ ...artist, cover: picture }, banner));
   const facts = [
     ...genres.map(({ id, name }) => link(pathOf({ type: 'genre', id }), 'strong', name)),
-    followers > 0 && `${counted(followers, 'follower')} here`,
+    followers > 0 && plural(followers, '{{count}} follower here', '{{count}} followers here'),
   ];
   if (facts.some(Boolean)) banner.querySelector('.actions')?.before(h('p', { id: 'artist-facts' }, dotted(facts)));
   return biography && biographySection(biography);
@@ -45,6 +45,6 @@ function biographySection(biography) {
     text.focus({ preventScroll: true });
     more.remove();
   };
-  const more = button('Read more', expand, { className: 'plain small' });
-  return section('About', isLong && more, text);
+  const more = button(t('Read more'), expand, { className: 'plain small' });
+  return section(tIn('artist', 'About'), isLong && more, text);
 }

@@ -4,7 +4,7 @@ import { mayAdd, shuffleLibrary, whenListsPlay } from '../../state/adding.js';
 import { isGuest, nodes, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { button, chips, h, heading, iconButton, link } from '../../ui/dom.js';
-import { capital } from '../../ui/format.js';
+import { t } from '../../ui/language.js';
 import { empty } from '../../ui/states.js';
 import { newPlaylist } from '../playlists/collect.js';
 import { newSmartPlaylist } from '../playlists/rule-editor.js';
@@ -14,6 +14,7 @@ import { scanNotice } from '../server/scan.js';
 import { ArrangedList } from './arranged-list.js';
 import { arrangePlaylists } from './arrangement.js';
 import { loadRows } from './bulk.js';
+import { TYPE_HEADINGS } from './rows.js';
 
 /** @import {Row, Source} from '../../types.js' */
 
@@ -26,6 +27,14 @@ const ORDERS = {
   playlist: ['name', 'added', 'songs', 'length'],
 };
 
+/** By the type of the rows. @type {Record<string, string>} */
+const EMPTY_TITLES = {
+  album: t('No albums yet'),
+  artist: t('No artists yet'),
+  song: t('No songs yet'),
+  genre: t('No genres yet'),
+};
+
 const types = () => Object.keys(ORDERS).filter((type) => type !== 'playlist' || !isGuest());
 
 /**
@@ -33,15 +42,15 @@ const types = () => Object.keys(ORDERS).filter((type) => type !== 'playlist' || 
  * @param {string} current The path of the tab to highlight.
  */
 export function libraryTabs(current) {
-  const labels = Object.fromEntries(types().map((type) => [`/library/${type}s`, `${capital(type)}s`]));
+  const labels = Object.fromEntries(types().map((type) => [`/library/${type}s`, TYPE_HEADINGS[type]]));
   const tabs = chips(
     {
       ...labels,
       ...(!isGuest() && {
-        '/mix': 'Mixes',
-        '/podcasts': 'Podcasts',
-        '/stations': 'Stations',
-        '/downloads': 'Downloads',
+        '/mix': t('Mixes'),
+        '/podcasts': t('Podcasts'),
+        '/stations': t('Stations'),
+        '/downloads': t('Downloads'),
       }),
     },
     current,
@@ -67,7 +76,7 @@ export async function browseView(context) {
 
   const list = await new ArrangedList(context, {
     type,
-    within: group || { type: 'library', id: scope || 'library', title: 'All songs' },
+    within: group || { type: 'library', id: scope || 'library', title: t('All songs') },
     orderKey: `${type}s`,
     orders: ORDERS[type],
     source: type === 'playlist' ? playlistSource() : undefined,
@@ -76,22 +85,22 @@ export async function browseView(context) {
 
   const shuffle = type === 'song' ? () => list.play(whenListsPlay(), true) : shuffleLibrary;
   const create =
-    type === 'playlist' && button('New playlist', () => newPlaylist(), { glyph: 'add', id: 'create-playlist' });
+    type === 'playlist' && button(t('New playlist'), () => newPlaylist(), { glyph: 'add', id: 'create-playlist' });
   return h(
     'div',
     'view',
     heading(
-      group ? group.title : 'Library',
-      create || (mayAdd('now') && list.total > 0 && button('Shuffle all', shuffle, { glyph: 'shuffle' })),
-      !isGuest() && iconButton('upload', 'Upload to the library', chooseForLibrary),
+      group ? group.title : t('Library'),
+      create || (mayAdd('now') && list.total > 0 && button(t('Shuffle all'), shuffle, { glyph: 'shuffle' })),
+      !isGuest() && iconButton('upload', t('Upload to the library'), chooseForLibrary),
     ),
     libraryTabs(`/library/${type}s`),
     create &&
       h(
         'div',
         'actions',
-        button('New smart playlist', newSmartPlaylist, { glyph: 'filter', id: 'create-smart' }),
-        link('/import', 'button', 'Import playlists'),
+        button(t('New smart playlist'), newSmartPlaylist, { glyph: 'filter', id: 'create-smart' }),
+        link('/import', 'button', t('Import playlists')),
       ),
     scanNotice(context.signal, list.total === 0),
     list.element,
@@ -125,25 +134,25 @@ function emptyState(type) {
   if (type === 'playlist') {
     return empty(
       'queue',
-      'No playlists yet',
-      'Collect songs for later, alone or with others.',
-      button('Create one', () => newPlaylist()),
+      t('No playlists yet'),
+      t('Collect songs for later, alone or with others.'),
+      button(t('Create one'), () => newPlaylist()),
     );
   }
-  return emptyLibrary(`No ${type}s yet`);
+  return emptyLibrary(EMPTY_TITLES[type]);
 }
 
 /** @param {string} title */
 export function emptyLibrary(title) {
   if (isGuest()) {
-    const addOwn = link('/search', 'button', 'Add your own songs');
-    return empty('library', title, 'The host has shared none with this room.', addOwn);
+    const addOwn = link('/search', 'button', t('Add your own songs'));
+    return empty('library', title, t('The host has shared none with this room.'), addOwn);
   }
   return empty(
     'library',
     title,
-    'Upload music, or start the server with a music folder.',
-    button('Upload music', chooseForLibrary, { className: 'primary' }),
-    nodes.person?.kind === 'operator' && link('/server/library', 'button', 'See the scans'),
+    t('Upload music, or start the server with a music folder.'),
+    button(t('Upload music'), chooseForLibrary, { className: 'primary' }),
+    nodes.person?.kind === 'operator' && link('/server/library', 'button', t('See the scans')),
   );
 }

@@ -4,7 +4,7 @@ import { add } from '../../state/adding.js';
 import { rpc } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
 import { sound } from '../../state/sound.js';
-import { counted } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 import { toast } from '../../ui/overlays.js';
 import { setLikes } from '../playlists/likes.js';
 
@@ -38,7 +38,7 @@ export async function loadRows(source, wanted) {
  * @param {Row[]} songs
  * @param {import('../../state/adding.js').When} when
  */
-export async function queueSongs(songs, when, name = 'Selected songs') {
+export async function queueSongs(songs, when, name = t('Selected songs')) {
   if (when === 'now') sound.listenIfAlone();
   const rows = await Promise.all(songs.map(resolve));
 
@@ -73,7 +73,11 @@ export async function likeSongs(songs, likes) {
   }
 
   const changing = ids.filter((id) => liked.includes(id) !== likes);
-  if (changing.length === 0) return toast(likes ? 'You like these songs already' : 'You have not liked these songs');
+  if (changing.length === 0)
+    return toast(likes ? t('You like these songs already') : t('You have not liked these songs'));
   await setLikes(changing, likes);
-  return toast(`${likes ? 'Liked' : 'Unliked'} ${counted(changing.length, 'song')}`, () => setLikes(changing, !likes));
+  const outcome = likes
+    ? plural(changing.length, 'Liked {{count}} song', 'Liked {{count}} songs')
+    : plural(changing.length, 'Unliked {{count}} song', 'Unliked {{count}} songs');
+  return toast(outcome, () => setLikes(changing, !likes));
 }

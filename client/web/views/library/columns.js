@@ -4,8 +4,9 @@ import { mayAdd } from '../../state/adding.js';
 import { isGuest } from '../../state/app.js';
 import { cover } from '../../ui/cover.js';
 import { button, h, iconButton, lines, link } from '../../ui/dom.js';
-import { counted, duration } from '../../ui/format.js';
+import { duration } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { number, plural, t, tIn } from '../../ui/language.js';
 import { stars } from '../playlists/ratings.js';
 import { isDescending } from './arrangement.js';
 import { artistLinks, openMenu, pathOf, rowOf } from './rows.js';
@@ -23,17 +24,17 @@ import { artistLinks, openMenu, pathOf, rowOf } from './rows.js';
 
 /** @satisfies {Record<string, Column>} */
 const COLUMNS = {
-  artist: { label: 'Artist', order: 'artist', className: 'artist', cell: artistLinks },
-  plays: { label: 'Plays', order: 'plays', className: 'cell', cell: (row) => (row.plays ?? 0).toLocaleString('en') },
-  year: { label: 'Year', order: 'year', className: 'cell', cell: (row) => row.date?.slice(0, 4) },
+  artist: { label: t('Artist'), order: 'artist', className: 'artist', cell: artistLinks },
+  plays: { label: t('Plays'), order: 'plays', className: 'cell', cell: (row) => number(row.plays ?? 0) },
+  year: { label: t('Year'), order: 'year', className: 'cell', cell: (row) => row.date?.slice(0, 4) },
   rating: {
-    label: 'Rating',
+    label: t('Rating'),
     order: 'rating',
     className: 'cell broad rating',
     cell: (row) => row.state !== 'restricted' && stars(row),
   },
-  songs: { label: 'Songs', order: 'songs', className: 'cell', cell: (row) => row.songs?.toLocaleString('en') },
-  length: { label: 'Length', order: 'length', className: 'cell broad', cell: (row) => duration(row.length_ms ?? 0) },
+  songs: { label: t('Songs'), order: 'songs', className: 'cell', cell: (row) => number(row.songs ?? 0) },
+  length: { label: t('Length'), order: 'length', className: 'cell broad', cell: (row) => duration(row.length_ms ?? 0) },
 };
 
 /**
@@ -77,13 +78,23 @@ export function groupRow(row, arrangement) {
       pathOf(row),
       'main',
       cover(row),
-      lines(row.title, row.artist, row.date?.slice(0, 4), counted(row.songs ?? 0, 'song')),
+      lines(row.title, row.artist, row.date?.slice(0, 4), plural(row.songs ?? 0, '{{count}} song', '{{count}} songs')),
     ),
     cells(row, arrangement),
-    iconButton('more', `More about ${row.title}`, more),
+    iconButton('more', t('More about {{title}}', { title: row.title }), more),
   );
   rowOf.set(element, row);
   return element;
+}
+
+/**
+ * @param {string} column The label of the column.
+ * @param {string} direction Empty unless the list is sorted by this column.
+ */
+function sortLabel(column, direction) {
+  if (direction === 'ascending') return t('Sort by {{column}}, now ascending', { column });
+  if (direction === 'descending') return t('Sort by {{column}}, now descending', { column });
+  return t('Sort by {{column}}', { column });
 }
 
 /**
@@ -107,7 +118,7 @@ export function columnHeads(list) {
       id: `sort-${order}`,
       className: direction,
       ariaPressed: `${isSorted}`,
-      ariaLabel: `Sort by ${label}${isSorted ? `, now ${direction}` : ''}`,
+      ariaLabel: sortLabel(label, isSorted ? direction : ''),
     });
     if (isSorted) sort.append(icon('arrow'));
     return h('span', className, sort);
@@ -118,16 +129,16 @@ export function columnHeads(list) {
   const extraHeads = columns(type, shown, within.type === 'album').map(({ label, order, className }) =>
     head(label, order, className),
   );
-  if (type !== 'song') return h('div', 'row heads', head('Name', 'name', 'name'), extraHeads, spacer());
+  if (type !== 'song') return h('div', 'row heads', head(t('Name'), 'name', 'name'), extraHeads, spacer());
   return h(
     'div',
     'row heads',
-    head('Title', 'name', 'name'),
-    head('Artist', 'artist', 'artist'),
-    within.type !== 'album' && head('Album', 'album', 'album'),
+    head(t('Title'), 'name', 'name'),
+    head(t('Artist'), 'artist', 'artist'),
+    within.type !== 'album' && head(t('Album'), 'album', 'album'),
     extraHeads,
     !isGuest() && spacer(),
-    head('Time', 'length', 'length'),
+    head(tIn('length', 'Time'), 'length', 'length'),
     mayAdd() && spacer(),
     spacer(),
   );

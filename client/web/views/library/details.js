@@ -4,6 +4,7 @@ import { isGuest, nodes, rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { button, h } from '../../ui/dom.js';
 import { minutes } from '../../ui/format.js';
+import { locale, number, t, tIn } from '../../ui/language.js';
 import { attempt, dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { editRegions } from '../account/regions.js';
@@ -12,10 +13,10 @@ import { editRegions } from '../account/regions.js';
 
 /** @type {Record<string, string>} */
 const STATES = {
-  copied: 'Copied to the server',
-  indexed: 'Only in its folder',
-  offline: 'Its folder is offline',
-  missing: 'The file is missing',
+  copied: t('Copied to the server'),
+  indexed: t('Only in its folder'),
+  offline: t('Its folder is offline'),
+  missing: t('The file is missing'),
 };
 
 /** @param {import('../../types.js').Row} song */
@@ -23,7 +24,7 @@ export function showDetails({ id, title }) {
   const loadDetails = async () => {
     const { files } = await rpc('Browse/Files', { id, room: isGuest() ? visit.code : '' });
     const fileParts = files.flatMap((file, index) => [
-      h('h3', '', index === 0 ? 'File' : 'Other encoding'),
+      h('h3', '', index === 0 ? t('File') : t('Other encoding')),
       fileFacts(file),
     ]);
     return [tags(files[0].song), ...fileParts];
@@ -36,54 +37,61 @@ export function showDetails({ id, title }) {
     };
     return [
       later(loadDetails),
-      nodes.person?.kind === 'operator' && button('Limit to regions', limit, { glyph: 'globe' }),
+      nodes.person?.kind === 'operator' && button(t('Limit to regions'), limit, { glyph: 'globe' }),
     ];
   });
 }
 
 /**
  * A list of labels and values. Empty values are left out.
- * @param {Record<string, string | number | false>} values Keyed by label.
+ * @param {[label: string, value: string | number | false][]} values
  */
 function facts(values) {
-  const known = Object.entries(values).filter(([, value]) => value);
+  const known = values.filter(([, value]) => value);
   const items = known.flatMap(([label, value]) => [h('dt', 'quiet', label), h('dd', '', h('bdi', '', `${value}`))]);
   return h('dl', 'song-facts', items);
 }
 
 /** @param {Row} song */
 const tags = (song) =>
-  facts({
-    Artist: song.artist,
-    Album: song.album,
-    'Album artist': song.album_artist,
-    Composer: song.composer,
-    Disc: song.disc,
-    Track: song.number,
-    Released: song.date,
-    Genre: song.genres.map(({ name }) => name).join(', '),
-    Length: minutes(song.length_ms),
-    Label: song.label,
-    ISRC: song.isrc,
-    MusicBrainz: song.musicbrainz_id,
-  });
+  facts([
+    [t('Artist'), song.artist],
+    [t('Album'), song.album],
+    [t('Album artist'), song.album_artist],
+    [t('Composer'), song.composer],
+    [t('Disc'), song.disc],
+    [tIn('number', 'Track'), song.number],
+    [tIn('date', 'Released'), song.date],
+    [t('Genre'), song.genres.map(({ name }) => name).join(', ')],
+    [t('Length'), minutes(song.length_ms)],
+    [tIn('company', 'Label'), song.label],
+    ['ISRC', song.isrc],
+    ['MusicBrainz', song.musicbrainz_id],
+  ]);
+
+/** @param {number} value */
+const oneDecimal = (value) => number(value, { minimumFractionDigits: 1, maximumFractionDigits: 1 });
 
 /** @param {SongFile} file */
 function fileFacts({ song, path, codec, bytes, cue, sample_rate: rate, channels, loudness }) {
-  const size = bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
-  return facts({
-    Format: codec.toUpperCase(),
-    Size: bytes > 0 && `${size}${cue ? ', for all tracks of its cue sheet' : ''}`,
-    // The file's size includes tags and pictures, so this is an estimate.
-    Bitrate: !cue && bytes > 0 && song.length_ms > 0 && `about ${Math.ceil((8 * bytes) / song.length_ms)} kbit/s`,
-    'Sample rate': rate > 0 && `${rate / 1000} kHz`,
-    Channels: channels,
+  const size =
+    bytes < 1e6
+      ? t('{{size}} kB', { size: Math.ceil(bytes / 1e3) })
+      : t('{{size}} MB', { size: oneDecimal(bytes / 1e6) });
+  // The file's size includes tags and pictures, so this is an estimate.
+  const bitrate = !cue && song.length_ms > 0 && Math.ceil((8 * bytes) / song.length_ms);
+  const added = new Date(1000 * song.added_unix).toLocaleDateString(locale, { dateStyle: 'medium' });
+  return facts([
+    [t('Format'), codec.toUpperCase()],
+    [t('Size'), bytes > 0 && (cue ? t('{{size}}, for all tracks of its cue sheet', { size }) : size)],
+    [t('Bitrate'), bitrate && t('about {{bitrate}} kbit/s', { bitrate })],
+    [t('Sample rate'), rate > 0 && t('{{rate}} kHz', { rate: rate / 1000 })],
+    [tIn('audio', 'Channels'), channels],
     // The node sends hundredths of a LUFS.
-    Loudness: loudness !== null && `${(loudness / 100).toFixed(1)} LUFS`,
-    Source: song.source || 'Uploaded',
-    Path: path,
-    Added:
-      song.added_unix > 0 && new Date(1000 * song.added_unix).toLocaleDateString(undefined, { dateStyle: 'medium' }),
-    Storage: STATES[song.state],
-  });
+    [t('Loudness'), loudness !== null && t('{{loudness}} LUFS', { loudness: oneDecimal(loudness / 100) })],
+    [t('Source'), song.source || t('Uploaded')],
+    [t('Path'), path],
+    [tIn('date', 'Added'), song.added_unix > 0 && added],
+    [t('Storage'), STATES[song.state]],
+  ]);
 }

@@ -3,7 +3,7 @@
 import { add, mayAdd } from '../../state/adding.js';
 import { h } from '../../ui/dom.js';
 import { PRIMARY_BUTTON, SLOP_PX, trackPointer } from '../../ui/drag.js';
-import { counted } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { addToPlaylist } from '../playlists/collect.js';
 import { likeSongs, queueSongs } from './bulk.js';
@@ -33,7 +33,7 @@ export function startDragging(view) {
  * @param {Row[]} rows
  */
 async function drag(down, rows) {
-  const text = rows.length > 1 ? counted(rows.length, 'song') : rows[0].title;
+  const text = rows.length > 1 ? plural(rows.length, '{{count}} song', '{{count}} songs') : rows[0].title;
   const label = h('bdi', { id: 'dragged', ariaHidden: 'true' }, text);
   const selectors = [
     'nav a[href*="/playlist/playlist-"]',
@@ -80,7 +80,7 @@ async function drop(rows, target) {
   selection.clear();
 
   if (playlistId) {
-    const title = target.querySelector('b')?.textContent ?? 'the playlist';
+    const title = target.querySelector('b')?.textContent ?? t('Playlist');
     await addToPlaylist({ id: playlistId, title }, rows);
   } else if (target.id === 'tab-heart') {
     await likeSongs(rows, true);

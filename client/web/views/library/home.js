@@ -14,6 +14,7 @@ import { cover } from '../../ui/cover.js';
 import { avatar, button, chips, fill, h, heading, lines, link, section } from '../../ui/dom.js';
 import { ask, field, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { t } from '../../ui/language.js';
 import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 import { wishTile } from '../party/wishes.js';
@@ -66,12 +67,12 @@ export async function homeView() {
   const resumeSection =
     tiles.length > 0 &&
     section(
-      'Continue listening',
+      t('Continue listening'),
       null,
       h('div', { id: 'continue', className: resumeLeads ? 'shelf' : 'tiles' }, tiles),
     );
 
-  const newest = added && forRoom(resumed, () => shelf('Recently added', added, '/library/albums?order=added'));
+  const newest = added && forRoom(resumed, () => shelf(t('Recently added'), added, '/library/albums?order=added'));
   const otherRooms = rooms.filter((room) => room !== ownRoom);
   const shared = roomSection(otherRooms, wishes);
   return h(
@@ -80,7 +81,7 @@ export async function homeView() {
     forRoom(resumed, () => greeting(!!added?.length)),
     !isGuest() && phoneLinks(),
     resumeLeads ? [resumeSection, shared, newest] : [newest, h('div', 'pair', resumeSection, shared)],
-    added?.length === 0 && !isGuest() && later(async () => (await lazy.browse()).emptyLibrary('No albums yet')),
+    added?.length === 0 && !isGuest() && later(async () => (await lazy.browse()).emptyLibrary(t('No albums yet'))),
     lower || later(lowerSections),
   );
 }
@@ -105,7 +106,7 @@ async function lowerSections() {
     albums('random'),
   ]);
   const different =
-    random?.length === SHELF_ITEMS && shelf('Something different', random, '/library/albums?order=random');
+    random?.length === SHELF_ITEMS && shelf(t('Something different'), random, '/library/albums?order=random');
   return [people, mixes, charts, different];
 }
 
@@ -130,29 +131,29 @@ function forRoom(resumed, build) {
   return element;
 }
 
-function timeOfDay() {
+function greetingText() {
   const hour = new Date().getHours();
-  if (hour < 5 || hour >= 18) return 'evening';
-  return hour < 12 ? 'morning' : 'afternoon';
+  if (hour < 5 || hour >= 18) return t('Good evening');
+  return hour < 12 ? t('Good morning') : t('Good afternoon');
 }
 
 /** @param {boolean} hasAlbums */
 function greeting(hasAlbums) {
   return heading(
-    `Good ${timeOfDay()}`,
-    hasAlbums && mayAdd('now') && button('Shuffle all', shuffleLibrary, { glyph: 'shuffle' }),
+    greetingText(),
+    hasAlbums && mayAdd('now') && button(t('Shuffle all'), shuffleLibrary, { glyph: 'shuffle' }),
   );
 }
 
 /** Links to the views that a phone has no tabs for. */
 function phoneLinks() {
   const labels = {
-    '/playlist/likes': 'Liked songs',
-    '/podcasts': 'Podcasts',
-    '/stations': 'Stations',
-    ...(hasAccount() && { '/people': 'Friends' }),
-    '/history': 'History',
-    '/stats': 'Statistics',
+    '/playlist/likes': t('Liked songs'),
+    '/podcasts': t('Podcasts'),
+    '/stations': t('Stations'),
+    ...(hasAccount() && { '/people': t('Friends') }),
+    '/history': t('History'),
+    '/stats': t('Statistics'),
   };
   return h('div', 'phone', chips(labels, ''));
 }
@@ -166,19 +167,19 @@ function roomSection(rooms, wishes) {
   const actions = h(
     'div',
     'actions',
-    button('Join', joinByCode, { id: 'join-room', className: 'plain' }),
-    !isGuest() && button('New room', newRoom, { id: 'new-room', glyph: 'add' }),
+    button(t('Join'), joinByCode, { id: 'join-room', className: 'plain' }),
+    !isGuest() && button(t('New room'), newRoom, { id: 'new-room', glyph: 'add' }),
   );
   const about = isGuest()
-    ? 'Open the link that you were given.'
-    : 'In a room, everybody hears the same music at the same instant.';
+    ? t('Open the link that you were given.')
+    : t('In a room, everybody hears the same music at the same instant.');
 
   const playing = rooms.filter((room) => room.playing);
   const idle = rooms.filter((room) => !room.playing);
   const tiles = [...playing, ...idle].map(roomTile);
   const content =
     tiles.length > 0 || wishes ? h('div', { id: 'rooms', className: 'tiles' }, tiles, wishes) : h('p', 'quiet', about);
-  return section('Rooms', actions, content);
+  return section(t('Rooms'), actions, content);
 }
 
 /** The day's first request generates the mixes. If that takes long, Home is shown without waiting for them. */
@@ -222,7 +223,7 @@ function resumeTile(code, entry) {
     'button',
     { className: 'tile', onclick },
     cover(asRow(entry)),
-    lines(entry.title, 'Where you left off'),
+    lines(entry.title, t('Where you left off')),
     icon('play'),
   );
 }
@@ -234,7 +235,7 @@ const roomTile = ({ room, name, owner, playing, live, current }) =>
     'tile',
     cover(current && !live ? asRow(current) : { type: 'room', id: '', title: name }),
     lines(name, owner?.name, live ?? current?.title),
-    playing && h('span', 'badge', 'Live'),
+    playing && h('span', 'badge', t('Live')),
   );
 
 /** The people who are listening now, with those that the user follows first. */
@@ -256,8 +257,8 @@ async function friends() {
     return h('li', 'row', main, likeButton({ type: 'person', id, title: name }));
   });
   return section(
-    'Friends listening now',
-    link('/people', 'quiet small', 'Show all'),
+    t('Friends listening now'),
+    link('/people', 'quiet small', t('Show all')),
     h('ul', { id: 'friends', className: 'tiles' }, rows),
   );
 }
@@ -266,18 +267,19 @@ function newRoom() {
   // A retry after a lost response reuses the session, so that it creates no second room.
   let session = randomHex(16);
   let guestsMaySearch = true;
+  const defaultName = t('{{name}}’s jam', { name: userName() });
   const fields = [
-    field('Name', 'name', { required: false, placeholder: `${userName()}’s jam`, maxLength: 100 }),
-    toggle('Guests may search the library', 'guests-search', guestsMaySearch, (isOn) => {
+    field(t('Name'), 'name', { required: false, placeholder: defaultName, maxLength: 100 }),
+    toggle(t('Guests may search the library'), 'guests-search', guestsMaySearch, (isOn) => {
       guestsMaySearch = isOn;
       return true;
     }),
   ];
 
-  ask('New room', 'Create', fields, async ({ name }) => {
+  ask(t('New room'), t('Create'), fields, async ({ name }) => {
     player.listen();
     keep('listens', 'yes');
-    await createRoom(name.trim() || `${userName()}’s jam`, session).catch((failure) => {
+    await createRoom(name.trim() || defaultName, session).catch((failure) => {
       if (failure.outcome === 'refused') session = randomHex(16);
       throw failure;
     });
@@ -287,11 +289,11 @@ function newRoom() {
 }
 
 function joinByCode() {
-  ask('Join a room', 'Join', [field('Code or link', 'code', { placeholder: 'ABCD-EFGH-JKMN' })], (values) => {
+  ask(t('Join a room'), t('Join'), [field(t('Code or link'), 'code', { placeholder: 'ABCD-EFGH-JKMN' })], (values) => {
     const withoutPrefix = values.code.trim().replace(/^.*\/j\//, '');
     const [typed, secret] = withoutPrefix.split('#');
     const code = roomCode(typed);
-    if (code.length !== ROOM_CODE_LENGTH) throw new Error('a code has 12 letters and digits');
+    if (code.length !== ROOM_CODE_LENGTH) throw new Error(t('A code has 12 letters and digits.'));
     go(`/j/${code}${secret ? `#${secret}` : ''}`);
   });
 }

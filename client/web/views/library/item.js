@@ -10,15 +10,16 @@ import { aheadOfList } from '../../state/queueing.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, dotted, fill, h, iconButton, link, section } from '../../ui/dom.js';
-import { counted, duration } from '../../ui/format.js';
+import { duration } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
 import { likeButton } from '../playlists/likes.js';
 import { stars } from '../playlists/ratings.js';
 import { radioButton, similarPreview } from '../radio/similar.js';
 import { showProfile } from './artist.js';
-import { isPlayable, openMenu, pathOf, shelf, songRow } from './rows.js';
+import { isPlayable, openMenu, pathOf, shelf, songRow, TYPE_LABELS } from './rows.js';
 import { leadingSongs, songsOf } from './songs.js';
 
 /** @import {ArrangedList} from './arranged-list.js' */
@@ -73,9 +74,9 @@ async function missingView({ signal, id }) {
   }
   return empty(
     'album',
-    'This is not in the library',
-    'It was removed, or you have no access to it.',
-    link('/search', 'button primary', 'Search'),
+    t('This is not in the library'),
+    t('It was removed, or you have no access to it.'),
+    link('/search', 'button primary', t('Search')),
   );
 }
 
@@ -87,7 +88,10 @@ async function missingView({ signal, id }) {
 async function albumParts(id, album, songs) {
   const artist = album.artists?.[0];
   await songs.start();
-  return [songs.element, artist && later(() => albumShelf(`More by ${artist.name}`, artist.id, id, 'main'))];
+  return [
+    songs.element,
+    artist && later(() => albumShelf(t('More by {{artist}}', { artist: artist.name }), artist.id, id, 'main')),
+  ];
 }
 
 /**
@@ -103,13 +107,13 @@ async function artistOrGenreParts(id, row, songs, head) {
 
   const [leading, albums, appearances] = await Promise.all([
     isArtist && leadingSongs(row),
-    albumShelf('Albums', id, id, isArtist ? 'main' : ''),
-    isArtist && albumShelf('Appears on', id, id, 'guest'),
+    albumShelf(t('Albums'), id, id, isArtist ? 'main' : ''),
+    isArtist && albumShelf(t('Appears on'), id, id, 'guest'),
     songs.start(),
     Promise.race([profile, new Promise((done) => setTimeout(done, PROFILE_WAIT_MS))]),
   ]);
 
-  const all = section('All songs', null, songs.element);
+  const all = section(t('All songs'), null, songs.element);
   if (isArtist && !leading) return [all, albums, appearances, about];
   return [leading, albums, appearances, about, all];
 }
@@ -124,23 +128,23 @@ function itemHead(row, songs) {
       .filter((target) => target.id !== row.id)
       .slice(0, LINKS_MAX)
       .map((target) => link(pathOf({ type, id: target.id }), 'strong', target.name));
-  const composer = row.composer && `Composed by ${row.composer}`;
+  const composer = row.composer && t('Composed by {{name}}', { name: row.composer });
   const details = [...links('artist', row.artists), composer, row.date?.slice(0, 4), ...links('genre', row.genres)];
 
   const mayLikeAndRate = !isGuest() && row.type !== 'genre';
   const actions = [
     mayLikeAndRate && likeButton(row),
-    iconButton('more', 'More', (event) => openMenu(event, row)),
+    iconButton('more', t('More'), (event) => openMenu(event, row)),
     mayLikeAndRate && stars(row),
   ];
-  return hero(row, row.type, details, actions, songs);
+  return hero(row, TYPE_LABELS[row.type], details, actions, songs);
 }
 
 /** @param {string} id */
 async function lyricsSection(id) {
   const { lines } = await loadLyrics(id);
   const text = lines.map((line) => line.text).join('\n');
-  return text && section('Lyrics', null, h('p', { className: 'prose', dir: 'auto' }, text));
+  return text && section(t('Lyrics'), null, h('p', { className: 'prose', dir: 'auto' }, text));
 }
 
 /**
@@ -164,7 +168,10 @@ async function albumShelf(title, within, except, role) {
  * @param {ArrangedList} [songs] If given, its songs are played as they are shown.
  */
 export function hero(row, kind, details, actions, songs) {
-  const size = [!!row.songs && counted(row.songs, 'song'), !!row.length_ms && duration(row.length_ms)];
+  const size = [
+    !!row.songs && plural(row.songs, '{{count}} song', '{{count}} songs'),
+    !!row.length_ms && duration(row.length_ms),
+  ];
   const isEmpty = row.type !== 'song' && !row.songs;
   if (isEmpty) return banner(row, kind, [...details, ...size], actions);
 
@@ -192,8 +199,8 @@ function playButtons(row, start, songs) {
   bindPlayButton(main, isStarted, () => start(whenListsPlay()));
   return [
     main,
-    row.type !== 'song' && requesting(iconButton('shuffle', 'Shuffle', () => start(whenListsPlay(), true))),
-    visit.isJam && requesting(iconButton('add', 'Add all', () => start('end'), { id: 'add-all' })),
+    row.type !== 'song' && requesting(iconButton('shuffle', t('Shuffle'), () => start(whenListsPlay(), true))),
+    visit.isJam && requesting(iconButton('add', t('Add all'), () => start('end'), { id: 'add-all' })),
   ];
 }
 
@@ -209,11 +216,11 @@ function requestButtons(row, start, songs) {
   const addAll = () => start('end');
   /** @type {Parameters<typeof button>[2]} */
   const main = { id: 'play-all', className: 'primary large', glyph: 'add' };
-  if (row.type === 'song' || row.songs === 1) return [requesting(button('Add', addAll, main))];
+  if (row.type === 'song' || row.songs === 1) return [requesting(button(t('Add'), addAll, main))];
 
   return [
-    songs && requesting(button('Random song', () => attempt(() => addRandomSong(songs)), main)),
-    requesting(button('Add all', addAll, { id: 'request-all' })),
+    songs && requesting(button(t('Random song'), () => attempt(() => addRandomSong(songs)), main)),
+    requesting(button(t('Add all'), addAll, { id: 'request-all' })),
   ];
 }
 
@@ -229,7 +236,7 @@ async function addRandomSong({ list }) {
     const row = await list?.at((first + step) % total);
     if (row?.type === 'song' && isPlayable(row)) return add(row);
   }
-  toast('No song was found that can play now');
+  toast(t('No song was found that can play now'));
 }
 
 /**
@@ -262,7 +269,7 @@ function bindPlayButton(element, isStarted, start) {
   const isNew = changes();
   /** @returns {{label: string, glyph: import('../../ui/dom.js').IconName, press: () => unknown}} */
   const state = () => {
-    if (!isStarted()) return { label: 'Play', glyph: 'play', press: start };
+    if (!isStarted()) return { label: t('Play'), glyph: 'play', press: start };
 
     // A second tap must not pause somebody's request.
     if (isListWaiting()) {
@@ -270,11 +277,13 @@ function bindPlayButton(element, isStarted, start) {
         // The toast of the first tap says the same, and replacing it would remove its Undo button.
         if (!document.getElementById('undo')) toast(`It plays after ${aheadOfList()}. The menu has “Play now”.`);
       };
-      return { label: 'Queued', glyph: 'check', press };
+      return { label: t('Queued'), glyph: 'check', press };
     }
 
     const press = () => deck().toggle();
-    return deck().isPlaying ? { label: 'Pause', glyph: 'pause', press } : { label: 'Resume', glyph: 'play', press };
+    return deck().isPlaying
+      ? { label: t('Pause'), glyph: 'pause', press }
+      : { label: t('Resume'), glyph: 'play', press };
   };
 
   element.onclick = () => state().press();

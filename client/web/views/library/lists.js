@@ -3,6 +3,7 @@
 
 import { changes, watch } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
+import { t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { startRoving } from '../../ui/roving.js';
 import { startDragging } from './dragging.js';
@@ -11,7 +12,7 @@ import { positionOf } from './positions.js';
 import { rowOf } from './rows.js';
 import { selection } from './selection.js';
 
-/** The name of the person who requested each waiting song, by `keyOf`. @type {Map<string, string>} */
+/** The mark that names who requested each waiting song, by `keyOf`. @type {Map<string, string>} */
 let requesters = new Map();
 
 /**
@@ -20,6 +21,10 @@ let requesters = new Map();
  */
 const keyOf = ({ title, artist, album }) => [title, artist, album].join('\n');
 
+/** @param {import('../../api.js').Entry['added_by']} person */
+const queuedBy = (person) =>
+  visit.room?.isYou(person) ? t('Queued by you') : t('Queued by {{name}}', { name: person.name });
+
 /** Keeps `requesters` current. It uses the entries that the socket carries anyway, so many phones add no load. */
 function followRequests() {
   const isNew = changes();
@@ -27,15 +32,14 @@ function followRequests() {
     if (!isNew([visit.code, visit.state?.revision, visit.current?.entry])) return;
     const requested = visit.entries.slice(1).filter(({ entry }) => !visit.state?.list?.entries.includes(entry));
     // In reverse, so that the first request for a song wins.
-    requesters = new Map(requested.reverse().map((entry) => [keyOf(entry), visit.nameOf(entry.added_by)]));
+    requesters = new Map(requested.reverse().map((entry) => [keyOf(entry), queuedBy(entry.added_by)]));
     markRequests();
   });
 }
 
 function markRequests() {
   for (const row of document.querySelectorAll('#view .song-row')) {
-    const requester = requesters.get(keyOf(rowOf.get(row) ?? {}));
-    const text = requester ? `Queued by ${requester}` : '';
+    const text = requesters.get(keyOf(rowOf.get(row) ?? {})) ?? '';
     const mark = row.querySelector('.queued');
     if (mark && mark.textContent !== text) mark.textContent = text;
   }

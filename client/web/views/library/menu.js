@@ -9,6 +9,7 @@ import { currentEpisode } from '../../state/current.js';
 import { deck } from '../../state/deck.js';
 import { startRadio } from '../../state/radio.js';
 import { h } from '../../ui/dom.js';
+import { t, tIn } from '../../ui/language.js';
 import { menu } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
 import { editRegions } from '../account/regions.js';
@@ -43,9 +44,9 @@ const ARTISTS_MAX = 3;
 const ITEM_TYPES = ['song', 'album', 'artist'];
 /** @type {Record<string, {like: string, unlike: string}>} */
 const LIKE_LABELS = {
-  song: { like: 'Like', unlike: 'Unlike' },
-  album: { like: 'Save', unlike: 'Remove from saved' },
-  artist: { like: 'Follow', unlike: 'Unfollow' },
+  song: { like: t('Like'), unlike: t('Unlike') },
+  album: { like: tIn('album', 'Save'), unlike: t('Remove from saved') },
+  artist: { like: t('Follow'), unlike: t('Unfollow') },
 };
 
 /**
@@ -70,7 +71,7 @@ export async function itemMenu(event, given, { items = [], queueing } = {}) {
   const groups = [
     [
       ...(queueing ?? queueingItems(row)),
-      isKnown(row) && mayAdd('now') && { glyph: 'radio', label: 'Start radio', run: () => startRadio(row) },
+      isKnown(row) && mayAdd('now') && { glyph: 'radio', label: t('Start radio'), run: () => startRadio(row) },
     ],
     isGuest() ? [] : collectionItems(lookup, mayLike),
     navigationItems(row),
@@ -129,10 +130,14 @@ const usesRegions = () =>
 function queueingItems(row) {
   const mayFollowRequests = row.type !== 'song' && whenListsPlay() === 'list' && mayAdd('list');
   return [
-    mayAdd('now') && { glyph: 'play', label: 'Play now', run: () => add(row, { when: 'now' }) },
-    mayFollowRequests && { glyph: 'history', label: 'Play after the requests', run: () => add(row, { when: 'list' }) },
-    mayAdd('next') && { glyph: 'skip', label: 'Play next', run: () => add(row, { when: 'next' }) },
-    mayAdd() && { glyph: 'queue', label: 'Add to the queue', run: () => add(row) },
+    mayAdd('now') && { glyph: 'play', label: t('Play now'), run: () => add(row, { when: 'now' }) },
+    mayFollowRequests && {
+      glyph: 'history',
+      label: t('Play after the requests'),
+      run: () => add(row, { when: 'list' }),
+    },
+    mayAdd('next') && { glyph: 'skip', label: t('Play next'), run: () => add(row, { when: 'next' }) },
+    mayAdd() && { glyph: 'queue', label: t('Add to the queue'), run: () => add(row) },
   ];
 }
 
@@ -147,9 +152,9 @@ function collectionItems({ row, isLiked }, mayLike) {
   const mayDownload = isSupported() && (isItem(row) || /^(likes$|playlist-)/.test(row.id));
   const download = async () => (await lazy.offline()).askToDownload(row);
   return [
-    { glyph: 'add', label: 'Add to a playlist', run: () => choosePlaylist([row]) },
+    { glyph: 'add', label: t('Add to a playlist'), run: () => choosePlaylist([row]) },
     mayLike && { glyph: 'heart', label: isLiked ? unlike : like, run: () => setLiked(row, !isLiked) },
-    mayDownload && { glyph: 'download', label: 'Download', run: download },
+    mayDownload && { glyph: 'download', label: t('Download'), run: download },
     isItem(row) && stars(row),
   ];
 }
@@ -167,12 +172,17 @@ function navigationItems(row) {
   /** @type {MenuItem[]} */
   const artists = (row.artists ?? [])
     .slice(0, ARTISTS_MAX)
-    .map(({ id, name }) => id !== row.id && { glyph: 'artist', label: `Go to ${name}`, run: open('artist', id) });
+    .filter(({ id }) => id !== row.id)
+    .map(({ id, name }) => ({
+      glyph: 'artist',
+      label: t('Go to {{artist}}', { artist: name }),
+      run: open('artist', id),
+    }));
   return [
     row.type === 'song' &&
-      !!row.album_id && { glyph: 'album', label: 'Go to the album', run: open('album', row.album_id) },
+      !!row.album_id && { glyph: 'album', label: t('Go to the album'), run: open('album', row.album_id) },
     ...artists,
-    isItem(row) && { glyph: 'search', label: 'More like this', run: open('similar', row.id) },
+    isItem(row) && { glyph: 'search', label: t('More like this'), run: open('similar', row.id) },
   ];
 }
 
@@ -183,12 +193,12 @@ function navigationItems(row) {
  * @returns {MenuItem[]}
  */
 function toolItems({ row, hasRegions }, position) {
-  const share = () => showLink(row.title, pathOf(row), 'For people who can use this library.');
+  const share = () => showLink(row.title, pathOf(row), t('For people who can use this library.'));
   const limit = () => editRegions({ type: 'item', id: row.id, title: row.title });
   return [
-    position && { glyph: 'check', label: 'Select', run: () => lazy.lists().then(() => selection.toggle(position)) },
-    (isItem(row) || row.type === 'genre') && { glyph: 'share', label: 'Share', run: share },
-    isKnown(row) && row.type === 'song' && { glyph: 'info', label: 'Details', run: () => showDetails(row) },
-    isItem(row) && hasRegions && { glyph: 'globe', label: 'Limit to regions', run: limit },
+    position && { glyph: 'check', label: t('Select'), run: () => lazy.lists().then(() => selection.toggle(position)) },
+    (isItem(row) || row.type === 'genre') && { glyph: 'share', label: t('Share'), run: share },
+    isKnown(row) && row.type === 'song' && { glyph: 'info', label: t('Details'), run: () => showDetails(row) },
+    isItem(row) && hasRegions && { glyph: 'globe', label: t('Limit to regions'), run: limit },
   ];
 }

@@ -1,13 +1,14 @@
 // The user's mixes as rows, and their shelf on Home. Their own view is in radio/mixes.js.
 
 import { rpc } from '../../state/app.js';
+import { t } from '../../ui/language.js';
 import { shelf } from './rows.js';
 
 /** @import {Row} from '../../types.js' */
 /** @import {Mix} from '../../wire.js' */
 
 /** The subtitles of mixes, by kind. Any other kind names its first artists. @type {Record<string, string>} */
-const ABOUT = { weekly: 'Songs that you have not played', new: 'From artists that you follow' };
+const ABOUT = { weekly: t('Songs that you have not played'), new: t('From artists that you follow') };
 const ARTISTS_NAMED = 3;
 
 /** @returns {Promise<Mix[]>} */
@@ -32,5 +33,5 @@ export function mixRow({ id, kind, title, songs }) {
 
 export async function mixShelf() {
   const mixes = await loadMixes();
-  return shelf('Made for you', mixes.map(mixRow), '/mix');
+  return shelf(t('Made for you'), mixes.map(mixRow), '/mix');
 }

@@ -6,8 +6,9 @@ import { deck } from '../../state/deck.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { dotted, fill, h, iconButton, lines, link, section, tint, write } from '../../ui/dom.js';
-import { capital, counted, minutes } from '../../ui/format.js';
+import { minutes } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { likeButton } from '../playlists/likes.js';
@@ -17,7 +18,27 @@ import { whenOnline } from './returning.js';
 /** @import {MenuItem} from '../../ui/overlays.js' */
 
 /** Why a song cannot play, by its state. @type {Record<string, string>} */
-const UNAVAILABLE = { offline: 'Its folder is offline', missing: 'Missing', restricted: 'You have no access' };
+const UNAVAILABLE = { offline: t('Its folder is offline'), missing: t('Missing'), restricted: t('You have no access') };
+
+/** What one row is called, by its type. @type {Record<string, string>} */
+export const TYPE_LABELS = {
+  song: t('Song'),
+  album: t('Album'),
+  artist: t('Artist'),
+  genre: t('Genre'),
+  playlist: t('Playlist'),
+  podcast: t('Podcast'),
+};
+
+/** The heading above several rows, by their type. @type {Record<string, string>} */
+export const TYPE_HEADINGS = {
+  song: t('Songs'),
+  album: t('Albums'),
+  artist: t('Artists'),
+  genre: t('Genres'),
+  playlist: t('Playlists'),
+  podcast: t('Podcasts'),
+};
 
 /** @param {Row} song */
 export const isPlayable = (song) => !UNAVAILABLE[song.state ?? ''];
@@ -75,7 +96,7 @@ export const albumLink = ({ album, album_id: id }) =>
  */
 export function songRow(song, { within, from, number, albumArtist, detail, items, columns } = {}) {
   const problem = UNAVAILABLE[song.state ?? ''];
-  const title = song.title || 'Unavailable song';
+  const title = song.title || t('Unavailable song');
   // An offline folder may have come back since the row was fetched, so a tap still asks the node.
   const isDisabled = !!problem && song.state !== 'offline';
   const namesArtist = song.artist !== albumArtist;
@@ -84,8 +105,7 @@ export function songRow(song, { within, from, number, albumArtist, detail, items
   const { names, outcome, showProblem } = songLines(song, title, byline, detail);
 
   /** @type {import('../../state/queueing.js').Say} */
-  const showOutcome = (text) => {
-    const isQueued = /^(Added|Upvoted)/.test(text);
+  const showOutcome = (text, isQueued = false) => {
     if (text !== outcome.textContent) fill(addButton, icon(isQueued ? 'check' : 'add'));
     if (isQueued && problem) showProblem('');
     write(outcome, text);
@@ -104,7 +124,7 @@ export function songRow(song, { within, from, number, albumArtist, detail, items
   };
   const more = (/** @type {MouseEvent} */ event) => openMenu(event, song, { items });
 
-  const addButton = iconButton('add', `Add ${title} to the queue`, () => queue(song, {}), {
+  const addButton = iconButton('add', t('Add {{title}} to the queue', { title }), () => queue(song, {}), {
     className: 'plus',
     disabled: isDisabled,
   });
@@ -120,7 +140,7 @@ export function songRow(song, { within, from, number, albumArtist, detail, items
     !isGuest() && song.id && likeButton(song),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
     mayAdd() && requesting(addButton),
-    iconButton('more', `More about ${title}`, more, { className: 'more' }),
+    iconButton('more', t('More about {{title}}', { title }), more, { className: 'more' }),
   );
 
   if (song.state === 'offline') {
@@ -146,7 +166,7 @@ export function songRow(song, { within, from, number, albumArtist, detail, items
  * @param {string} [detail]
  */
 function songLines(song, title, byline, detail) {
-  const remarks = [song.close && 'Close match', song.explicit && 'Explicit', detail];
+  const remarks = [song.close && t('Close match'), song.explicit && t('Explicit'), detail];
   const label = h('span', '');
   const showProblem = (/** @type {string | undefined} */ problem) => fill(label, dotted([problem, ...remarks]));
   showProblem(UNAVAILABLE[song.state ?? '']);
@@ -170,12 +190,17 @@ export function itemRow(row, among) {
   const more = (/** @type {MouseEvent} */ event) => {
     if (hasMenu) openMenu(event, row);
   };
-  const names = lines(row.title, row.close && 'Close match', capital(row.type), row.type !== 'artist' && row.artist);
+  const names = lines(
+    row.title,
+    row.close && t('Close match'),
+    TYPE_LABELS[row.type],
+    row.type !== 'artist' && row.artist,
+  );
   const element = h(
     'li',
     { className: 'row', oncontextmenu: more },
     link(pathOf(row), 'main', cover(row), names),
-    hasMenu && iconButton('more', `More about ${row.title}`, more),
+    hasMenu && iconButton('more', t('More about {{title}}', { title: row.title }), more),
   );
   rowOf.set(element, row);
   return element;
@@ -185,7 +210,7 @@ export function itemRow(row, among) {
 export function card(row) {
   const details = ['album', 'mix'].includes(row.type)
     ? [row.artist, row.date?.slice(0, 4)]
-    : [counted(row.songs ?? 0, 'song')];
+    : [plural(row.songs ?? 0, '{{count}} song', '{{count}} songs')];
   const element = h(
     'li',
     { className: 'card', oncontextmenu: (event) => openMenu(event, row) },
@@ -202,9 +227,10 @@ export function card(row) {
  */
 export function cardButton(row) {
   const glyph = visit.isJam ? 'add' : 'play';
-  const verb = visit.isJam ? 'Queue' : 'Play';
+  const { title } = row;
+  const label = visit.isJam ? t('Queue {{title}}', { title }) : t('Play {{title}}', { title });
   const play = () => add(row, { when: visit.isJam ? 'end' : 'now' });
-  return requesting(iconButton(glyph, `${verb} ${row.title}`, play, { className: 'primary' }));
+  return requesting(iconButton(glyph, label, play, { className: 'primary' }));
 }
 
 /**
@@ -214,7 +240,7 @@ export function cardButton(row) {
  * @param {string} [path] Where "Show all" leads.
  */
 export const shelf = (title, rows, path) =>
-  rows.length > 0 && section(title, path && link(path, 'quiet small', 'Show all'), h('ul', 'shelf', rows.map(card)));
+  rows.length > 0 && section(title, path && link(path, 'quiet small', t('Show all')), h('ul', 'shelf', rows.map(card)));
 
 /** @param {Row[]} genres */
 export const genreTiles = (genres) =>

@@ -6,14 +6,14 @@ import { catalog } from '../../state/catalog.js';
 import { searchTitle } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { button, h, section } from '../../ui/dom.js';
-import { capital } from '../../ui/format.js';
+import { t } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
 import { attempt } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 import { isScanning } from '../server/scan.js';
-import { card, cardButton, genreTiles, itemRow } from './rows.js';
-import { emptyIfForbidden, fallbackButton, roomSongs, TYPES, TYPING_PAUSE_MS } from './search.js';
+import { card, cardButton, genreTiles, itemRow, TYPE_HEADINGS } from './rows.js';
+import { emptyIfForbidden, fallbackButton, roomSongs, TYPING_PAUSE_MS } from './search.js';
 import { GROUP_TYPES, otherGroups, songGroup } from './search-groups.js';
 
 /** @import {Row, Source} from '../../types.js' */
@@ -21,7 +21,7 @@ import { GROUP_TYPES, otherGroups, songGroup } from './search-groups.js';
 /**
  * @typedef {object} Search
  * @property {string} words
- * @property {string} type A key of `TYPES`.
+ * @property {string} type A key of `TYPES` in search.js.
  * @property {AbortSignal} signal
  * @property {() => unknown} reload Runs the search again.
  * @property {(type: string) => void} choose Limits it to one type.
@@ -34,6 +34,13 @@ const FEW_RESULTS = 20;
 /** How many matches are sorted into groups. */
 const GROUPED_ROWS = 40;
 const STATIONS_MAX = 5;
+/** For the types to which a search can be limited. @type {Record<string, string>} */
+const SHOW_ALL_LABELS = {
+  song: t('Show all songs'),
+  album: t('Show all albums'),
+  artist: t('Show all artists'),
+  playlist: t('Show all playlists'),
+};
 
 const typingPause = () => new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
 
@@ -86,7 +93,7 @@ async function groupedResults(search) {
 
   const parts = [
     top && topResult(top, row(top)),
-    songs.rows.length > 0 && section('Songs', moreSongs, h('ul', { id: 'found-songs' }, songs.rows.map(row))),
+    songs.rows.length > 0 && section(t('Songs'), moreSongs, h('ul', { id: 'found-songs' }, songs.rows.map(row))),
     stations,
     ...(isWhole ? groupSections(search, matches) : [later(() => completeGroups(search, matches))]),
     total < FEW_RESULTS && later(() => afterFewResults(search, matches, !!stations)),
@@ -101,7 +108,7 @@ async function groupedResults(search) {
 function topResult(top, element) {
   const hasButton = !['song', 'podcast'].includes(top.type) && !isGuest() && mayAdd();
   if (hasButton) element.lastElementChild?.before(cardButton(top));
-  return section('Top result', null, h('ul', { id: 'top-result' }, element));
+  return section(t('Top result'), null, h('ul', { id: 'top-result' }, element));
 }
 
 /**
@@ -109,7 +116,8 @@ function topResult(top, element) {
  * @param {string} type
  */
 const showAllButton = ({ choose }, type) =>
-  type in TYPES && button('Show all', () => choose(type), { className: 'plain small', ariaLabel: `Show all ${type}s` });
+  type in SHOW_ALL_LABELS &&
+  button(t('Show all'), () => choose(type), { className: 'plain small', ariaLabel: SHOW_ALL_LABELS[type] });
 
 /**
  * @param {Search} search
@@ -117,7 +125,7 @@ const showAllButton = ({ choose }, type) =>
  */
 function groupSections(search, matches) {
   return otherGroups(matches).map(({ type, rows }) => {
-    const title = `${capital(type)}s`;
+    const title = TYPE_HEADINGS[type];
     if (type === 'genre') return section(title, null, genreTiles(rows));
     if (type === 'podcast') {
       const items = rows.map((row) => itemRow(row));
@@ -157,9 +165,9 @@ async function afterFewResults(search, matches, hasStations) {
 
 /** @param {Search} search */
 function scanRemark({ reload }) {
-  const about = h('span', 'quiet wraps', 'More songs may turn up when it has finished.');
-  const text = h('span', 'lines', h('b', 'wraps', 'The library is being scanned'), about);
-  const row = h('div', 'setting', text, button('Search again', reload));
+  const about = h('span', 'quiet wraps', t('More songs may turn up when it has finished.'));
+  const text = h('span', 'lines', h('b', 'wraps', t('The library is being scanned')), about);
+  const row = h('div', 'setting', text, button(t('Search again'), reload));
   return h('div', { id: 'found-scan', className: 'group', role: 'status' }, row);
 }
 
@@ -177,8 +185,8 @@ async function otherSources({ words, type }, matches, hasStations) {
 
   if (hasStations) return null;
   if (matches.length === 0) {
-    const title = `Nothing found for “${words}”`;
-    return empty('search', title, 'Try fewer or other words.', wishButton(words), fallbackButton());
+    const title = t('Nothing found for “{{words}}”', { words });
+    return empty('search', title, t('Try fewer or other words.'), wishButton(words), fallbackButton());
   }
   const hasOnlyCloseMatches = matches.every((item) => item.close);
   return hasOnlyCloseMatches && h('div', 'actions', wishButton(words));
@@ -197,12 +205,12 @@ async function stationList(words, reload) {
 
   const { stationRow } = await lazy.stationRows();
   const rows = found.stations.slice(0, STATIONS_MAX).map((station) => stationRow(station, reload));
-  return section('Stations', null, h('ul', { id: 'found-stations' }, rows));
+  return section(t('Stations'), null, h('ul', { id: 'found-stations' }, rows));
 }
 
 /** @param {string} words */
 function wishButton(words) {
   if (!visit.isJam || !visit.may('edit_own')) return null;
   const wish = () => attempt(async () => (await lazy.wishes()).askWish(words));
-  return button('Wish for it', wish, { id: 'add-wish', className: 'primary', glyph: 'add' });
+  return button(t('Wish for it'), wish, { id: 'add-wish', className: 'primary', glyph: 'add' });
 }

@@ -7,8 +7,8 @@ import { asRow, catalog } from '../../state/catalog.js';
 import { afterFirstSound } from '../../state/priority.js';
 import { visit } from '../../state/visit.js';
 import { button, fill, h, iconButton, link, section, write } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { empty, failed, loading } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
@@ -22,13 +22,13 @@ const SUGGESTIONS = { songs: 6, albums: 8, genres: 12 };
 const PAGE_ROWS = 500;
 /** How many songs are examined to find some that can play. */
 const CANDIDATES_MAX = 2_000;
-export const TYPES = {
-  '': 'All',
-  song: 'Songs',
-  album: 'Albums',
-  artist: 'Artists',
-  playlist: 'Playlists',
-  room: 'From rooms',
+const TYPES = {
+  '': t('All'),
+  song: t('Songs'),
+  album: t('Albums'),
+  artist: t('Artists'),
+  playlist: t('Playlists'),
+  room: t('From rooms'),
 };
 /** Searching the songs of rooms is a rate-limited scan, so it waits for a pause in typing. The address does too. */
 export const TYPING_PAUSE_MS = 250;
@@ -91,7 +91,7 @@ export async function searchView({ signal, query }) {
     shownSearch.abort();
     shownSearch = thisSearch;
     found.ariaBusy = null;
-    write(count, result.total ? counted(result.total, 'result') : '');
+    write(count, result.total ? plural(result.total, '{{count}} result', '{{count}} results') : '');
     fill(found, result.parts);
     found.closest('.scroller')?.scrollTo(0, 0);
     result.list?.draw();
@@ -107,7 +107,7 @@ export async function searchView({ signal, query }) {
   shownEntries.add(history.state?.key);
 
   const box = h('div', 'inline', h('label', 'search-field', icon('search'), input), mayAdd() && filePicker());
-  return h('div', 'view', h('h1', 'unseen', 'Search'), h('div', 'sticky', box, filters.element), count, found);
+  return h('div', 'view', h('h1', 'unseen', t('Search')), h('div', 'sticky', box, filters.element), count, found);
 }
 
 /**
@@ -137,8 +137,8 @@ const searchField = (value) =>
     maxLength: 200,
     autocomplete: 'off',
     spellcheck: false,
-    ariaLabel: 'Search',
-    placeholder: visit.isJam ? 'Find a song to add' : 'Songs, albums, artists',
+    ariaLabel: t('Search'),
+    placeholder: visit.isJam ? t('Find a song to add') : t('Songs, albums, artists'),
     value,
     autofocus: matchMedia('(hover: hover)').matches,
   });
@@ -173,7 +173,10 @@ function filePicker() {
     input.value = '';
     attempt(async () => (await lazy.uploads()).uploadAll(files, false));
   };
-  return [requesting(iconButton('upload', 'Add files from this device', () => input.click(), { id: 'drop' })), input];
+  return [
+    requesting(iconButton('upload', t('Add files from this device'), () => input.click(), { id: 'drop' })),
+    input,
+  ];
 }
 
 /**
@@ -188,8 +191,8 @@ async function results(search) {
 /** What the user can do when there is nothing to choose from. */
 export const fallbackButton = () =>
   mayAdd()
-    ? button('Add files from this device', () => document.getElementById('files')?.click(), { glyph: 'upload' })
-    : link('/', 'button', 'Home');
+    ? button(t('Add files from this device'), () => document.getElementById('files')?.click(), { glyph: 'upload' })
+    : link('/', 'button', t('Home'));
 
 /**
  * Searches the songs of the user's rooms, which are all that knows of uploads outside the library.
@@ -200,7 +203,7 @@ export async function roomSongs(words, except) {
   if (!visit.room || offline.isOn) return null;
 
   const list = h('ul', '');
-  const more = button('Show more', () => attempt(load));
+  const more = button(t('Show more'), () => attempt(load));
   const isNew = (/** @type {Partial<Row>} */ song) =>
     !except.some((row) => row.track === song.track || (row.title === song.title && row.artist === song.artist));
   let offset = 0;
@@ -212,7 +215,7 @@ export async function roomSongs(words, except) {
   };
 
   await load();
-  return list.firstChild && section('From your rooms and uploads', null, list, more);
+  return list.firstChild && section(t('From your rooms and uploads'), null, list, more);
 }
 
 /**
@@ -242,16 +245,16 @@ async function suggestions() {
   const songs = await preferPlayable(randomSongs);
 
   if (songs.length === 0) {
-    const reason = isGuest() ? 'The host has not shared a library with this room.' : 'The library is empty.';
+    const reason = isGuest() ? t('The host has not shared a library with this room.') : t('The library is empty.');
     const uploads = await roomSongs('', []);
-    return { parts: [uploads ?? empty('song', 'No songs to choose from yet', reason, fallbackButton())] };
+    return { parts: [uploads ?? empty('song', t('No songs to choose from yet'), reason, fallbackButton())] };
   }
 
-  const rows = songs.map((song, index) => itemRow(song, { title: 'Suggestions', songs, index }));
+  const rows = songs.map((song, index) => itemRow(song, { title: t('Suggestions'), songs, index }));
   const parts = [
-    section('How about these?', null, h('ul', '', rows)),
-    shelf('Recently added', albums, '/library/albums?order=added'),
-    genres.length > 0 && section('Genres', null, genreTiles(genres)),
+    section(t('How about these?'), null, h('ul', '', rows)),
+    shelf(t('Recently added'), albums, '/library/albums?order=added'),
+    genres.length > 0 && section(t('Genres'), null, genreTiles(genres)),
   ];
   return { parts };
 }

@@ -4,7 +4,7 @@ import { mayAdd } from '../../state/adding.js';
 import { isGuest } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { fill, h, iconButton, write } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, menu, toast } from '../../ui/overlays.js';
 import { enter } from '../../ui/roving.js';
 import { choosePlaylist } from '../playlists/collect.js';
@@ -42,8 +42,11 @@ class Selection {
   /** Increases with each change, so that a range that is still loading is abandoned. */
   #version = 0;
   #count = h('b', { role: 'status' });
-  #bar = h('section', { id: 'selection', ariaLabel: 'Selected songs' });
-  #more = iconButton('more', 'More', (event) => this.openMenu(event), { title: 'More (A)', ariaKeyShortcuts: 'A' });
+  #bar = h('section', { id: 'selection', ariaLabel: t('Selected songs') });
+  #more = iconButton('more', t('More'), (event) => this.openMenu(event), {
+    title: t('More (A)'),
+    ariaKeyShortcuts: 'A',
+  });
 
   /** The selected songs, in the order of the list. */
   get songs() {
@@ -129,22 +132,22 @@ class Selection {
   openMenu(event) {
     const { list, removeAction } = this;
     const playNext = this.#action((songs) => queueSongs(songs, 'next'));
-    menu(event, counted(this.#chosen.size, 'song'), [
+    menu(event, plural(this.#chosen.size, '{{count}} song', '{{count}} songs'), [
       ...this.#mainItems(),
       visit.isJam && this.#playNowItem(),
-      mayAdd('next') && { glyph: 'skip', label: 'Play next', run: playNext },
-      !isGuest() && { glyph: 'heart', label: 'Like', run: this.#action((songs) => likeSongs(songs, true)) },
-      !isGuest() && { glyph: 'heart', label: 'Unlike', run: this.#action((songs) => likeSongs(songs, false)) },
-      removeAction && { glyph: 'close', label: 'Remove from this playlist', run: removeAction },
+      mayAdd('next') && { glyph: 'skip', label: t('Play next'), run: playNext },
+      !isGuest() && { glyph: 'heart', label: t('Like'), run: this.#action((songs) => likeSongs(songs, true)) },
+      !isGuest() && { glyph: 'heart', label: t('Unlike'), run: this.#action((songs) => likeSongs(songs, false)) },
+      removeAction && { glyph: 'close', label: t('Remove from this playlist'), run: removeAction },
       deleteUploadsItem(this.songs),
-      list && { glyph: 'check', label: 'Select all', run: () => this.selectAll(list) },
+      list && { glyph: 'check', label: t('Select all'), run: () => this.selectAll(list) },
     ]);
   }
 
   /** @returns {MenuItem} */
   #playNowItem() {
     const run = this.#action((songs) => queueSongs(songs, 'now'));
-    return mayAdd('now') && { glyph: 'play', label: 'Play now', run };
+    return mayAdd('now') && { glyph: 'play', label: t('Play now'), run };
   }
 
   /**
@@ -156,8 +159,8 @@ class Selection {
     const addToPlaylist = () => choosePlaylist(this.songs, () => this.clear());
     return [
       !visit.isJam && this.#playNowItem(),
-      mayAdd() && { glyph: 'queue', label: 'Add to the queue', run: addToQueue },
-      !isGuest() && { glyph: 'add', label: 'Add to a playlist', run: addToPlaylist },
+      mayAdd() && { glyph: 'queue', label: t('Add to the queue'), run: addToQueue },
+      !isGuest() && { glyph: 'add', label: t('Add to a playlist'), run: addToPlaylist },
     ];
   }
 
@@ -190,11 +193,11 @@ class Selection {
     this.draw();
     if (this.#chosen.size === 0) this.#hideBar();
     else if (!this.#bar.isConnected) this.#showBar();
-    write(this.#count, `${this.#chosen.size.toLocaleString('en')} selected`);
+    write(this.#count, plural(this.#chosen.size, '{{count}} selected', '{{count}} selected'));
   }
 
   #showBar() {
-    const close = iconButton('close', 'End the selection', () => this.clear());
+    const close = iconButton('close', t('End the selection'), () => this.clear());
     const buttons = this.#mainItems().map(
       (item) => item && iconButton(item.glyph, item.label, () => attempt(item.run), { className: 'labelled' }),
     );
@@ -217,7 +220,7 @@ class Selection {
  */
 function add(selected, chosen) {
   if (selected.size >= SONGS_MAX && !selected.has(keyOf(chosen))) {
-    toast(`You can select ${counted(SONGS_MAX, 'song')} at most`);
+    toast(plural(SONGS_MAX, 'You can select {{count}} song at most', 'You can select {{count}} songs at most'));
     return false;
   }
   if (chosen.row.type === 'song' && chosen.row.id) selected.set(keyOf(chosen), chosen);

@@ -5,6 +5,7 @@ import { catalog, listing } from '../../state/catalog.js';
 import { visit } from '../../state/visit.js';
 import { button, h, section } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
+import { t } from '../../ui/language.js';
 import { ArrangedList } from './arranged-list.js';
 import { loadRows } from './bulk.js';
 import { cells } from './columns.js';
@@ -71,7 +72,9 @@ function withDiscHeadings(source) {
     const rows = [];
     for (const [index, song] of songs.entries()) {
       const disc = discs[index];
-      if (needsHeadings && disc !== discs[index - 1]) rows.push({ type: 'disc', id: '', title: `Disc ${disc}` });
+      if (needsHeadings && disc !== discs[index - 1]) {
+        rows.push({ type: 'disc', id: '', title: t('Disc {{number}}', { number: disc }) });
+      }
       rows.push({ ...song, number: song.number || index + 1 });
     }
     return { rows: rows.slice(offset, offset + limit), total: rows.length, headings: rows.length - songs.length };
@@ -85,13 +88,13 @@ function withDiscHeadings(source) {
  */
 export async function leadingSongs(artist) {
   const { rows: top } = await rpc('Browse/TopSongs', { id: artist.id, room: isGuest() ? visit.code : '' });
-  if (top.length > 0) return songSection('Top songs', `Top songs of ${artist.title}`, top);
+  if (top.length > 0) return songSection(t('Top songs'), t('Top songs of {{artist}}', { artist: artist.title }), top);
   if ((artist.songs ?? 0) <= SHORT_LIST_SONGS) return null;
 
   // The seed is fixed, so that the page is the same on each visit.
   const request = { type: 'song', within: artist.id, order: 'random', seed: 1, limit: TOP_SONGS_SHOWN };
   const { rows: sample } = await catalog('List', request);
-  return songSection('Start with these', `Songs of ${artist.title}`, sample);
+  return songSection(t('Start with these'), t('Songs of {{artist}}', { artist: artist.title }), sample);
 }
 
 /**
@@ -108,6 +111,6 @@ function songSection(heading, title, songs) {
     rows[TOP_SONGS_SHOWN].querySelector('button')?.focus();
     more.remove();
   };
-  const more = button('Show more', showRest, { className: 'plain small' });
+  const more = button(t('Show more'), showRest, { className: 'plain small' });
   return section(heading, rows.length > TOP_SONGS_SHOWN && more, list);
 }

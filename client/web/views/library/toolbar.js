@@ -3,13 +3,13 @@
 import { changes, isGuest } from '../../state/app.js';
 import { catalog, listing } from '../../state/catalog.js';
 import { button, fill, h, iconButton, write } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
 import { ask, field, select, setting } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { saveAsSmartPlaylist } from '../playlists/rule-editor.js';
 import { hasRulesFor } from '../playlists/rules.js';
-import { activeFilters, countFilters, isDescending, NO_FILTERS, ORDERS, YEAR_MAX } from './arrangement.js';
+import { activeFilters, countFilters, isDescending, NO_FILTERS, ORDERS, ratingLabel, YEAR_MAX } from './arrangement.js';
 import { loadRows } from './bulk.js';
 import { columnHeads } from './columns.js';
 import { focusRow } from './positions.js';
@@ -25,16 +25,25 @@ const GENRES_MAX = 2_000;
  * The labels of the filters `liked` and `all`, for the types of rows that have them.
  * @type {Record<string, string | undefined>}
  */
-const LIKED_LABELS = { song: 'Only liked songs', album: 'Only saved albums', artist: 'Only followed artists' };
+const LIKED_LABELS = { song: t('Only liked songs'), album: t('Only saved albums'), artist: t('Only followed artists') };
 /** @type {Record<string, string | undefined>} */
-const ALL_LABELS = { artist: 'Also artists without an album', playlist: 'Also public playlists' };
-const RATINGS = {
-  0: 'Any',
-  1: '1 star or more',
-  2: '2 stars or more',
-  3: '3 stars or more',
-  4: '4 stars or more',
-  5: '5 stars',
+const ALL_LABELS = { artist: t('Also artists without an album'), playlist: t('Also public playlists') };
+const RATINGS = { 0: t('Any'), ...Object.fromEntries([1, 2, 3, 4, 5].map((stars) => [stars, ratingLabel(stars)])) };
+/** By the type of the rows. @type {Record<string, string>} */
+const FILTER_LABELS = {
+  song: t('Filter the songs'),
+  album: t('Filter the albums'),
+  artist: t('Filter the artists'),
+  genre: t('Filter the genres'),
+  playlist: t('Filter the playlists'),
+};
+/** By the type of the rows. @type {Record<string, (count: number) => string>} */
+const TOTALS = {
+  song: (count) => plural(count, '{{count}} song', '{{count}} songs'),
+  album: (count) => plural(count, '{{count}} album', '{{count}} albums'),
+  artist: (count) => plural(count, '{{count}} artist', '{{count}} artists'),
+  genre: (count) => plural(count, '{{count}} genre', '{{count}} genres'),
+  playlist: (count) => plural(count, '{{count}} playlist', '{{count}} playlists'),
 };
 
 /**
@@ -49,13 +58,13 @@ export function toolbar(list) {
     maxLength: FILTER_CHARS_MAX,
     autocomplete: 'off',
     spellcheck: false,
-    ariaLabel: `Filter the ${type}s`,
-    placeholder: 'Filter',
+    ariaLabel: FILTER_LABELS[type],
+    placeholder: t('Filter'),
     oninput: () => list.arrange({ words: input.value.trim() }),
     onchange: () => list.saveAddress(),
   });
   const orderLabels = Object.fromEntries(list.orders.map((name) => [name, ORDERS[name] ?? ownOrderLabel(within)]));
-  const order = select(orderLabels, '', { id: 'order', ariaLabel: 'Sort by' });
+  const order = select(orderLabels, '', { id: 'order', ariaLabel: t('Sort by') });
   order.onchange = () => list.arrange({ order: order.value, reverse: false });
   const total = h('span', { id: 'total', className: 'quiet small', role: 'status' });
   const actions = h('div', 'contents');
@@ -67,7 +76,7 @@ export function toolbar(list) {
     if (input.value.trim() !== list.wanted.words) input.value = list.wanted.words;
     if (!isNew([list.shown, list.total, list.initials, list.isGrid])) return;
     order.value = list.wanted.order;
-    write(total, counted(list.total, type));
+    write(total, TOTALS[type](list.total));
     fill(actions, buttons(list));
     chips.draw();
     fill(below, letterIndex(list), !list.isGrid && list.total > 0 && columnHeads(list));
@@ -82,8 +91,8 @@ export function toolbar(list) {
  * @param {import('../../types.js').Row} within
  */
 function ownOrderLabel({ id, type }) {
-  if (id === 'likes') return 'Recently liked';
-  return type === 'playlist' ? 'Playlist order' : 'Album order';
+  if (id === 'likes') return t('Recently liked');
+  return type === 'playlist' ? t('Playlist order') : t('Album order');
 }
 
 /**
@@ -96,7 +105,7 @@ function filterChips(list) {
   const genreNames = new Map();
   /** @param {string} id */
   const loadName = async (id) => {
-    genreNames.set(id, 'One genre');
+    genreNames.set(id, t('One genre'));
     // Without its name, the chip still removes the filter.
     const reply = await catalog('Get', { ids: [id] }).catch(() => null);
     const genre = reply?.rows[0];
@@ -113,7 +122,8 @@ function filterChips(list) {
         document.getElementById('filters')?.focus();
         list.arrange(removal);
       };
-      return h('button', { ariaLabel: `Remove the filter ${label}`, onclick }, h('bdi', '', label), icon('close'));
+      const ariaLabel = t('Remove the filter {{filter}}', { filter: label });
+      return h('button', { ariaLabel, onclick }, h('bdi', '', label), icon('close'));
     });
     fill(element, chips);
   };
@@ -126,21 +136,24 @@ function buttons(list) {
   const { type, within } = list.options;
   const isDown = isDescending(shown);
   const filterCount = shown.all ? countFilters(shown) + 1 : countFilters(shown);
-  const otherLayout = isGrid ? 'list' : 'grid';
+  const reverseLabel = isDown ? t('Descending: reverse the order') : t('Ascending: reverse the order');
+  const filtersLabel = filterCount
+    ? plural(filterCount, 'Filters: {{count}} on', 'Filters: {{count}} on')
+    : t('Filters');
+  const layoutLabel = isGrid ? t('Show as a list') : t('Show as a grid');
 
   const reverse = () => list.arrange({ reverse: !list.wanted.reverse });
   const openFilters = () => attempt(() => askForFilters(list));
   const save = () => attempt(() => saveAsSmartPlaylist(list.wanted, within));
   const maySave = type === 'song' && !isGuest() && hasRulesFor(within);
   return [
-    iconButton('arrow', `${isDown ? 'Descending' : 'Ascending'}: reverse the order`, reverse, {
+    iconButton('arrow', reverseLabel, reverse, {
       id: 'reverse',
       className: isDown ? 'descending' : '',
     }),
-    type !== 'genre' &&
-      iconButton('filter', filterCount ? `Filters: ${filterCount} on` : 'Filters', openFilters, { id: 'filters' }),
-    maySave && iconButton('queue', 'Save as a smart playlist', save, { id: 'save-smart' }),
-    type !== 'song' && iconButton(otherLayout, `Show as a ${otherLayout}`, () => list.toggleLayout(), { id: 'layout' }),
+    type !== 'genre' && iconButton('filter', filtersLabel, openFilters, { id: 'filters' }),
+    maySave && iconButton('queue', t('Save as a smart playlist'), save, { id: 'save-smart' }),
+    type !== 'song' && iconButton(isGrid ? 'list' : 'grid', layoutLabel, () => list.toggleLayout(), { id: 'layout' }),
   ];
 }
 
@@ -151,7 +164,7 @@ function letterIndex(list) {
     const jump = () => attempt(() => list.list && focusRow(list.list.element, offset, true));
     return button(letter, jump, { className: 'plain' });
   });
-  return h('div', { className: 'letters', role: 'group', ariaLabel: 'Jump to a letter' }, letters);
+  return h('div', { className: 'letters', role: 'group', ariaLabel: t('Jump to a letter') }, letters);
 }
 
 /** @param {ArrangedList} list */
@@ -161,7 +174,7 @@ async function askForFilters(list) {
   const hasTags = type !== 'playlist';
   const isDated = ['song', 'album'].includes(type);
   const genres = hasTags ? await loadRows(listing({ type: 'genre' }), GENRES_MAX) : [];
-  const genreLabels = { '': 'Any', ...Object.fromEntries(genres.map(({ id, title }) => [id, title])) };
+  const genreLabels = { '': t('Any'), ...Object.fromEntries(genres.map(({ id, title }) => [id, title])) };
 
   /**
    * @param {string | undefined} label
@@ -182,23 +195,23 @@ async function askForFilters(list) {
       required: false,
       value: `${wanted[name] || ''}`,
     });
-  const clear = button('Clear the filters', () => {
+  const clear = button(t('Clear the filters'), () => {
     clear.closest('dialog')?.close();
     list.arrange({ ...NO_FILTERS, all: false });
   });
   const fields = [
     !isGuest() && within.id !== 'likes' && flagField(LIKED_LABELS[type], 'liked'),
     flagField(ALL_LABELS[type], 'all'),
-    hasTags && setting('Genre', select(genreLabels, wanted.genre, { name: 'genre' })),
-    hasTags && !isGuest() && setting('Your rating', select(RATINGS, `${wanted.rating_min}`, { name: 'rating' })),
-    isDated && h('div', 'inline', yearField('From the year', 'year_min'), yearField('To the year', 'year_max')),
+    hasTags && setting(t('Genre'), select(genreLabels, wanted.genre, { name: 'genre' })),
+    hasTags && !isGuest() && setting(t('Your rating'), select(RATINGS, `${wanted.rating_min}`, { name: 'rating' })),
+    isDated && h('div', 'inline', yearField(t('From the year'), 'year_min'), yearField(t('To the year'), 'year_max')),
     (wanted.all || countFilters(wanted) > 0) && clear,
   ];
 
-  ask('Filters', 'Apply', fields, (values) => {
+  ask(t('Filters'), t('Apply'), fields, (values) => {
     const firstYear = Number(values.year_min ?? 0);
     const lastYear = Number(values.year_max ?? 0);
-    if (lastYear > 0 && lastYear < firstYear) throw new Error('the first year must not be after the last');
+    if (lastYear > 0 && lastYear < firstYear) throw new Error(t('The first year must not be after the last.'));
     return list.arrange({
       liked: !!values.liked,
       all: !!values.all,

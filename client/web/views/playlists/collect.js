@@ -5,8 +5,8 @@ import { go } from '../../state/address.js';
 import { events, rpc } from '../../state/app.js';
 import { cover } from '../../ui/cover.js';
 import { button, h, lines } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, dialog, toast } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { pathOf } from '../library/rows.js';
@@ -23,7 +23,7 @@ const PLAYLISTS_MAX = 500;
  * @param {() => void} [onChoice] Called unless the dialog is cancelled.
  */
 export function choosePlaylist(rows, onChoice) {
-  dialog('Add to a playlist', ({ close }) => {
+  dialog(t('Add to a playlist'), ({ close }) => {
     const choose = (/** @type {() => unknown} */ action) => {
       close();
       onChoice?.();
@@ -33,7 +33,7 @@ export function choosePlaylist(rows, onChoice) {
 
     const playlistRow = (/** @type {Row} */ list) => {
       const onclick = () => choose(() => addToPlaylist(list, rows));
-      const names = lines(list.title, counted(list.songs ?? 0, 'song'));
+      const names = lines(list.title, plural(list.songs ?? 0, '{{count}} song', '{{count}} songs'));
       return h('li', 'row', h('button', { className: 'main', onclick }, cover(list), names));
     };
     const editablePlaylists = async () => {
@@ -42,7 +42,7 @@ export function choosePlaylist(rows, onChoice) {
       return h('ul', '', items);
     };
 
-    return [button('New playlist', chooseNew, { glyph: 'add', id: 'new-playlist' }), later(editablePlaylists)];
+    return [button(t('New playlist'), chooseNew, { glyph: 'add', id: 'new-playlist' }), later(editablePlaylists)];
   });
 }
 
@@ -57,21 +57,43 @@ export async function addToPlaylist(list, rows) {
   if (duplicates === 0) return append(list, ids);
 
   const hasNew = newIds.length > 0;
-  const total = duplicates + newIds.length;
-  const howMany = hasNew ? duplicates : 'all';
-  const existing = total === 1 ? `“${rows[0].title}”` : `${howMany} of these ${counted(total, 'song')}`;
-  dialog('Already in the playlist', ({ close }) => {
+  const about = describeDuplicates(list.title, rows[0].title, duplicates, duplicates + newIds.length);
+  dialog(t('Already in the playlist'), ({ close }) => {
     const add = (/** @type {string[]} */ chosenIds) => {
       close();
       attempt(() => append(list, chosenIds));
     };
     const buttons = [
-      button('Cancel', close, { id: 'cancel' }),
-      button(hasNew ? 'Add all' : 'Add again', () => add(ids), { id: 'confirm' }),
-      hasNew && button('Skip duplicates', () => add(newIds), { className: 'primary' }),
+      button(t('Cancel'), close, { id: 'cancel' }),
+      button(hasNew ? t('Add all') : t('Add again'), () => add(ids), { id: 'confirm' }),
+      hasNew && button(t('Skip duplicates'), () => add(newIds), { className: 'primary' }),
     ];
-    return [h('p', 'quiet', `${list.title} already has ${existing}.`), h('div', 'actions end', buttons)];
+    return [h('p', 'quiet', about), h('div', 'actions end', buttons)];
   });
+}
+
+/**
+ * @param {string} playlist The playlist's name.
+ * @param {string} title The title of the first song.
+ * @param {number} duplicates
+ * @param {number} total
+ */
+function describeDuplicates(playlist, title, duplicates, total) {
+  if (total === 1) return t('{{playlist}} already has “{{title}}”.', { playlist, title });
+  if (duplicates === total) {
+    return plural(
+      total,
+      '{{playlist}} already has this {{count}} song.',
+      '{{playlist}} already has all of these {{count}} songs.',
+      { playlist },
+    );
+  }
+  return plural(
+    total,
+    '{{playlist}} already has {{duplicates}} of this {{count}} song.',
+    '{{playlist}} already has {{duplicates}} of these {{count}} songs.',
+    { playlist, duplicates },
+  );
 }
 
 /**
@@ -87,8 +109,13 @@ async function append({ id: playlist, title }, ids) {
     entries.push(...Array.from({ length: count }, (_, index) => first + index));
   }
 
-  const added = entries.length > 1 ? `${counted(entries.length, 'song')} ` : '';
-  toast(`Added ${added}to ${title}`, () => rpc('Playlists/Remove', { playlist, entries }));
+  const added =
+    entries.length > 1
+      ? plural(entries.length, 'Added {{count}} song to {{playlist}}', 'Added {{count}} songs to {{playlist}}', {
+          playlist: title,
+        })
+      : t('Added to {{playlist}}', { playlist: title });
+  toast(added, () => rpc('Playlists/Remove', { playlist, entries }));
   events.dispatchEvent(new Event('playlists'));
 }
 
@@ -102,21 +129,32 @@ export function newPlaylist(content, suggestion = '') {
    * @type {Map<string, string>}
    */
   const requestIds = new Map();
-  ask('New playlist', 'Create', [field('Name', 'name', { maxLength: 100, value: suggestion })], async ({ name }) => {
-    if (!requestIds.has(name)) requestIds.set(name, randomHex(16));
-    const request = requestIds.get(name);
-    const { playlist, left_out: leftOut } = await rpc('Playlists/Create', { name, request, ...content });
-    events.dispatchEvent(new Event('playlists'));
+  ask(
+    t('New playlist'),
+    t('Create'),
+    [field(t('Name'), 'name', { maxLength: 100, value: suggestion })],
+    async ({ name }) => {
+      if (!requestIds.has(name)) requestIds.set(name, randomHex(16));
+      const request = requestIds.get(name);
+      const { playlist, left_out: leftOut } = await rpc('Playlists/Create', { name, request, ...content });
+      events.dispatchEvent(new Event('playlists'));
 
-    if (!playlist) {
-      toast(`${name} was created, and has been deleted since`);
-    } else if (leftOut > 0) {
-      const omitted = counted(leftOut, 'song');
-      toast(`Saved to ${name}, without ${omitted}. A playlist takes the first 10,000 that you have access to`);
-    } else if (content) {
-      toast(`Saved to ${name}`);
-    } else {
-      go(pathOf(playlist.row));
-    }
-  });
+      if (!playlist) {
+        toast(t('{{playlist}} was created, and has been deleted since', { playlist: name }));
+      } else if (leftOut > 0) {
+        toast(
+          plural(
+            leftOut,
+            'Saved to {{playlist}}, without {{count}} song. A playlist takes the first 10,000 that you have access to',
+            'Saved to {{playlist}}, without {{count}} songs. A playlist takes the first 10,000 that you have access to',
+            { playlist: name },
+          ),
+        );
+      } else if (content) {
+        toast(t('Saved to {{playlist}}', { playlist: name }));
+      } else {
+        go(pathOf(playlist.row));
+      }
+    },
+  );
 }

@@ -4,6 +4,7 @@ import { batched, events, rpc } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
 import { noteEdit } from '../../state/undo.js';
 import { iconButton } from '../../ui/dom.js';
+import { t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { retryWhileShown } from './retry.js';
 
@@ -44,9 +45,15 @@ export async function setLiked(row, likes) {
 }
 
 /** @param {Row} row */
+function likeLabel({ type, title }) {
+  if (type === 'song') return t('Like {{title}}', { title });
+  if (type === 'album') return tIn('album', 'Save {{title}}', { title });
+  return t('Follow {{name}}', { name: title });
+}
+
+/** @param {Row} row */
 export function likeButton(row) {
-  const verb = { song: 'Like', album: 'Save' }[row.type] ?? 'Follow';
-  const heart = iconButton('heart', `${verb} ${row.title}`, null, { className: 'like', ariaPressed: 'false' });
+  const heart = iconButton('heart', likeLabel(row), null, { className: 'like', ariaPressed: 'false' });
   heart.onclick = () => attempt(() => setLiked(row, heart.ariaPressed !== 'true'));
 
   resolve(row).then(async (found) => {

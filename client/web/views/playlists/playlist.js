@@ -4,8 +4,8 @@ import { reload } from '../../state/address.js';
 import { changed, events, isGuest, rpc } from '../../state/app.js';
 import { h, iconButton, link, live } from '../../ui/dom.js';
 import { grip } from '../../ui/drag.js';
-import { counted } from '../../ui/format.js';
 import { ask, field, select } from '../../ui/forms.js';
+import { plural, t } from '../../ui/language.js';
 import { confirm, toast } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
 import { empty } from '../../ui/states.js';
@@ -26,7 +26,7 @@ import { deletePlaylist } from './trash.js';
 /** @typedef {{ids: string[], before: number}} Run Adjacent songs, and the entry after them. 0 is the end. */
 
 /** @type {Record<string, string>} */
-const VISIBILITY = { private: 'Private', link: 'Shared by link', public: 'Public' };
+const VISIBILITY = { private: t('Private'), link: t('Shared by link'), public: t('Public') };
 const ORDERS = ['', 'name', 'artist', 'album', 'added', 'year', 'plays', 'played', 'rating', 'length'];
 const RETRY_MS = 3_000;
 
@@ -90,11 +90,11 @@ export async function playlistView(context) {
  */
 function emptyState(id, { smart }) {
   if (smart) {
-    return empty('song', 'No songs yet', 'Songs appear here as soon as they match the rules of this playlist.');
+    return empty('song', t('No songs yet'), t('Songs appear here as soon as they match the rules of this playlist.'));
   }
   const hint =
-    id === 'likes' ? 'Tap the heart on a song.' : 'Choose “Add to a playlist” in the menu of a song or an album.';
-  return empty('song', 'No songs yet', hint, link('/search', 'button', 'Find songs'));
+    id === 'likes' ? t('Tap the heart on a song.') : t('Choose “Add to a playlist” in the menu of a song or an album.');
+  return empty('song', t('No songs yet'), hint, link('/search', 'button', t('Find songs')));
 }
 
 /**
@@ -135,8 +135,8 @@ function entryRow(songs, playlist, song, index) {
   const { entry = 0, title } = song;
   const removeSong = () => remove(songs, [song]);
   const row = songs.songRow(song, index, {
-    detail: playlist.editors.length > 0 ? `added by ${song.added_by}` : '',
-    items: [mayEdit(playlist) && { glyph: 'close', label: 'Remove from this playlist', run: removeSong }],
+    detail: playlist.editors.length > 0 ? t('added by {{name}}', { name: song.added_by ?? '' }) : '',
+    items: [mayEdit(playlist) && { glyph: 'close', label: t('Remove from this playlist'), run: removeSong }],
   });
   if (!list || !mayEdit(playlist) || !songs.isPlain) return row;
 
@@ -162,7 +162,11 @@ async function remove(list, songs) {
   await rpc('Playlists/Remove', { playlist, entries });
   list.list?.refresh();
 
-  toast(`Removed ${songs.length > 1 ? counted(songs.length, 'song') : songs[0].title}`, async () => {
+  const outcome =
+    songs.length > 1
+      ? plural(songs.length, 'Removed {{count}} song', 'Removed {{count}} songs')
+      : t('Removed {{title}}', { title: songs[0].title });
+  toast(outcome, async () => {
     for (const run of runs) await rpc('Playlists/Add', { playlist, ...run });
     list.list?.refresh();
   });
@@ -176,7 +180,11 @@ async function unlike(list, songs) {
   const ids = songs.map(({ id }) => id);
   const set = (/** @type {boolean} */ likes) => setLikes(ids, likes).then(() => list.list?.refresh());
   await set(false);
-  toast(`Unliked ${songs.length > 1 ? counted(songs.length, 'song') : songs[0].title}`, () => set(true));
+  const outcome =
+    songs.length > 1
+      ? plural(songs.length, 'Unliked {{count}} song', 'Unliked {{count}} songs')
+      : t('Unliked {{title}}', { title: songs[0].title });
+  toast(outcome, () => set(true));
 }
 
 /**
@@ -216,23 +224,23 @@ function head(playlist, songs) {
   const more = (/** @type {MouseEvent} */ event) =>
     openMenu(event, row, {
       items: [
-        (isOwn || visibility !== 'private') && { glyph: 'share', label: 'Share', run: () => share(playlist) },
-        { glyph: 'download', label: 'Export as a file', run: () => exportPlaylist(row) },
-        isOwn && { glyph: 'close', label: 'Delete', run: () => deletePlaylist(playlist) },
-        role === 'editor' && { glyph: 'leave', label: 'Stop editing', run: () => stopEditing(row) },
+        (isOwn || visibility !== 'private') && { glyph: 'share', label: t('Share'), run: () => share(playlist) },
+        { glyph: 'download', label: t('Export as a file'), run: () => exportPlaylist(row) },
+        isOwn && { glyph: 'close', label: t('Delete'), run: () => deletePlaylist(playlist) },
+        role === 'editor' && { glyph: 'leave', label: t('Stop editing'), run: () => stopEditing(row) },
       ],
     });
 
   return hero(
     row,
-    `${smart ? 'Smart playlist' : 'Playlist'} · ${VISIBILITY[visibility]}`,
+    `${smart ? t('Smart playlist') : t('Playlist')} · ${VISIBILITY[visibility]}`,
     [description, personLink(playlist.owner)],
     [
       !role && !isGuest() && likeButton(row),
-      rules && iconButton('filter', 'Edit the rules', () => editRules(rules, row), { id: 'edit-rules' }),
-      isOwn && iconButton('edit', 'Edit the details', () => editDetails(playlist), { id: 'edit-playlist' }),
+      rules && iconButton('filter', t('Edit the rules'), () => editRules(rules, row), { id: 'edit-rules' }),
+      isOwn && iconButton('edit', t('Edit the details'), () => editDetails(playlist), { id: 'edit-playlist' }),
       inviteToPlaylist(playlist),
-      iconButton('more', 'More', more),
+      iconButton('more', t('More'), more),
     ],
     songs,
   );
@@ -245,25 +253,25 @@ function head(playlist, songs) {
 async function share({ row, visibility, smart }) {
   if (visibility === 'private') {
     const about = smart
-      ? 'Everybody on this server who has the link can then see its songs as they change, but not its rules.'
-      : 'Everybody on this server who has the link can then see it.';
-    if (!(await confirm('Share this playlist?', about, 'Share'))) return;
+      ? t('Everybody on this server who has the link can then see its songs as they change, but not its rules.')
+      : t('Everybody on this server who has the link can then see it.');
+    if (!(await confirm(t('Share this playlist?'), about, t('Share')))) return;
     await rpc('Playlists/Change', { playlist: row.id, visibility: 'link' });
   }
-  showLink(row.title, pathOf(row), 'For people on this server.');
+  showLink(row.title, pathOf(row), t('For people on this server.'));
 }
 
 /** @param {Playlist} playlist */
 function editDetails({ row, description, visibility, editors, smart }) {
   const oldEditors = editors.map(({ name }) => name);
   const fields = [
-    field('Name', 'name', { value: row.title }),
-    field('Description', 'description', { value: description, required: false }),
-    h('label', 'field', 'Visibility', select(VISIBILITY, visibility, { name: 'visibility' })),
-    !smart && field('Editors, separated by commas', 'names', { value: oldEditors.join(', '), required: false }),
+    field(t('Name'), 'name', { value: row.title }),
+    field(t('Description'), 'description', { value: description, required: false }),
+    h('label', 'field', t('Visibility'), select(VISIBILITY, visibility, { name: 'visibility' })),
+    !smart && field(t('Editors, separated by commas'), 'names', { value: oldEditors.join(', '), required: false }),
   ];
 
-  ask('Edit the playlist', 'Save', fields, async ({ names = '', name, description, visibility }) => {
+  ask(t('Edit the playlist'), t('Save'), fields, async ({ names = '', name, description, visibility }) => {
     const newEditors = names
       .split(',')
       .map((editor) => editor.trim())

@@ -2,7 +2,7 @@
 
 import { batched, rpc } from '../../state/app.js';
 import { h } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { retryWhileShown } from './retry.js';
 
@@ -37,7 +37,7 @@ async function ratingOf(row) {
  */
 function show(element, rating) {
   element.ariaValueNow = `${rating}`;
-  element.ariaValueText = rating ? counted(rating, 'star') : 'Not rated';
+  element.ariaValueText = rating ? plural(rating, '{{count}} star', '{{count}} stars') : t('Not rated');
   for (const [index, star] of [...element.children].entries()) star.classList.toggle('lit', index < rating);
 }
 
@@ -59,7 +59,7 @@ export function stars(row) {
     className: 'stars',
     role: 'slider',
     tabIndex: 0,
-    ariaLabel: `Rating of ${row.title}`,
+    ariaLabel: t('Rating of {{title}}', { title: row.title }),
     ariaValueMin: '0',
     ariaValueMax: `${STARS}`,
   });

@@ -6,6 +6,7 @@ import { events, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { button, fill, h, iconButton } from '../../ui/dom.js';
 import { ask, field, select, setting } from '../../ui/forms.js';
+import { t, tIn } from '../../ui/language.js';
 import { pathOf } from '../library/rows.js';
 import { countsDays, describeOrder, FIELDS, isGroup, newRule, OPERATORS, rulesOfList, SMART_ORDERS } from './rules.js';
 
@@ -15,7 +16,7 @@ import { countsDays, describeOrder, FIELDS, isGroup, newRule, OPERATORS, rulesOf
 const SONGS_MAX = 100_000;
 /** The node accepts deeper groups, which an import may have, but they would not fit on a phone. */
 const NEW_GROUP_DEPTH_MAX = 2;
-const MATCHES = { all: 'all of these rules', any: 'any of these rules' };
+const MATCHES = { all: t('all of these rules'), any: t('any of these rules') };
 const FIELD_LABELS = Object.fromEntries(Object.entries(FIELDS).map(([name, { label }]) => [name, label]));
 
 export const newSmartPlaylist = () => editRules({ rules: [newRule()], any: false, order: [], limit: 0 });
@@ -40,18 +41,18 @@ export function editRules(rules, playlist) {
   const top = { field: rules.any ? 'any' : 'all', operator: '', value: '', rules: structuredClone(rules.rules) };
   const order = rules.order.join() || 'title';
   const orderSelect = select({ ...SMART_ORDERS, [order]: describeOrder(rules.order) }, order, { name: 'order' });
-  const limitField = field('Songs at most', 'limit', {
+  const limitField = field(t('Songs at most'), 'limit', {
     type: 'number',
     min: '1',
     max: `${SONGS_MAX}`,
-    placeholder: 'All',
+    placeholder: t('All'),
     required: false,
     value: `${rules.limit || ''}`,
   });
   const fields = [
-    field('Name', 'name', { maxLength: 100, value: playlist?.title ?? '' }),
+    field(t('Name'), 'name', { maxLength: 100, value: playlist?.title ?? '' }),
     h('div', { id: 'rules' }, groupEditor(top, 0)),
-    h('div', 'inline', h('label', 'field', 'Order', orderSelect), limitField),
+    h('div', 'inline', h('label', 'field', t('Order'), orderSelect), limitField),
   ];
 
   /**
@@ -59,25 +60,30 @@ export function editRules(rules, playlist) {
    * @type {Map<string, string>}
    */
   const requestIds = new Map();
-  ask(playlist ? 'Edit the rules' : 'New smart playlist', playlist ? 'Save' : 'Create', fields, async (values) => {
-    const content = {
-      playlist: playlist?.id ?? '',
-      name: values.name,
-      rules: {
-        rules: top.rules,
-        any: top.field === 'any',
-        order: values.order.split(','),
-        limit: Number(values.limit),
-      },
-    };
+  ask(
+    playlist ? t('Edit the rules') : t('New smart playlist'),
+    playlist ? t('Save') : t('Create'),
+    fields,
+    async (values) => {
+      const content = {
+        playlist: playlist?.id ?? '',
+        name: values.name,
+        rules: {
+          rules: top.rules,
+          any: top.field === 'any',
+          order: values.order.split(','),
+          limit: Number(values.limit),
+        },
+      };
 
-    const key = JSON.stringify(content);
-    if (!requestIds.has(key)) requestIds.set(key, randomHex(16));
-    const saved = await rpc('Playlists/SaveSmart', { ...content, request: requestIds.get(key) });
+      const key = JSON.stringify(content);
+      if (!requestIds.has(key)) requestIds.set(key, randomHex(16));
+      const saved = await rpc('Playlists/SaveSmart', { ...content, request: requestIds.get(key) });
 
-    events.dispatchEvent(new Event('playlists'));
-    if (!playlist && saved.playlist) go(pathOf(saved.playlist.row));
-  });
+      events.dispatchEvent(new Event('playlists'));
+      if (!playlist && saved.playlist) go(pathOf(saved.playlist.row));
+    },
+  );
 }
 
 /**
@@ -117,18 +123,23 @@ function groupEditor(rule, depth, remove) {
     show(member).querySelector('select')?.focus();
   };
   const newGroup = () => ({ field: rule.field === 'all' ? 'any' : 'all', operator: '', value: '', rules: [newRule()] });
-  const addRule = button('Add a rule', () => add(newRule()), { glyph: 'add' });
+  const addRule = button(t('Add a rule'), () => add(newRule()), { glyph: 'add' });
 
   return h(
     'div',
-    { className: 'rule-group', role: 'group', ariaLabel: remove ? 'Group of rules' : 'Rules' },
-    h('div', 'inline', setting('Match', match), remove && iconButton('close', 'Remove the group', remove)),
+    { className: 'rule-group', role: 'group', ariaLabel: remove ? t('Group of rules') : t('Rules') },
+    h(
+      'div',
+      'inline',
+      setting(tIn('rule', 'Match'), match),
+      remove && iconButton('close', t('Remove the group'), remove),
+    ),
     members,
     h(
       'div',
       'actions',
       addRule,
-      depth < NEW_GROUP_DEPTH_MAX && button('Add a group', () => add(newGroup()), { glyph: 'add' }),
+      depth < NEW_GROUP_DEPTH_MAX && button(t('Add a group'), () => add(newGroup()), { glyph: 'add' }),
     ),
   );
 }
@@ -139,19 +150,19 @@ function groupEditor(rule, depth, remove) {
  * @param {() => void} remove
  */
 function conditionEditor(rule, remove) {
-  const name = select(FIELD_LABELS, rule.field, { className: 'rule-field', ariaLabel: 'Field' });
+  const name = select(FIELD_LABELS, rule.field, { className: 'rule-field', ariaLabel: t('Field') });
   const comparison = h('div', 'contents');
   const value = h('div', 'rule-value');
   const hint = h(
     'p',
     'quiet small',
-    'A song without a BPM tag has no tempo until it has been queued and Jam has measured it.',
+    t('A song without a BPM tag has no tempo until it has been queued and Jam has measured it.'),
   );
 
   const draw = () => {
     const operator = select(OPERATORS[FIELDS[rule.field].kind], rule.operator, {
       className: 'rule-operator',
-      ariaLabel: 'Comparison',
+      ariaLabel: t('Comparison'),
     });
     operator.onchange = () => {
       const hadDays = countsDays(rule);
@@ -175,11 +186,11 @@ function conditionEditor(rule, remove) {
   draw();
   return h(
     'div',
-    { className: 'rule', role: 'group', ariaLabel: 'Rule' },
+    { className: 'rule', role: 'group', ariaLabel: t('Rule') },
     name,
     comparison,
     value,
-    iconButton('close', 'Remove the rule', remove),
+    iconButton('close', t('Remove the rule'), remove),
     hint,
   );
 }
@@ -188,14 +199,14 @@ function conditionEditor(rule, remove) {
 function valueControl(rule) {
   const { kind } = FIELDS[rule.field];
   const type = kind === 'date' && countsDays(rule) ? 'number' : kind;
-  const ariaLabel = countsDays(rule) ? 'Days' : 'Value';
+  const ariaLabel = countsDays(rule) ? t('Days') : t('Value');
   const control =
     kind === 'flag'
-      ? select({ yes: 'yes', no: 'no' }, rule.value, { ariaLabel })
+      ? select({ yes: t('yes'), no: t('no') }, rule.value, { ariaLabel })
       : h('input', { type, ariaLabel, value: rule.value, required: true, autocomplete: 'off', dir: 'auto' });
   control.oninput = () => {
     // A number field also accepts forms such as 1e3, which this normalizes.
     rule.value = type === 'number' && control.value ? `${Number(control.value)}` : control.value.trim();
   };
-  return [control, countsDays(rule) && h('span', 'quiet', 'days')];
+  return [control, countsDays(rule) && h('span', 'quiet', tIn('rule', 'days'))];
 }

@@ -1,6 +1,8 @@
 // The rules of smart playlists: their labels, and the rules that match a list's filters. This module has no side
 // effects.
 
+import { t, tIn } from '../../ui/language.js';
+
 /** @import {Row} from '../../types.js' */
 /** @import {SmartRule, SmartRules} from '../../wire.js' */
 /** @import {Arrangement} from '../library/arrangement.js' */
@@ -9,22 +11,22 @@
 
 /** @type {Record<string, {label: string, kind: Kind}>} */
 export const FIELDS = {
-  genre: { label: 'Genre', kind: 'text' },
-  artist: { label: 'Artist', kind: 'text' },
-  year: { label: 'Year', kind: 'number' },
-  rating: { label: 'Rating', kind: 'number' },
-  liked: { label: 'Liked', kind: 'flag' },
-  plays: { label: 'Play count', kind: 'number' },
-  played: { label: 'Last played', kind: 'date' },
-  added: { label: 'Date added', kind: 'date' },
-  tempo: { label: 'Tempo (BPM)', kind: 'number' },
-  title: { label: 'Title', kind: 'text' },
-  album: { label: 'Album', kind: 'text' },
-  'album-artist': { label: 'Album artist', kind: 'text' },
-  text: { label: 'Any name', kind: 'text' },
-  length: { label: 'Length (seconds)', kind: 'number' },
-  track: { label: 'Track number', kind: 'number' },
-  disc: { label: 'Disc number', kind: 'number' },
+  genre: { label: t('Genre'), kind: 'text' },
+  artist: { label: t('Artist'), kind: 'text' },
+  year: { label: t('Year'), kind: 'number' },
+  rating: { label: t('Rating'), kind: 'number' },
+  liked: { label: t('Liked'), kind: 'flag' },
+  plays: { label: t('Play count'), kind: 'number' },
+  played: { label: t('Last played'), kind: 'date' },
+  added: { label: t('Date added'), kind: 'date' },
+  tempo: { label: t('Tempo (BPM)'), kind: 'number' },
+  title: { label: t('Title'), kind: 'text' },
+  album: { label: t('Album'), kind: 'text' },
+  'album-artist': { label: t('Album artist'), kind: 'text' },
+  text: { label: t('Any name'), kind: 'text' },
+  length: { label: t('Length (seconds)'), kind: 'number' },
+  track: { label: t('Track number'), kind: 'number' },
+  disc: { label: t('Disc number'), kind: 'number' },
 };
 
 /**
@@ -33,23 +35,28 @@ export const FIELDS = {
  */
 export const OPERATORS = {
   text: {
-    is: 'is',
-    'is-not': 'is not',
-    contains: 'contains',
-    'does-not-contain': 'does not contain',
-    'starts-with': 'starts with',
-    'ends-with': 'ends with',
+    is: tIn('rule', 'is'),
+    'is-not': tIn('rule', 'is not'),
+    contains: tIn('rule', 'contains'),
+    'does-not-contain': tIn('rule', 'does not contain'),
+    'starts-with': tIn('rule', 'starts with'),
+    'ends-with': tIn('rule', 'ends with'),
   },
   number: {
-    'at-least': 'is at least',
-    'at-most': 'is at most',
-    is: 'is',
-    'is-not': 'is not',
-    over: 'is over',
-    under: 'is under',
+    'at-least': tIn('rule', 'is at least'),
+    'at-most': tIn('rule', 'is at most'),
+    is: tIn('rule', 'is'),
+    'is-not': tIn('rule', 'is not'),
+    over: tIn('rule', 'is over'),
+    under: tIn('rule', 'is under'),
   },
-  date: { within: 'in the last', 'not-within': 'not in the last', since: 'since', before: 'before' },
-  flag: { is: 'is' },
+  date: {
+    within: tIn('rule', 'in the last'),
+    'not-within': tIn('rule', 'not in the last'),
+    since: tIn('rule', 'since'),
+    before: tIn('rule', 'before'),
+  },
+  flag: { is: tIn('rule', 'is') },
 };
 
 /**
@@ -57,23 +64,23 @@ export const OPERATORS = {
  * @type {Record<string, string>}
  */
 export const SMART_ORDERS = {
-  title: 'Title',
-  artist: 'Artist',
-  album: 'Album',
-  '-added': 'Recently added',
-  '-liked': 'Recently liked',
-  '-played': 'Recently played',
-  played: 'Least recently played',
-  '-plays': 'Most played',
-  plays: 'Least played',
-  '-rating': 'Highest rating',
-  '-year': 'Newest',
-  year: 'Oldest',
-  tempo: 'Slowest',
-  '-tempo': 'Fastest',
-  length: 'Shortest',
-  '-length': 'Longest',
-  random: 'Random, anew each day',
+  title: t('Title'),
+  artist: t('Artist'),
+  album: t('Album'),
+  '-added': t('Recently added'),
+  '-liked': t('Recently liked'),
+  '-played': t('Recently played'),
+  played: t('Least recently played'),
+  '-plays': t('Most played'),
+  plays: t('Least played'),
+  '-rating': t('Highest rating'),
+  '-year': t('Newest'),
+  year: t('Oldest'),
+  tempo: t('Slowest'),
+  '-tempo': t('Fastest'),
+  length: t('Shortest'),
+  '-length': t('Longest'),
+  random: t('Random, anew each day'),
 };
 
 /**
@@ -157,7 +164,7 @@ function orderOfList({ order, reverse }, within, isLiked) {
 export function describeOrder(order) {
   const describeField = (/** @type {string} */ field) => {
     const label = FIELDS[field.replace(/^-/, '')]?.label ?? field;
-    return field.startsWith('-') ? `${label} (descending)` : label;
+    return field.startsWith('-') ? t('{{field}} (descending)', { field: label }) : label;
   };
   return SMART_ORDERS[order.join() || 'title'] ?? order.map(describeField).join(', ');
 }

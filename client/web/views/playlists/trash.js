@@ -4,7 +4,8 @@ import { go, reload } from '../../state/address.js';
 import { events, offline, rpc } from '../../state/app.js';
 import { explain } from '../../texts.js';
 import { button, fill, h, lines, section } from '../../ui/dom.js';
-import { counted, dateTime } from '../../ui/format.js';
+import { dateTime } from '../../ui/format.js';
+import { plural, t } from '../../ui/language.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
 
 /** @import {DeletedPlaylist, Playlist, Row} from '../../wire.js' */
@@ -32,24 +33,34 @@ export async function deletePlaylist({ row, visibility, editors }) {
   const trash = await listDeleted(0, 1);
   const days = trash?.keep_days;
   const isShared = visibility !== 'private' || editors.length > 0;
-  const loss = isShared ? ' It then returns private, without its editors and followers.' : '';
-  const about = days ? `You can restore it for ${days} days.${loss}` : 'This cannot be undone.';
-  if (!(await confirm(`Delete ${row.title}?`, about, 'Delete'))) return;
+  const loss = isShared ? ` ${t('It then returns private, without its editors and followers.')}` : '';
+  const about = days
+    ? plural(days, 'You can restore it for {{count}} day.', 'You can restore it for {{count}} days.') + loss
+    : t('This cannot be undone.');
+  if (!(await confirm(t('Delete {{playlist}}?', { playlist: row.title }), about, t('Delete')))) return;
 
   const { restorable, weekly_times: times } = await rpc('Playlists/Delete', { playlist: row.id });
   events.dispatchEvent(new Event('playlists'));
   go('/library/playlists', { replace: true });
 
-  const warning = times > 0 ? `. It was the music of ${counted(times, 'weekly time')}.` : '';
+  const outcome =
+    times > 0
+      ? plural(
+          times,
+          'Deleted {{playlist}}. It was the music of {{count}} weekly time.',
+          'Deleted {{playlist}}. It was the music of {{count}} weekly times.',
+          { playlist: row.title },
+        )
+      : t('Deleted {{playlist}}', { playlist: row.title });
   const undo = () => restore(row).then(() => go(`/playlist/${row.id}`));
-  toast(`Deleted ${row.title}${warning}`, restorable && undo);
+  toast(outcome, restorable && undo);
 }
 
 /** The section with the deleted playlists. It stays empty if there are none. */
 export function recentlyDeleted() {
   const parent = h('div', 'contents');
   const rows = h('ul', { id: 'deleted-playlists' });
-  const more = button('Show more', () => attempt(load), { id: 'more-deleted' });
+  const more = button(t('Show more'), () => attempt(load), { id: 'more-deleted' });
 
   const load = async () => {
     const offset = rows.children.length;
@@ -58,14 +69,14 @@ export function recentlyDeleted() {
     if (rows.children.length !== offset) return;
     if (!page?.total) return fill(parent);
     rows.append(...page.playlists.map(deletedRow));
-    fill(parent, section('Recently deleted', rows.children.length < page.total && more, rows));
+    fill(parent, section(t('Recently deleted'), rows.children.length < page.total && more, rows));
   };
 
   load().catch((failure) => {
     // Offline, the library has only downloads.
     if (offline.isOn) return;
-    const retry = button('Try again', () => attempt(load), { id: 'retry-deleted' });
-    fill(parent, section('Recently deleted', retry, h('p', 'quiet', explain(failure))));
+    const retry = button(t('Try again'), () => attempt(load), { id: 'retry-deleted' });
+    fill(parent, section(t('Recently deleted'), retry, h('p', 'quiet', explain(failure))));
   });
   return parent;
 }
@@ -77,18 +88,23 @@ function deletedRow({ playlist: { row, smart }, expires_unix: expires }) {
     reload();
   };
   const erase = async () => {
-    if (!(await confirm(`Erase ${row.title}?`, 'This cannot be undone.', 'Erase'))) return;
+    if (!(await confirm(t('Erase {{playlist}}?', { playlist: row.title }), t('This cannot be undone.'), t('Erase'))))
+      return;
     await rpc('Trash/Erase', { playlist: row.id });
-    toast(`Erased ${row.title}`);
+    toast(t('Erased {{playlist}}', { playlist: row.title }));
     reload();
   };
 
   return h(
     'li',
     'row',
-    lines(row.title, smart ? 'Smart playlist' : counted(row.songs, 'song'), `Kept until ${dateTime(expires)}`),
-    button('Restore', () => attempt(bringBack), { ariaLabel: `Restore ${row.title}` }),
-    button('Erase', () => attempt(erase), { ariaLabel: `Erase ${row.title}` }),
+    lines(
+      row.title,
+      smart ? t('Smart playlist') : plural(row.songs, '{{count}} song', '{{count}} songs'),
+      t('Kept until {{time}}', { time: dateTime(expires) }),
+    ),
+    button(t('Restore'), () => attempt(bringBack), { ariaLabel: t('Restore {{playlist}}', { playlist: row.title }) }),
+    button(t('Erase'), () => attempt(erase), { ariaLabel: t('Erase {{playlist}}', { playlist: row.title }) }),
   );
 }
 
@@ -96,5 +112,5 @@ function deletedRow({ playlist: { row, smart }, expires_unix: expires }) {
 async function restore({ id, title }) {
   await rpc('Trash/Restore', { playlist: id });
   events.dispatchEvent(new Event('playlists'));
-  toast(`Restored ${title} as a private playlist`);
+  toast(t('Restored {{playlist}} as a private playlist', { playlist: title }));
 }

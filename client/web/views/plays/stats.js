@@ -4,7 +4,8 @@ import { rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { cover } from '../../ui/cover.js';
 import { chips, h, heading, lines, link, section } from '../../ui/dom.js';
-import { counted, dateTime, duration } from '../../ui/format.js';
+import { dateTime, duration } from '../../ui/format.js';
+import { locale, number, plural, t } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
 import { empty, later } from '../../ui/states.js';
 import { pathOf, songRow } from '../library/rows.js';
@@ -33,21 +34,21 @@ const unixOf = (date) => date.getTime() / 1000;
 
 /** @type {Record<string, Period>} */
 const PERIODS = {
-  week: { label: '7 days', bars: 7, start: daysAgo, format: { weekday: 'short' } },
+  week: { label: t('7 days'), bars: 7, start: daysAgo, format: { weekday: 'short' } },
   weeks: {
-    label: '6 weeks',
+    label: t('6 weeks'),
     bars: 6,
     start: (now, back) => daysAgo(now, 7 * back + 6),
     format: { month: 'short', day: 'numeric' },
   },
   year: {
-    label: '12 months',
+    label: t('12 months'),
     bars: 12,
     start: (now, back) => new Date(now.getFullYear(), now.getMonth() - back),
     format: { month: 'short' },
   },
   years: {
-    label: '5 years',
+    label: t('5 years'),
     bars: 5,
     start: (now, back) => new Date(Date.UTC(now.getFullYear() - back)),
     format: { year: 'numeric', timeZone: 'UTC' },
@@ -57,9 +58,9 @@ const PERIODS = {
 const noPlays = () =>
   empty(
     'history',
-    'No plays yet',
-    'A song counts after 30 seconds, unless your history is turned off.',
-    link('/library', 'button primary', 'Browse the library'),
+    t('No plays yet'),
+    t('A song counts after 30 seconds, unless your history is turned off.'),
+    link('/library', 'button primary', t('Browse the library')),
   );
 
 /** @param {import('../../types.js').Context} context */
@@ -79,9 +80,12 @@ export async function historyView({ signal }) {
     signal,
     source,
     row: (play, index) =>
-      songRow(play.song, { from: { among: { title: 'History', songs, index } }, detail: dateTime(play.played_unix) }),
+      songRow(play.song, {
+        from: { among: { title: t('History'), songs, index } },
+        detail: dateTime(play.played_unix),
+      }),
   }).start();
-  return h('div', 'view', heading('History'), list.total > 0 ? list.element : noPlays());
+  return h('div', 'view', heading(t('History')), list.total > 0 ? list.element : noPlays());
 }
 
 /** @param {import('../../types.js').Context} context */
@@ -93,7 +97,7 @@ export async function statsView({ id }) {
 
   const tabLabels = Object.fromEntries(Object.entries(PERIODS).map(([key, { label }]) => [`/stats/${key}`, label]));
   const tabs = chips(tabLabels, `/stats/${name}`);
-  if (stats.plays === 0) return h('div', 'view', heading('Statistics'), tabs, noPlays());
+  if (stats.plays === 0) return h('div', 'view', heading(t('Statistics')), tabs, noPlays());
 
   // The rows of artists and genres come without covers, so they are replaced with the catalog's.
   const groups = [...stats.artists, ...stats.genres];
@@ -102,24 +106,27 @@ export async function statsView({ id }) {
 
   const songs = stats.songs.map(({ row }) => row);
   const songRows = stats.songs.map(({ row, plays }, index) =>
-    songRow(row, { from: { among: { title: 'Top songs', songs, index } }, detail: counted(plays, 'play') }),
+    songRow(row, {
+      from: { among: { title: t('Top songs'), songs, index } },
+      detail: plural(plays, '{{count}} play', '{{count}} plays'),
+    }),
   );
   const chart = later(() => playsChart(starts, format));
   return h(
     'div',
     'view',
-    heading('Statistics'),
+    heading(t('Statistics')),
     tabs,
     figures({
-      Plays: stats.plays.toLocaleString('en'),
-      'Listening time': duration(stats.seconds * 1000),
-      'Top artist': stats.artists[0]?.row.title ?? 'None',
+      [t('Plays')]: number(stats.plays),
+      [t('Listening time')]: duration(stats.seconds * 1000),
+      [t('Top artist')]: stats.artists[0]?.row.title ?? t('None'),
     }),
-    section('Plays over time', null, chart),
+    section(t('Plays over time'), null, chart),
     stats.months.length > 0 &&
-      h('p', 'quiet small', 'Older plays are kept as monthly counts, and those months are included whole.'),
-    h('div', 'pair', ranking('Top artists', stats.artists), ranking('Top genres', stats.genres)),
-    section('Top songs', null, h('ul', '', songRows)),
+      h('p', 'quiet small', t('Older plays are kept as monthly counts, and those months are included whole.')),
+    h('div', 'pair', ranking(t('Top artists'), stats.artists), ranking(t('Top genres'), stats.genres)),
+    section(t('Top songs'), null, h('ul', '', songRows)),
   );
 }
 
@@ -156,8 +163,8 @@ async function playsChart(starts, format) {
 
   const most = Math.max(1, ...intervals.map(({ plays }) => plays));
   const columns = intervals.map(({ plays }, index) => {
-    const label = starts[index].toLocaleDateString(undefined, format);
-    return h('li', '', h('span', 'quiet', label), bar(plays / most), h('span', '', `${plays}`));
+    const label = starts[index].toLocaleDateString(locale, format);
+    return h('li', '', h('span', 'quiet', label), bar(plays / most), h('span', '', number(plays)));
   });
   return h('ol', 'columns', columns);
 }
@@ -173,7 +180,7 @@ function ranking(title, tops) {
       'li',
       'row',
       row.id ? link(pathOf(row), 'main', parts) : h('div', 'main', parts),
-      h('span', 'quiet small', counted(plays, 'play')),
+      h('span', 'quiet small', plural(plays, '{{count}} play', '{{count}} plays')),
     );
   });
   return rows.length > 0 && section(title, null, h('ol', 'ranking', rows));

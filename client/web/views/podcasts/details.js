@@ -6,6 +6,7 @@ import { isCurrent, playEpisode } from '../../state/episodes.js';
 import { visit } from '../../state/visit.js';
 import { h, lines, section } from '../../ui/dom.js';
 import { minutes } from '../../ui/format.js';
+import { t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { followCues, liveScope, markCurrent } from '../player/cues.js';
 
@@ -15,7 +16,7 @@ import { followCues, liveScope, markCurrent } from '../player/cues.js';
  * @param {Chapter} chapter
  * @param {number} index
  */
-export const chapterTitle = ({ title }, index) => title || `Chapter ${index + 1}`;
+export const chapterTitle = ({ title }, index) => title || t('Chapter {{number}}', { number: index + 1 });
 
 /**
  * @param {AbortSignal} signal
@@ -36,8 +37,8 @@ export function episodeDetails(signal, episode) {
 
   const key = () => [isCurrent(episode), mayJump()];
   return [
-    chapters.length > 0 && section('Chapters', null, liveScope(signal, key, build, h('ol', { id: 'chapters' }))),
-    notes && section('Notes', null, h('p', { id: 'notes', className: 'prose', dir: 'auto' }, notes)),
-    chapters.length === 0 && !notes && h('p', 'quiet', 'This episode has no chapters.'),
+    chapters.length > 0 && section(t('Chapters'), null, liveScope(signal, key, build, h('ol', { id: 'chapters' }))),
+    notes && section(tIn('episode', 'Notes'), null, h('p', { id: 'notes', className: 'prose', dir: 'auto' }, notes)),
+    chapters.length === 0 && !notes && h('p', 'quiet', t('This episode has no chapters.')),
   ];
 }

@@ -12,6 +12,7 @@ import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, fill, h, iconButton, lines, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
+import { locale, t } from '../../ui/language.js';
 import { attempt, menu } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { banner } from '../library/item.js';
@@ -20,6 +21,7 @@ import { episodeDetails } from './details.js';
 import { remaining } from './started.js';
 
 /** @import {Episode} from '../../types.js' */
+/** @import {IconName} from '../../ui/dom.js' */
 
 /**
  * The path of the show that an episode belongs to.
@@ -29,19 +31,27 @@ const showPath = ({ song }) => pathOf({ type: 'podcasts', id: song.album_id ?? '
 
 /** @param {Episode} episode */
 const published = ({ published_unix: unix }) =>
-  unix > 0 && new Date(unix * 1000).toLocaleDateString(undefined, { dateStyle: 'medium' });
+  unix > 0 && new Date(unix * 1000).toLocaleDateString(locale, { dateStyle: 'medium' });
 
-/** @typedef {'Play' | 'Resume' | 'Pause' | 'Add'} Action */
+/** @typedef {'play' | 'resume' | 'pause' | 'add'} Action */
 
-/** @type {Record<Action, import('../../ui/dom.js').IconName>} */
-const GLYPHS = { Play: 'play', Resume: 'play', Pause: 'pause', Add: 'add' };
+/**
+ * `labelFor` also names the episode, for a button without text.
+ * @type {Record<Action, {glyph: IconName, label: string, labelFor: (title: string) => string}>}
+ */
+const ACTIONS = {
+  play: { glyph: 'play', label: t('Play'), labelFor: (title) => t('Play {{title}}', { title }) },
+  resume: { glyph: 'play', label: t('Resume'), labelFor: (title) => t('Resume {{title}}', { title }) },
+  pause: { glyph: 'pause', label: t('Pause'), labelFor: (title) => t('Pause {{title}}', { title }) },
+  add: { glyph: 'add', label: t('Add'), labelFor: (title) => t('Add {{title}}', { title }) },
+};
 
 export const podcastNotFound = () =>
   empty(
     'podcast',
-    'This is not among your podcasts',
-    'It was removed, or belongs to somebody else.',
-    link('/podcasts', 'button primary', 'Podcasts'),
+    t('This is not among your podcasts'),
+    t('It was removed, or belongs to somebody else.'),
+    link('/podcasts', 'button primary', t('Podcasts')),
   );
 
 /**
@@ -57,15 +67,15 @@ export function episodeMenu(event, episode) {
 
   event.preventDefault();
   menu(event, song.title, [
-    mayAdd('now') && !isCurrent(episode) && { glyph: 'play', label: 'Play now', run: playNow },
-    !isAlone() && !isGuest() && { glyph: 'podcast', label: 'Play on this device only', run: playHere },
-    mayAdd('next') && { glyph: 'skip', label: 'Play next', run: () => add(song, { when: 'next' }) },
-    mayAdd() && { glyph: 'queue', label: 'Add to the queue', run: () => add(song) },
-    !finished && { glyph: 'check', label: 'Mark as played', run: markPlayed },
-    (finished || positionMs > 0) && { glyph: 'history', label: 'Mark as unplayed', run: markUnplayed },
+    mayAdd('now') && !isCurrent(episode) && { glyph: 'play', label: t('Play now'), run: playNow },
+    !isAlone() && !isGuest() && { glyph: 'podcast', label: t('Play on this device only'), run: playHere },
+    mayAdd('next') && { glyph: 'skip', label: t('Play next'), run: () => add(song, { when: 'next' }) },
+    mayAdd() && { glyph: 'queue', label: t('Add to the queue'), run: () => add(song) },
+    !finished && { glyph: 'check', label: t('Mark as played'), run: markPlayed },
+    (finished || positionMs > 0) && { glyph: 'history', label: t('Mark as unplayed'), run: markUnplayed },
     {
       glyph: 'podcast',
-      label: episode.book ? 'Go to the book' : 'Go to the podcast',
+      label: episode.book ? t('Go to the book') : t('Go to the podcast'),
       run: () => go(showPath(episode)),
     },
   ]);
@@ -86,7 +96,7 @@ export function episodeRow(episode, namesShow) {
     { className: episode.finished ? 'row quiet' : 'row', oncontextmenu: more },
     link(pathOf({ type: 'episode', id: song.id }), 'main', cover({ ...song, type: 'podcasts' }), names),
     rowButton(episode),
-    iconButton('more', `More about ${song.title}`, more),
+    iconButton('more', t('More about {{title}}', { title: song.title }), more),
   );
 }
 
@@ -98,12 +108,12 @@ export function episodeRow(episode, namesShow) {
 function actionOf(episode) {
   if (isCurrent(episode)) {
     if (!deck().may('pause')) return null;
-    return deck().isPlaying ? 'Pause' : 'Resume';
+    return deck().isPlaying ? 'pause' : 'resume';
   }
 
   if (!mayAdd()) return null;
-  if (visit.isJam) return 'Add';
-  return episode.position_ms > 0 ? 'Resume' : 'Play';
+  if (visit.isJam) return 'add';
+  return episode.position_ms > 0 ? 'resume' : 'play';
 }
 
 /** @param {Episode} episode */
@@ -128,9 +138,9 @@ function rowButton(episode) {
     if (!isNew(action)) return;
     element.hidden = !action;
     if (!action) return;
-    element.title = `${action} ${episode.song.title}`;
+    element.title = ACTIONS[action].labelFor(episode.song.title);
     element.ariaLabel = element.title;
-    fill(element, icon(GLYPHS[action]));
+    fill(element, icon(ACTIONS[action].glyph));
   };
 
   redraws.set(element, draw);
@@ -144,7 +154,7 @@ function rowButton(episode) {
  * @param {() => Episode | null} read Returns the latest state of its episode.
  */
 export function playButton(signal, read) {
-  const label = () => {
+  const currentAction = () => {
     const episode = read();
     return episode && actionOf(episode);
   };
@@ -152,9 +162,11 @@ export function playButton(signal, read) {
     const episode = read();
     if (episode) playOrPause(episode);
   };
-  return live(signal, label, () => {
-    const text = label();
-    return text && button(text, press, { id: 'play-all', className: 'primary large', glyph: GLYPHS[text] });
+  return live(signal, currentAction, () => {
+    const action = currentAction();
+    if (!action) return null;
+    const { label, glyph } = ACTIONS[action];
+    return button(label, press, { id: 'play-all', className: 'primary large', glyph });
   });
 }
 
@@ -186,9 +198,9 @@ export async function episodeView({ signal, id }) {
   const details = [song.album && link(showPath(episode), 'strong', song.album), published(episode)];
   const head = banner(
     { ...song, type: 'podcasts' },
-    book ? 'Audiobook' : 'Episode',
+    book ? t('Audiobook') : t('Episode'),
     [...details, live(signal, timeLeft, timeLeft, h('span', ''))],
-    [playButton(signal, latest), iconButton('more', 'More', (event) => episodeMenu(event, latest() ?? episode))],
+    [playButton(signal, latest), iconButton('more', t('More'), (event) => episodeMenu(event, latest() ?? episode))],
   );
   return h('div', 'view', head, episodeDetails(signal, episode));
 }

@@ -5,7 +5,7 @@ import { events, rpc } from '../../state/app.js';
 import { loadEpisode } from '../../state/current.js';
 import { cover } from '../../ui/cover.js';
 import { button, h, heading, lines, link, live, section } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { plural, t, tIn } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
 import { dialog } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
@@ -65,10 +65,13 @@ async function showHead(signal, show) {
     return shows[0]?.next ? loadEpisode(shows[0].next) : (episodes[0] ?? null);
   });
   const title = () => next()?.song.title;
+  const size = show.book
+    ? plural(show.episodes, '{{count}} part', '{{count}} parts')
+    : plural(show.episodes, '{{count}} episode', '{{count}} episodes');
   return banner(
     showRow(show),
-    show.book ? 'Audiobook' : 'Podcast',
-    [show.author, counted(show.episodes, show.book ? 'part' : 'episode')],
+    show.book ? t('Audiobook') : t('Podcast'),
+    [show.author, size],
     [playButton(signal, next), show.episodes > 1 && live(signal, title, title, h('bdi', 'small'))],
   );
 }
@@ -79,25 +82,28 @@ async function showHead(signal, show) {
  * @param {HTMLElement} episodes
  */
 async function overview(signal, shows, episodes) {
-  const head = [heading('Library', button('Add', explainAdding, { glyph: 'add' })), libraryTabs('/podcasts')];
+  const head = [heading(t('Library'), button(t('Add'), explainAdding, { glyph: 'add' })), libraryTabs('/podcasts')];
   if (shows.length === 0) {
-    const actions = [button('Show me how', explainAdding, { className: 'primary' }), button('Check again', reload)];
-    const about = 'Add them with the jam command, and listen here.';
-    return h('div', 'view', head, empty('podcast', 'No podcasts or audiobooks yet', about, ...actions));
+    const actions = [
+      button(t('Show me how'), explainAdding, { className: 'primary' }),
+      button(t('Check again'), reload),
+    ];
+    const about = t('Add them with the {{command}} command, and listen here.', { command: 'jam' });
+    return h('div', 'view', head, empty('podcast', t('No podcasts or audiobooks yet'), about, ...actions));
   }
 
   const started = await withPositions(signal, async () => (await listEpisodes('started', STARTED_SHOWN)).episodes);
   const resume = () => {
     const rows = started().map((episode) => episodeRow(episode, true));
-    return rows.length > 0 && section('Continue listening', null, h('ul', { id: 'started' }, rows));
+    return rows.length > 0 && section(t('Continue listening'), null, h('ul', { id: 'started' }, rows));
   };
   return h(
     'div',
     'view',
     head,
     live(signal, started, resume),
-    section('Podcasts and audiobooks', null, h('ul', 'cards', shows.map(showCard))),
-    section('Episodes', null, episodes),
+    section(t('Podcasts and audiobooks'), null, h('ul', 'cards', shows.map(showCard))),
+    section(t('Episodes'), null, episodes),
   );
 }
 
@@ -109,18 +115,21 @@ function showCard(show) {
 
 /** @param {Show} show */
 function stateOf({ unfinished, book }) {
-  if (unfinished === 0) return 'Played';
-  return book ? 'Audiobook' : `${unfinished} unplayed`;
+  if (unfinished === 0) return tIn('episode', 'Played');
+  return book ? t('Audiobook') : plural(unfinished, '{{count}} unplayed', '{{count}} unplayed');
 }
 
 function explainAdding() {
-  const commands = {
-    'Subscribe to a feed': 'jam podcast subscribe URL',
-    'Fetch new episodes': 'jam podcast refresh',
-    'Add an audiobook': 'jam podcast add FILE',
-  };
-  dialog('Add podcasts and audiobooks', () => [
-    h('p', 'quiet', 'A feed’s address can hold a secret, so it stays on your computer. Log in there with jam login.'),
-    ...Object.entries(commands).map(([label, command]) => h('p', 'field', label, h('code', '', command))),
+  const commands = [
+    [t('Subscribe to a feed'), 'jam podcast subscribe URL'],
+    [t('Fetch new episodes'), 'jam podcast refresh'],
+    [t('Add an audiobook'), 'jam podcast add FILE'],
+  ];
+  const about = t('A feed’s address can hold a secret, so it stays on your computer. Log in there with {{command}}.', {
+    command: 'jam login',
+  });
+  dialog(t('Add podcasts and audiobooks'), () => [
+    h('p', 'quiet', about),
+    ...commands.map(([label, command]) => h('p', 'field', label, h('code', '', command))),
   ]);
 }

@@ -4,6 +4,7 @@ import { rpc } from '../../state/app.js';
 import { cover } from '../../ui/cover.js';
 import { lines, link } from '../../ui/dom.js';
 import { duration } from '../../ui/format.js';
+import { t, tIn } from '../../ui/language.js';
 import { pathOf } from '../library/rows.js';
 
 /** @import {Episode} from '../../types.js' */
@@ -17,9 +18,9 @@ const EPISODES_FETCHED = 6;
  * @param {Episode} episode
  */
 export function remaining({ song, finished, position_ms: positionMs }) {
-  if (finished) return 'Played';
+  if (finished) return tIn('episode', 'Played');
   const left = duration(Math.max(MINUTE_MS, (song.length_ms ?? 0) - positionMs));
-  return positionMs > 0 ? `${left} left` : left;
+  return positionMs > 0 ? t('{{duration}} left', { duration: left }) : left;
 }
 
 /**

@@ -7,6 +7,7 @@ import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { h, iconButton, lines } from '../../ui/dom.js';
 import { ask, field } from '../../ui/forms.js';
+import { t } from '../../ui/language.js';
 import { attempt, menu, toast } from '../../ui/overlays.js';
 
 /** @import {Station} from '../../wire.js' */
@@ -22,7 +23,7 @@ function hostOf(url) {
 
 /** @param {string} value */
 export const addressField = (value = '') =>
-  field('Address', 'url', { value, inputMode: 'url', spellcheck: false, placeholder: 'https://', maxLength: 2048 });
+  field(t('Address'), 'url', { value, inputMode: 'url', spellcheck: false, placeholder: 'https://', maxLength: 2048 });
 
 /**
  * @param {Station} station
@@ -33,20 +34,20 @@ export function stationRow(station, reload) {
   /** @param {MouseEvent} event */
   const more = (event) =>
     menu(event, name, [
-      { glyph: 'play', label: 'Play', run: () => play(station) },
-      { glyph: 'edit', label: 'Edit', run: () => edit(station, reload) },
-      { glyph: 'close', label: 'Remove', run: () => remove(station, reload) },
+      { glyph: 'play', label: t('Play'), run: () => play(station) },
+      { glyph: 'edit', label: t('Edit'), run: () => edit(station, reload) },
+      { glyph: 'close', label: t('Remove'), run: () => remove(station, reload) },
     ]);
   return h(
     'li',
     'row',
     h(
       'button',
-      { className: 'main', title: 'Play', onclick: () => attempt(() => play(station)) },
+      { className: 'main', title: t('Play'), onclick: () => attempt(() => play(station)) },
       cover({ type: 'mix', id, title: name }),
-      lines(name, 'Radio station', hostOf(station.url)),
+      lines(name, t('Radio station'), hostOf(station.url)),
     ),
-    iconButton('more', `More about ${name}`, more),
+    iconButton('more', t('More about {{title}}', { title: name }), more),
   );
 }
 
@@ -61,7 +62,7 @@ async function play({ id, name, url }) {
   const room = await ensureRoom();
 
   // The node tries the station first, which may take seconds.
-  toast(`Tuning in to ${name}`);
+  toast(t('Tuning in to {{station}}', { station: name }));
   const replaced = visit.state?.live;
   const previousStation = replaced?.kind === 'station' ? await findSaved(replaced.name) : undefined;
   const { stream } = await start(room.code, { name, url });
@@ -72,7 +73,7 @@ async function play({ id, name, url }) {
       : rpc('Live/End', { room: room.code, stream });
   // A pipe, or somebody else's station, cannot be brought back.
   const canUndo = !replaced || !!previousStation;
-  toast(`Tuning in to ${name}`, canUndo && undo);
+  toast(t('Tuning in to {{station}}', { station: name }), canUndo && undo);
 }
 
 /**
@@ -96,8 +97,8 @@ async function findSaved(name) {
  * @param {() => unknown} reload
  */
 function edit(station, reload) {
-  const fields = [field('Name', 'name', { value: station.name, maxLength: 200 }), addressField(station.url)];
-  ask('Edit the station', 'Save', fields, async ({ name, url }) => {
+  const fields = [field(t('Name'), 'name', { value: station.name, maxLength: 200 }), addressField(station.url)];
+  ask(t('Edit the station'), t('Save'), fields, async ({ name, url }) => {
     await rpc('Stations/Edit', { id: station.id, name, url });
     await reload();
   });
@@ -109,6 +110,6 @@ function edit(station, reload) {
  */
 async function remove({ id, name, url, homepage }, reload) {
   await rpc('Stations/Remove', { id });
-  toast(`Removed ${name}`, () => rpc('Stations/Save', { name, url, homepage }).then(reload));
+  toast(t('Removed {{title}}', { title: name }), () => rpc('Stations/Save', { name, url, homepage }).then(reload));
   await reload();
 }

@@ -3,8 +3,8 @@
 import { isGuest, rpc } from '../../state/app.js';
 import { stationParts } from '../../state/station-files.js';
 import { button, fill, h, heading, iconButton } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
+import { parts, plural, t } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
 import { libraryTabs } from '../library/browse.js';
@@ -13,7 +13,7 @@ import { addressField, stationRow } from './rows.js';
 const FILE_BYTES_MAX = 1 << 20;
 
 export function stationsView() {
-  if (isGuest()) return h('div', 'view', empty('radio', 'Stations need an account', 'Ask the host to play one.'));
+  if (isGuest()) return h('div', 'view', empty('radio', t('Stations need an account'), t('Ask the host to play one.')));
 
   /** @type {() => Promise<void>} */
   let reload;
@@ -33,17 +33,17 @@ export function stationsView() {
     if (rows.length > 0) return h('ul', { id: 'stations' }, rows);
     return empty(
       'radio',
-      'No stations yet',
-      'Save an internet radio station by its address, or from an M3U or PLS file.',
-      button('Add an address', add, { className: 'primary' }),
-      button('Choose a file', () => picker.click()),
+      t('No stations yet'),
+      t('Save an internet radio station by its address, or from an M3U or PLS file.'),
+      button(t('Add an address'), add, { className: 'primary' }),
+      button(t('Choose a file'), () => picker.click()),
     );
   });
 
   const head = heading(
-    'Library',
-    button('Add', add, { id: 'add-station', glyph: 'add' }),
-    iconButton('upload', 'Add stations from an M3U or PLS file', () => picker.click()),
+    t('Library'),
+    button(t('Add'), add, { id: 'add-station', glyph: 'add' }),
+    iconButton('upload', t('Add stations from an M3U or PLS file'), () => picker.click()),
   );
   return h('div', 'view', head, libraryTabs('/stations'), warning, list, picker);
 }
@@ -53,18 +53,23 @@ export function stationsView() {
  * @param {() => unknown} reload
  */
 function askAddress(warning, reload) {
-  const nameField = field('Name', 'name', {
+  const nameField = field(t('Name'), 'name', {
     required: false,
-    placeholder: 'What the station calls itself',
+    placeholder: t('What the station calls itself'),
     maxLength: 200,
   });
 
-  ask('Add a station', 'Save', [addressField(), nameField], async ({ url, name }) => {
+  ask(t('Add a station'), t('Save'), [addressField(), nameField], async ({ url, name }) => {
     const reply = await rpc('Stations/Save', { url, name, check: true });
     const saved = reply.station?.name ?? name;
-    toast(reply.is_new ? `Saved ${saved}` : `You have this station already, as ${saved}`);
+    toast(
+      reply.is_new
+        ? t('Saved {{station}}', { station: saved })
+        : t('You have this station already, as {{station}}', { station: saved }),
+    );
     const alert = { id: 'station-warning', className: 'problem', role: 'alert' };
-    fill(warning, reply.warning && h('p', alert, h('bdi', '', saved), ` may not play: ${reply.warning}.`));
+    const values = { station: h('bdi', '', saved), reason: reply.warning };
+    fill(warning, reply.warning && h('p', alert, parts('{{station}} may not play: {{reason}}.', values)));
     await reload();
   });
 }
@@ -75,7 +80,7 @@ function askAddress(warning, reload) {
  */
 async function importFile(file) {
   if (file.size > FILE_BYTES_MAX) {
-    throw new Error('the file is larger than 1 MiB, the limit for a list of stations; split it');
+    throw new Error(t('The file is larger than 1 MiB, the limit for a list of stations; split it.'));
   }
 
   const list = stationParts(new Uint8Array(await file.arrayBuffer()));
@@ -89,10 +94,15 @@ async function importFile(file) {
     skipped += reply.skipped;
   }
 
-  const parts = [
-    `Saved ${counted(added, 'station')}`,
-    known > 0 && `you had ${known} already`,
-    skipped > 0 && `skipped ${counted(skipped, 'entry', 'entries')} without a web address`,
+  const facts = [
+    plural(added, 'Saved {{count}} station', 'Saved {{count}} stations'),
+    known > 0 && plural(known, 'you had {{count}} already', 'you had {{count}} already'),
+    skipped > 0 &&
+      plural(
+        skipped,
+        'skipped {{count}} entry without a web address',
+        'skipped {{count}} entries without a web address',
+      ),
   ];
-  toast(parts.filter(Boolean).join(' · '));
+  toast(facts.filter(Boolean).join(' · '));
 }
