@@ -147,7 +147,7 @@ function aheadOfList() {
 }
 
 /** A sentence about when the room's list begins. */
-export function whenListPlays() {
+export function describeListWait() {
   const texts = {
     live: t('It plays after the live sound.'),
     repeat: t('It plays after this song, which is on repeat.'),

@@ -6,7 +6,7 @@ import { changes, isGuest, rpc, watch } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { loadLyrics } from '../../state/current.js';
 import { deck } from '../../state/deck.js';
-import { aheadOfList } from '../../state/queueing.js';
+import { describeListWait } from '../../state/queueing.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, dotted, fill, h, iconButton, link, section } from '../../ui/dom.js';
@@ -275,7 +275,7 @@ function bindPlayButton(element, isStarted, start) {
     if (isListWaiting()) {
       const press = () => {
         // The toast of the first tap says the same, and replacing it would remove its Undo button.
-        if (!document.getElementById('undo')) toast(`It plays after ${aheadOfList()}. The menu has “Play now”.`);
+        if (!document.getElementById('undo')) toast(`${describeListWait()} ${t('The menu has “Play now”.')}`);
       };
       return { label: t('Queued'), glyph: 'check', press };
     }
