@@ -73,7 +73,7 @@ export async function registerView() {
   if (invite?.purpose === 'reset') {
     return gate(
       t('Choose a new password'),
-      t('For the account {{name}}.', { name: invite.name }),
+      t('For the account {{name}}.', { name: invite.name ?? '' }),
       passwordForm('recover', secret, t('Set the password'), []),
     );
   }

@@ -24,6 +24,7 @@ import { editRegions, regionRules } from './regions.js';
 
 const POLL_MS = 2_000;
 const PEOPLE_SHOWN = 100;
+/** @type {Record<string, string>} */
 const KINDS = { guest: t('Guest'), account: t('Account'), operator: t('Operator') };
 
 /** @param {import('../../types.js').Context} context */
