@@ -107,7 +107,18 @@
  * @property {string} message
  * @property {'refused' | 'later' | 'unknown'} outcome
  * @property {number | null} wait_ms
+ * @property {Phrase} [phrase] It tells apart the cases of one code.
  */
+
+/**
+ * @typedef {object} Phrase One of the node's texts, for the page to word.
+ * @property {string} id
+ * @property {Record<string, string>} values
+ * @property {Phrase} [before] What is said first.
+ * @property {Phrase} [why] What is said last, usually the cause.
+ */
+
+/** @typedef {Record<string, (values: Phrase['values']) => string>} Wordings By a phrase's id. */
 
 /**
  * @typedef {object} TimeReply

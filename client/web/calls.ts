@@ -76,7 +76,7 @@ export type SessionRequest =
   | { action: 'redeem'; secret: string; attempt: string };
 export type Login = { access_token: string; lifetime_secs: number; person: Person; renewal?: string };
 
-export type Applicant = { name: string; code: string; address: string; is_wall: boolean };
+export type Applicant = { name: string; label?: string; code: string; address: string; is_wall: boolean };
 type ApprovalRequest =
   | { action: 'open' | 'show' | 'decline'; key: string }
   | { action: 'approve'; key: string; name: string; code: string; wall?: { invite: string; key: string } };

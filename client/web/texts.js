@@ -1,77 +1,90 @@
 // Texts that several views share: the states of the sound and the connection, and errors.
 
-import { capital, counted } from './ui/format.js';
+import { diagnostic, summaryOf, word } from './phrases.js';
+import { number, plural, t, tIn } from './ui/language.js';
 
-/** For a guest who types none. */
+/** @import {Failure} from './api.js' */
+
+/** For a guest who types none. A name is a word of the first list, and one of the second. */
 export const guestNames = [
-  ['Merry', 'Mellow', 'Funky', 'Jazzy', 'Groovy', 'Dreamy', 'Lively', 'Swinging'],
-  ['Otter', 'Finch', 'Badger', 'Lynx', 'Heron', 'Gecko', 'Panda', 'Walrus'],
-];
+  tIn('first', 'Merry, Mellow, Funky, Jazzy, Groovy, Dreamy, Lively, Swinging'),
+  tIn('second', 'Otter, Finch, Badger, Lynx, Heron, Gecko, Panda, Walrus'),
+].map((words) => words.match(/[\p{L}\p{M}-]+/gu) ?? []);
 
 export const sound = {
   /** @type {Record<string, string>} */
   states: {
-    remote: 'Silent',
-    blocked: 'Sound is interrupted',
-    joining: 'Tuning in',
-    playing: 'Playing',
-    paused: 'Paused',
-    starved: 'Buffering',
-    ended: 'Nothing to play',
+    remote: t('Silent'),
+    blocked: t('Sound is interrupted'),
+    joining: t('Tuning in'),
+    playing: t('Playing'),
+    paused: t('Paused'),
+    starved: t('Buffering'),
+    ended: t('Nothing to play'),
   },
-  inStep: 'In sync',
-  outOfStep: 'May be out of sync',
-  bound: (/** @type {number} */ ms) => `Within ${ms} ms of the room`,
+  inStep: t('In sync'),
+  outOfStep: t('May be out of sync'),
+  bound: (/** @type {number} */ ms) => t('Within {{ms}} ms of the room', { ms }),
   /** @param {number} ms @param {number} underruns @param {number} silences */
   honest: (ms, underruns, silences) =>
-    `The browser reports that this device is within ${ms} ms of the room. It cannot measure any delay that the speaker adds. ` +
-    `So far: ${counted(underruns, 'output dropout', 'output dropouts')}, ${counted(silences, 'silence', 'silences')} while waiting for audio.`,
-  trim: (/** @type {number} */ ms) => `${ms} ms`,
-  trimBy: (/** @type {number} */ ms) => (ms < 0 ? `−${-ms}` : `+${ms}`),
+    [
+      t(
+        'The browser reports that this device is within {{ms}} ms of the room. It cannot measure any delay that the speaker adds.',
+        { ms },
+      ),
+      plural(underruns, 'So far: {{count}} output dropout.', 'So far: {{count}} output dropouts.'),
+      plural(silences, '{{count}} silence while waiting for audio.', '{{count}} silences while waiting for audio.'),
+    ].join(' '),
+  trim: (/** @type {number} */ ms) => t('{{ms}} ms', { ms }),
+  trimBy: (/** @type {number} */ ms) => (ms < 0 ? `−${number(-ms)}` : `+${number(ms)}`),
 };
 
 /** The player of `jam host` logs in under the name of that command. @param {string} name */
-export const speakerName = (name) => (name === 'jam host' ? 'the host computer' : name);
+export const speakerName = (name) => (name === 'jam host' ? t('the host computer') : name);
 
 /** @type {Record<string, string>} */
 export const links = {
-  offline: 'No connection. Your downloads still play.',
-  lost: 'No connection. The music continues until the buffer runs out.',
-  expired: 'The server that you joined through is down, so your login has expired. Open your link on another server.',
-  stale: 'The servers cannot reach each other. The music continues, but nothing can be changed.',
+  offline: t('No connection. Your downloads still play.'),
+  lost: t('No connection. The music continues until the buffer runs out.'),
+  expired: t(
+    'The server that you joined through is down, so your login has expired. Open your link on another server.',
+  ),
+  stale: t('The servers cannot reach each other. The music continues, but nothing can be changed.'),
 };
 
-/** By the error's code. Other errors are told in the node's words. @type {Record<string, string>} */
-const failures = {
-  unreachable: 'No server is responding. Check your connection and try again.',
-  no_quorum: 'Too few servers are up, so nothing was changed.',
-  invite_void: 'This link has expired or is used up. Ask for a new one.',
-  name_taken: 'This name belongs to an account. Choose another one, or log in.',
-  wrong_password: 'The name or the password is wrong.',
-  logged_out: 'You have been logged out. Open your link again, or log in.',
-  unauthenticated: 'You need a login or a link to join.',
-  not_member: 'You are not in this room. Ask somebody in it for a link.',
-  room_closed: 'This room has been closed.',
-  room_unknown: 'There is no such room. Check the link.',
-  already_skipped: 'Somebody has skipped that song already.',
-  not_current: 'That song is over.',
-  entry_unknown: 'That song is no longer in the queue.',
-  no_history: 'There is no previous song.',
+/** The codes of the page's own failures, whose messages are translated. */
+const OWN_CODES = ['offline', 'proxy_login', 'too_large'];
+
+/** The codes that say all that a user needs. A phrase takes precedence. @type {Record<string, string>} */
+export const FAILURES = {
+  unreachable: t('No server is responding. Check your connection and try again.'),
+  no_quorum: t('Too few servers are up, so nothing was changed.'),
+  invite_void: t('This link has expired or is used up. Ask for a new one.'),
+  name_taken: t('This name belongs to an account. Choose another one, or log in.'),
+  wrong_password: t('The name or the password is wrong.'),
+  logged_out: t('You have been logged out. Open your link again, or log in.'),
+  unauthenticated: t('You need a login or a link to join.'),
+  not_member: t('You are not in this room. Ask somebody in it for a link.'),
+  room_closed: t('This room has been closed.'),
+  room_unknown: t('There is no such room. Check the link.'),
+  already_skipped: t('Somebody has skipped that song already.'),
+  not_current: t('That song is over.'),
+  entry_unknown: t('That song is no longer in the queue.'),
+  no_history: t('There is no previous song.'),
 };
 
 /** @param {unknown} failure A failure or an `Error`. */
 export function explain(failure) {
-  const { code = '', message = 'something went wrong' } = /** @type {Partial<import('./api.js').Failure>} */ (failure);
-  // A ban has the same code as a missing invite, but no link helps against it.
-  const isBan = code === 'not_member' && message.includes('banned');
-  // The node's words name a command line.
-  if (message.startsWith('requests are closed')) return 'Requests are closed, because the last song was called.';
-  if (message.includes('only an operator may do this')) return 'Only an operator may do this.';
-  return (!isBan && failures[code]) || `${capital(message)}.`;
+  const { code, message = '', phrase } = /** @type {Partial<Failure>} */ (failure);
+  // The browser's own errors are of other classes.
+  const isOwn = failure instanceof Error ? failure.name === 'Error' : !code || OWN_CODES.includes(code);
+  if (isOwn && message) return message;
+
+  return word(phrase) ?? FAILURES[code ?? ''] ?? diagnostic(message, summaryOf(code ?? ''));
 }
 
 /** Of a command, whose outcome may be unknown. @param {unknown} failure */
 export const explainCommand = (failure) =>
-  /** @type {import('./api.js').Failure} */ (failure).outcome === 'unknown'
-    ? 'The server did not respond. The change may or may not have been made.'
+  /** @type {Failure} */ (failure).outcome === 'unknown'
+    ? t('The server did not respond. The change may or may not have been made.')
     : explain(failure);

@@ -1,5 +1,7 @@
 // Prepares the cover beside an uploaded song, and sends its lyrics.
 
+import { withText } from '../phrases.js';
+import { t } from '../ui/language.js';
 import { failureOf, UNANSWERED } from './failure.js';
 
 /** @import {Nodes} from './nodes.js' */
@@ -54,7 +56,7 @@ async function scale(picture) {
  * @param {File} file
  */
 export async function attachLyrics(nodes, track, file) {
-  if (file.size > LYRICS_BYTES_MAX) throw new Error('lyrics may have 256 KiB; shorten them');
+  if (file.size > LYRICS_BYTES_MAX) throw new Error(t('Lyrics may have 256 KiB; shorten them.'));
 
   for (;;) {
     const request = {
@@ -67,7 +69,7 @@ export async function attachLyrics(nodes, track, file) {
     if (answer.ok) return;
 
     const failure = failureOf(answer.status, (name) => answer.headers.get(name), await answer.text());
-    if (answer.status !== TOO_MANY_REQUESTS || !failure.wait_ms) throw failure;
+    if (answer.status !== TOO_MANY_REQUESTS || !failure.wait_ms) throw await withText(failure);
     await new Promise((resolve) => setTimeout(resolve, Number(failure.wait_ms)));
   }
 }

@@ -1,5 +1,7 @@
 // Sends a playlist file to a node, which answers with what importing it would save.
 
+import { withText } from '../phrases.js';
+import { t } from '../ui/language.js';
 import { failureOf, UNANSWERED } from './failure.js';
 
 /** @import {Failure} from '../api.js' */
@@ -20,8 +22,9 @@ const TRIES = 3;
  * @returns {Promise<ImportPreview>}
  */
 export async function previewImport(nodes, file, path, user) {
-  if (/\.zip$/i.test(path)) throw new Error('it is a ZIP archive; unpack it, and import the files in it');
-  if (file.size > FILE_BYTES_MAX) throw new Error('it is larger than 64 MiB; split it');
+  if (/\.zip$/i.test(path)) throw new Error(t('It is a ZIP archive; unpack it, and import the files in it.'));
+  if (file.size > FILE_BYTES_MAX)
+    throw new Error(t('It is larger than {{limit}} MiB; split it.', { limit: FILE_BYTES_MAX >> 20 }));
   // A file that has changed since it was chosen can't be read, which `fetch` would report as a network error.
   await file.slice(0, 1).arrayBuffer().catch(unreadable);
 
@@ -33,7 +36,7 @@ export async function previewImport(nodes, file, path, user) {
     } catch (caught) {
       const failure = /** @type {Failure} */ (caught);
       const isFinal = failure.outcome === 'refused' && failure.code !== 'token_expired';
-      if (isFinal || tries === TRIES) throw failure;
+      if (isFinal || tries === TRIES) throw await withText(failure);
       await nodes.recover(origin, failure);
       await new Promise((resolve) => setTimeout(resolve, failure.wait_ms ?? 0));
     }
@@ -54,5 +57,5 @@ async function post(url, headers, body) {
 }
 
 function unreadable() {
-  throw new Error('it cannot be read; choose it again');
+  throw new Error(t('It cannot be read; choose it again.'));
 }

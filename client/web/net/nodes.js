@@ -1,6 +1,8 @@
 // The way to the cluster over HTTP: which node is asked, with which token, and what happens when it fails.
 
 import { keep, recall } from '../kept.js';
+import { parseWorded, withText } from '../phrases.js';
+import { t } from '../ui/language.js';
 import { BASE } from './base.js';
 import { PROXY_LOGIN, UNANSWERED, failureOf, needsOperator, needsToken } from './failure.js';
 import { randomHex } from './random.js';
@@ -19,9 +21,9 @@ const RETRY_MS = 300;
 const RENEW_RETRY_MS = 5_000;
 /** Half of what a renewal credential lasts. */
 const EXTEND_EVERY_MS = 12 * 3_600_000;
-const NO_SOCKETS =
-  'The server answers, but something blocks the connection to the room. Try another browser or network, or turn off a VPN or iCloud Private Relay. ' +
-  'If the server is behind a proxy, ask the host to let it pass WebSockets.';
+const NO_SOCKETS = t(
+  'The server answers, but something blocks the connection to the room. Try another browser or network, or turn off a VPN or iCloud Private Relay. If the server is behind a proxy, ask the host to let it pass WebSockets.',
+);
 
 export class Nodes {
   /** The URL of the node that served the page. */
@@ -171,12 +173,14 @@ export class Nodes {
     for (let tries = 1; ; tries += 1, origin = this.origin) {
       try {
         const { bytes } = await this.#ask(origin, path, request, POST_TIMEOUT_MS);
-        return JSON.parse(new TextDecoder().decode(bytes));
+        const { value, loading } = parseWorded(new TextDecoder().decode(bytes));
+        if (loading) await loading;
+        return value;
       } catch (caught) {
         const failure = /** @type {Failure} */ (caught);
         if (needsOperator(failure)) this.onNeedsOperator();
         const isFinal = (failure.outcome === 'refused' && !needsToken(failure)) || (failure.wait_ms ?? 0) > 2_000;
-        if (isFinal || tries === POST_TRIES) throw failure;
+        if (isFinal || tries === POST_TRIES) throw await withText(failure);
         await new Promise((resolve) => setTimeout(resolve, Math.max(failure.wait_ms ?? 0, RETRY_MS)));
       }
     }
@@ -232,7 +236,7 @@ export class Nodes {
     const answer = await receive(origin + path, { ...request, headers }, timeoutMs).catch(() => null);
     // That is no failure of the node.
     request.signal?.throwIfAborted();
-    const proxyLogin = `${PROXY_LOGIN.message}.`;
+    const proxyLogin = PROXY_LOGIN.message;
     if (answer?.status === 200 && this.token && this.proxyProblem === proxyLogin) this.proxyProblem = '';
     if (answer?.status === 200) return answer;
     const failure = answer

@@ -1,5 +1,7 @@
 // The calls that hand out the cluster's secrets. They need the login's cookie, so only the page's own node can answer.
 
+import { withText } from '../phrases.js';
+import { t } from '../ui/language.js';
 import { BASE } from './base.js';
 import { failureOf } from './failure.js';
 
@@ -32,7 +34,8 @@ async function post(nodes, url) {
 
   const request = { method: 'POST', headers: nodes.headers(), signal: AbortSignal.timeout(TIMEOUT_MS) };
   const answer = await fetch(url, request).catch(() => null);
-  if (!answer) throw new Error('the machine that served this page does not answer; start it, or log in at another one');
-  if (!answer.ok) throw failureOf(answer.status, (name) => answer.headers.get(name), await answer.text());
-  return answer.json();
+  if (!answer)
+    throw new Error(t('The machine that served this page does not answer; start it, or log in at another one.'));
+  if (answer.ok) return answer.json();
+  throw await withText(failureOf(answer.status, (name) => answer.headers.get(name), await answer.text()));
 }

@@ -1,5 +1,6 @@
 // The room's socket: the room as the node has folded it, and commands that are applied once, whatever gets lost.
 
+import { withText } from '../phrases.js';
 import { UNANSWERED } from './failure.js';
 import { randomHex } from './random.js';
 import { Socket } from './socket.js';
@@ -111,7 +112,7 @@ export class Room extends EventTarget {
       return await this.#ask({ type: 'command', session: this.#session, number: (this.#number += 1), command }, untilMs);
     } catch (caught) {
       const failure = /** @type {Failure} */ (caught);
-      if (failure.code !== 'session_expired') throw failure;
+      if (failure.code !== 'session_expired') throw await withText(failure);
       this.#session = null;
       if (failure.outcome === 'unknown' || performance.now() >= untilMs) throw failure;
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));

@@ -2,6 +2,7 @@
 //
 // Each dial begins with a WebSocket. If that fails or is late, the same node is polled too, until the WebSocket answers.
 
+import { parseWorded } from '../phrases.js';
 import { openWebSocket } from './early-sockets.js';
 import { UNANSWERED, needsToken } from './failure.js';
 import { PolledSocket } from './polling.js';
@@ -189,7 +190,7 @@ export class Socket {
 
   /** @param {number} cameNs @param {string} text */
   #take(cameNs, text) {
-    const message = JSON.parse(text);
+    const message = parseWorded(text).value;
     this.#failures = 0;
     if (message.origins) this.#nodes.learn(message.origins, [...(message.edges ?? []), ...(message.is_edge ? [this.#origin] : [])]);
     if (message.type === 'bye') return void this.redial(message.error);

@@ -2,6 +2,7 @@
 // `fetch` reports no upload progress.
 
 import { keep, recall } from '../kept.js';
+import { withText } from '../phrases.js';
 import { failureOf, needsToken, UNANSWERED } from './failure.js';
 import { randomHex } from './random.js';
 
@@ -87,7 +88,7 @@ export async function upload(nodes, file, progress, signal, cover) {
     }
 
     failures += 1;
-    if (failures >= TRIES || (failure.outcome === 'refused' && !needsToken(failure))) throw failure;
+    if (failures >= TRIES || (failure.outcome === 'refused' && !needsToken(failure))) throw await withText(failure);
     await new Promise((resolve) => setTimeout(resolve, failure.wait_ms ?? RETRY_MS * (failures - 1)));
     // Only this node has the earlier pieces, so it gets a second chance.
     if (offset === 0 || failures > 1 || needsToken(failure)) await nodes.recover(origin, failure);

@@ -1,5 +1,6 @@
 // The version of the app's files. A page keeps the one that it started with, and a node serves only its own.
 
+import { t } from '../ui/language.js';
 import { BASE } from './base.js';
 
 const TIMEOUT_MS = 2_000;
@@ -15,10 +16,10 @@ export async function loadFailure() {
     .then((answer) => answer.json())
     .catch(() => null);
   if (!index?.version || FILES_URL.endsWith(`/${index.version}/`)) {
-    return new Error('part of the app did not load. Check your connection');
+    return new Error(t('Part of the app did not load. Check your connection.'));
   }
 
-  const error = new Error('the server has another version of Jam now. Reload the page to open this');
+  const error = new Error(t('The server has another version of Jam now. Reload the page to open this.'));
   return Object.assign(error, { code: 'outdated' });
 }
 

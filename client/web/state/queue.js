@@ -110,10 +110,7 @@ export const undoClear = () => undoClearAt(0);
 
 /** @param {number} revision The revision in the reply to the clear, or 0 for the last clear. */
 async function undoClearAt(revision) {
-  await editOrder('undo_clear', '', '', revision).catch((failure) => {
-    // The usual text for this code is about *Previous*.
-    throw failure.code === 'no_history' ? { code: 'invalid', message: failure.message } : failure;
-  });
+  await editOrder('undo_clear', '', '', revision);
   toast(t('Restored the queue'));
 }
 

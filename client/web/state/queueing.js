@@ -117,7 +117,7 @@ export async function submit(row, { among, ...placement } = {}, say = () => fals
  * @param {Say} say
  */
 async function report(failure, say) {
-  const limit = failure.code === 'limit' && failure.message.match(/^a guest may have (\d+) waiting/)?.[1];
+  const limit = failure.phrase?.id === 'too_many_waiting' && failure.phrase.values.count;
   if (!limit) {
     showOnRow(say, failure.outcome === 'unknown' ? t('No answer') : t('Not added'));
     toast(explainCommand(failure));

@@ -3,6 +3,7 @@
 // The order matters. Shared code goes into the bundle of the first entry that imports it. So the views that open first
 // are listed first, and the modules that guests use come before those that they never load.
 
+import { loadPhrases } from '../phrases.js';
 import { hasAccount, isGuest, nodes } from '../state/app.js';
 import { styled } from '../ui/styles.js';
 
@@ -17,6 +18,7 @@ const forAll = {
   party: () => styled('party', import('./party/party.js')),
   queueing: () => import('../state/queueing.js'),
   edits: () => import('../state/queue.js'),
+  phrases: loadPhrases,
   menu: () => styled('library', import('./library/menu.js')),
   queue: () => styled('lists', import('./room/queue.js')),
   extras: () => styled('player', import('./player/extras.js')),

@@ -7,6 +7,7 @@
 pub mod gzip;
 pub mod json;
 pub mod paths;
+mod phrases;
 pub mod routes;
 #[cfg(test)]
 mod tests;

@@ -2,3 +2,4 @@
 
 pub mod api_error;
 pub mod http_error;
+pub mod phrase;

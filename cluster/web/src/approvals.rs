@@ -11,6 +11,7 @@ use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
+use jam_engine::error::phrase::{self, Phrase};
 use jam_people::Directory;
 use jam_proto::ids::PersonId;
 use jam_proto::people::secrets::InviteSecret;
@@ -129,6 +130,9 @@ pub async fn approval(
     let device = entry.applicant.as_ref().map(|applicant| {
         json!({
             "name": applicant.name,
+            // The page sends `name` back, and shows this in its own language.
+            "label": applicant.name,
+            "label_phrase": Phrase::find(phrase::Kind::Name, &applicant.name),
             "code": entry.code,
             "is_wall": applicant.is_wall,
             "address": applicant.address,

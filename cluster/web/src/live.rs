@@ -1,5 +1,6 @@
 //! A room's live sound as a page sees it.
 
+use jam_engine::error::phrase::{Kind, Phrase};
 use jam_proto::live::{Hold, Live};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::FailedLive;
@@ -24,6 +25,8 @@ pub(super) struct LiveView {
 pub(super) struct LiveFailure {
     name: String,
     problem: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    problem_phrase: Option<Phrase>,
     at_ns: i64,
 }
 
@@ -45,6 +48,7 @@ impl From<&Live> for LiveView {
 impl From<&FailedLive> for LiveFailure {
     fn from(failed: &FailedLive) -> Self {
         let at_ns = SharedTime(failed.at).as_nanos();
-        Self { name: failed.name.clone(), problem: failed.problem.clone(), at_ns }
+        let problem_phrase = Phrase::of(Kind::Message, &failed.problem);
+        Self { name: failed.name.clone(), problem: failed.problem.clone(), problem_phrase, at_ns }
     }
 }

@@ -1,6 +1,7 @@
 //! Parts of the messages on a page's sockets. The room itself is in `view`.
 
 use jam_engine::error::http_error::HttpError;
+use jam_engine::error::phrase::{Kind, Phrase};
 use jam_proto::author::Author;
 use jam_proto::error_code::ErrorKind;
 use serde::Serialize;
@@ -26,6 +27,8 @@ pub struct Failure {
     message: String,
     outcome: &'static str,
     wait_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    phrase: Option<Phrase>,
 }
 
 impl From<HttpError> for Failure {
@@ -35,6 +38,7 @@ impl From<HttpError> for Failure {
             ErrorKind::Retryable => "later",
             ErrorKind::Unknown => "unknown",
         };
-        Self { code: code.to_string(), message, outcome, wait_ms }
+        let phrase = Phrase::find(Kind::Message, &message);
+        Self { code: code.to_string(), message, outcome, wait_ms, phrase }
     }
 }

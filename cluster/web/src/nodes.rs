@@ -11,6 +11,7 @@ use jam_api::calls::paths;
 use jam_api::calls::routes::HttpRoutes;
 use jam_api::services::cluster::ClusterService;
 use jam_engine::error::http_error::HttpError;
+use jam_engine::error::phrase::{Kind, Phrase};
 use jam_proto::place;
 use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::{ClusterStatusRequest, InspectRequest, RemoveRequest};
@@ -40,12 +41,15 @@ async fn failover(State(cluster): State<ClusterService>) -> Response {
             "is_away": machine.is_away,
             "survives_loss": machine.survives_loss,
             "waits_for": machine.waits_for,
+            "waits_for_phrase": Phrase::of(Kind::Wait, &machine.waits_for),
         })
     });
 
+    let overview = reply.overview.iter().map(|sentence| Phrase::of(Kind::Wait, sentence));
     respond(&json!({
         "machines": Value::from_iter(machines),
         "overview": reply.overview,
+        "overview_phrase": overview.collect::<Vec<_>>(),
         "has_quorum": reply.has_quorum,
     }))
 }
@@ -65,7 +69,11 @@ async fn status(
             "is_edge": place::is_edge(node.id),
         })
     });
-    Ok(respond(&json!({"nodes": Value::from_iter(nodes), "split_warning": status.split_warning})))
+    Ok(respond(&json!({
+        "nodes": Value::from_iter(nodes),
+        "split_warning": status.split_warning,
+        "split_warning_phrase": Phrase::of(Kind::Message, &status.split_warning),
+    })))
 }
 
 async fn inspect(

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use jam_engine::error::phrase::{Kind, Phrase};
 use jam_features::library::rows::{list_title, shown_id};
 use jam_proto::author::Author;
 use jam_proto::command::Command;
@@ -35,6 +36,7 @@ pub struct RoomView {
     revision: u64,
     stamp_ns: Option<i64>,
     name: String,
+    name_phrase: Option<Phrase>,
     spans: Spans,
     entries: Vec<EntryView>,
     entries_total: usize,
@@ -78,6 +80,8 @@ impl PlayingView {
 struct ListView {
     id: String,
     title: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    title_phrase: Option<Phrase>,
     shuffle: bool,
     /// Those of `entries` that are from the list.
     entries: Vec<u64>,
@@ -91,9 +95,13 @@ impl ListView {
             .and_then(|_| shard.orders().order_at(shard.view(), room.code(), at))?;
         let own =
             entries.iter().filter(|it| order.row_of(it.id).is_some_and(|row| row.key().is_some()));
-        order.list().map(|list| Self {
+
+        let list = order.list()?;
+        let title = list_title(shard, room.code(), list);
+        Some(Self {
             id: shown_id(&list.plan.selection),
-            title: list_title(shard, room.code(), list),
+            title_phrase: Phrase::find(Kind::Title, &title),
+            title,
             shuffle: list.seed != 0,
             entries: own.map(|entry| entry.id.0).collect(),
         })
@@ -166,6 +174,8 @@ pub(super) struct EntryView {
     has_cover: bool,
     added_by: Person,
     note: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    note_phrase: Option<Phrase>,
 }
 
 #[derive(Serialize)]
@@ -250,6 +260,7 @@ impl RoomView {
             revision: room.revision().0,
             stamp_ns: stamp.map(SharedTime::as_nanos),
             name: room.name().to_owned(),
+            name_phrase: Phrase::find(Kind::Name, room.name()),
             spans: Spans::of(shard, room, now),
             entries: entries.iter().map(|entry| EntryView::of(shard, room, entry)).collect(),
             entries_total: room.queue_len_at(at),
@@ -294,6 +305,7 @@ impl RoomView {
 impl EntryView {
     pub(super) fn of(shard: &Shard, room: &Room, entry: &Entry) -> Self {
         let cover = shard.track(&entry.track).and_then(|track| Blobs::derived(track, "cover"));
+        let note = room.note(entry.id);
         Self {
             entry: entry.id.0,
             track: entry.track.0,
@@ -303,7 +315,8 @@ impl EntryView {
             length_ms: entry.length().as_nanos() / 1_000_000,
             has_cover: cover.is_some(),
             added_by: (&entry.added_by).into(),
-            note: room.note(entry.id).map(str::to_owned),
+            note: note.map(str::to_owned),
+            note_phrase: note.and_then(|note| Phrase::of_note(note, &entry.added_by.to_string())),
         }
     }
 }

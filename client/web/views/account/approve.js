@@ -24,21 +24,12 @@ const WALL_INVITE = { uses: 1, hours: 1 };
 const POLLS_MAX = 6;
 
 /**
- * Keeps the node's message for an expired code, because the page's own text for that failure speaks of links.
- * @param {import('../../api.js').Failure} failure
- * @returns {never}
- */
-function rethrow(failure) {
-  throw failure.code === 'invite_void' ? new Error(failure.message) : failure;
-}
-
-/**
  * Sends one step of an approval. Resolves with the device that is waiting for it, if there is one yet.
  * @param {'open' | 'show' | 'decline'} action
  * @param {string} key
  */
 async function sendStep(action, key) {
-  const { device } = await nodes.post(PATH, { action, key }).catch(rethrow);
+  const { device } = await nodes.post(PATH, { action, key });
   return device;
 }
 
@@ -138,7 +129,7 @@ export function offerLogin(done) {
  * @param {Applicant} device
  * @param {() => void} done
  */
-function confirmDevice(key, { name, code, address, is_wall: isWall }, done) {
+function confirmDevice(key, { name, label = name, code, address, is_wall: isWall }, done) {
   const about = isWall
     ? t('It will show “{{room}}” and a guest link. It controls nothing.', { room: visit.state?.name ?? '' })
     : t(
@@ -150,18 +141,18 @@ function confirmDevice(key, { name, code, address, is_wall: isWall }, done) {
     signal.onabort = () => decline(key);
     const approve = async () => {
       const wall = isWall ? await wallAccess(WALL_INVITE) : undefined;
-      await nodes.post(PATH, { action: 'approve', key, name, code, wall }, HOME).catch(rethrow);
+      await nodes.post(PATH, { action: 'approve', key, name, code, wall }, HOME);
       signal.onabort = null;
       close();
       done();
       toast(
-        isWall ? t('{{device}} may show the wall', { device: name }) : t('{{device}} is logged in', { device: name }),
+        isWall ? t('{{device}} may show the wall', { device: label }) : t('{{device}} is logged in', { device: label }),
       );
     };
 
     return form(
       approve,
-      h('div', { id: 'applicant' }, icon('screen'), lines(name, address && t('Address {{address}}', { address }))),
+      h('div', { id: 'applicant' }, icon('screen'), lines(label, address && t('Address {{address}}', { address }))),
       h('p', 'device-code', code),
       h('p', 'quiet', about),
       h(

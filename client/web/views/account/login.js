@@ -11,6 +11,7 @@ import { field, form, passwordField } from '../../ui/forms.js';
 import { t } from '../../ui/language.js';
 import { gate, loading } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
+import { providerName } from './provider-name.js';
 
 const nameField = () => field(t('Your name'), 'name', { autocomplete: 'username', maxLength: 32, autofocus: true });
 const submitButton = (/** @type {string} */ label) => h('button', { id: 'come-in', className: 'primary' }, label);
@@ -40,7 +41,11 @@ function callbackView(query) {
 const providerButton = (name) =>
   form(
     () => visitProvider(),
-    h('button', { id: 'with-provider', className: 'primary' }, t('Log in with {{provider}}', { provider: name })),
+    h(
+      'button',
+      { id: 'with-provider', className: 'primary' },
+      t('Log in with {{provider}}', { provider: providerName(name) }),
+    ),
   );
 
 export async function loginView() {

@@ -8,6 +8,7 @@ import { capital } from '../../ui/format.js';
 import { ask, passwordField, setting } from '../../ui/forms.js';
 import { t, tIn } from '../../ui/language.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
+import { DEFAULT_PROVIDER, providerName } from './provider-name.js';
 
 /** @import {LoginMethods} from '../../calls.js' */
 
@@ -32,10 +33,17 @@ export async function loginMethods() {
 
   return [
     row(t('Password'), methods.asks_password ? t('Change') : t('Set'), 'change-password', setPassword),
-    provider && !isLinked && row(capital(provider.name), tIn('verb', 'Link'), 'link-provider', linkProvider),
+    provider &&
+      !isLinked &&
+      row(
+        provider.name === DEFAULT_PROVIDER ? t('Single sign-on') : capital(provider.name),
+        tIn('verb', 'Link'),
+        'link-provider',
+        linkProvider,
+      ),
     issuer &&
       row(
-        t('Linked to {{provider}}', { provider: isLinked && provider ? provider.name : issuer }),
+        t('Linked to {{provider}}', { provider: isLinked && provider ? providerName(provider.name) : issuer }),
         t('Unlink'),
         'unlink-provider',
         unlinkProvider,
@@ -69,7 +77,7 @@ function linkProvider({ asks_password: asksPassword, provider }) {
     h('p', 'quiet', t('You log in there next. From then on, that login opens this account.')),
     asksPassword && passwordField(t('Your Jam password'), 'password', 'current'),
   ];
-  const title = t('Link to {{provider}}', { provider: provider?.name ?? '' });
+  const title = t('Link to {{provider}}', { provider: providerName(provider?.name ?? '') });
   ask(title, t('Continue'), fields, ({ password }) => visitProvider({ password }));
 }
 

@@ -3,7 +3,7 @@
 import { reload } from '../../state/address.js';
 import { changed, nodes, rpc } from '../../state/app.js';
 import { avatar, button, chips, fill, h, heading, iconButton, lines, link, section } from '../../ui/dom.js';
-import { capital, dateTime } from '../../ui/format.js';
+import { dateTime } from '../../ui/format.js';
 import { ask, field, setting, toggle } from '../../ui/forms.js';
 import { locale, number, plural, t, tIn } from '../../ui/language.js';
 import { attempt, confirm, dialog, menu, toast } from '../../ui/overlays.js';
@@ -147,7 +147,7 @@ function folderSection({ name: source, ...status }, index) {
         lines(plural(status.items, '{{count}} song', '{{count}} songs'), progress),
         health(status.online ? t('Online') : t('Offline'), status.online),
       ),
-      status.problem && h('p', 'setting problem', capital(status.problem)),
+      status.problem && h('p', 'setting problem', status.problem),
       status.skipped > 0 &&
         setting(
           plural(status.skipped, '{{count}} file skipped', '{{count}} files skipped'),

@@ -113,8 +113,8 @@ function codeBox(signal, request, fail) {
   const start = () => {
     write(code, '');
     fill(box, code, status);
-    waitForApproval().catch(({ message }) => {
-      const problem = h('p', { className: 'problem', role: 'alert' }, explain({ message }));
+    waitForApproval().catch((failure) => {
+      const problem = h('p', { className: 'problem', role: 'alert' }, explain(failure));
       if (fail) return fail(problem);
       const retry = button(t('Get a new code'), start, { id: 'new-code', className: 'primary' });
       fill(box, problem, retry);

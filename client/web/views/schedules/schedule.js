@@ -5,7 +5,7 @@ import { changed, nodes, rpc } from '../../state/app.js';
 import { watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, lines, live, section } from '../../ui/dom.js';
-import { capital, minutes } from '../../ui/format.js';
+import { minutes } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
 import { plural, t } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
@@ -103,7 +103,7 @@ function missesSection({ room, show }, misses) {
   const dismiss = () => attempt(() => rpc('Schedule/Dismiss', { room, through: lastNumber }).then(show));
   const rows = [...misses].reverse().map(({ action, due_unix: due, partly, reason }) => {
     const title = `${describeInstant(due)}: ${ACTIONS[action] ?? action}`;
-    return h('li', 'row', lines(title, partly ? t('Only in part') : t('Did not happen'), capital(reason)));
+    return h('li', 'row', lines(title, partly ? t('Only in part') : t('Did not happen'), reason));
   });
   return section(t('Missed'), button(t('Dismiss'), dismiss, { id: 'dismiss-misses' }), h('ul', { id: 'misses' }, rows));
 }

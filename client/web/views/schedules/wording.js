@@ -108,7 +108,7 @@ export const willFire = (time, schedule) =>
 export function warningsOf(time, schedule) {
   if (schedule.without_music.includes(time.id)) return [t('Its music is gone; choose other music')];
 
-  const warnings = ownWarnings(time, schedule).map(({ text }) => `It ${text}`);
+  const warnings = ownWarnings(time, schedule).map(({ text }) => text);
   const isOverdue = time.id === schedule.next_time && schedule.next_due_unix * 1000 < Date.now();
   return isOverdue ? [...warnings, t('Due, but it has not fired yet')] : warnings;
 }

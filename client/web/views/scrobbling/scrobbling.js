@@ -114,7 +114,7 @@ function serviceRow(scrobbler, reload) {
         ),
       ),
     state === 'needs_token' &&
-      h('p', 'problem small', t('Stopped: {{problem}}. Your plays are kept until you connect again.', { problem })),
+      h('p', 'problem small', t('Stopped: {{problem}} Your plays are kept until you connect again.', { problem })),
     state === 'needs_token' &&
       h(
         'div',
@@ -124,7 +124,7 @@ function serviceRow(scrobbler, reload) {
           ariaLabel: t('Connect again: {{service}}', { service: title }),
         }),
       ),
-    state === 'delayed' && h('p', 'problem small', t('Delayed, and Jam keeps trying: {{problem}}.', { problem })),
+    state === 'delayed' && h('p', 'problem small', t('Delayed, and Jam keeps trying: {{problem}}', { problem })),
   );
 }
 

@@ -101,10 +101,7 @@ function faultTolerance({ members, failover }) {
   const title = isSafe ? t('The music goes on if any one machine fails') : risk;
 
   const awaited = new Set(failover.machines.map((machine) => machine.waits_for).filter(Boolean));
-  const about =
-    failover.has_quorum && awaited.size > 0
-      ? `To survive that, it waits for ${[...awaited].join(', and for ')}.`
-      : failover.overview.join(' ');
+  const about = (failover.has_quorum && awaited.size > 0 ? [...awaited] : failover.overview).join(' ');
 
   return h(
     'div',

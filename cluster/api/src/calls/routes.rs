@@ -21,6 +21,7 @@ use tonic::{Request, Status};
 use super::gzip;
 use super::json::{call, encode, parse, respond_encoded};
 use super::paths::Route;
+use super::phrases::add_phrases;
 use super::views::APP_SECTIONS;
 
 /// The calls whose replies are compressed: the lists on the web app's Home. These are long, and
@@ -92,9 +93,10 @@ impl Routes {
     /// compressed only for the paths in `COMPRESSED`.
     fn add_handler(&mut self, path: &str, handler: Handler) {
         let is_compressed = COMPRESSED.contains(&path);
+        let own_path = path.to_owned();
         let route =
             post(move |extensions: Extensions, headers: HeaderMap, body: Bytes| async move {
-                let reply = handler(extensions, body).await?;
+                let reply = add_phrases(&own_path, handler(extensions, body).await?);
                 if !is_compressed {
                     return Ok::<_, HttpError>(respond_encoded(reply));
                 }

@@ -121,7 +121,7 @@ pub fn allow_origin(headers: &mut HeaderMap, origin: Option<HeaderValue>) {
     let Some(origin) = origin else { return };
 
     let exposed = HeaderValue::from_static(
-        "jam-error, jam-receipt, jam-wait-ms, etag, content-range, jam-cdn",
+        "jam-error, jam-receipt, jam-wait-ms, etag, content-range, jam-cdn, jam-phrase",
     );
     headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
     headers.insert(header::ACCESS_CONTROL_ALLOW_CREDENTIALS, HeaderValue::from_static("true"));

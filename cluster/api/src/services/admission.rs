@@ -19,6 +19,7 @@ use futures_util::FutureExt;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
+use jam_engine::error::phrase;
 use jam_engine::net::credential::{CERTIFIED_PLACE_KEY, LogLimit, PEER_TOKEN_KEY, PeerTokens};
 use jam_engine::net::peers::FORWARDED_KEY;
 use jam_engine::task::request::RequestIds;
@@ -421,6 +422,9 @@ fn connection_limit_error() -> ApiError {
 fn text_response(status: StatusCode, message: &str) -> Response {
     let mut response = Response::new(Body::from(format!("{message}\n")));
     *response.status_mut() = status;
+    if let Some(value) = phrase::header(message) {
+        response.headers_mut().insert(phrase::HEADER, value);
+    }
     if status == StatusCode::METHOD_NOT_ALLOWED {
         // Only the services refuse a method here.
         response.headers_mut().insert(header::ALLOW, HeaderValue::from_static("POST"));

@@ -7,6 +7,7 @@ use jam_proto::error_code::{ErrorCode, ErrorKind, METADATA_KEY};
 use tonic::{Code, Status};
 
 use crate::error::api_error::{ApiError, WAIT_KEY};
+use crate::error::phrase;
 
 /// Why a request has no result, from whichever part of the node.
 #[derive(Clone, Debug)]
@@ -59,6 +60,9 @@ impl IntoResponse for HttpError {
         }
         if let Some(wait_ms) = self.wait_ms {
             headers.insert(WAIT_KEY, wait_ms.into());
+        }
+        if let Some(value) = phrase::header(&self.message) {
+            headers.insert(phrase::HEADER, value);
         }
         response
     }

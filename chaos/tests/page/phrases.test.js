@@ -1,0 +1,96 @@
+// The node's table of phrases, checked against the node's source and the page's texts.
+
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+/** Shorter pieces of a pattern are punctuation and single words, which any source has. */
+const PIECE_CHARS_MIN = 8;
+/** Codes that only nodes and `jam` get, or after which the page recovers by itself. */
+const NOT_SHOWN = `not_leader slow_watcher peer_token token_expired node_replaced level_held other_cluster hash_mismatch
+  wrong_offset incomplete manifest_changed session_expired stale number_reused lease_expired usage timeout upload_broken
+  unknown_session_expired unimplemented malformed_reply session_damaged too_many_sessions some_failed unhealthy
+  backup_unusable not_confirmed audio local unwritten`.split(/\s+/);
+/** For these, "Something went wrong. Try again." says it all. */
+const GENERAL = ['internal', 'unknown', 'changed'];
+
+globalThis.jamLanguage = { locale: 'de', texts: { 'Technical detail: {{text}}': 'Technisch: {{text}}' } };
+const { loadPhrases, parseWorded, word } = await import('../../../client/web/phrases.js');
+const { NAMES } = await import('../../../client/web/phrases/names.js');
+const { RARE, SUMMARIES } = await import('../../../client/web/phrases/rare.js');
+const { explain, FAILURES } = await import('../../../client/web/texts.js');
+const { failureOf } = await import('../../../client/web/net/failure.js');
+
+const read = (path) => readFileSync(join(ROOT, path), 'utf8');
+const lines = read('cluster/engine/src/error/phrases.txt').matchAll(/^(\w+) = (.*)$/gm);
+const patterns = [...lines].map(([, id, pattern]) => ({ id, pattern }));
+
+/** The lines of Rust in a folder that have a string, without tests. Strings that span lines are joined. */
+function sourceIn(folder) {
+  const sources = readdirSync(join(ROOT, folder), { withFileTypes: true }).map((entry) => {
+    const path = join(folder, entry.name);
+    if (/^(tests|target)\b/.test(entry.name)) return '';
+    if (entry.isDirectory()) return sourceIn(path);
+    if (!entry.name.endsWith('.rs')) return '';
+    const [code] = read(path).split('#[cfg(test)]\nmod tests {');
+    const lines = code.replace(/\\\n\s*/g, '').split('\n');
+    return lines.filter((line) => line.includes('"') && !line.trimStart().startsWith('//')).join('\n');
+  });
+  return sources.join('\n');
+}
+
+test('a rare text replaces the English once it has loaded', async () => {
+  const why = { id: 'other', values: { text: 'os error 5' } };
+  const source = { problem: 'English', problem_phrase: { id: 'unreadable_file', values: {}, why } };
+  const newer = { problem: 'English', problem_phrase: { id: 'of_a_newer_node', values: {} } };
+  const mix = { title: 'English', title_phrase: { id: 'daily_mix_number', values: { count: '2' } } };
+
+  const { value, loading } = parseWorded(JSON.stringify([source, newer, mix]));
+  assert.equal(value[2].title, 'Daily mix 2');
+  await loading;
+  assert.equal(value[0].problem, "It can't be read. Technisch: os error 5");
+  assert.equal(value[1].problem, 'English');
+});
+
+test('the node still writes what each pattern expects', () => {
+  const source = ['proto', 'cluster', 'client/bridge'].map(sourceIn).join('\n');
+  const pieces = patterns.flatMap(({ pattern }) => pattern.split(/\{\w*\}|\|/).map((piece) => piece.trim()));
+  const gone = pieces.filter((piece) => piece.length >= PIECE_CHARS_MIN && !source.includes(piece));
+  assert.deepEqual(gone, []);
+});
+
+test('each phrase has a text that uses only its values, and each text has a phrase', async () => {
+  await loadPhrases();
+  for (const { id, pattern } of patterns) {
+    const names = [...pattern.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
+    const values = Object.fromEntries(names.map((name) => [name, '7']));
+    assert.doesNotMatch(`${word({ id, values })}`, /undefined|NaN|\{\{/, id);
+  }
+
+  const unused = Object.keys({ ...NAMES, ...RARE }).filter((id) => !patterns.some((line) => line.id === id));
+  assert.deepEqual(unused, []);
+});
+
+test('each error code that the page can meet has a text', () => {
+  const codes = [...read('proto/src/error_code.rs').matchAll(/^ {4}\w+ = "(\w+)", \w+/gm)].map(([, code]) => code);
+  assert.ok(codes.includes('no_quorum'));
+
+  const summarized = SUMMARIES.flatMap((summary) => summary.codes.split(' '));
+  const known = [...Object.keys(FAILURES), ...summarized, ...GENERAL, ...NOT_SHOWN];
+  const missing = codes.filter((code) => !known.includes(code));
+  assert.deepEqual(missing, []);
+});
+
+test('an error is told by its phrase, else by its code, and English is only a marked detail', async () => {
+  await loadPhrases();
+  const told = (headers) => explain(failureOf(403, (name) => headers[name] ?? null, 'you are banned\n'));
+
+  assert.match(told({ 'jam-error': 'not_member', 'jam-phrase': '{"id":"banned","values":{}}' }), /^You are banned/);
+  assert.equal(told({ 'jam-error': 'not_member' }), FAILURES.not_member);
+  assert.equal(told({ 'jam-error': 'forbidden' }), 'You may not do this. Ask the host. Technisch: you are banned');
+  assert.equal(explain(new TypeError('x is null')), 'Something went wrong. Try again. Technisch: x is null');
+  assert.equal(explain(new Error('Schon übersetzt.')), 'Schon übersetzt.');
+});

@@ -1,0 +1,49 @@
+// The titles, names and reasons for picks that the node makes. The first view needs them.
+// The keys are the ids in cluster/engine/src/error/phrases.txt.
+
+import { t } from '../ui/language.js';
+
+/** @type {import('../api.js').Wordings} */
+export const NAMES = {
+  // Why a song was picked
+  pick_by_artist_people: ({ artist }) => t('More by {{artist}}, for the people here', { artist }),
+  pick_from_album_people: ({ album }) => t('More from {{album}}, for the people here', { album }),
+  pick_genre_people: ({ genre }) => t('More {{genre}}, for the people here', { genre }),
+  pick_tastes_people: () => t('Matches similar tastes, for the people here'),
+  pick_sound_people: () => t('Similar tempo and sound, for the people here'),
+  pick_era_people: () => t('From the same years, for the people here'),
+  pick_by_artist_room: ({ artist }) => t('More by {{artist}}, after what this room played', { artist }),
+  pick_from_album_room: ({ album }) => t('More from {{album}}, after what this room played', { album }),
+  pick_genre_room: ({ genre }) => t('More {{genre}}, after what this room played', { genre }),
+  pick_tastes_room: () => t('Matches similar tastes, after what this room played'),
+  pick_sound_room: () => t('Similar tempo and sound, after what this room played'),
+  pick_era_room: () => t('From the same years, after what this room played'),
+  pick_by_artist: ({ artist }) => t('More by {{artist}}', { artist }),
+  pick_from_album: ({ album }) => t('More from {{album}}', { album }),
+  pick_genre: ({ genre }) => t('More {{genre}}', { genre }),
+  pick_tastes: () => t('Matches similar tastes'),
+  pick_sound: () => t('Similar tempo and sound'),
+  pick_era: () => t('From the same years'),
+  pick_popular: () => t('Popular in this library'),
+  pick_variety: () => t('Something different from the library'),
+  pick_first: () => t('The radio starts here'),
+
+  // Titles of lists
+  daily_mix_genre: ({ count, genre }) => t('Daily mix {{count}}: {{genre}}', { count, genre }),
+  daily_mix_number: ({ count }) => t('Daily mix {{count}}', { count }),
+  daily_mix: () => t('Daily mix'),
+  weekly_mix: () => t('Weekly mix'),
+  new_arrivals: () => t('New arrivals'),
+  all_songs: () => t('All songs'),
+  all_songs_filtered: ({ filters }) => t('All songs ({{filters}})', { filters }),
+  liked_songs: () => t('Liked songs'),
+
+  // The title of a radio
+  radio: ({ title }) => t('{{title}} radio', { title }),
+
+  // Default names of rooms and devices
+  my_music: () => t('My music'),
+  browser: () => t('browser'),
+  browser_on: ({ system }) => t('browser on {{system}}', { system }),
+  named_browser_on: ({ browser, system }) => t('{{browser}} on {{system}}', { browser, system }),
+};
