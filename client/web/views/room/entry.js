@@ -250,7 +250,7 @@ async function redeemHostLogin(code) {
   if (failure && !hasAccount()) {
     return gate(
       t('This login link has ended'),
-      explain({ message: failure.message }),
+      explain(failure),
       link('/login', 'button', t('Log in with a password')),
     );
   }

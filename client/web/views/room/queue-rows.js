@@ -16,6 +16,7 @@ import { plural, t } from '../../ui/language.js';
 import { attempt, menu } from '../../ui/overlays.js';
 import { albumLink, artistLinks, openMenu } from '../library/rows.js';
 import { requesterItem } from './moderation.js';
+import { requesterName } from './requester-name.js';
 
 /** @import {Waiting} from '../../state/order.js' */
 /** @import {Heading} from '../../state/sections.js' */
@@ -117,7 +118,7 @@ function songLines(item) {
   const namesRequester = isJamRequest(item) || section === 'pick' || item.announcement;
   const names = lines(
     titleOf(item),
-    namesRequester && h('span', 'who', own ? t('you') : item.by),
+    namesRequester && h('span', 'who', own ? t('you') : requesterName(item.by)),
     song.artist && h('span', 'credit', artistLinks(song)),
   );
 

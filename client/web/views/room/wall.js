@@ -21,6 +21,7 @@ import { wallRecap } from '../party/recap.js';
 import { wallNews } from '../party/wall-news.js';
 import { wallLyrics } from '../player/lyrics.js';
 import { timeline } from '../player/timeline.js';
+import { requesterName } from './requester-name.js';
 import { activity, headcount, soundOrigin } from './status.js';
 
 const CHECK_LINK_MS = 3_000;
@@ -103,7 +104,7 @@ function upNext(signal) {
       const names = lines(
         titleOf(row),
         row.upvotes > 0 && `▲ ${row.upvotes}`,
-        row.section !== 'list' && row.by,
+        row.section !== 'list' && requesterName(row.by),
         row.song.artist,
       );
       return h('li', '', title && h('h2', 'eyebrow', title), cover(row.song), names);

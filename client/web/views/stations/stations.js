@@ -69,7 +69,7 @@ function askAddress(warning, reload) {
     );
     const alert = { id: 'station-warning', className: 'problem', role: 'alert' };
     const values = { station: h('bdi', '', saved), reason: reply.warning };
-    fill(warning, reply.warning && h('p', alert, parts('{{station}} may not play: {{reason}}.', values)));
+    fill(warning, reply.warning && h('p', alert, parts('{{station}} may not play: {{reason}}', values)));
     await reload();
   });
 }
