@@ -67,7 +67,8 @@ test('the document’s own texts are translated if the app does not load, and st
   await tab.page.close();
 });
 
-test('the offline copy follows a change of language, which needs the node', async () => {
+const skip = process.env.WEB_FROM_TREE && 'a service worker takes its files from the node';
+test('the offline copy follows a change of language, which needs the node', { skip }, async () => {
   const ann = await Tab.open(browser, 'phone', { languages: 'de' });
   const saveShell = () =>
     ann.run(async (url) => (await import(`${url}/web/app/offline/shell-copy.js`)).saveShell(), server.url);
