@@ -6,13 +6,6 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
 /**
- * Formats a count with its noun, as `1 song` or `1,200 songs`.
- * @param {number} count
- * @param {string} one
- */
-export const counted = (count, one, many = `${one}s`) => `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
-
-/**
  * Formats a length or a position as `3:07` or `1:03:07`.
  * @param {number} ms
  */
