@@ -303,23 +303,31 @@ mod tests {
 
     use super::*;
 
+    const INTRODUCTION: &str = "# Errors\n\n\
+        Every error has a stable code. `jam --json` prints it as `error.code`, and a node sends it as `jam-error`.\n\
+        Codes marked `jam` come from the client.\n";
+
+    const OUTCOMES: [(ErrorKind, &str); 3] = [
+        (
+            ErrorKind::Retryable,
+            "It was not applied. A retry may succeed, later or on another node.",
+        ),
+        (ErrorKind::Unknown, "It may have been applied, or may still be."),
+        (ErrorKind::Refused, "It was not applied. Retrying it unchanged does not help."),
+    ];
+
     /// Programs match these texts, so codes may be added to the list, but none may change.
     #[test]
     fn the_codes_are_those_of_the_documentation() {
-        let mut page = String::from(
-            "# Errors\n\n\
-             Every error has a stable code: `jam --json` prints it as `error.code`, and a node sends it in the gRPC metadata `jam-error`.\n\
-             Each code implies an outcome ([decision 3](../decisions/0003-refused-rejected-unknown.md)):\n\n\
-             - *refused*: it was not applied and never will be. Retrying it unchanged does not help.\n\
-             - *retryable*: it was not applied and never will be. A retry may succeed, later or on another node.\n\
-             - *unknown*: it may have been applied, or may still be.\n\n\
-             Codes marked `jam` come from the client, not from a node.\n\n\
-             | Code | Outcome | Meaning |\n| --- | --- | --- |\n",
-        );
+        let mut page = String::from(INTRODUCTION);
 
-        for (code, about) in ALL {
-            let kind = format!("{:?}", code.kind()).to_lowercase();
-            writeln!(page, "| `{code}` | {kind} | {} |", about.trim()).expect("into a string");
+        for (kind, meaning) in OUTCOMES {
+            write!(page, "\n## {kind:?}\n\n{meaning}\n\n").expect("into a string");
+            page.push_str("| Code | Meaning |\n| --- | --- |\n");
+
+            for (code, about) in ALL.iter().filter(|(code, _)| code.kind() == kind) {
+                writeln!(page, "| `{code}` | {} |", about.trim()).expect("into a string");
+            }
         }
 
         expect_file!["../../docs/reference/errors.md"].assert_eq(&page);
