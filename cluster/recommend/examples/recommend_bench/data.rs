@@ -1,5 +1,9 @@
 //! Reads `split.tsv` (userID, artistID, part) and `user_taggedartists.dat` (userID, artistID,
 //! tagID).
+//!
+//! For the published figures, each person's n artists are ordered by the SHA-256 of
+//! `userID:artistID`. The first ⌊n/10⌋ are `test`, as many are `valid`, and the rest `train`. Jam's
+//! weights were chosen with `--valid`, which does not score the test pairs.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
