@@ -36,7 +36,7 @@ struct LibrarySetting {
 #[derive(Args, Debug)]
 #[command(
     override_usage = "jam room [OPTIONS] [ROOM] [SETTING VALUE]",
-    after_help = "Examples:\n  jam room\n  jam room fair-turns on\n  jam room waiting 3\n  jam room explicit off\n  jam room open-sources Vinyl,Tapes     or none\n  jam room \"Friday night\" access listed"
+    after_help = "Examples:\n  jam room\n  jam room fair-turns on\n  jam room crossfade 4                  seconds, or off\n  jam room waiting 3\n  jam room explicit off\n  jam room open-sources Vinyl,Tapes     or none\n  jam room \"Friday night\" access listed"
 )]
 pub struct RoomSettingsArgs {
     /// A setting and its new value. A room may come before them
