@@ -2,7 +2,7 @@
 // phone stops the page.
 
 import { local } from '../local/deck.js';
-import { changed, events } from './app.js';
+import { changed, events, player } from './app.js';
 import { decks } from './deck.js';
 import { pauseForMe } from './lock-screen.js';
 import { remoteAction } from './remote.js';
@@ -18,11 +18,13 @@ const BEFORE_END_MS = 500;
  */
 export const sleep = { until: null };
 let timer = 0;
+/** The entry whose end the timer waits for. */
+let awaitedEntry = 0;
 
 /** @param {number | 'song' | null} minutes Null turns it off. */
 export async function setSleep(minutes) {
   const { speaker } = sound;
-  const action = remoteAction();
+  const action = remoteAction() ?? (minutes === 'song' && isOwnFadingRoom() ? 'pause' : null);
   if (minutes && action && speaker) {
     try {
       await speaker.setSleep(visit.code, minutes === 'song' ? 0 : 60 * minutes, action === 'mute');
@@ -37,8 +39,12 @@ export async function setSleep(minutes) {
   if (speaker?.sleep) await speaker.setSleep('');
 }
 
+/** The cluster plans no crossfade after a song at whose end its own timer pauses the room. */
+const isOwnFadingRoom = () => !decks.local && !visit.isJam && Number(visit.state?.settings.crossfade) > 0;
+
 /** @param {number | 'song' | null} minutes */
 function setPageTimer(minutes) {
+  awaitedEntry = 0;
   sleep.until = typeof minutes === 'number' ? Date.now() + minutes * 60_000 : minutes;
   schedule();
   changed();
@@ -49,7 +55,20 @@ function leftMs() {
   if (typeof sleep.until === 'number') return sleep.until - Date.now();
   const { entry, isPlaying } = visit.playing;
   if (!sleep.until || decks.local || !entry || !isPlaying) return null;
-  return visit.leftMs - BEFORE_END_MS;
+
+  // In a crossfade, the next song is current before the awaited one has ended.
+  if (fadeLeftMs(awaitedEntry) === null) awaitedEntry = entry.entry;
+  return (fadeLeftMs(awaitedEntry) ?? visit.leftMs) - BEFORE_END_MS;
+}
+
+/**
+ * The time until an entry has faded out under the next one. Null if no such fade is planned or running.
+ * @param {number} entry
+ */
+function fadeLeftMs(entry) {
+  const span = visit.state?.spans.find(({ tail }) => tail?.song.entry === entry);
+  const nowNs = player.nowNs();
+  return span?.tail && nowNs !== null ? (span.from_ns + span.tail.length_ns - nowNs) / 1e6 : null;
 }
 
 function schedule() {
