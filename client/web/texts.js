@@ -39,8 +39,17 @@ export const sound = {
   trimBy: (/** @type {number} */ ms) => (ms < 0 ? `−${number(-ms)}` : `+${number(ms)}`),
 };
 
+/** What `device_name` in cluster/web/src/session.rs calls a browser. */
+const BROWSER_NAME = /^(browser|Edge|Firefox|Chrome|Safari)(?: on (iPhone|iPad|Android|Windows|Mac|Linux))?$/;
+
 /** The player of `jam host` logs in under the name of that command. @param {string} name */
-export const speakerName = (name) => (name === 'jam host' ? t('the host computer') : name);
+export function speakerName(name) {
+  if (name === 'jam host') return t('the host computer');
+
+  const [, browser, system] = name.match(BROWSER_NAME) ?? [];
+  if (browser === 'browser') return system ? t('browser on {{system}}', { system }) : t('browser');
+  return system ? t('{{browser}} on {{system}}', { browser, system }) : name;
+}
 
 /** @type {Record<string, string>} */
 export const links = {

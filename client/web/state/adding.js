@@ -61,4 +61,4 @@ export async function add(row, placement = {}, say) {
 }
 
 export const shuffleLibrary = () =>
-  add({ type: 'library', id: 'library', title: t('the library') }, { when: whenListsPlay(), shuffle: true });
+  add({ type: 'library', id: 'library', title: t('All songs') }, { when: whenListsPlay(), shuffle: true });

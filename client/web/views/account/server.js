@@ -2,6 +2,7 @@
 
 import { reload } from '../../state/address.js';
 import { changed, nodes, rpc } from '../../state/app.js';
+import { wallName } from '../../ui/default-names.js';
 import { avatar, button, chips, fill, h, heading, iconButton, lines, link, section } from '../../ui/dom.js';
 import { dateTime } from '../../ui/format.js';
 import { ask, field, setting, toggle } from '../../ui/forms.js';
@@ -232,7 +233,7 @@ function personRow({ id, name, kind }) {
     'li',
     'row',
     avatar(name),
-    lines(name, KINDS[kind]),
+    lines(kind === 'guest' ? wallName(name) : name, KINDS[kind]),
     iconButton('more', t('Manage {{name}}', { name }), openMenu),
   );
 }

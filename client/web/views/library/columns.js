@@ -3,6 +3,7 @@
 import { mayAdd } from '../../state/adding.js';
 import { isGuest } from '../../state/app.js';
 import { cover } from '../../ui/cover.js';
+import { artistOf } from '../../ui/default-names.js';
 import { button, h, iconButton, lines, link } from '../../ui/dom.js';
 import { duration } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
@@ -78,7 +79,12 @@ export function groupRow(row, arrangement) {
       pathOf(row),
       'main',
       cover(row),
-      lines(row.title, row.artist, row.date?.slice(0, 4), plural(row.songs ?? 0, '{{count}} song', '{{count}} songs')),
+      lines(
+        row.title,
+        artistOf(row),
+        row.date?.slice(0, 4),
+        plural(row.songs ?? 0, '{{count}} song', '{{count}} songs'),
+      ),
     ),
     cells(row, arrangement),
     iconButton('more', t('More about {{title}}', { title: row.title }), more),

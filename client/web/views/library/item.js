@@ -248,7 +248,7 @@ function isPlayingFrom({ type, id, title, album }) {
   const { song, list } = deck();
   if (type === 'song') return song?.title === title && song.album === album;
   if (!song || !list) return false;
-  return list.id ? list.id === id : [title, `${title} (filtered)`].includes(list.title);
+  return list.id ? list.id === id : list.title === title;
 }
 
 /** Redraws the play button of the current page. There is only one at a time. */

@@ -5,6 +5,7 @@ import { changes, isGuest, watch } from '../../state/app.js';
 import { deck } from '../../state/deck.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
+import { artistOf } from '../../ui/default-names.js';
 import { dotted, fill, h, iconButton, lines, link, section, tint, write } from '../../ui/dom.js';
 import { minutes } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
@@ -79,8 +80,9 @@ watch(undefined, () => {
  * Links to a row's artists, or their plain name if the library has no page for them.
  * @param {Row} row
  */
-export function artistLinks({ artist, artists = [] }) {
-  if (artists.length === 0) return artist;
+export function artistLinks(row) {
+  const { artists = [] } = row;
+  if (artists.length === 0) return artistOf(row);
   const links = artists.map(({ id, name }) => link(pathOf({ type: 'artist', id }), '', h('bdi', '', name)));
   return links.flatMap((artistLink) => [', ', artistLink]).slice(1);
 }
@@ -194,7 +196,7 @@ export function itemRow(row, among) {
     row.title,
     row.close && t('Close match'),
     TYPE_LABELS[row.type],
-    row.type !== 'artist' && row.artist,
+    row.type !== 'artist' && artistOf(row),
   );
   const element = h(
     'li',
@@ -209,7 +211,7 @@ export function itemRow(row, among) {
 /** @param {Row} row */
 export function card(row) {
   const details = ['album', 'mix'].includes(row.type)
-    ? [row.artist, row.date?.slice(0, 4)]
+    ? [artistOf(row), row.date?.slice(0, 4)]
     : [plural(row.songs ?? 0, '{{count}} song', '{{count}} songs')];
   const element = h(
     'li',

@@ -10,6 +10,7 @@ import { deck } from '../../state/deck.js';
 import { isCurrent, playEpisode, playEpisodeHere } from '../../state/episodes.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
+import { episodeTitle } from '../../ui/default-names.js';
 import { button, fill, h, iconButton, lines, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { locale, t } from '../../ui/language.js';
@@ -66,7 +67,7 @@ export function episodeMenu(event, episode) {
   const markUnplayed = () => setPosition(song.id, { clear: true });
 
   event.preventDefault();
-  menu(event, song.title, [
+  menu(event, episodeTitle(song), [
     mayAdd('now') && !isCurrent(episode) && { glyph: 'play', label: t('Play now'), run: playNow },
     !isAlone() && !isGuest() && { glyph: 'podcast', label: t('Play on this device only'), run: playHere },
     mayAdd('next') && { glyph: 'skip', label: t('Play next'), run: () => add(song, { when: 'next' }) },
@@ -88,7 +89,7 @@ export function episodeMenu(event, episode) {
 export function episodeRow(episode, namesShow) {
   const { song, position_ms: positionMs } = episode;
   const more = (/** @type {MouseEvent} */ event) => episodeMenu(event, episode);
-  const names = lines(song.title, remaining(episode), namesShow && song.album, published(episode));
+  const names = lines(episodeTitle(song), remaining(episode), namesShow && song.album, published(episode));
   if (positionMs > 0) names.append(h('progress', { max: song.length_ms || 1, value: positionMs, ariaHidden: 'true' }));
 
   return h(
@@ -96,7 +97,7 @@ export function episodeRow(episode, namesShow) {
     { className: episode.finished ? 'row quiet' : 'row', oncontextmenu: more },
     link(pathOf({ type: 'episode', id: song.id }), 'main', cover({ ...song, type: 'podcasts' }), names),
     rowButton(episode),
-    iconButton('more', t('More about {{title}}', { title: song.title }), more),
+    iconButton('more', t('More about {{title}}', { title: episodeTitle(song) }), more),
   );
 }
 
@@ -138,7 +139,7 @@ function rowButton(episode) {
     if (!isNew(action)) return;
     element.hidden = !action;
     if (!action) return;
-    element.title = ACTIONS[action].labelFor(episode.song.title);
+    element.title = ACTIONS[action].labelFor(episodeTitle(episode.song));
     element.ariaLabel = element.title;
     fill(element, icon(ACTIONS[action].glyph));
   };

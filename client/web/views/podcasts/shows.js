@@ -4,6 +4,7 @@ import { reload } from '../../state/address.js';
 import { events, rpc } from '../../state/app.js';
 import { loadEpisode } from '../../state/current.js';
 import { cover } from '../../ui/cover.js';
+import { showTitle } from '../../ui/default-names.js';
 import { button, h, heading, lines, link, live, section } from '../../ui/dom.js';
 import { plural, t, tIn } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
@@ -110,7 +111,7 @@ async function overview(signal, shows, episodes) {
 /** @param {Show} show */
 function showCard(show) {
   const row = showRow(show);
-  return h('li', 'card', link(pathOf(row), '', cover(row), lines(show.title, stateOf(show), show.author)));
+  return h('li', 'card', link(pathOf(row), '', cover(row), lines(showTitle(show), stateOf(show), show.author)));
 }
 
 /** @param {Show} show */

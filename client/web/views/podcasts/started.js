@@ -2,6 +2,7 @@
 
 import { rpc } from '../../state/app.js';
 import { cover } from '../../ui/cover.js';
+import { episodeTitle } from '../../ui/default-names.js';
 import { lines, link } from '../../ui/dom.js';
 import { duration } from '../../ui/format.js';
 import { t, tIn } from '../../ui/language.js';
@@ -34,7 +35,7 @@ export async function startedTiles() {
   for (const episode of episodes) {
     const { song } = episode;
     if (tiles.size === TILES_MAX || tiles.has(song.album_id)) continue;
-    const parts = [cover({ ...song, type: 'podcasts' }), lines(song.title, remaining(episode), song.album)];
+    const parts = [cover({ ...song, type: 'podcasts' }), lines(episodeTitle(song), remaining(episode), song.album)];
     tiles.set(song.album_id, link(pathOf({ type: 'episode', id: song.id }), 'tile', parts));
   }
   return tiles;

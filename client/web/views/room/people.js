@@ -1,12 +1,13 @@
 // The people of a room: who is here and how well their devices are in sync, what they have requested, and the bans.
 
 import { changed, changes, nodes, watch } from '../../state/app.js';
-import { attendees, isWall, WALL_NAME } from '../../state/attendance.js';
+import { attendees, isWall } from '../../state/attendance.js';
 import { command } from '../../state/commands.js';
 import { watchOrder } from '../../state/order.js';
 import { titleOf } from '../../state/queue.js';
 import { linksChanged } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
+import { deviceName, wallName } from '../../ui/default-names.js';
 import { avatar, button, dotted, h, iconButton, lines, live, section } from '../../ui/dom.js';
 import { ROLES } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
@@ -101,7 +102,7 @@ function bannedSection(banned, reload) {
 /** @param {Attendee} attendee */
 function personRow(attendee) {
   const { person, role, devices, requests } = attendee;
-  const deviceNames = new Set(devices.map(({ device }) => device));
+  const deviceNames = new Set(devices.map(({ device }) => deviceName(device)));
   const names = lines(
     person.name,
     ROLES[role],
@@ -129,7 +130,7 @@ function personRow(attendee) {
 
 /** @param {Attendee} wall */
 function wallRow({ person, role, devices }) {
-  const name = person.name.replace(WALL_NAME, t('Wall screen'));
+  const name = wallName(person.name);
   const remove = async () => {
     const about = t('It can come back with its link, until you withdraw that under “Other links”.');
     if (await confirm(t('Remove {{name}}?', { name }), about, t('Remove'))) await changeMember(person, 'kick');

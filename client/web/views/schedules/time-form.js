@@ -3,6 +3,7 @@
 import { hasAccount, isGuest, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { speakerName } from '../../texts.js';
+import { artistOf } from '../../ui/default-names.js';
 import { button, fill, h } from '../../ui/dom.js';
 import { ask, field, select, setting } from '../../ui/forms.js';
 import { t } from '../../ui/language.js';
@@ -136,7 +137,7 @@ function musicSearch(music) {
   const search = h('input', { id: 'time-search', type: 'search', autocomplete: 'off' });
   const status = h('span', { className: 'quiet', role: 'status' });
   const label = (/** @type {import('../../wire.js').Row} */ row) =>
-    [titleWithType(row), row.type !== 'artist' && row.artist].filter(Boolean).join(' · ');
+    [titleWithType(row), row.type !== 'artist' && artistOf(row)].filter(Boolean).join(' · ');
 
   const find = async () => {
     const words = search.value.trim();

@@ -3,6 +3,7 @@
 import { go } from '../../state/address.js';
 import { events, hasAccount, rpc, watch } from '../../state/app.js';
 import { cover } from '../../ui/cover.js';
+import { artistOf } from '../../ui/default-names.js';
 import { avatar, button, h, heading, iconButton, lines, link, live } from '../../ui/dom.js';
 import { dateTime } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
@@ -89,7 +90,7 @@ const summary = (row) => [
   cover(row),
   lines(
     row.title,
-    row.type === 'room' ? t('Jam') : row.artist,
+    row.type === 'room' ? t('Jam') : artistOf(row),
     row.songs > 0 && plural(row.songs, '{{count}} song', '{{count}} songs'),
   ),
 ];

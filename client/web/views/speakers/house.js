@@ -23,7 +23,7 @@ export const houseSpeakers = () =>
  * A speaker's name where it stands alone.
  * @param {string} name
  */
-export const speakerTitle = (name) => (speakerName(name) === name ? name : t('The host computer'));
+export const speakerTitle = (name) => (name === 'jam host' ? t('The host computer') : speakerName(name));
 
 /**
  * Whether a speaker plays the room that this page is in.

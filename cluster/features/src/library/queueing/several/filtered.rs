@@ -1,4 +1,7 @@
 //! Names a filtered list after its filters, such as "Funk (1980–1999)".
+//!
+//! The filters are signs and not words. People of all languages read the title, and a page could
+//! not tell such words from those of an album's name.
 
 use jam_proto::limits::TAG_BYTES_MAX;
 use jam_proto::wire::v1::Arrangement;
@@ -19,9 +22,9 @@ pub(super) fn title(
     let filters = [
         genre_filter.map(str::to_owned),
         years(arrangement),
-        arrangement.liked.then(|| "liked".to_owned()),
+        arrangement.liked.then(|| "♥".to_owned()),
         // The whole room reads the title, and ratings are private.
-        (arrangement.rating_min > 0).then(|| "rated".to_owned()),
+        (arrangement.rating_min > 0).then(|| "★".to_owned()),
         words(&arrangement.words),
     ];
     let filters = Vec::from_iter(filters.into_iter().flatten());
@@ -30,14 +33,14 @@ pub(super) fn title(
     }
 
     let named = format!("{base} ({})", filters.join(", "));
-    if named.len() <= TAG_BYTES_MAX { named } else { format!("{base} (filtered)") }
+    if named.len() <= TAG_BYTES_MAX { named } else { format!("{base} (…)") }
 }
 
 fn years(arrangement: &Arrangement) -> Option<String> {
     match (arrangement.year_min, arrangement.year_max) {
         (0, 0) => None,
-        (from, 0) => Some(format!("from {from}")),
-        (0, to) => Some(format!("until {to}")),
+        (from, 0) => Some(format!("≥ {from}")),
+        (0, to) => Some(format!("≤ {to}")),
         (from, to) if from == to => Some(from.to_string()),
         (from, to) => Some(format!("{from}–{to}")),
     }
@@ -66,9 +69,9 @@ mod tests {
             (None, sorted, "All songs"),
             (Some("Funk"), between(0, 0), "Funk"),
             (Some("Funk"), between(1980, 1999), "Funk (1980–1999)"),
-            (None, between(1980, 0), "All songs (from 1980)"),
-            (None, between(0, 1999), "All songs (until 1999)"),
-            (None, personal, "All songs (1984, liked, rated)"),
+            (None, between(1980, 0), "All songs (≥ 1980)"),
+            (None, between(0, 1999), "All songs (≤ 1999)"),
+            (None, personal, "All songs (1984, ♥, ★)"),
         ] {
             assert_eq!(title("All songs", true, genre, &arrangement), expected);
         }
@@ -81,6 +84,6 @@ mod tests {
         assert_eq!(title("Sky", false, None, &typed(" blue\u{1b}\n hour")), "Sky (“blue hour”)");
         assert_eq!(title("Sky", false, None, &typed(" ")), "Sky");
         let long = "a".repeat(200);
-        assert_eq!(title(&long, false, None, &typed(&long)), format!("{long} (filtered)"));
+        assert_eq!(title(&long, false, None, &typed(&long)), format!("{long} (…)"));
     }
 }
