@@ -1,7 +1,7 @@
 // Texts that several views share: the states of the sound and the connection, and errors.
 
 import { diagnostic, summaryOf, word } from './phrases.js';
-import { number, plural, t, tIn } from './ui/language.js';
+import { t, tIn } from './ui/language.js';
 
 /** @import {Failure} from './api.js' */
 
@@ -25,18 +25,6 @@ export const sound = {
   inStep: t('In sync'),
   outOfStep: t('May be out of sync'),
   bound: (/** @type {number} */ ms) => t('Within {{ms}} ms of the room', { ms }),
-  /** @param {number} ms @param {number} underruns @param {number} silences */
-  honest: (ms, underruns, silences) =>
-    [
-      t(
-        'The browser reports that this device is within {{ms}} ms of the room. It cannot measure any delay that the speaker adds.',
-        { ms },
-      ),
-      plural(underruns, 'So far: {{count}} output dropout.', 'So far: {{count}} output dropouts.'),
-      plural(silences, '{{count}} silence while waiting for audio.', '{{count}} silences while waiting for audio.'),
-    ].join(' '),
-  trim: (/** @type {number} */ ms) => t('{{ms}} ms', { ms }),
-  trimBy: (/** @type {number} */ ms) => (ms < 0 ? `−${number(-ms)}` : `+${number(ms)}`),
 };
 
 /** What `device_name` in cluster/web/src/session.rs calls a browser. */

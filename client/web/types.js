@@ -32,7 +32,7 @@
  * @property {string} [albumArtist] The page names them, so the row does not.
  * @property {string} [detail]
  * @property {HTMLElement[]} [columns] More cells, for a wide list.
- * @property {import('./ui/overlays.js').MenuItem[]} [items] More items for its menu.
+ * @property {import('./ui/dialogs.js').MenuItem[]} [items] More items for its menu.
  */
 
 /** @typedef {import('./wire.js').Playlist} Playlist */

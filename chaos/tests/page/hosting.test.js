@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isHostAlone } from '../../../client/web/state/alone.js';
-import { attendees, countOthers, isWall, requestsOf } from '../../../client/web/state/attendance.js';
+import { attendees, isWall, requestsOf } from '../../../client/web/state/attendance.js';
+import { countOthers } from '../../../client/web/state/headcount.js';
 import { termsAfterBan } from '../../../client/web/state/link-terms.js';
 import { addedNumber } from '../../../client/web/state/numbered-name.js';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PositionSaver } from '../../../client/web/net/positions.js';
 import { cuesAt } from '../../../client/web/sound/cues.js';
-import { minutes } from '../../../client/web/ui/format.js';
+import { minutes } from '../../../client/web/ui/minutes.js';
 
 function listener() {
   const saved = [];

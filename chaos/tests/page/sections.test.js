@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HEADINGS_MAX, publicTitle, searchTitle, withHeadings } from '../../../client/web/state/sections.js';
+import { publicTitle, searchTitle } from '../../../client/web/state/list-titles.js';
+import { HEADINGS_MAX, withHeadings } from '../../../client/web/state/sections.js';
 
 const range = (from, count) => Array.from({ length: Math.max(0, count) }, (_, index) => from + index);
 

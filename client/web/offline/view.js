@@ -3,10 +3,11 @@
 import { playListHere } from '../local/routing.js';
 import { offline, watch } from '../state/app.js';
 import { cover } from '../ui/cover.js';
+import { confirm } from '../ui/dialogs.js';
 import { button, h, heading, iconButton, lines, link, live, write } from '../ui/dom.js';
 import { select, setting } from '../ui/forms.js';
 import { number, plural, t, tIn } from '../ui/language.js';
-import { attempt, confirm } from '../ui/overlays.js';
+import { attempt } from '../ui/overlays.js';
 import { empty } from '../ui/states.js';
 import { pathOf } from '../views/library/rows.js';
 import { listRow } from './catalog.js';

@@ -1,10 +1,11 @@
 // Offers speakers, which outlast their room, for the next room.
 
 import { speakerName } from '../texts.js';
+import { confirm } from '../ui/dialogs.js';
 import { list, t } from '../ui/language.js';
-import { attempt, confirm } from '../ui/overlays.js';
+import { attempt } from '../ui/overlays.js';
 import { rpc, userName } from './app.js';
-import { openNewRoom } from './rooms.js';
+import { openNewRoom } from './new-room.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 

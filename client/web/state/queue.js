@@ -1,7 +1,8 @@
 // Edits of the queue, with their feedback and undo. They reject with a failure.
 
+import { confirm } from '../ui/dialogs.js';
 import { plural, t } from '../ui/language.js';
-import { confirm, toast } from '../ui/overlays.js';
+import { toast } from '../ui/overlays.js';
 import { nodes } from './app.js';
 import { resolve } from './catalog.js';
 import { command, connectedRoom, submit } from './commands.js';

@@ -1,11 +1,14 @@
 // Requests songs, starts lists, and reports the outcome.
 
 import { explainCommand } from '../texts.js';
+import { confirm } from '../ui/dialogs.js';
 import { plural, t } from '../ui/language.js';
-import { confirm, toast } from '../ui/overlays.js';
+import { toast } from '../ui/overlays.js';
 import { nodes, watch } from './app.js';
 import { resolve } from './catalog.js';
 import { command, control } from './commands.js';
+import { listTitle } from './list-titles.js';
+import { ensureRoom } from './new-room.js';
 import {
   editOrder,
   findRequest,
@@ -16,8 +19,6 @@ import {
   watchOrder,
 } from './order.js';
 import { rpcWhenPrepared } from './preparing.js';
-import { ensureRoom } from './rooms.js';
-import { listTitle } from './sections.js';
 import { noteEdit } from './undo.js';
 import { visit } from './visit.js';
 

@@ -3,8 +3,8 @@
 import { t } from '../ui/language.js';
 import { toast } from '../ui/overlays.js';
 import { changed, changes, events, rpc, watch } from './app.js';
-import { ensureRoom } from './rooms.js';
-import { listTitle } from './sections.js';
+import { listTitle } from './list-titles.js';
+import { ensureRoom } from './new-room.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 

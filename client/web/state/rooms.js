@@ -1,10 +1,7 @@
-// Finds a room to play in: the previous room, the personal room, or a new one.
+// Lists a person's rooms, and returns to the previous one.
 
 import { recall, recallInTab } from '../kept.js';
-import { randomHex } from '../net/random.js';
-import { t } from '../ui/language.js';
-import { events, hasAccount, isAdmitted, isGuest, nodes, offline, rpc, userName } from './app.js';
-import { connectedRoom } from './commands.js';
+import { events, hasAccount, isAdmitted, nodes, offline, rpc } from './app.js';
 import { visit } from './visit.js';
 
 /** @returns {Promise<import('../types.js').RoomSummary[]>} */
@@ -47,39 +44,6 @@ export async function pauseIfAlone() {
 
 /** @param {import('../types.js').RoomSummary} room */
 export const isOwnPersonal = (room) => room.personal && room.owner?.id === nodes.person?.id;
-
-/**
- * Calls `openNewRoom` and fires `created`, which makes the page offer the speakers that have no room.
- * @param {string} name
- */
-export async function createRoom(name, session = randomHex(16)) {
-  await openNewRoom(name, session);
-  events.dispatchEvent(new Event('created'));
-}
-
-/**
- * Creates a room and enters it. It plays as soon as it has a song.
- * @param {string} name
- */
-export async function openNewRoom(name, session = randomHex(16)) {
-  const { room } = await nodes.post('/web/create', { name, session, user: userName() });
-  await visit.open(room);
-  await makeFair();
-  await connectedRoom().send({ kind: 'play', entry: 0 });
-}
-
-export async function makeFair(room = connectedRoom()) {
-  await room.send({ kind: 'configure', setting: 'fair-turns', value: 'on' });
-  await room.send({ kind: 'configure', setting: 'waiting', value: '10' });
-}
-
-export async function ensureRoom() {
-  if (visit.room) await visit.ready;
-  else if (isGuest()) throw new Error(t('Join a room first.'));
-  else if (hasAccount()) await visit.open((await rpc('Speakers/PersonalRoom')).room);
-  else await createRoom(t('{{name}}’s room', { name: userName() }));
-  return connectedRoom();
-}
 
 // The cluster pauses a room that nobody hears, even an empty one. The owner's page resumes it when a song arrives.
 let emptyRoom = '';

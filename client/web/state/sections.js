@@ -1,6 +1,7 @@
 // The sections of a room's order, laid out as one list with headings. Pure.
 
 import { t } from '../ui/language.js';
+import { HIDDEN_SEARCH, listTitle } from './list-titles.js';
 
 /** @import {Order, Waiting} from './order.js' */
 /**
@@ -9,28 +10,6 @@ import { t } from '../ui/language.js';
  */
 
 export const HEADINGS_MAX = 3;
-/** The room stores these titles, and pages of every language must recognise them. So they are translated when shown. */
-const SEARCH_PREFIX = 'Search: ';
-const HIDDEN_SEARCH = 'a search';
-
-/**
- * The title of the list that plays a search's results.
- * @param {string} words
- */
-export const searchTitle = (words) => SEARCH_PREFIX + words;
-
-/**
- * A list's title for a screen that everybody sees. It leaves out what somebody typed into the search.
- * @param {string} title
- */
-export const publicTitle = (title) => (title.startsWith(SEARCH_PREFIX) ? HIDDEN_SEARCH : title);
-
-/**
- * The title of a room's list, in this page's language.
- * @param {string} title
- */
-export const listTitle = (title) =>
-  title.startsWith(SEARCH_PREFIX) ? t('Search: {{words}}', { words: title.slice(SEARCH_PREFIX.length) }) : title;
 
 /** @param {Order} order */
 export const songCount = (order) => order.requests + order.from_list + order.picks;

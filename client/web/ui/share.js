@@ -2,9 +2,10 @@
 
 import { nodes } from '../state/app.js';
 import { isLoopback, publicLink } from '../state/links.js';
+import { dialog } from './dialogs.js';
 import { button, h } from './dom.js';
 import { t } from './language.js';
-import { dialog, toast } from './overlays.js';
+import { toast } from './overlays.js';
 import { later } from './states.js';
 
 /** The width of the blank margin around a QR code, in modules, as its standard requires. */

@@ -9,11 +9,15 @@ import { styled } from '../ui/styles.js';
 
 const forAll = {
   search: () => import('./library/search.js'),
+  // Its own bundle spares the language picker from loading Home.
+  forms: () => import('../ui/forms.js'),
   home: () => import('./library/home.js'),
   searchResults: () => import('./library/search-results.js'),
   login: () => import('./account/login.js'),
+  language: () => import('./language-picker.js'),
   join: () => styled('login', import('./room/join.js')),
   lockScreen: () => import('../state/lock-screen.js'),
+  theme: () => import('../ui/theme.js'),
   shortcuts: () => import('./player/shortcuts.js'),
   party: () => styled('party', import('./party/party.js')),
   queueing: () => import('../state/queueing.js'),
@@ -21,7 +25,7 @@ const forAll = {
   phrases: loadPhrases,
   menu: () => styled('library', import('./library/menu.js')),
   queue: () => styled('lists', import('./room/queue.js')),
-  extras: () => styled('player', import('./player/extras.js')),
+  extras: () => styled('player', styled('lyrics', import('./player/extras.js'))),
   lists: () => styled('library', import('./library/lists.js')),
   invite: () => import('./room/invite.js'),
   panel: () => styled('party', import('./party/panel.js')),
@@ -29,13 +33,15 @@ const forAll = {
   item: () => styled('lists', styled('library', import('./library/item.js'))),
   bridge: () => styled('bridge', import('./bridges/bridge.js')),
   uploads: () => import('./room/uploads.js'),
+  // Its own bundle spares the speakers from loading the settings.
+  nextParty: () => import('../state/next-party.js'),
   settings: () => import('./room/settings.js'),
   browse: () => styled('library', import('./library/browse.js')),
   playlist: () => styled('library', import('./playlists/playlist.js')),
   waiting: () => styled('login', import('./account/waiting.js')),
   account: () => import('./account/account.js'),
   switcher: () => styled('player', import('./player/switcher.js')),
-  lyrics: () => import('./player/lyrics.js'),
+  lyrics: () => styled('lyrics', import('./player/lyrics.js')),
   similar: () => import('./radio/similar.js'),
   recap: () => styled('party', import('./party/recap.js')),
   wishes: () => styled('party', import('./party/wishes.js')),
@@ -52,7 +58,7 @@ const forAllButGuests = {
   stations: () => import('./stations/stations.js'),
   offline: () => import('../offline/app.js'),
   imports: () => styled('imports', import('./imports/import.js')),
-  stats: () => import('./plays/stats.js'),
+  stats: () => styled('stats', import('./plays/stats.js')),
 };
 
 const forAccounts = {
@@ -70,7 +76,7 @@ const forOperators = {
 
 // Tests wait for this entry before they stop the page's node, so it must load last.
 const last = {
-  wall: () => styled('party', import('./room/wall.js')),
+  wall: () => styled('party', styled('lyrics', import('./room/wall.js'))),
 };
 
 export const lazy = { ...forAll, ...forAllButGuests, ...forAccounts, ...forOperators, ...last };

@@ -8,11 +8,12 @@ import { HOME, poll } from '../../state/logins.js';
 import { wallAccess } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
+import { dialog } from '../../ui/dialogs.js';
 import { button, fill, h, lines, link } from '../../ui/dom.js';
-import { field, form } from '../../ui/forms.js';
+import { field, form } from '../../ui/form.js';
 import { icon } from '../../ui/icons.js';
 import { t } from '../../ui/language.js';
-import { dialog, toast } from '../../ui/overlays.js';
+import { toast } from '../../ui/overlays.js';
 import { linkBox } from '../../ui/share.js';
 import { gate, later } from '../../ui/states.js';
 

@@ -3,11 +3,12 @@
 import { reload } from '../../state/address.js';
 import { nodes } from '../../state/app.js';
 import { HOME, visitProvider } from '../../state/logins.js';
+import { confirm } from '../../ui/dialogs.js';
 import { button, h } from '../../ui/dom.js';
 import { capital } from '../../ui/format.js';
 import { ask, passwordField, setting } from '../../ui/forms.js';
 import { t, tIn } from '../../ui/language.js';
-import { attempt, confirm, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { DEFAULT_PROVIDER, providerName } from './provider-name.js';
 
 /** @import {LoginMethods} from '../../calls.js' */

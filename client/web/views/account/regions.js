@@ -3,7 +3,8 @@
 import { reload } from '../../state/address.js';
 import { rpc } from '../../state/app.js';
 import { button, h, lines, link, section } from '../../ui/dom.js';
-import { ask, field } from '../../ui/forms.js';
+import { field } from '../../ui/form.js';
+import { ask } from '../../ui/forms.js';
 import { plural, t } from '../../ui/language.js';
 import { toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';

@@ -3,11 +3,13 @@
 import { reload } from '../../state/address.js';
 import { changed, nodes, rpc } from '../../state/app.js';
 import { wallName } from '../../ui/default-names.js';
+import { confirm, dialog, menu } from '../../ui/dialogs.js';
 import { avatar, button, chips, fill, h, heading, iconButton, lines, link, section } from '../../ui/dom.js';
+import { field } from '../../ui/form.js';
 import { dateTime } from '../../ui/format.js';
-import { ask, field, setting, toggle } from '../../ui/forms.js';
+import { ask, setting, toggle } from '../../ui/forms.js';
 import { locale, number, plural, t, tIn } from '../../ui/language.js';
-import { attempt, confirm, dialog, menu, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { loadStyles } from '../../ui/styles.js';
 import { figures } from '../plays/stats.js';
@@ -40,7 +42,7 @@ export async function serverView({ signal, id }) {
   }
 
   nodes.onNeedsOperator = () => leaveIfDemoted(signal);
-  await loadStyles('server');
+  await Promise.all([loadStyles('server'), loadStyles('stats')]);
   const tabs = chips(
     {
       '/server': t('Overview'),

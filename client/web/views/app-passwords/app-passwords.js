@@ -3,11 +3,13 @@
 import { randomHex } from '../../net/random.js';
 import { rpc } from '../../state/app.js';
 import { isLoopback, publicLink } from '../../state/links.js';
+import { confirm, dialog } from '../../ui/dialogs.js';
 import { button, h, lines, section } from '../../ui/dom.js';
+import { field } from '../../ui/form.js';
 import { dateTime } from '../../ui/format.js';
-import { ask, field } from '../../ui/forms.js';
+import { ask } from '../../ui/forms.js';
 import { t } from '../../ui/language.js';
-import { attempt, confirm, dialog, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 
 /** @import {AppPassword} from '../../wire.js' */

@@ -3,11 +3,13 @@
 import { rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
+import { confirm, dialog, menu } from '../../ui/dialogs.js';
 import { button, fill, h, iconButton, lines, write } from '../../ui/dom.js';
-import { ask, field, select, setting } from '../../ui/forms.js';
+import { field } from '../../ui/form.js';
+import { ask, select, setting } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { plural, t } from '../../ui/language.js';
-import { attempt, confirm, dialog, menu, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { copyBox } from '../../ui/share.js';
 
 /** @import {Bridge, BridgeDevice, BridgeList} from '../../wire.js' */

@@ -3,10 +3,11 @@
 import { keep, recall } from '../../kept.js';
 import { BASE } from '../../net/base.js';
 import { nodes, userName } from '../../state/app.js';
+import { dialog } from '../../ui/dialogs.js';
 import { h } from '../../ui/dom.js';
-import { ask, field } from '../../ui/forms.js';
+import { field } from '../../ui/form.js';
+import { ask } from '../../ui/forms.js';
 import { plural, t } from '../../ui/language.js';
-import { dialog } from '../../ui/overlays.js';
 import { download } from '../../ui/share.js';
 
 /** @param {Pick<import('../../wire.js').Row, 'id' | 'title'>} row */

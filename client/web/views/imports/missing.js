@@ -3,9 +3,10 @@
 import { rpc } from '../../state/app.js';
 import { addWishes, missingCsv, missingSongs, planWishes, WISHES_MAX } from '../../state/missing-songs.js';
 import { explain } from '../../texts.js';
+import { confirm } from '../../ui/dialogs.js';
 import { button, h, link, section, write } from '../../ui/dom.js';
 import { plural, t } from '../../ui/language.js';
-import { attempt, confirm, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { download } from '../../ui/share.js';
 
 /** @import {Listed, Part} from '../../state/imports.js' */

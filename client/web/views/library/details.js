@@ -2,10 +2,11 @@
 
 import { isGuest, nodes, rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
+import { dialog } from '../../ui/dialogs.js';
 import { button, h } from '../../ui/dom.js';
-import { minutes } from '../../ui/format.js';
 import { locale, number, t, tIn } from '../../ui/language.js';
-import { attempt, dialog } from '../../ui/overlays.js';
+import { minutes } from '../../ui/minutes.js';
+import { attempt } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { editRegions } from '../account/regions.js';
 

@@ -8,9 +8,9 @@ import { resolve } from '../../state/catalog.js';
 import { currentEpisode } from '../../state/current.js';
 import { deck } from '../../state/deck.js';
 import { startRadio } from '../../state/radio.js';
+import { menu } from '../../ui/dialogs.js';
 import { h } from '../../ui/dom.js';
 import { t, tIn } from '../../ui/language.js';
-import { menu } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
 import { editRegions } from '../account/regions.js';
 import { lazy } from '../lazy.js';
@@ -27,7 +27,7 @@ import { selection } from './selection.js';
 export { newPlaylist } from '../playlists/collect.js';
 
 /** @import {Row} from '../../types.js' */
-/** @import {MenuItem} from '../../ui/overlays.js' */
+/** @import {MenuItem} from '../../ui/dialogs.js' */
 
 /**
  * What the menu asks the node about its row.

@@ -7,16 +7,16 @@ import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { artistOf } from '../../ui/default-names.js';
 import { dotted, fill, h, iconButton, lines, link, section, tint, write } from '../../ui/dom.js';
-import { minutes } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
 import { plural, t } from '../../ui/language.js';
+import { minutes } from '../../ui/minutes.js';
 import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { likeButton } from '../playlists/likes.js';
 import { whenOnline } from './returning.js';
 
 /** @import {Among, Row, SongOptions} from '../../types.js' */
-/** @import {MenuItem} from '../../ui/overlays.js' */
+/** @import {MenuItem} from '../../ui/dialogs.js' */
 
 /** Why a song cannot play, by its state. @type {Record<string, string>} */
 const UNAVAILABLE = { offline: t('Its folder is offline'), missing: t('Missing'), restricted: t('You have no access') };

@@ -3,7 +3,7 @@
 import { mayAdd } from '../../state/adding.js';
 import { isGuest, offline, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
-import { searchTitle } from '../../state/sections.js';
+import { searchTitle } from '../../state/list-titles.js';
 import { visit } from '../../state/visit.js';
 import { button, h, section } from '../../ui/dom.js';
 import { t } from '../../ui/language.js';

@@ -3,9 +3,10 @@
 import { mayAdd } from '../../state/adding.js';
 import { isGuest } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
+import { menu } from '../../ui/dialogs.js';
 import { fill, h, iconButton, write } from '../../ui/dom.js';
 import { plural, t } from '../../ui/language.js';
-import { attempt, menu, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { enter } from '../../ui/roving.js';
 import { choosePlaylist } from '../playlists/collect.js';
 import { deleteUploadsItem } from '../room/delete-upload.js';
@@ -13,7 +14,7 @@ import { likeSongs, queueSongs, SONGS_MAX } from './bulk.js';
 import { lengthOf, positionOf, rowAt } from './positions.js';
 
 /** @import {ListedRow} from '../../types.js' */
-/** @import {MenuItem} from '../../ui/overlays.js' */
+/** @import {MenuItem} from '../../ui/dialogs.js' */
 /** @import {Position} from './positions.js' */
 /** @typedef {{row: ListedRow, index: number}} Chosen */
 

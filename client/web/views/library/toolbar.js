@@ -3,7 +3,8 @@
 import { changes, isGuest } from '../../state/app.js';
 import { catalog, listing } from '../../state/catalog.js';
 import { button, fill, h, iconButton, write } from '../../ui/dom.js';
-import { ask, field, select, setting } from '../../ui/forms.js';
+import { field } from '../../ui/form.js';
+import { ask, select, setting } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { plural, t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';

@@ -3,8 +3,9 @@
 import { rpc } from '../../state/app.js';
 import { connectedRoom } from '../../state/commands.js';
 import { visit } from '../../state/visit.js';
+import { confirm } from '../../ui/dialogs.js';
 import { t } from '../../ui/language.js';
-import { confirm, toast } from '../../ui/overlays.js';
+import { toast } from '../../ui/overlays.js';
 
 export async function callLastSong() {
   const { code } = connectedRoom();

@@ -12,7 +12,7 @@ import { empty, later } from '../../ui/states.js';
 import { describeLink, mayInviteGuests, openInvite, openWall, replaceStandingLink } from '../room/invite.js';
 import { openOtherLinks } from '../room/other-links.js';
 import { peopleSections } from '../room/people.js';
-import { roomTabs } from '../room/status.js';
+import { roomTabs } from '../room/tabs.js';
 import { callLastSong, openRequests } from './last-song.js';
 
 /** A wish does not change the room, so the panel has to ask. */

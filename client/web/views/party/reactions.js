@@ -3,10 +3,10 @@
 import { rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
+import { dialog } from '../../ui/dialogs.js';
 import { button, h, write } from '../../ui/dom.js';
 import { drawing, ring } from '../../ui/icons.js';
 import { t } from '../../ui/language.js';
-import { dialog } from '../../ui/overlays.js';
 
 /** Keyed by the kinds of `ReactRequest`. They are drawings, since a TV or a kiosk may have no emoji font. */
 const REACTIONS = new Map([

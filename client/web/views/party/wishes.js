@@ -3,11 +3,13 @@
 import { isGuest, rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
+import { confirm } from '../../ui/dialogs.js';
 import { button, h, heading, iconButton, lines, link } from '../../ui/dom.js';
+import { field } from '../../ui/form.js';
 import { dateTime } from '../../ui/format.js';
-import { ask, field } from '../../ui/forms.js';
+import { ask } from '../../ui/forms.js';
 import { plural, t } from '../../ui/language.js';
-import { attempt, confirm, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
 
 /** @import {Wish} from '../../wire.js' */

@@ -4,9 +4,9 @@ import { go } from '../../state/address.js';
 import { events } from '../../state/app.js';
 import { deck } from '../../state/deck.js';
 import { undoLastEdit } from '../../state/undo.js';
+import { dialog } from '../../ui/dialogs.js';
 import { h } from '../../ui/dom.js';
 import { t, tIn } from '../../ui/language.js';
-import { dialog } from '../../ui/overlays.js';
 import { isExpanded, toggleExpanded } from './player.js';
 import { SEEK_STEP_MS } from './timeline.js';
 

@@ -11,10 +11,11 @@ import { isOwnPersonal, listRooms, pauseIfAlone } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
+import { confirm, dialog } from '../../ui/dialogs.js';
 import { h, lines } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { t } from '../../ui/language.js';
-import { attempt, confirm, dialog } from '../../ui/overlays.js';
+import { attempt } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 

@@ -3,8 +3,8 @@
 import { changed, changes, nodes, watch } from '../../state/app.js';
 import { deck } from '../../state/deck.js';
 import { h, write } from '../../ui/dom.js';
-import { minutes } from '../../ui/format.js';
 import { t } from '../../ui/language.js';
+import { minutes } from '../../ui/minutes.js';
 
 /** The bars of the waveform. Without a waveform, they form a flat line. */
 const BAR_PX = { width: 2, pitch: 4, minHeight: 2, flatHeight: 4 };

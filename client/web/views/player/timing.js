@@ -10,11 +10,12 @@ import { setSleep, sleep } from '../../state/sleep.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { speakerName } from '../../texts.js';
+import { dialog } from '../../ui/dialogs.js';
 import { button, h, iconButton, link, live } from '../../ui/dom.js';
 import { duration } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
 import { number, t } from '../../ui/language.js';
-import { attempt, dialog, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 
 const SLEEP_MINUTES = [5, 10, 15, 20, 30, 45, 60, 90];
 const MINUTE_MS = 60_000;

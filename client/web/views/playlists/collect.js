@@ -4,10 +4,12 @@ import { randomHex } from '../../net/random.js';
 import { go } from '../../state/address.js';
 import { events, rpc } from '../../state/app.js';
 import { cover } from '../../ui/cover.js';
+import { dialog } from '../../ui/dialogs.js';
 import { button, h, lines } from '../../ui/dom.js';
-import { ask, field } from '../../ui/forms.js';
+import { field } from '../../ui/form.js';
+import { ask } from '../../ui/forms.js';
 import { plural, t } from '../../ui/language.js';
-import { attempt, dialog, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { pathOf } from '../library/rows.js';
 

@@ -2,11 +2,13 @@
 
 import { reload } from '../../state/address.js';
 import { changed, events, isGuest, rpc } from '../../state/app.js';
+import { confirm } from '../../ui/dialogs.js';
 import { h, iconButton, link, live } from '../../ui/dom.js';
 import { grip } from '../../ui/drag.js';
-import { ask, field, select } from '../../ui/forms.js';
+import { field } from '../../ui/form.js';
+import { ask, select } from '../../ui/forms.js';
 import { plural, t } from '../../ui/language.js';
-import { confirm, toast } from '../../ui/overlays.js';
+import { toast } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
 import { empty } from '../../ui/states.js';
 import { exportPlaylist } from '../imports/export.js';

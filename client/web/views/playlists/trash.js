@@ -3,10 +3,11 @@
 import { go, reload } from '../../state/address.js';
 import { events, offline, rpc } from '../../state/app.js';
 import { explain } from '../../texts.js';
+import { confirm } from '../../ui/dialogs.js';
 import { button, fill, h, lines, section } from '../../ui/dom.js';
 import { dateTime } from '../../ui/format.js';
 import { plural, t } from '../../ui/language.js';
-import { attempt, confirm, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 
 /** @import {DeletedPlaylist, Playlist, Row} from '../../wire.js' */
 

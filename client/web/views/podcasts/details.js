@@ -5,8 +5,8 @@ import { deck } from '../../state/deck.js';
 import { isCurrent, playEpisode } from '../../state/episodes.js';
 import { visit } from '../../state/visit.js';
 import { h, lines, section } from '../../ui/dom.js';
-import { minutes } from '../../ui/format.js';
 import { t, tIn } from '../../ui/language.js';
+import { minutes } from '../../ui/minutes.js';
 import { attempt } from '../../ui/overlays.js';
 import { followCues, liveScope, markCurrent } from '../player/cues.js';
 

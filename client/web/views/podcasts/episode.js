@@ -11,10 +11,11 @@ import { isCurrent, playEpisode, playEpisodeHere } from '../../state/episodes.js
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { episodeTitle } from '../../ui/default-names.js';
+import { menu } from '../../ui/dialogs.js';
 import { button, fill, h, iconButton, lines, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { locale, t } from '../../ui/language.js';
-import { attempt, menu } from '../../ui/overlays.js';
+import { attempt } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { banner } from '../library/item.js';
 import { pathOf } from '../library/rows.js';

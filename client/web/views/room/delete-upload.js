@@ -3,8 +3,9 @@
 import { currentPath, go, reload } from '../../state/address.js';
 import { isGuest, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
+import { confirm } from '../../ui/dialogs.js';
 import { plural, t } from '../../ui/language.js';
-import { confirm, toast } from '../../ui/overlays.js';
+import { toast } from '../../ui/overlays.js';
 
 /** @import {Row} from '../../types.js' */
 
@@ -29,7 +30,7 @@ export async function uploadsIn(row) {
 /**
  * A menu item, if there are uploads among the songs.
  * @param {Row[]} songs
- * @returns {import('../../ui/overlays.js').MenuItem}
+ * @returns {import('../../ui/dialogs.js').MenuItem}
  */
 export function deleteUploadsItem(songs) {
   const uploads = isGuest() ? [] : songs.filter(isUpload);

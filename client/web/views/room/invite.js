@@ -4,6 +4,7 @@ import { events, hasAccount, rpc, userName } from '../../state/app.js';
 import { connectedRoom } from '../../state/commands.js';
 import { termsAfterBan } from '../../state/link-terms.js';
 import { publicLink } from '../../state/links.js';
+import { makeFair } from '../../state/new-room.js';
 import {
   createLink,
   forgetWall,
@@ -15,12 +16,12 @@ import {
   wallLink,
   withdrawLink,
 } from '../../state/room-links.js';
-import { makeFair } from '../../state/rooms.js';
 import { visit } from '../../state/visit.js';
+import { confirm, dialog } from '../../ui/dialogs.js';
 import { button, fill, h, iconButton, link } from '../../ui/dom.js';
 import { dateTime, ROLES } from '../../ui/format.js';
 import { plural, t } from '../../ui/language.js';
-import { attempt, confirm, dialog, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { linkBox } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';

@@ -3,7 +3,7 @@
 import { go } from '../../state/address.js';
 import { nodes } from '../../state/app.js';
 import { h } from '../../ui/dom.js';
-import { field, form } from '../../ui/forms.js';
+import { field, form } from '../../ui/form.js';
 import { t } from '../../ui/language.js';
 import { gate } from '../../ui/states.js';
 

@@ -5,15 +5,17 @@ import { requestsOf } from '../../state/attendance.js';
 import { connectedRoom } from '../../state/commands.js';
 import { editOrder, nullIfLevelNeeded, showOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
+import { dialog } from '../../ui/dialogs.js';
 import { button, h } from '../../ui/dom.js';
-import { form, setting } from '../../ui/forms.js';
+import { form } from '../../ui/form.js';
+import { setting } from '../../ui/forms.js';
 import { parts, plural, t } from '../../ui/language.js';
-import { attempt, dialog, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 
 /** @import {Person} from '../../api.js' */
 /** @import {Waiting} from '../../state/order.js' */
-/** @import {MenuItem} from '../../ui/overlays.js' */
+/** @import {MenuItem} from '../../ui/dialogs.js' */
 
 /** The most rows that one response can have. */
 const PAGE_ROWS = 500;

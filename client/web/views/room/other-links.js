@@ -3,11 +3,13 @@
 import { LINK_HOURS_MAX } from '../../state/link-terms.js';
 import { createLink, forgetWall, listInvites, standingLink, withdrawLink } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
+import { dialog } from '../../ui/dialogs.js';
 import { button, h, iconButton, lines } from '../../ui/dom.js';
+import { field } from '../../ui/form.js';
 import { dateTime, ROLES } from '../../ui/format.js';
-import { ask, field, select } from '../../ui/forms.js';
+import { ask, select } from '../../ui/forms.js';
 import { number, plural, t } from '../../ui/language.js';
-import { attempt, dialog } from '../../ui/overlays.js';
+import { attempt } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { checkWall, invitableRoles, inviteBox, mayInviteGuests } from './invite.js';
 

@@ -8,18 +8,20 @@ import { titleOf } from '../../state/queue.js';
 import { linksChanged } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
 import { deviceName, wallName } from '../../ui/default-names.js';
+import { confirm, menu } from '../../ui/dialogs.js';
 import { avatar, button, dotted, h, iconButton, lines, live, section } from '../../ui/dom.js';
 import { ROLES } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
 import { number, plural, t } from '../../ui/language.js';
-import { attempt, confirm, menu, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { mayModerate, moderationItem, naming, removeRequests, waitingRequests } from './moderation.js';
-import { headcount, syncLabel } from './status.js';
+import { syncLabel } from './status.js';
+import { headcount } from './tabs.js';
 
 /** @import {Listener, Person} from '../../api.js' */
 /** @import {Attendee} from '../../state/attendance.js' */
 /** @typedef {Extract<import('../../wire.js').Command, {kind: 'member'}>['change']} MemberChange */
-/** @import {MenuItem} from '../../ui/overlays.js' */
+/** @import {MenuItem} from '../../ui/dialogs.js' */
 
 const OUTDATED = { state: 'out-of-step', text: t('Must upgrade'), title: t('This player is too old for live sound') };
 /** A person with several devices is shown in the first of these states that one of them is in. */

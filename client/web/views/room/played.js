@@ -2,8 +2,8 @@
 
 import { changed, isGuest, nodes } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
+import { listTitle } from '../../state/list-titles.js';
 import { watchOrder } from '../../state/order.js';
-import { listTitle } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { button, h, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
@@ -11,7 +11,8 @@ import { plural, t } from '../../ui/language.js';
 import { empty } from '../../ui/states.js';
 import { newPlaylist } from '../library/menu.js';
 import { songRow } from '../library/rows.js';
-import { addedBy, roomTabs } from './status.js';
+import { addedBy } from './status.js';
+import { roomTabs } from './tabs.js';
 
 /** @import {TimedEntry} from '../../types.js' */
 

@@ -1,26 +1,29 @@
 // The rows of the queue: a section's heading, or a waiting song with its controls.
 
 import { command } from '../../state/commands.js';
+import { listTitle } from '../../state/list-titles.js';
 import { editOrder, showOrder, waitOf } from '../../state/order.js';
 import { move, play, remove, shuffle, titleOf } from '../../state/queue.js';
 import { removeGroup } from '../../state/queueing.js';
-import { headings, listTitle, songCount } from '../../state/sections.js';
+import { headings, songCount } from '../../state/sections.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
+import { menu } from '../../ui/dialogs.js';
 import { button, dotted, h, iconButton, lines } from '../../ui/dom.js';
 import { grip, swipe } from '../../ui/drag.js';
-import { minutes } from '../../ui/format.js';
-import { ask, field } from '../../ui/forms.js';
+import { field } from '../../ui/form.js';
+import { ask } from '../../ui/forms.js';
 import { plural, t } from '../../ui/language.js';
-import { attempt, menu } from '../../ui/overlays.js';
+import { minutes } from '../../ui/minutes.js';
+import { attempt } from '../../ui/overlays.js';
 import { albumLink, artistLinks, openMenu } from '../library/rows.js';
 import { requesterItem } from './moderation.js';
 import { requesterName } from './requester-name.js';
 
 /** @import {Waiting} from '../../state/order.js' */
 /** @import {Heading} from '../../state/sections.js' */
-/** @import {MenuItem} from '../../ui/overlays.js' */
+/** @import {MenuItem} from '../../ui/dialogs.js' */
 /** @typedef {import('../../ui/list.js').VirtualList<Heading | Waiting>} List */
 
 /** @param {Heading} heading */

@@ -3,23 +3,26 @@
 import { changed, changes, isGuest, watch } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { command } from '../../state/commands.js';
+import { listTitle } from '../../state/list-titles.js';
 import { liveRow } from '../../state/live.js';
 import { showOrder, waitOf, watchOrder } from '../../state/order.js';
 import { clear, endList, shuffle, undoClear } from '../../state/queue.js';
 import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
-import { HEADINGS_MAX, listTitle, songCount, withHeadings } from '../../state/sections.js';
+import { HEADINGS_MAX, songCount, withHeadings } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
+import { menu } from '../../ui/dialogs.js';
 import { button, dotted, fill, h, iconButton, lines, link, live, write } from '../../ui/dom.js';
 import { toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { number, parts, t } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
-import { attempt, menu } from '../../ui/overlays.js';
+import { attempt } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { newPlaylist } from '../library/menu.js';
 import { headingRow, waitingRow } from './queue-rows.js';
-import { roomTabs, soundOrigin } from './status.js';
+import { soundOrigin } from './status.js';
+import { roomTabs } from './tabs.js';
 
 export { playedView } from './played.js';
 

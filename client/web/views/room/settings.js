@@ -6,15 +6,17 @@ import { command } from '../../state/commands.js';
 import { namesOf, offerNextParty, scheduleOfRoom, speakersOfRoom } from '../../state/next-party.js';
 import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
 import { visit } from '../../state/visit.js';
+import { confirm } from '../../ui/dialogs.js';
 import { button, h, lines, live, section } from '../../ui/dom.js';
+import { field } from '../../ui/form.js';
 import { ROLES } from '../../ui/format.js';
-import { ask, field, select, setting, toggle } from '../../ui/forms.js';
+import { ask, select, setting, toggle } from '../../ui/forms.js';
 import { plural, t } from '../../ui/language.js';
-import { attempt, confirm } from '../../ui/overlays.js';
+import { attempt } from '../../ui/overlays.js';
 import { editRegions } from '../account/regions.js';
 import { alarmsLink, scheduleLink } from '../schedules/links.js';
 import { crossfadeSetting } from './crossfade.js';
-import { roomTabs } from './status.js';
+import { roomTabs } from './tabs.js';
 
 /** @import {RoomLibrary} from '../../types.js' */
 

@@ -1,10 +1,10 @@
 // The room's status as everybody sees it: who paused or skipped, the votes, and how well a device is in sync.
 
 import { player } from '../../state/app.js';
-import { listTitle } from '../../state/sections.js';
+import { listTitle } from '../../state/list-titles.js';
 import { visit } from '../../state/visit.js';
 import { sound } from '../../texts.js';
-import { chips, h } from '../../ui/dom.js';
+import { h } from '../../ui/dom.js';
 import { plural, t } from '../../ui/language.js';
 
 /** @import {Person, RoomState} from '../../api.js' */
@@ -124,28 +124,3 @@ function lastActionText({ last_action: action, requests_closed: isClosed }) {
 
 /** The name of the party panel, in which people who cannot invite see only who is here. */
 export const peopleLabel = () => (visit.may('invite') ? t('Party') : t('Who’s here'));
-
-/**
- * The tabs of the room's views.
- * @param {string} part The current view's path below the room's, such as `/played`.
- */
-export function roomTabs(part) {
-  const base = `/j/${visit.code}`;
-  const labels = {
-    [base]: t('Queue'),
-    [`${base}/played`]: t('Played'),
-    ...(visit.isJam && { [`${base}/people`]: peopleLabel() }),
-    [`${base}/settings`]: visit.may('manage') ? t('Settings') : t('About'),
-  };
-  return chips(labels, base + part);
-}
-
-/**
- * How many people are here. A person with several devices counts once. An older node counts only devices, so there each
- * device that is not listed counts as a person.
- */
-export function headcount() {
-  const { total = 0, people = 0, listeners = [] } = visit.room?.here ?? {};
-  if (people) return people;
-  return total - listeners.length + new Set(listeners.map(({ user }) => user)).size;
-}

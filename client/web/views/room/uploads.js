@@ -8,13 +8,14 @@ import { isAdmitted, isGuest, nodes, rpc } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { AlbumOrder, findFiles, songsAmong } from '../../state/folders.js';
 import { isZip, listsAmong } from '../../state/list-files.js';
+import { ensureRoom } from '../../state/new-room.js';
 import { enqueue } from '../../state/queueing.js';
-import { ensureRoom } from '../../state/rooms.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
+import { menu } from '../../ui/dialogs.js';
 import { button, h, iconButton, write } from '../../ui/dom.js';
 import { plural, t, tIn } from '../../ui/language.js';
-import { attempt, menu, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { notices } from './status.js';
 

@@ -5,11 +5,12 @@ import { changed, nodes, rpc } from '../../state/app.js';
 import { watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, lines, live, section } from '../../ui/dom.js';
-import { minutes } from '../../ui/format.js';
-import { ask, field } from '../../ui/forms.js';
+import { field } from '../../ui/form.js';
+import { ask } from '../../ui/forms.js';
 import { plural, t } from '../../ui/language.js';
+import { minutes } from '../../ui/minutes.js';
 import { attempt, toast } from '../../ui/overlays.js';
-import { roomTabs } from '../room/status.js';
+import { roomTabs } from '../room/tabs.js';
 import { editTime } from './time-form.js';
 import {
   ACTIONS,

@@ -2,11 +2,13 @@
 
 import { randomHex } from '../../net/random.js';
 import { nodes, rpc } from '../../state/app.js';
+import { confirm } from '../../ui/dialogs.js';
 import { button, h, lines, section } from '../../ui/dom.js';
+import { field } from '../../ui/form.js';
 import { dateTime } from '../../ui/format.js';
-import { ask, field, setting } from '../../ui/forms.js';
+import { ask, setting } from '../../ui/forms.js';
 import { plural, t } from '../../ui/language.js';
-import { attempt, confirm } from '../../ui/overlays.js';
+import { attempt } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 
 /** @import {Scrobbler} from '../../wire.js' */

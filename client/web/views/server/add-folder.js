@@ -3,10 +3,10 @@
 
 import { nodes } from '../../state/app.js';
 import { withFolder } from '../../state/server.js';
+import { dialog } from '../../ui/dialogs.js';
 import { fill, h } from '../../ui/dom.js';
-import { field } from '../../ui/forms.js';
+import { field } from '../../ui/form.js';
 import { t } from '../../ui/language.js';
-import { dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { snippet } from './parts.js';
 

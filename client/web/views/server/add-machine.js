@@ -4,11 +4,12 @@ import { createJoinToken } from '../../net/operator.js';
 import { nodes } from '../../state/app.js';
 import { isLoopback } from '../../state/links.js';
 import { quote } from '../../state/server.js';
+import { dialog } from '../../ui/dialogs.js';
 import { fill, h } from '../../ui/dom.js';
+import { form } from '../../ui/form.js';
 import { duration } from '../../ui/format.js';
-import { form, select } from '../../ui/forms.js';
+import { select } from '../../ui/forms.js';
 import { t } from '../../ui/language.js';
-import { dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { caution, snippet } from './parts.js';
 

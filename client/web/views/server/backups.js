@@ -3,11 +3,12 @@
 import { BACKUP_URL, prepareBackup } from '../../net/operator.js';
 import { nodes } from '../../state/app.js';
 import { secondFolderProblem, size } from '../../state/server.js';
+import { dialog } from '../../ui/dialogs.js';
 import { button, fill, h, section } from '../../ui/dom.js';
+import { form } from '../../ui/form.js';
 import { duration } from '../../ui/format.js';
-import { form, setting } from '../../ui/forms.js';
+import { setting } from '../../ui/forms.js';
 import { locale, plural, t } from '../../ui/language.js';
-import { dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { caution, snippet } from './parts.js';
 

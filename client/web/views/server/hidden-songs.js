@@ -2,9 +2,10 @@
 
 import { reload } from '../../state/address.js';
 import { nodes, rpc } from '../../state/app.js';
+import { dialog } from '../../ui/dialogs.js';
 import { button, h, lines } from '../../ui/dom.js';
 import { plural, t } from '../../ui/language.js';
-import { attempt, dialog, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 
 /** @import {Row} from '../../types.js' */
@@ -12,7 +13,7 @@ import { later } from '../../ui/states.js';
 /**
  * A menu item, if the user is an operator and the row is a song of a source.
  * @param {Row} row
- * @returns {import('../../ui/overlays.js').MenuItem}
+ * @returns {import('../../ui/dialogs.js').MenuItem}
  */
 export function hideSongItem(row) {
   const mayHide = nodes.person?.kind === 'operator' && row.type === 'song' && !!row.source;

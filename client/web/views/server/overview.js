@@ -3,10 +3,10 @@
 import { nodes, rpc } from '../../state/app.js';
 import { lastBackups, size } from '../../state/server.js';
 import { explain } from '../../texts.js';
+import { menu } from '../../ui/dialogs.js';
 import { button, h, iconButton, lines, section } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { listOr, locale, plural, t, tIn } from '../../ui/language.js';
-import { menu } from '../../ui/overlays.js';
 import { figures } from '../plays/stats.js';
 import { addMachine } from './add-machine.js';
 import { backupSection } from './backups.js';

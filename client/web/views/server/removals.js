@@ -3,8 +3,9 @@
 import { reload } from '../../state/address.js';
 import { nodes, rpc } from '../../state/app.js';
 import { effectsOfForgetting, effectsOfRemoval } from '../../state/consequences.js';
+import { confirm } from '../../ui/dialogs.js';
 import { t } from '../../ui/language.js';
-import { confirm, toast } from '../../ui/overlays.js';
+import { toast } from '../../ui/overlays.js';
 
 /** @param {import('../../wire.js').SourceStatus} source One that is offline. */
 export async function forgetSource(source) {
@@ -29,7 +30,7 @@ export async function removeMachine(node, title, setup) {
 /**
  * A menu item that makes an account an operator, or ends that.
  * @param {import('../../types.js').Account} person
- * @returns {import('../../ui/overlays.js').MenuItem}
+ * @returns {import('../../ui/dialogs.js').MenuItem}
  */
 export function operatorItem(person) {
   if (person.kind === 'guest') return false;

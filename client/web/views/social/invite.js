@@ -2,10 +2,11 @@
 
 import { go } from '../../state/address.js';
 import { events, hasAccount, rpc, userName } from '../../state/app.js';
+import { confirm, dialog } from '../../ui/dialogs.js';
 import { avatar, button, h, iconButton, lines } from '../../ui/dom.js';
 import { select } from '../../ui/forms.js';
 import { t } from '../../ui/language.js';
-import { attempt, confirm, dialog } from '../../ui/overlays.js';
+import { attempt } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { nameField, relation } from './person.js';
 

@@ -1,10 +1,11 @@
 // A person as a link and as a row, with the buttons that follow, remove and block them.
 
 import { hasAccount, isGuest, nodes, rpc } from '../../state/app.js';
+import { confirm, menu } from '../../ui/dialogs.js';
 import { avatar, button, h, iconButton, lines, link } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { t } from '../../ui/language.js';
-import { attempt, confirm, menu, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 
 /** @import {Link, PersonCard} from '../../wire.js' */

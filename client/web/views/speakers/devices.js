@@ -5,12 +5,13 @@ import { changed, hasAccount, offline, player } from '../../state/app.js';
 import { decks } from '../../state/deck.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
-import { speakerName, sound as texts } from '../../texts.js';
+import { speakerName } from '../../texts.js';
+import { dialog } from '../../ui/dialogs.js';
 import { button, h, lines, link, live } from '../../ui/dom.js';
 import { select, setting, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
-import { t } from '../../ui/language.js';
-import { attempt, dialog } from '../../ui/overlays.js';
+import { number, plural, t } from '../../ui/language.js';
+import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { boundMs } from '../room/status.js';
 import { houseDevice, houseSpeakers, speakerTitle } from './house.js';
@@ -88,8 +89,8 @@ function delaySetting(signal) {
   };
   signal.onabort = () => setClicks(false);
 
-  const stepButton = (/** @type {number} */ ms) => button(texts.trimBy(ms), () => sound.trimBy(ms));
-  const trimText = () => texts.trim(sound.trimMs);
+  const stepButton = (/** @type {number} */ ms) => button(signed(ms), () => sound.trimBy(ms));
+  const trimText = () => t('{{ms}} ms', { ms: sound.trimMs });
   const trim = live(signal, trimText, trimText, h('output', { id: 'trim' }));
   const steps = [...TRIM_STEPS_MS.down.map(stepButton), trim, ...TRIM_STEPS_MS.up.map(stepButton)];
 
@@ -140,7 +141,7 @@ function channelSetting() {
 function accuracy() {
   const boundNs = sound.state === 'playing' ? player.boundNs() : null;
   const { underruns, silences } = player.report();
-  return boundNs === null ? '' : texts.honest(boundMs(boundNs), underruns, silences);
+  return boundNs === null ? '' : accuracyText(boundMs(boundNs), underruns, silences);
 }
 
 function thisDevice() {
@@ -186,4 +187,25 @@ function otherDevice({ id, name, sounds, room, volume, asked_room: askedRoom }) 
     ? [slider, button(t('Stop'), () => sound.speaker?.stop(id))]
     : button(t('Play there'), () => sound.speaker?.send(id));
   return h('li', isOn ? 'row current' : 'row', icon('speaker'), lines(speakerTitle(name), state), actions);
+}
+
+/** @param {number} value */
+function signed(value) {
+  return value < 0 ? `−${number(-value)}` : `+${number(value)}`;
+}
+
+/**
+ * @param {number} ms
+ * @param {number} underruns
+ * @param {number} silences
+ */
+function accuracyText(ms, underruns, silences) {
+  return [
+    t(
+      'The browser reports that this device is within {{ms}} ms of the room. It cannot measure any delay that the speaker adds.',
+      { ms },
+    ),
+    plural(underruns, 'So far: {{count}} output dropout.', 'So far: {{count}} output dropouts.'),
+    plural(silences, '{{count}} silence while waiting for audio.', '{{count}} silences while waiting for audio.'),
+  ].join(' ');
 }

@@ -2,15 +2,16 @@
 // other accounts share with it.
 
 import { rpc, userName } from '../../state/app.js';
-import { ensureRoom } from '../../state/rooms.js';
+import { ensureRoom } from '../../state/new-room.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { speakerName } from '../../texts.js';
+import { confirm, dialog, menu } from '../../ui/dialogs.js';
 import { avatar, button, h, iconButton, lines, live } from '../../ui/dom.js';
-import { field, form } from '../../ui/forms.js';
+import { field, form } from '../../ui/form.js';
 import { icon } from '../../ui/icons.js';
 import { t } from '../../ui/language.js';
-import { attempt, confirm, dialog, menu } from '../../ui/overlays.js';
+import { attempt } from '../../ui/overlays.js';
 
 /** @import {HouseSpeaker} from '../../wire.js' */
 

@@ -2,10 +2,10 @@
 
 import { rpc } from '../../state/app.js';
 import { speakerName } from '../../texts.js';
+import { dialog } from '../../ui/dialogs.js';
 import { button, h } from '../../ui/dom.js';
 import { toggle } from '../../ui/forms.js';
 import { t } from '../../ui/language.js';
-import { dialog } from '../../ui/overlays.js';
 
 /**
  * Asks which of the user's speakers to share, if they have any. Resolves with the chosen ids, or with null if the user

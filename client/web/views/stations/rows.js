@@ -1,14 +1,16 @@
 // A saved radio station as a row: playing it, editing it and removing it.
 
 import { hooks, offline, rpc } from '../../state/app.js';
-import { ensureRoom } from '../../state/rooms.js';
+import { ensureRoom } from '../../state/new-room.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
+import { menu } from '../../ui/dialogs.js';
 import { h, iconButton, lines } from '../../ui/dom.js';
-import { ask, field } from '../../ui/forms.js';
+import { field } from '../../ui/form.js';
+import { ask } from '../../ui/forms.js';
 import { t } from '../../ui/language.js';
-import { attempt, menu, toast } from '../../ui/overlays.js';
+import { attempt, toast } from '../../ui/overlays.js';
 
 /** @import {Station} from '../../wire.js' */
 

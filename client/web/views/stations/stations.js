@@ -3,7 +3,8 @@
 import { isGuest, rpc } from '../../state/app.js';
 import { stationParts } from '../../state/station-files.js';
 import { button, fill, h, heading, iconButton } from '../../ui/dom.js';
-import { ask, field } from '../../ui/forms.js';
+import { field } from '../../ui/form.js';
+import { ask } from '../../ui/forms.js';
 import { parts, plural, t } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
