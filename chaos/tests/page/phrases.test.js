@@ -17,7 +17,11 @@ const NOT_SHOWN = `not_leader slow_watcher peer_token token_expired node_replace
 /** For these, "Something went wrong. Try again." says it all. */
 const GENERAL = ['internal', 'unknown', 'changed'];
 
-globalThis.jamLanguage = { locale: 'de', texts: { 'Technical detail: {{text}}': 'Technisch: {{text}}' } };
+globalThis.jamLanguage = {
+  locale: 'de',
+  idOf: (key) => key,
+  texts: { 'Technical detail: {{text}}': 'Technisch: {{text}}' },
+};
 const { loadPhrases, parseWorded, word } = await import('../../../client/web/phrases.js');
 const { NAMES } = await import('../../../client/web/phrases/names.js');
 const { RARE, SUMMARIES } = await import('../../../client/web/phrases/rare.js');

@@ -20,7 +20,7 @@ test('a new time proposes the speakers of its room, or else one that is likely t
 
 test('a time that cannot fire promises no date, also if an older node sends no warnings', () => {
   const time = { id: 2, next_unix: 1e10 };
-  const warned = (partly) => ({ without_music: [], warnings: [{ time: 2, partly, text: 'is in trouble' }] });
+  const warned = (partly) => ({ without_music: [], warnings: [{ time: 2, partly, text: 'It is in trouble' }] });
   assert.deepEqual(warningsOf(time, warned(false)), ['It is in trouble']);
   assert.equal(willFire(time, warned(false)), false);
   assert.equal(willFire(time, warned(true)), true);

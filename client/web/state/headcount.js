@@ -6,7 +6,7 @@
  * How many people have joined a room, apart from its host and the person who looks at its link.
  * @param {number} total All members except the walls.
  * @param {RoomState['members']} members Empty if the person may not enter the room.
- * @param {string | undefined} ownId
+ * @param {string | null | undefined} ownId
  */
 export function countOthers(total, members, ownId) {
   const hasJoined = members.some(({ person, role }) => person.id === ownId && role !== 'owner');

@@ -6,7 +6,7 @@ import { t } from './language.js';
 /** @import {Row} from '../types.js' */
 
 /** A wall enters under this name, and the node numbers it if that is taken. */
-const WALL = /^Wall screen(?=[ (\d)]*$)/;
+const WALL = /^Wall screen(?=( \d+)?$)/;
 
 /**
  * A row's artist. The node makes one up for an album of many. A name from a tag has a link, and stays as it is.
