@@ -6,8 +6,11 @@
 mod starts;
 #[cfg(test)]
 mod tests;
+mod track_number;
 
 pub use self::starts::{Outline, Starts};
+pub use self::track_number::TrackNumber;
+use self::track_number::may_be_consecutive;
 use crate::event::Entry;
 pub use crate::fade::{Fade, SECS_MAX};
 use crate::ids::RoomCode;
@@ -46,6 +49,9 @@ pub struct Neighbours {
     pub outgoing: Entry,
     /// The next song.
     pub incoming: Entry,
+    /// Whether they follow each other on an album. Such songs stay gapless, and need not be
+    /// measured.
+    pub continues_album: bool,
     /// The position in the current song.
     position: Flicks,
     /// The room's setting.
@@ -75,7 +81,7 @@ pub fn next_step(room: &Room, library: &Library, now: SharedTime, is_held: bool)
     // a snapshot in which the next song has started.
     let without_plan = if planned.is_some() { Step::Withdraw } else { Step::Keep };
 
-    let Some(songs) = Neighbours::at(room, now) else { return without_plan };
+    let Some(songs) = Neighbours::at(room, library, now) else { return without_plan };
     if is_held || is_exempt(&songs.outgoing, library) || is_exempt(&songs.incoming, library) {
         return without_plan;
     }
@@ -95,6 +101,15 @@ pub fn is_exempt(entry: &Entry, library: &Library) -> bool {
         || library.items_of(entry.track).any(|item| library.is_spoken(item.id))
 }
 
+/// Whether `incoming` follows `outgoing` on an album.
+fn continues_album(outgoing: &Entry, incoming: &Entry, library: &Library) -> bool {
+    let album = outgoing.from_album();
+    if album.is_none() || album != incoming.from_album() || outgoing.track == incoming.track {
+        return false;
+    }
+    may_be_consecutive(TrackNumber::of(outgoing, library), TrackNumber::of(incoming, library))
+}
+
 /// The length of the fade between songs that are audible for so long.
 fn fade_length(length_max: Flicks, outgoing: Flicks, incoming: Flicks) -> Flicks {
     length_max.min(Flicks(outgoing.min(incoming).0 / SONG_PARTS))
@@ -102,17 +117,13 @@ fn fade_length(length_max: Flicks, outgoing: Flicks, incoming: Flicks) -> Flicks
 
 impl Neighbours {
     /// A room's current and next song at `now`, if its settings let them fade.
-    pub fn at(room: &Room, now: SharedTime) -> Option<Self> {
+    pub fn at(room: &Room, library: &Library, now: SharedTime) -> Option<Self> {
         let time = now.max(room.last_effective());
         let [outgoing, incoming] = room.neighbours_at(time)?;
         let length_max = Flicks::from_secs(room.settings().crossfade()?.into());
-        Some(Self { outgoing, incoming, position: room.at(time).position, length_max })
-    }
-
-    /// Whether both are from one album. Such songs stay gapless, and need not be measured.
-    pub fn share_album(&self) -> bool {
-        let album = self.outgoing.from_album();
-        album.is_some() && album == self.incoming.from_album()
+        let position = room.at(time).position;
+        let continues_album = continues_album(&outgoing, &incoming, library);
+        Some(Self { outgoing, incoming, continues_album, position, length_max })
     }
 
     /// The plan for a gapless change. `peak_of` gives a song's true peak in hundredths of a dBTP.
@@ -138,7 +149,7 @@ impl Neighbours {
         let length = (outgoing.until - handover).max(LENGTH_MIN).min(full_length);
 
         let is_too_late = handover + length > self.outgoing.length();
-        if self.share_album() || length <= Flicks::ZERO || is_too_late {
+        if self.continues_album || length <= Flicks::ZERO || is_too_late {
             return gapless;
         }
         Fade { handover, start: incoming.from, length, ..gapless }

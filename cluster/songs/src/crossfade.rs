@@ -96,7 +96,7 @@ impl PlanFades {
             // A plan that came late can get its full length after a seek back.
             Step::Keep => {
                 let planned = room.planned_fade()?;
-                let fade = self.plan(shard, &Neighbours::at(room, now)?)?;
+                let fade = self.plan(shard, &Neighbours::at(room, shard.library(), now)?)?;
                 Some(if fade.handover < planned.handover { fade } else { planned })
             }
         };
@@ -106,7 +106,7 @@ impl PlanFades {
     /// Returns the plan for two songs, or `None` if one of them is not measured yet.
     fn plan(&self, shard: &Shard, songs: &Neighbours) -> Option<Fade> {
         let gapless = songs.gapless(|entry| true_peak(shard, entry));
-        if songs.share_album() {
+        if songs.continues_album {
             return Some(gapless);
         }
 

@@ -3,6 +3,7 @@
 //! Only the next fade is planned. Each later one counts with the length that the setting and the
 //! two songs allow, but the silence that it will leave out is not known yet.
 
+use super::track_number::{TrackNumber, may_be_consecutive};
 use super::{fade_length, is_exempt};
 use crate::event::Entry;
 use crate::library::Library;
@@ -16,6 +17,8 @@ pub struct Outline {
     pub length: Flicks,
     /// The title of its album. It may be empty.
     pub album: String,
+    /// Where it stands on that album, if that is known.
+    pub number: Option<TrackNumber>,
     /// Whether it is an announcement or an episode.
     pub is_exempt: bool,
 }
@@ -36,12 +39,14 @@ impl Outline {
     /// The outline of a queue entry.
     pub fn of(entry: &Entry, library: &Library) -> Self {
         let album = entry.album.clone();
-        Self { length: entry.length(), album, is_exempt: is_exempt(entry, library) }
+        let number = TrackNumber::of(entry, library);
+        Self { length: entry.length(), album, number, is_exempt: is_exempt(entry, library) }
     }
 
     fn fades_into(&self, next: &Self) -> bool {
         let share_album = !self.album.is_empty() && self.album == next.album;
-        !(self.is_exempt || next.is_exempt || share_album)
+        let continues_album = share_album && may_be_consecutive(self.number, next.number);
+        !(self.is_exempt || next.is_exempt || continues_album)
     }
 }
 

@@ -49,6 +49,18 @@ fn library_with_episode(id: u8) -> Library {
     library
 }
 
+/// A library in which the songs from 1 on have these discs and numbers.
+fn library_with_numbers(numbers: [(u32, u32); 2]) -> Library {
+    let mut library = Library::default();
+    for ((disc, number), id) in numbers.into_iter().zip(1_u8..) {
+        let details = log::ItemDetails { disc, number, ..Default::default() };
+        let mut item = Item::new(ItemId(id.into()), details.encode_to_vec().into(), 0);
+        item.track = Some(TrackId([id; 32]));
+        library.put(item.id, Some(item));
+    }
+    library
+}
+
 /// A room that plays from second 0 on, with a crossfade of 4 s.
 fn room_of(entries: Vec<Entry>) -> Room {
     let created = EventKind::Created { code: RoomCode::from_random(7), name: "Attic".into() };
@@ -69,7 +81,7 @@ fn fade_of(songs: &Neighbours) -> Fade {
 }
 
 fn plan(room: &mut Room, secs: i64) -> Fade {
-    let songs = Neighbours::at(room, at(secs)).expect("there are two songs");
+    let songs = Neighbours::at(room, &Library::default(), at(secs)).expect("there are two songs");
     let fade = fade_of(&songs);
     apply(room, secs, EventKind::FadePlanned { fade: Some(fade) });
     assert_eq!(room.planned_fade(), Some(fade));
@@ -146,4 +158,27 @@ fn waiting_times_leave_out_the_fades_that_will_happen() {
     plan(&mut room, 1);
     assert_eq!(room.end_of(&song(1, "")), Flicks::from_secs(54));
     assert_eq!(start_secs(&room, &library), [0.0, 54.0, 114.0, 170.0, 230.0, 290.0]);
+}
+
+#[test]
+fn songs_of_one_album_fade_unless_they_may_follow_each_other_on_it() {
+    let room = room_of(vec![song(1, "Hits"), song(2, "Hits")]);
+    let fades = |numbers| {
+        let songs = Neighbours::at(&room, &library_with_numbers(numbers), at(1));
+        fade_of(&songs.expect("there are two songs")).length > Flicks::ZERO
+    };
+
+    for numbers in [[(0, 3), (1, 4)], [(1, 12), (2, 1)], [(1, 12), (2, 13)], [(1, 7), (1, 0)]] {
+        assert!(!fades(numbers), "{numbers:?}");
+    }
+    for numbers in [[(1, 3), (1, 5)], [(1, 4), (1, 3)], [(1, 3), (2, 7)], [(2, 9), (1, 1)]] {
+        assert!(fades(numbers), "{numbers:?}");
+    }
+}
+
+#[test]
+fn waiting_times_leave_out_the_fades_of_a_shuffled_album() {
+    let mut room = room_of(vec![song(3, ""), song(1, "Hits"), song(2, "Hits")]);
+    plan(&mut room, 1);
+    assert_eq!(start_secs(&room, &library_with_numbers([(1, 8), (1, 2)])), [0.0, 54.0]);
 }

@@ -19,7 +19,9 @@ export function crossfadeSetting(signal) {
   const build = () => {
     const value = visit.state?.settings.crossfade;
     if (!value || !visit.may('manage')) return [];
-    const about = t('Songs of one album, episodes and downloads that play outside the room do not fade.');
+    const about = t(
+      'Songs of one album in track order, episodes and downloads that play outside the room do not fade.',
+    );
     return [h('div', 'group', setting(t('Crossfade'), lengthList(value))), h('p', 'quiet small', about)];
   };
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::author::{Author, User};
-use jam_proto::crossfade::{Outline, Starts};
+use jam_proto::crossfade::{Outline, Starts, TrackNumber};
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
@@ -239,7 +239,13 @@ impl View {
 
         let details = item.details();
         let length = Flicks::from_millis(details.length_ms.into());
-        Some(Outline { length, album: details.album, is_exempt: library.is_spoken(item.id) })
+        let number = TrackNumber::from_details(&details);
+        Some(Outline {
+            length,
+            album: details.album,
+            number,
+            is_exempt: library.is_spoken(item.id),
+        })
     }
 }
 

@@ -106,7 +106,8 @@ fn fading() -> Cluster {
     cluster.does(BOB, Command::Configure(Setting::Crossfade(Some(12))));
 
     let playing = cluster.shard.room(&room()).expect("it is open");
-    let songs = Neighbours::at(playing, SharedTime::from_millis(100_000)).expect("two songs");
+    let now = SharedTime::from_millis(100_000);
+    let songs = Neighbours::at(playing, cluster.shard.library(), now).expect("two songs");
     let outgoing = Audible { from: Flicks::ZERO, until: Flicks::from_secs(36) };
     let incoming = Audible { from: Flicks::from_secs(3), until: Flicks::from_secs(600) };
     let fade = songs.overlap(songs.gapless(|_| 0), outgoing, incoming);
