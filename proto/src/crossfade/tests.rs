@@ -4,7 +4,7 @@ use prost::Message;
 
 use super::*;
 use crate::author::Author;
-use crate::event::{Event, EventKind, Song};
+use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::{EntryId, Revision, TrackId};
 use crate::library::{Item, ItemId};
 use crate::live::{self, Change, Live};
@@ -181,4 +181,20 @@ fn waiting_times_leave_out_the_fades_of_a_shuffled_album() {
     let mut room = room_of(vec![song(3, ""), song(1, "Hits"), song(2, "Hits")]);
     plan(&mut room, 1);
     assert_eq!(start_secs(&room, &library_with_numbers([(1, 8), (1, 2)])), [0.0, 54.0]);
+}
+
+#[test]
+fn a_repeated_song_fades_into_itself() {
+    for repeat in [Repeat::One, Repeat::All] {
+        let mut room = room_of(vec![song(1, "Live")]);
+        apply(&mut room, 0, EventKind::RepeatChanged { repeat });
+
+        // The first round hands over at second 54, and the second one at second 106.
+        for (planned_secs, fading_secs, outgoing) in [(1, 55, 1), (60, 107, 2)] {
+            plan(&mut room, planned_secs);
+            let tail = room.tail_at(at(fading_secs)).expect("the song fades");
+            assert_eq!(tail.entry.id, EntryId(outgoing));
+            assert_eq!(room.at(at(fading_secs)).position, Flicks::from_secs(3));
+        }
+    }
 }

@@ -11,7 +11,7 @@ mod tests;
 use std::f64::consts::FRAC_PI_2;
 
 use super::{Room, Span};
-use crate::event::{Entry, Repeat};
+use crate::event::Entry;
 use crate::fade::Fade;
 use crate::loudness::Gain;
 use crate::time::{Flicks, SharedTime};
@@ -106,12 +106,10 @@ impl Room {
 
     /// The current entry and the next one at `time`, if the room's settings let them fade.
     pub(crate) fn neighbours_at(&self, time: SharedTime) -> Option<[Entry; 2]> {
-        if self.settings().crossfade().is_none() || self.repeat == Repeat::One {
-            return None;
-        }
+        self.settings().crossfade()?;
 
         let view = self.view(time);
-        let incoming = view.first()?;
+        let incoming = view.successor()?;
         Some([view.current?, incoming])
     }
 

@@ -75,6 +75,11 @@ impl QueueView<'_> {
         }
     }
 
+    /// The entry that starts when the current one ends. It may be that one's next round.
+    pub fn successor(&self) -> Option<Entry> {
+        self.following.get(self.ended)
+    }
+
     /// The index of an entry among the upcoming ones.
     pub fn index_of(&self, id: EntryId) -> Option<usize> {
         let index = match self.room.repeat {

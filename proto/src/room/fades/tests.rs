@@ -8,7 +8,7 @@ use super::*;
 use crate::author::Author;
 use crate::command::Command;
 use crate::crossfade::{self, Audible, Step};
-use crate::event::{Event, EventKind, Song};
+use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::{Revision, RoomCode, TrackId};
 use crate::level::FeatureLevel;
 use crate::library::Library;

@@ -65,10 +65,13 @@ impl Model {
         if let Some(plan) = self.plan.take_if(|plan| plan.handover.0 == self.position) {
             return self.hand_over(current, plan.start.0, plan.length.0);
         }
-        if self.position != current.length {
-            return;
+        if self.position == current.length {
+            self.finish(current);
         }
+    }
 
+    /// Starts what follows `current` when no command cuts it short.
+    fn finish(&mut self, current: ModelEntry) {
         match self.round {
             Some(id) if self.repeat == Repeat::One => {
                 for played in &mut self.history {
@@ -97,8 +100,7 @@ impl Model {
     /// Starts the next song at `start`, and lets `outgoing` sound on for `length`.
     fn hand_over(&mut self, outgoing: ModelEntry, start: i64, length: i64) {
         let tail = ModelTail { id: outgoing.id, position: self.position, elapsed: 0, length };
-        self.retire_current();
-        self.begin_next();
+        self.finish(outgoing);
 
         self.position = start;
         self.tail = (length > 0).then_some(tail);
@@ -107,8 +109,10 @@ impl Model {
     /// Whether the room can carry out `plan`.
     fn can_follow(&self, plan: Fade) -> bool {
         let Some(current) = self.current else { return false };
-        let Some(next) = self.upcoming.first() else { return false };
-        if !self.fades || self.repeat == Repeat::One || plan.handover.0 <= self.position {
+        let queued = if self.repeat == Repeat::One { None } else { self.upcoming.first().copied() };
+        let round = self.round.map(|id| ModelEntry { id, ..current });
+        let Some(next) = queued.or(round) else { return false };
+        if !self.fades || plan.handover.0 <= self.position {
             return false;
         }
         if plan.outgoing != current.id || plan.incoming != next.id {
