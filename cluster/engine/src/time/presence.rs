@@ -223,11 +223,11 @@ impl Presence {
         let inner = self.lock();
         let Some(in_room) = inner.rooms.get(room) else { return RoomListeners::default() };
         let version = in_room.version ^ term.reverse_bits();
-        let named = in_room.named().take(if version == known { 0 } else { names });
+        let named = in_room.first_named(if version == known { 0 } else { names });
         RoomListeners {
             total: u32::try_from(in_room.devices()).unwrap_or(u32::MAX),
             people: in_room.people.len() as u32,
-            listeners: named.map(|(_, listener)| listener.clone()).collect(),
+            listeners: named.into_iter().map(|(_, listener)| listener.clone()).collect(),
             version,
         }
     }

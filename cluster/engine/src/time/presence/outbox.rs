@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use jam_proto::crossfade::must_upgrade;
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::sync::lead::{Audience, Party};
 use jam_proto::wire::peer::v1::{EdgePresence, NamedListener, PresenceSummary, SiteDelay};
@@ -132,14 +131,7 @@ fn summarize(code: &RoomCode, in_room: &RoomPresence, leader_rtt: Duration) -> P
         is_unsteady: site.need.is_unsteady,
     });
 
-    // The leader must learn of an old player even in a crowd, or the room would fade.
-    let mut named: Vec<_> = in_room.named().take(NAMES_MAX).collect();
-    let first_old = in_room.named().enumerate().find(|(_, (_, listener))| must_upgrade(listener));
-    if let Some((NAMES_MAX.., old)) = first_old {
-        named[NAMES_MAX - 1] = old;
-    }
-
-    let named = named.into_iter().map(|(id, listener)| NamedListener {
+    let named = in_room.first_named(NAMES_MAX).into_iter().map(|(id, listener)| NamedListener {
         person: id.map(PersonId::to_wire).unwrap_or_default().into(),
         listener: Some(Listener::clone(listener)),
     });

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use jam_proto::crossfade::must_upgrade;
 use jam_proto::ids::PersonId;
 use jam_proto::sync::lead::{Audience, Need, Party, Reported, Stream};
 use jam_proto::wire::peer::v1::{PresenceSummary, SiteDelay};
@@ -145,6 +146,21 @@ impl RoomPresence {
         direct.chain(at_edges.filter_map(|named| {
             Some((PersonId::from_wire(&named.person).ok(), named.listener.as_ref()?))
         }))
+    }
+
+    /// The first `count` of [`Self::named`]. If only a later one has an old player, it takes the
+    /// last place, because it keeps the room from fading.
+    pub fn first_named(&self, count: usize) -> Vec<(Option<PersonId>, &Listener)> {
+        let mut named = self.named();
+        let mut first: Vec<_> = named.by_ref().take(count).collect();
+
+        if !first.iter().any(|(_, listener)| must_upgrade(listener))
+            && let Some(last) = first.last_mut()
+            && let Some(old) = named.find(|(_, listener)| must_upgrade(listener))
+        {
+            *last = old;
+        }
+        first
     }
 
     /// The highest rendition bitrate that a listener wants. A listener of an older release only
