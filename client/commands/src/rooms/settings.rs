@@ -15,6 +15,7 @@ use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::crossfade::must_upgrade;
 use jam_proto::rules::{Role, Setting, Switch};
+use jam_proto::wire::v1::Listener;
 use jam_screen::commands::JobKind;
 use serde_json::{Map, Value, json};
 
@@ -112,16 +113,22 @@ async fn show(options: &Options, room: Option<&String>, output: Output) -> Resul
 
 /// Names the listeners who keep the room from fading.
 fn warn_of_old_players(view: &View, output: Output) {
-    if view.room.settings().crossfade().is_none() {
-        return;
+    if view.room.settings().crossfade().is_some()
+        && let Some(warning) = upgrade_warning(&view.reply.listeners)
+    {
+        output.warn(&warning);
+    }
+}
+
+fn upgrade_warning(listeners: &[Listener]) -> Option<String> {
+    let old_players = listeners.iter().filter(|listener| must_upgrade(listener));
+    let names: BTreeSet<String> = old_players.map(|listener| text::clean(&listener.user)).collect();
+    if names.is_empty() {
+        return None;
     }
 
-    let old_players = view.reply.listeners.iter().filter(|listener| must_upgrade(listener));
-    let names: BTreeSet<String> = old_players.map(|listener| text::clean(&listener.user)).collect();
-    if !names.is_empty() {
-        let names = Vec::from_iter(names).join(", ");
-        output.warn(&format!("songs do not fade until these listeners upgrade Jam: {names}"));
-    }
+    let names = Vec::from_iter(names).join(", ");
+    Some(format!("songs do not fade until these listeners upgrade Jam or reload the page: {names}"))
 }
 
 fn room_json(View { room, reply }: &View, library_settings: &[LibrarySetting]) -> Value {
@@ -203,5 +210,29 @@ fn meaning(setting: Setting) -> &'static str {
         Setting::Switch(Switch::ListenersVote, _) => "listeners vote to skip",
         Setting::Switch(Switch::FairTurns, _) => "people take turns in the queue",
         Setting::Switch(Switch::Personal, _) => "the room does not expire",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::level::FeatureLevel;
+
+    use super::*;
+
+    fn listener(user: &str, level: FeatureLevel, state: &str) -> Listener {
+        Listener { user: user.into(), level: level.0, state: state.into(), ..Listener::default() }
+    }
+
+    #[test]
+    fn the_warning_tells_old_players_what_to_do() {
+        let listeners = [
+            listener("ann", FeatureLevel::CURRENT, "playing"),
+            listener("bob", FeatureLevel::LIVE, "remote"),
+            listener("cy", FeatureLevel::LIVE, "playing"),
+        ];
+        assert_eq!(upgrade_warning(&listeners[..2]), None);
+
+        let warning = upgrade_warning(&listeners).expect("one player is old");
+        assert!(warning.ends_with("upgrade Jam or reload the page: cy"), "{warning}");
     }
 }
