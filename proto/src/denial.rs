@@ -75,9 +75,7 @@ pub enum Denial {
     InviteVoid,
     #[error("this cluster has an operator already; ask them for an invite")]
     Claimed,
-    #[error(
-        "this is the last operator who can log in; make another one first with `jam people promote NAME`"
-    )]
+    #[error("this is the last operator; make another one first with `jam people promote NAME`")]
     LastOperator,
     #[error("this is your own account; run `jam passwd`, or pass a node's admin token")]
     OwnAccount,

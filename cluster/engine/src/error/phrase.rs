@@ -239,6 +239,14 @@ mod tests {
     }
 
     #[test]
+    fn the_last_operator_is_refused_in_the_released_words() {
+        let released =
+            "this is the last operator; make another one first with `jam people promote NAME`";
+        assert_eq!(Denial::LastOperator.to_string(), released);
+        assert_eq!(message(released)["id"], "last_operator");
+    }
+
+    #[test]
     fn no_pattern_is_hidden_by_an_earlier_one() {
         for pattern in PATTERNS.iter() {
             let mut text = pattern.start.clone();
