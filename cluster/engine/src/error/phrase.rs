@@ -276,6 +276,13 @@ mod tests {
     }
 
     #[test]
+    fn a_miss_for_a_failed_station_has_a_phrase() {
+        let phrase = message("the station failed: the station does not answer");
+        assert_eq!(phrase["id"], "station_unplayable");
+        assert_eq!(phrase["why"]["id"], "station_silent");
+    }
+
+    #[test]
     fn only_the_notes_of_picks_are_annotated() {
         let mut reply = json!({"current": null, "rows": [
             {"by": "radio", "note": "More Funk, for the people here"},
