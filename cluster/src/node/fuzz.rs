@@ -1,10 +1,12 @@
 //! Invariants of the node's private parsers, for any input. The fuzz targets call these checks.
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::error::phrase::{self, Kind, Phrase};
 use jam_features::library::catalog::{Query, check_rules};
 use jam_people::parse_code;
 use jam_proto::wire::v1::{BrowseRequest, SmartRules};
 use prost::Message;
+use serde_json::{Value, json};
 
 // The limits that the parsers must enforce.
 const WORDS_BYTES_MAX: usize = 200;
@@ -12,6 +14,7 @@ const RATING_MAX: u32 = 5;
 const RULES_MAX: usize = 200;
 const ORDER_KEYS_MAX: usize = 6;
 const SONGS_MAX: u32 = 100_000;
+const PHRASE_HEADER_BYTES_MAX: usize = 1500;
 
 /// An encoded `BrowseRequest` is refused as invalid, or is within the limits.
 pub fn list_query(bytes: &[u8]) {
@@ -55,10 +58,50 @@ pub fn device_code(typed: &str) {
     }
 }
 
+/// A phrase holds only parts of its text, and a header carries it unchanged in printable ASCII.
+pub fn phrases(text: &str) {
+    let kinds =
+        [Kind::Message, Kind::Wait, Kind::Pick, Kind::Title, Kind::Likes, Kind::Radio, Kind::Name];
+    for kind in kinds {
+        assert!(bytes_of_values(&json!(Phrase::of(kind, text)), text) <= text.len());
+    }
+
+    let Some(header) = phrase::header(text) else { return };
+    assert!(header.len() <= PHRASE_HEADER_BYTES_MAX);
+    assert!(header.as_bytes().iter().all(|byte| (b' '..=b'~').contains(byte)));
+    let carried: Value = serde_json::from_slice(header.as_bytes()).expect("a header is JSON");
+    assert_eq!(carried, json!(Phrase::find(Kind::Message, text)));
+}
+
+/// Sums the values of a phrase and of those within it, and checks that `text` has each.
+fn bytes_of_values(phrase: &Value, text: &str) -> usize {
+    let Some(values) = phrase["values"].as_object() else { return 0 };
+
+    let mut bytes = 0;
+    for value in values.values() {
+        let value = value.as_str().expect("a value is text");
+        assert!(text.contains(value), "{value:?}");
+        bytes += value.len();
+    }
+    bytes + bytes_of_values(&phrase["before"], text) + bytes_of_values(&phrase["why"], text)
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
+
+    /// Pieces of patterns that nest, and characters that a header must escape.
+    const TEXT: &str = "(it can't be read: |; it did not play on |: | is not running| or | and |\
+        More by | radio|[\"{}\r\n\u{7f}é🎵]|.){0,8}";
+
+    #[test]
+    fn a_message_may_nest_throughout_its_length() {
+        // The first is the longest that is still matched.
+        for repeats in [111, 10_000] {
+            super::phrases(&"it can't be read: ".repeat(repeats));
+        }
+    }
 
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
@@ -66,6 +109,11 @@ mod tests {
         #[test]
         fn a_device_code_is_refused_or_canonical(typed in "([b-dB-D][ .–-]?){7,8}.?|.{0,12}") {
             super::device_code(&typed);
+        }
+
+        #[test]
+        fn a_phrase_holds_only_parts_of_its_text(text in TEXT) {
+            super::phrases(&text);
         }
     }
 }
