@@ -7,6 +7,7 @@ import { downloadOf, offlineLists, stored } from '../offline/store.js';
 import { changed, events, hooks, nodes, offline, rpc } from '../state/app.js';
 import { seek } from '../state/commands.js';
 import { decks } from '../state/deck.js';
+import { listTitle, TITLES } from '../state/list-titles.js';
 import { enqueue } from '../state/queueing.js';
 import { pauseIfAlone } from '../state/rooms.js';
 import { sound } from '../state/sound.js';
@@ -165,7 +166,7 @@ async function requestHere(row, placement) {
 
   const { queue } = local;
   const added = queue.request(songs, placement.when === 'next');
-  toast(t('Added {{title}}', { title: row.title }), () => {
+  toast(t('Added {{title}}', { title: listTitle(row.title) }), () => {
     queue.remove(added);
     changed();
   });
@@ -197,7 +198,7 @@ function queueWindow() {
 export async function moveToRoom() {
   const { queue, positionMs } = local;
   const { items, index } = queueWindow();
-  const title = [...(queue.list.title || t('Downloads'))].slice(0, TITLE_CHARS_MAX).join('');
+  const title = [...(queue.list.title || TITLES.downloads)].slice(0, TITLE_CHARS_MAX).join('');
   local.stop();
   sound.listen();
 

@@ -7,6 +7,31 @@ const SEARCH_PREFIX = 'Search: ';
 
 export const HIDDEN_SEARCH = 'a search';
 
+/** The stored titles of the page's own lists. They avoid words such as "History", which albums have as titles. */
+export const TITLES = {
+  played: 'Played songs',
+  history: 'Listening history',
+  top: 'Top songs',
+  popular: 'Popular on this server',
+  suggested: 'Suggested songs',
+  similar: 'Similar songs',
+  selected: 'Selected songs',
+  downloads: 'Downloaded songs',
+  topOf: 'Top songs of ',
+  someOf: 'Some songs of ',
+};
+
+const TRANSLATIONS = new Map([
+  [TITLES.played, t('Played')],
+  [TITLES.history, t('History')],
+  [TITLES.top, t('Top songs')],
+  [TITLES.popular, t('Popular on this server')],
+  [TITLES.suggested, t('Suggestions')],
+  [TITLES.similar, t('Similar songs')],
+  [TITLES.selected, t('Selected songs')],
+  [TITLES.downloads, t('Downloads')],
+]);
+
 /**
  * The title of the list that plays a search's results.
  * @param {string} words
@@ -23,5 +48,10 @@ export const publicTitle = (title) => (title.startsWith(SEARCH_PREFIX) ? HIDDEN_
  * The title of a room's list, in this page's language.
  * @param {string} title
  */
-export const listTitle = (title) =>
-  title.startsWith(SEARCH_PREFIX) ? t('Search: {{words}}', { words: title.slice(SEARCH_PREFIX.length) }) : title;
+export function listTitle(title) {
+  const after = (/** @type {string} */ prefix) => title.slice(prefix.length);
+  if (title.startsWith(SEARCH_PREFIX)) return t('Search: {{words}}', { words: after(SEARCH_PREFIX) });
+  if (title.startsWith(TITLES.topOf)) return t('Top songs of {{artist}}', { artist: after(TITLES.topOf) });
+  if (title.startsWith(TITLES.someOf)) return t('Songs of {{artist}}', { artist: after(TITLES.someOf) });
+  return TRANSLATIONS.get(title) ?? title;
+}

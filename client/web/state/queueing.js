@@ -267,8 +267,9 @@ export function inThisRoom(undo) {
  */
 async function requestAll(list, placement) {
   const { row, following = 0, left_out: leftOut = 0 } = await enqueue(list, placement);
+  const title = listTitle(list.title);
   const facts = [
-    t('Added {{title}}', { title: list.title }),
+    t('Added {{title}}', { title }),
     plural(following + 1, '{{count}} song', '{{count}} songs'),
     leftOut > 0 &&
       plural(
@@ -277,7 +278,7 @@ async function requestAll(list, placement) {
         '{{count}} songs left out: no more may wait at once',
       ),
   ];
-  const undo = !!row && (await showOrder()).isWhole && inThisRoom(() => removeGroup(row, list.title));
+  const undo = !!row && (await showOrder()).isWhole && inThisRoom(() => removeGroup(row, title));
   toast(facts.filter(Boolean).join(' · '), undo);
 }
 

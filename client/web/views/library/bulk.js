@@ -3,6 +3,7 @@
 import { add } from '../../state/adding.js';
 import { rpc } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
+import { TITLES } from '../../state/list-titles.js';
 import { sound } from '../../state/sound.js';
 import { plural, t } from '../../ui/language.js';
 import { toast } from '../../ui/overlays.js';
@@ -38,7 +39,7 @@ export async function loadRows(source, wanted) {
  * @param {Row[]} songs
  * @param {import('../../state/adding.js').When} when
  */
-export async function queueSongs(songs, when, name = t('Selected songs')) {
+export async function queueSongs(songs, when, name = TITLES.selected) {
   if (when === 'now') sound.listenIfAlone();
   const rows = await Promise.all(songs.map(resolve));
 

@@ -4,6 +4,7 @@ import { mayAdd, requesting } from '../../state/adding.js';
 import { setQuery } from '../../state/address.js';
 import { isGuest, nodes, offline } from '../../state/app.js';
 import { asRow, catalog } from '../../state/catalog.js';
+import { TITLES } from '../../state/list-titles.js';
 import { afterFirstSound } from '../../state/priority.js';
 import { visit } from '../../state/visit.js';
 import { button, fill, h, iconButton, link, section, write } from '../../ui/dom.js';
@@ -250,7 +251,7 @@ async function suggestions() {
     return { parts: [uploads ?? empty('song', t('No songs to choose from yet'), reason, fallbackButton())] };
   }
 
-  const rows = songs.map((song, index) => itemRow(song, { title: t('Suggestions'), songs, index }));
+  const rows = songs.map((song, index) => itemRow(song, { title: TITLES.suggested, songs, index }));
   const parts = [
     section(t('How about these?'), null, h('ul', '', rows)),
     shelf(t('Recently added'), albums, '/library/albums?order=added'),

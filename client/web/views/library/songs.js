@@ -2,6 +2,7 @@
 
 import { isGuest, rpc } from '../../state/app.js';
 import { catalog, listing } from '../../state/catalog.js';
+import { TITLES } from '../../state/list-titles.js';
 import { visit } from '../../state/visit.js';
 import { button, h, section } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
@@ -88,13 +89,13 @@ function withDiscHeadings(source) {
  */
 export async function leadingSongs(artist) {
   const { rows: top } = await rpc('Browse/TopSongs', { id: artist.id, room: isGuest() ? visit.code : '' });
-  if (top.length > 0) return songSection(t('Top songs'), t('Top songs of {{artist}}', { artist: artist.title }), top);
+  if (top.length > 0) return songSection(t('Top songs'), TITLES.topOf + artist.title, top);
   if ((artist.songs ?? 0) <= SHORT_LIST_SONGS) return null;
 
   // The seed is fixed, so that the page is the same on each visit.
   const request = { type: 'song', within: artist.id, order: 'random', seed: 1, limit: TOP_SONGS_SHOWN };
   const { rows: sample } = await catalog('List', request);
-  return songSection(t('Start with these'), t('Songs of {{artist}}', { artist: artist.title }), sample);
+  return songSection(t('Start with these'), TITLES.someOf + artist.title, sample);
 }
 
 /**

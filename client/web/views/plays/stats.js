@@ -2,6 +2,7 @@
 
 import { rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
+import { TITLES } from '../../state/list-titles.js';
 import { cover } from '../../ui/cover.js';
 import { chips, h, heading, lines, link, section } from '../../ui/dom.js';
 import { dateTime, duration } from '../../ui/format.js';
@@ -81,7 +82,7 @@ export async function historyView({ signal }) {
     source,
     row: (play, index) =>
       songRow(play.song, {
-        from: { among: { title: t('History'), songs, index } },
+        from: { among: { title: TITLES.history, songs, index } },
         detail: dateTime(play.played_unix),
       }),
   }).start();
@@ -107,7 +108,7 @@ export async function statsView({ id }) {
   const songs = stats.songs.map(({ row }) => row);
   const songRows = stats.songs.map(({ row, plays }, index) =>
     songRow(row, {
-      from: { among: { title: t('Top songs'), songs, index } },
+      from: { among: { title: TITLES.top, songs, index } },
       detail: plural(plays, '{{count}} play', '{{count}} plays'),
     }),
   );

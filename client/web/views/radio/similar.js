@@ -3,6 +3,7 @@
 import { mayAdd } from '../../state/adding.js';
 import { isGuest, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
+import { TITLES } from '../../state/list-titles.js';
 import { startRadio } from '../../state/radio.js';
 import { visit } from '../../state/visit.js';
 import { button, h, heading, iconButton, link, section } from '../../ui/dom.js';
@@ -70,10 +71,13 @@ export async function similarPreview({ type, id }) {
 function songList(suggestions, path) {
   if (suggestions.length === 0) return null;
 
-  const title = t('Similar songs');
   const songs = suggestions.map(({ song }) => song);
   const rows = suggestions.map(({ song, reason }, index) =>
-    songRow(song, { from: { among: { title, songs, index } }, detail: reason }),
+    songRow(song, { from: { among: { title: TITLES.similar, songs, index } }, detail: reason }),
   );
-  return section(title, path && link(path, 'quiet small', t('Show all')), h('ul', { id: 'similar' }, rows));
+  return section(
+    t('Similar songs'),
+    path && link(path, 'quiet small', t('Show all')),
+    h('ul', { id: 'similar' }, rows),
+  );
 }

@@ -2,7 +2,7 @@
 
 import { changed, isGuest, nodes } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
-import { listTitle } from '../../state/list-titles.js';
+import { listTitle, TITLES } from '../../state/list-titles.js';
 import { watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h, link, live } from '../../ui/dom.js';
@@ -79,7 +79,7 @@ function listUpdater(list) {
     const songs = entries.map((entry) => ({ ...asRow(entry), entry: entry.entry }));
     const build = (/** @type {number} */ index) =>
       songRow(songs[index], {
-        from: { among: { title: t('Played'), songs, index } },
+        from: { among: { title: TITLES.played, songs, index } },
         detail: originOf(entries[index]),
       });
 

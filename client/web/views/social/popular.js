@@ -1,11 +1,11 @@
 // The part of Home that shows what is popular on this server.
 
 import { rpc } from '../../state/app.js';
+import { TITLES } from '../../state/list-titles.js';
 import { h, link, section } from '../../ui/dom.js';
 import { t } from '../../ui/language.js';
 import { card, songRow } from '../library/rows.js';
 
-const TITLE = t('Popular on this server');
 const SHOWN = { songs: 5, albums: 10 };
 /** More songs are fetched than shown, so that a tap plays on through the others. */
 const SONGS_FETCHED = 25;
@@ -17,10 +17,10 @@ export async function popular() {
 
   const rows = songs
     .slice(0, SHOWN.songs)
-    .map((song, index) => songRow(song, { from: { among: { title: TITLE, songs, index } } }));
+    .map((song, index) => songRow(song, { from: { among: { title: TITLES.popular, songs, index } } }));
   const cards = albums.slice(0, SHOWN.albums).map(card);
   const element = section(
-    TITLE,
+    t('Popular on this server'),
     !sharing && link('/account', 'quiet small', t('Share yours')),
     cards.length > 0 && h('ul', 'shelf', cards),
     h('ol', '', rows),

@@ -1,0 +1,22 @@
+// A room stores the titles of the page's own lists in English, and each page translates them.
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+
+const texts = JSON.parse(readFileSync(new URL('../../../client/web/languages/ja.json', import.meta.url), 'utf8'));
+globalThis.jamLanguage = { locale: 'ja', idOf: (key) => key, texts };
+const { listTitle, TITLES } = await import('../../../client/web/state/list-titles.js');
+
+test('a list is stored in English, and shown in the language of the page', () => {
+  for (const start of Object.values(TITLES)) {
+    const stored = start.endsWith(' ') ? `${start}ABBA` : start;
+    assert.match(stored, /^[ -~]+$/);
+    assert.match(listTitle(stored), /[^ -~]/, stored);
+  }
+  assert.match(listTitle(`${TITLES.topOf}ABBA`), /ABBA/);
+});
+
+test('the title of an album stays as it is', () => {
+  for (const title of ['History', 'Songs of Innocence', 'constructor']) assert.equal(listTitle(title), title);
+});
