@@ -20,7 +20,7 @@ pub fn parse(typed: &str) -> Result<Name, ApiError> {
     check_user_name(&shown)?;
 
     let invalid = |why: String| Err(ApiError::Invalid(why));
-    let letters: String = shown.chars().filter(|letter| *letter != ' ').collect();
+    let letters: String = shown.chars().filter(|letter| *letter != ' ').map(common_han).collect();
     if let Some(odd) = letters.chars().find(|letter| !letter.identifier_allowed()) {
         let odd = odd.escape_debug();
         return invalid(format!(
@@ -40,6 +40,18 @@ pub fn parse(typed: &str) -> Result<Name, ApiError> {
         return invalid(format!("Jam uses the name '{shown}' itself; choose another one"));
     }
     Ok(Name { shown, folded, skeletons })
+}
+
+/// Replaces a Han character with a common one. UTS #39 allows only the common ones, but family
+/// names such as 山﨑 and 𠮷田 have rare ones.
+fn common_han(letter: char) -> char {
+    match letter {
+        '\u{3400}'..='\u{4dbf}'
+        | '\u{4e00}'..='\u{9fff}'
+        | '\u{fa0e}'..='\u{fa29}'
+        | '\u{20000}'..='\u{2a6df}' => '山',
+        _ => letter,
+    }
 }
 
 /// Returns the case-folded form of a name, by which an account is found however the name is typed.
@@ -92,6 +104,14 @@ mod tests {
         for (one, other) in [("Ann", "Anna"), ("山田たろう", "山田"), ("O'Neil", "Jean-Luc")]
         {
             assert!(!are_confused(one, other), "{one} and {other}");
+        }
+    }
+
+    #[test]
+    fn ordinary_names_of_other_languages_are_accepted() {
+        let japanese = ["山田ゆうコ", "佐々木マリー", "メロウ・パンダ", "山﨑ゆう", "𠮷田"];
+        for name in japanese.into_iter().chain(["阿里·木", "O’Neil", "Héron Électro"]) {
+            assert_eq!(parse(name).expect(name).shown, name);
         }
     }
 
