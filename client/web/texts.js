@@ -5,11 +5,17 @@ import { t, tIn } from './ui/language.js';
 
 /** @import {Failure} from './api.js' */
 
-/** For a guest who types none. A name is a word of the first list, and one of the second. */
-export const guestNames = [
-  tIn('first', 'Merry, Mellow, Funky, Jazzy, Groovy, Dreamy, Lively, Swinging'),
-  tIn('second', 'Otter, Finch, Badger, Lynx, Heron, Gecko, Panda, Walrus'),
-].map((words) => words.match(/[\p{L}\p{M}-]+/gu) ?? []);
+/** For a guest who types none. */
+export function randomName() {
+  const [adjective, animal] = [
+    t('Merry, Mellow, Funky, Jazzy, Groovy, Dreamy, Lively, Swinging'),
+    t('Otter, Finch, Badger, Lynx, Heron, Gecko, Panda, Walrus'),
+  ].map((text) => {
+    const words = text.match(/[\p{L}\p{M}-]+/gu) ?? [];
+    return words[Math.floor(Math.random() * words.length)] ?? '';
+  });
+  return t('{{adjective}} {{animal}}', { adjective, animal });
+}
 
 export const sound = {
   /** @type {Record<string, string>} */
@@ -32,7 +38,7 @@ const BROWSER_NAME = /^(browser|Edge|Firefox|Chrome|Safari)(?: on (iPhone|iPad|A
 
 /** The player of `jam host` logs in under the name of that command. @param {string} name */
 export function speakerName(name) {
-  if (name === 'jam host') return t('the host computer');
+  if (name === 'jam host') return tIn('label', 'the host computer');
 
   const [, browser, system] = name.match(BROWSER_NAME) ?? [];
   if (browser === 'browser') return system ? t('browser on {{system}}', { system }) : t('browser');

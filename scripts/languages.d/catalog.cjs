@@ -68,10 +68,22 @@ function check(catalog, tag, texts) {
     else problems.push(...absent.map((key) => `the plural form "${key}" is missing`));
 
     for (const key of keys.filter((key) => catalog[key])) {
-      if (!fits(catalog[key], text.english)) problems.push(`"${key}" has other placeholders: ${catalog[key]}`);
+      const mayOmitCount = text.one !== undefined && key.endsWith('_one') && isOneExact(tag);
+      if (fits(catalog[key], text.english)) continue;
+      if (mayOmitCount && fits(catalog[key], text.english.replaceAll('{{count}}', ''))) continue;
+      problems.push(`"${key}" has other placeholders: ${catalog[key]}`);
     }
   }
   return { problems, missing };
+}
+
+/**
+ * Whether the form `one` is only for 1. French also uses it for 0, and Russian for 21.
+ * @param {string} tag
+ */
+function isOneExact(tag) {
+  const rules = new Intl.PluralRules(tag);
+  return [0, 2, 11, 21, 101].every((count) => rules.select(count) !== 'one');
 }
 
 /**

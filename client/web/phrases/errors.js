@@ -1,7 +1,7 @@
 // Why the node refuses a request.
 // The keys are the ids in cluster/engine/src/error/phrases.txt.
 
-import { t } from '../ui/language.js';
+import { plural, t } from '../ui/language.js';
 
 /** @type {import('../api.js').Wordings} */
 export const ERRORS = {
@@ -66,7 +66,11 @@ export const ERRORS = {
   private_needs_logins: () => t('The owner and the members of a private room need logins. Create an account first.'),
   listens_only: () => t('You may add songs to none of your rooms; ask an owner for another role.'),
   too_many_waiting: ({ count }) =>
-    t('A guest may have {{count}} waiting here; wait until a song of yours begins, or ask a DJ.', { count }),
+    plural(
+      count,
+      'A guest may have {{count}} song waiting here; wait until a song of yours begins, or ask a DJ.',
+      'A guest may have {{count}} songs waiting here; wait until a song of yours begins, or ask a DJ.',
+    ),
   queue_full: ({ limit }) => t('The queue is full: {{limit}} entries at most; remove some first.', { limit }),
   over_quota: () => t("You have reached your quota; close rooms or remove songs that you don't need."),
   server_limit: () => t('The server has reached one of its limits. Ask an operator to raise it.'),

@@ -7,7 +7,7 @@ import { visit } from '../state/visit.js';
 import { cover } from '../ui/cover.js';
 import { fill, h, iconButton, isFramed, lines, link, live } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
-import { t } from '../ui/language.js';
+import { t, tIn } from '../ui/language.js';
 import { attempt } from '../ui/overlays.js';
 import { lazy } from './lazy.js';
 import { peopleLabel } from './room/status.js';
@@ -41,7 +41,7 @@ const mainTabs = () => [
   (!isGuest() || !visit.code) && tab('home', t('Home'), '/'),
   tab('search', t('Search'), '/search'),
   tab('library', t('Library'), '/library', LIBRARY_PATHS.test(currentPath())),
-  queuePath() && tab('queue', t('Queue'), queuePath()),
+  queuePath() && tab('queue', tIn('tab', 'Queue'), queuePath()),
   visit.isJam && tab('people', peopleLabel(), `/j/${visit.code}/people`),
 ];
 

@@ -83,7 +83,7 @@ export async function regionRules() {
     h('p', 'quiet', instructions),
     ...groups,
     total > rules.length &&
-      h('p', 'quiet', plural(total - rules.length, 'and {{count}} other', 'and {{count}} others')),
+      h('p', 'quiet', plural(total - rules.length, 'and {{count}} other rule', 'and {{count}} other rules')),
   ];
 }
 

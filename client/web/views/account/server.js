@@ -47,7 +47,7 @@ export async function serverView({ signal, id }) {
     {
       '/server': t('Overview'),
       '/server/library': t('Library'),
-      '/server/people': t('People'),
+      '/server/people': tIn('server', 'People'),
       '/server/regions': t('Regions'),
     },
     id && id !== 'nodes' ? `/server/${id}` : '/server',
@@ -85,7 +85,7 @@ function libraryTab({ items, copied, missing, sources }) {
   const counts = figures({
     [t('Songs')]: number(items),
     [tIn('songs', 'Copied')]: number(copied),
-    [t('Missing')]: number(missing),
+    [tIn('files', 'Missing')]: number(missing),
   });
   const none = empty(
     'library',

@@ -8,7 +8,7 @@ import { button, fill, h, iconButton, lines, write } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { ask, select, setting } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
-import { plural, t } from '../../ui/language.js';
+import { plural, t, tIn } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { copyBox } from '../../ui/share.js';
 
@@ -234,7 +234,11 @@ class DeviceRow {
       );
     const forget = async () => {
       if (
-        !(await confirm(t('Forget {{name}}?', { name }), t('This deletes its approval and its settings.'), t('Forget')))
+        !(await confirm(
+          tIn('bridge', 'Forget {{name}}?', { name }),
+          t('This deletes its approval and its settings.'),
+          tIn('bridge', 'Forget'),
+        ))
       )
         return;
       await this.send({ action: 'forget' });
@@ -242,7 +246,7 @@ class DeviceRow {
 
     menu(event, name, [
       delayMs !== null && { glyph: 'history', label: t('Speaker delay'), run: setDelay },
-      { glyph: 'close', label: t('Forget'), run: forget },
+      { glyph: 'close', label: tIn('bridge', 'Forget'), run: forget },
     ]);
   }
 }

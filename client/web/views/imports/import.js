@@ -9,7 +9,7 @@ import { listsAmong } from '../../state/list-files.js';
 import { explain } from '../../texts.js';
 import { confirm } from '../../ui/dialogs.js';
 import { button, fill, h, heading, lines, section, write } from '../../ui/dom.js';
-import { plural, t } from '../../ui/language.js';
+import { plural, t, tIn } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { missingSection } from './missing.js';
@@ -181,7 +181,7 @@ function actions(parts) {
     'div',
     'actions',
     due > 0 && button(plural(due, 'Save {{count}} list', 'Save {{count}} lists'), saveAll, saving),
-    button(isReading ? t('Cancel') : t('Clear'), clear, { id: 'clear-import', disabled: isSaving }),
+    button(isReading ? t('Cancel') : tIn('import', 'Clear'), clear, { id: 'clear-import', disabled: isSaving }),
     hasRatings && button(t('Remove imported ratings'), () => attempt(removeRatings), { disabled: isSaving }),
   );
 }

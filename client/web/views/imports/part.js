@@ -41,7 +41,7 @@ export function partCard(part, choose) {
     h('div', 'setting', lines(name, summary(part)), control(part, choose)),
     remarks(part).map((text) => h('p', 'quiet small', text)),
     !!failure && h('p', { className: 'problem', role: 'alert' }, explain(failure)),
-    folded(t('Missing'), missing, missingRow),
+    folded(tIn('unmatched', 'Missing'), missing, missingRow),
     folded(t('Found'), matches, foundRow),
   );
 }
@@ -86,7 +86,9 @@ function remarks({ state, earlier, smart, ratings, songs, missing, file }) {
  */
 function control({ name, state, choices, choice, playlist, request }, choose) {
   if (state === 'saved') {
-    return playlist ? link(`/playlist/${playlist}`, 'button', t('Saved. Open')) : h('span', 'quiet', t('Saved'));
+    return playlist
+      ? link(`/playlist/${playlist}`, 'button', t('Saved. Open'))
+      : h('span', 'quiet', tIn('playlist', 'Saved'));
   }
   if (choices.length === 1) return h('span', 'quiet', t('Nothing to save'));
 

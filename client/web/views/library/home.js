@@ -16,7 +16,7 @@ import { avatar, button, chips, fill, h, heading, lines, link, section } from '.
 import { field } from '../../ui/form.js';
 import { ask, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
-import { t } from '../../ui/language.js';
+import { t, tIn } from '../../ui/language.js';
 import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 import { wishTile } from '../party/wishes.js';
@@ -237,7 +237,7 @@ const roomTile = ({ room, name, owner, playing, live, current }) =>
     'tile',
     cover(current && !live ? asRow(current) : { type: 'room', id: '', title: name }),
     lines(name, owner?.name, live ?? current?.title),
-    playing && h('span', 'badge', t('Live')),
+    playing && h('span', 'badge', tIn('room', 'Live')),
   );
 
 /** The people who are listening now, with those that the user follows first. */

@@ -8,7 +8,7 @@ import { button, h, heading, iconButton, lines, link } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { dateTime } from '../../ui/format.js';
 import { ask } from '../../ui/forms.js';
-import { plural, t } from '../../ui/language.js';
+import { plural, t, tIn } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
 
@@ -75,7 +75,7 @@ async function wishList(reload) {
     rpc('Party/RemoveWishes', { ids: gone.map(({ id }) => id) }).then(reload);
   const clear = async () => {
     const question = plural(wishes.length, 'Clear {{count}} wish?', 'Clear {{count}} wishes?');
-    if (await confirm(question, t('This cannot be undone.'), t('Clear'))) {
+    if (await confirm(question, t('This cannot be undone.'), tIn('wishes', 'Clear'))) {
       await remove(wishes);
     }
   };
@@ -92,7 +92,7 @@ async function wishList(reload) {
       link(
         `/search?${new URLSearchParams({ q: text })}`,
         'main',
-        lines(text, by.join(', ') || t('someone'), dateTime(wish.added_unix)),
+        lines(text, by.join(', ') || tIn('author', 'someone'), dateTime(wish.added_unix)),
       ),
       iconButton('close', t('Remove {{title}}', { title: text }), () => attempt(removeThis)),
     );
@@ -101,7 +101,7 @@ async function wishList(reload) {
   return [
     heading(
       t('Wish list'),
-      button(t('Clear'), () => attempt(clear), { id: 'clear-wishes' }),
+      button(tIn('wishes', 'Clear'), () => attempt(clear), { id: 'clear-wishes' }),
     ),
     h('p', 'quiet', t('What your guests and your imports did not find, the most wanted first.')),
     h('ul', { id: 'wishes' }, rows),

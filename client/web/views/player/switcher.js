@@ -14,7 +14,7 @@ import { cover } from '../../ui/cover.js';
 import { confirm, dialog } from '../../ui/dialogs.js';
 import { h, lines } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
-import { t } from '../../ui/language.js';
+import { t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
@@ -71,7 +71,7 @@ function row(name, about, room, isCurrent, onclick) {
   const parts = [
     cover(song ?? { type: 'room', id: '', title: name }),
     lines(name, about, song?.title),
-    isCurrent ? icon('check') : room?.playing && h('span', 'badge', t('Live')),
+    isCurrent ? icon('check') : room?.playing && h('span', 'badge', tIn('room', 'Live')),
   ];
   const main = h('button', { className: 'main', onclick, ariaCurrent: `${isCurrent}` }, parts);
   return h('li', isCurrent ? 'row current' : 'row', main);

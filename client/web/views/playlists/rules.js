@@ -15,7 +15,7 @@ export const FIELDS = {
   artist: { label: t('Artist'), kind: 'text' },
   year: { label: t('Year'), kind: 'number' },
   rating: { label: t('Rating'), kind: 'number' },
-  liked: { label: t('Liked'), kind: 'flag' },
+  liked: { label: tIn('rule', 'Liked'), kind: 'flag' },
   plays: { label: t('Play count'), kind: 'number' },
   played: { label: t('Last played'), kind: 'date' },
   added: { label: t('Date added'), kind: 'date' },

@@ -10,7 +10,7 @@ import { countOthers } from '../../state/headcount.js';
 import { isOwnPersonal, listRooms } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
-import { explain, guestNames } from '../../texts.js';
+import { explain, randomName } from '../../texts.js';
 import { button, h, lines, link } from '../../ui/dom.js';
 import { field, form } from '../../ui/form.js';
 import { icon } from '../../ui/icons.js';
@@ -163,7 +163,7 @@ function recapLink(room) {
  * @param {string | undefined} role
  */
 function entryForm(code, secret, role) {
-  const placeholder = guestNames.map((words) => words[Math.floor(Math.random() * words.length)]).join(' ');
+  const placeholder = randomName();
   // The view behind the form loads while the person reads and types. A failure is reported when that view opens.
   const nextView = secret && role !== 'listener' ? lazy.search() : lazy.queue();
   nextView.catch(() => {});

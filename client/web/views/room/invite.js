@@ -33,10 +33,10 @@ import { notices } from './status.js';
 const CHECK_WALL_MS = 20_000;
 /** By the role of the link that a ban has ended. @type {Record<string, string>} */
 const REPLACEMENTS = {
-  listener: t('This Listener link replaces it.'),
-  guest: t('This Guest link replaces it.'),
-  dj: t('This DJ link replaces it.'),
-  owner: t('This Owner link replaces it.'),
+  listener: t('The link that they came by no longer works for anybody. This Listener link replaces it.'),
+  guest: t('The link that they came by no longer works for anybody. This Guest link replaces it.'),
+  dj: t('The link that they came by no longer works for anybody. This DJ link replaces it.'),
+  owner: t('The link that they came by no longer works for anybody. This Owner link replaces it.'),
 };
 
 /**
@@ -73,7 +73,7 @@ export function showLinkAfterBan(title, closed) {
   const isStanding = closed.role === 'guest' && closed.uses > 0;
   const about = isStanding
     ? t('The link that they came by and all earlier guest links no longer work. This Guest link replaces them.')
-    : `${t('The link that they came by no longer works for anybody.')} ${REPLACEMENTS[closed.role]}`;
+    : REPLACEMENTS[closed.role];
 
   const terms = termsAfterBan(closed, Date.now() / 1000);
   const build = async () => {

@@ -9,7 +9,7 @@ import { dialog } from '../../ui/dialogs.js';
 import { button, h } from '../../ui/dom.js';
 import { form } from '../../ui/form.js';
 import { setting } from '../../ui/forms.js';
-import { parts, plural, t } from '../../ui/language.js';
+import { parts, plural, t, tIn } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 
@@ -108,13 +108,15 @@ async function askToModerate(person) {
     count === 1
       ? t('Also remove their request')
       : plural(count, 'Also remove their {{count}} request', 'Also remove their {{count}} requests');
-  const aboutRemove = parts('{{button}} lets them come back with a valid link.', { button: h('b', '', t('Remove')) });
+  const aboutRemove = parts('{{button}} lets them come back with a valid link.', {
+    button: h('b', '', tIn('person', 'Remove')),
+  });
   const aboutBan = parts(
     '{{button}} keeps them out. It ends the link that they came by and every guest link, and you get a new one.',
     { button: h('b', '', t('Ban')) },
   );
 
-  dialog(t('Remove {{name}}?', { name: person.name }), ({ close }) => {
+  dialog(tIn('person', 'Remove {{name}}?', { name: person.name }), ({ close }) => {
     /**
      * @param {unknown} _values
      * @param {string} submitter
@@ -138,7 +140,7 @@ async function askToModerate(person) {
         'actions end',
         button(t('Cancel'), close, { id: 'cancel' }),
         // Enter chooses the first of these, so that is the milder one.
-        h('button', { id: 'kick', className: 'primary' }, t('Remove')),
+        h('button', { id: 'kick', className: 'primary' }, tIn('person', 'Remove')),
         mayBan && h('button', { id: 'ban', className: 'danger' }, t('Ban')),
       ),
     );

@@ -8,7 +8,7 @@ import { button, h, iconButton, lines } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { dateTime, ROLES } from '../../ui/format.js';
 import { ask, select } from '../../ui/forms.js';
-import { number, plural, t } from '../../ui/language.js';
+import { number, plural, t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { checkWall, invitableRoles, inviteBox, mayInviteGuests } from './invite.js';
@@ -121,7 +121,7 @@ function askForLink() {
       'div',
       'inline',
       h('label', 'field', t('Role'), select(invitableRoles(), 'guest', { id: 'invite-role', name: 'role' })),
-      h('label', 'field', t('People'), select(USES, '10', { id: 'invite-uses', name: 'uses' })),
+      h('label', 'field', tIn('number', 'People'), select(USES, '10', { id: 'invite-uses', name: 'uses' })),
       h('label', 'field', t('Valid for'), select(HOURS, '24', { name: 'hours' })),
     ),
   ];

@@ -11,7 +11,7 @@ import { button, h, lines, live, section } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { ROLES } from '../../ui/format.js';
 import { ask, select, setting, toggle } from '../../ui/forms.js';
-import { plural, t } from '../../ui/language.js';
+import { plural, t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { editRegions } from '../account/regions.js';
 import { alarmsLink, scheduleLink } from '../schedules/links.js';
@@ -103,7 +103,9 @@ const sourceFlags = ({ restricted_sources: sources }) =>
 function regionSetting(name) {
   const edit = () => editRegions({ type: 'room', id: visit.code, title: visit.state?.name ?? '', regions: [name] });
   const change = nodes.person?.kind === 'operator' && button(t('Change'), edit, { id: 'room-region' });
-  return (name || change) && group(t('Region'), h('div', 'setting', h('span', '', name || t('None')), change));
+  return (
+    (name || change) && group(t('Region'), h('div', 'setting', h('span', '', name || tIn('region', 'None')), change))
+  );
 }
 
 /**
@@ -244,7 +246,9 @@ async function leaveForGood(id) {
 async function closeRoom() {
   const speakers = speakersOfRoom();
   const schedule = await scheduleOfRoom();
-  const lost = schedule?.times.length ? t('So is its schedule, with its weekly times.') : t('So is its schedule.');
+  const lost = schedule?.times.length
+    ? t('Its schedule is deleted too, with its weekly times.')
+    : t('Its schedule is deleted too.');
   const names = { speakers: namesOf(speakers) };
   const next = schedule
     ? t('You can then start the next party on {{speakers}}, with the same schedule.', names)

@@ -2,7 +2,7 @@
 
 import { visit } from '../../state/visit.js';
 import { chips } from '../../ui/dom.js';
-import { t } from '../../ui/language.js';
+import { t, tIn } from '../../ui/language.js';
 import { peopleLabel } from './status.js';
 
 /**
@@ -12,7 +12,7 @@ import { peopleLabel } from './status.js';
 export function roomTabs(part) {
   const base = `/j/${visit.code}`;
   const labels = {
-    [base]: t('Queue'),
+    [base]: tIn('tab', 'Queue'),
     [`${base}/played`]: t('Played'),
     ...(visit.isJam && { [`${base}/people`]: peopleLabel() }),
     [`${base}/settings`]: visit.may('manage') ? t('Settings') : t('About'),

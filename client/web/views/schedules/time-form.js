@@ -7,7 +7,7 @@ import { artistOf } from '../../ui/default-names.js';
 import { button, fill, h } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { ask, select, setting } from '../../ui/forms.js';
-import { t } from '../../ui/language.js';
+import { t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { proposedSpeakers } from './proposal.js';
 import { ACTIONS, clockOf, dayName, ownZone } from './wording.js';
@@ -97,7 +97,7 @@ function dayButtons(days) {
     });
     return element;
   });
-  return h('div', { className: 'chips days', role: 'group', ariaLabel: t('Days') }, buttons);
+  return h('div', { className: 'chips days', role: 'group', ariaLabel: tIn('weekdays', 'Days') }, buttons);
 }
 
 /** @param {string} chosen */

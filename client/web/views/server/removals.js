@@ -4,7 +4,7 @@ import { reload } from '../../state/address.js';
 import { nodes, rpc } from '../../state/app.js';
 import { effectsOfForgetting, effectsOfRemoval } from '../../state/consequences.js';
 import { confirm } from '../../ui/dialogs.js';
-import { t } from '../../ui/language.js';
+import { t, tIn } from '../../ui/language.js';
 import { toast } from '../../ui/overlays.js';
 
 /** @param {import('../../wire.js').SourceStatus} source One that is offline. */
@@ -21,7 +21,14 @@ export async function forgetSource(source) {
  * @param {string | undefined} setup How the node that serves the page was set up.
  */
 export async function removeMachine(node, title, setup) {
-  if (!(await confirm(t('Remove {{name}}?', { name: title }), effectsOfRemoval(node, setup), t('Remove')))) return;
+  if (
+    !(await confirm(
+      tIn('machine', 'Remove {{name}}?', { name: title }),
+      effectsOfRemoval(node, setup),
+      tIn('machine', 'Remove'),
+    ))
+  )
+    return;
   await rpc('Cluster/Remove', { node });
   toast(t('Removed {{title}}', { title }));
   reload();

@@ -5,7 +5,7 @@ import { events, hasAccount, rpc, userName } from '../../state/app.js';
 import { confirm, dialog } from '../../ui/dialogs.js';
 import { avatar, button, h, iconButton, lines } from '../../ui/dom.js';
 import { select } from '../../ui/forms.js';
-import { t } from '../../ui/language.js';
+import { t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { nameField, relation } from './person.js';
@@ -48,7 +48,7 @@ export function inviteToPlaylist({ row, role, visibility, owner, editors, smart 
   if (!hasAccount() || row.id === 'likes' || !firstRole) return null;
 
   const members = new Map(editors.map(({ id }) => [id, t('Editor')]));
-  members.set(owner.id, t('Owner'));
+  members.set(owner.id, tIn('playlist', 'Owner'));
   const open = () => openPicker({ target: row.id, roles, role: firstRole, members });
   return iconButton('people', t('Invite friends'), open, { id: 'invite-to-playlist' });
 }

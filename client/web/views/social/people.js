@@ -104,7 +104,9 @@ async function profileView({ signal, id, query }) {
     // Only the user's own profile has a list of blocked people.
     const emptyTitle = (listName !== 'blocked' || isSelf(profile.person)) && LISTS.get(listName);
     if (!emptyTitle) return fill(body, playlists(profile));
-    const none = empty('people', emptyTitle, '', link('/people', 'button', t('Find people')));
+    const isOwnFollowing = listName === 'following' && isSelf(profile.person);
+    const title = isOwnFollowing ? tIn('self', 'Not following anybody yet') : emptyTitle;
+    const none = empty('people', title, '', link('/people', 'button', t('Find people')));
     fill(body, await peopleList({ list: listName, person: profile.person.id }, signal, none, loadHead));
   };
 
@@ -126,7 +128,7 @@ async function profileView({ signal, id, query }) {
     [path]: t('Playlists'),
     [`${path}?show=followers`]: t('Followers'),
     [`${path}?show=following`]: tIn('list', 'Following'),
-    ...(isSelf(profile.person) && { [`${path}?show=blocked`]: t('Blocked') }),
+    ...(isSelf(profile.person) && { [`${path}?show=blocked`]: tIn('list', 'Blocked') }),
   };
   return h('div', 'view', head, chips(tabs, listName ? `${path}?show=${listName}` : path), body);
 }

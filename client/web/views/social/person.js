@@ -4,7 +4,7 @@ import { hasAccount, isGuest, nodes, rpc } from '../../state/app.js';
 import { confirm, menu } from '../../ui/dialogs.js';
 import { avatar, button, h, iconButton, lines, link } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
-import { t } from '../../ui/language.js';
+import { t, tIn } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 
@@ -61,7 +61,11 @@ export function personActions(person, refresh) {
   const follow = () => attempt(() => rpc('Playlists/Like', { ids: [id], undo: followed }).then(refresh));
   const remove = async () => {
     if (
-      await confirm(t('Remove {{name}}?', { name }), t('They are not notified, and can follow you again.'), t('Remove'))
+      await confirm(
+        tIn('follower', 'Remove {{name}}?', { name }),
+        t('They are not notified, and can follow you again.'),
+        t('Remove'),
+      )
     ) {
       await restrict('remove_follower');
     }

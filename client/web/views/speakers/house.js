@@ -10,7 +10,7 @@ import { confirm, dialog, menu } from '../../ui/dialogs.js';
 import { avatar, button, h, iconButton, lines, live } from '../../ui/dom.js';
 import { field, form } from '../../ui/form.js';
 import { icon } from '../../ui/icons.js';
-import { t } from '../../ui/language.js';
+import { t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 
 /** @import {HouseSpeaker} from '../../wire.js' */
@@ -146,7 +146,7 @@ function openSharing({ id, name }) {
       'row',
       avatar(user),
       lines(user),
-      button(t('Remove'), remove, { ariaLabel: t('Remove {{name}}', { name: user }) }),
+      button(tIn('access', 'Remove'), remove, { ariaLabel: tIn('access', 'Remove {{name}}', { name: user }) }),
     );
   };
 

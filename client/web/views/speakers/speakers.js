@@ -3,7 +3,7 @@
 import { hasAccount, rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { button, h, heading, lines, live, section } from '../../ui/dom.js';
-import { t } from '../../ui/language.js';
+import { t, tIn } from '../../ui/language.js';
 import { later } from '../../ui/states.js';
 import { chooseSleep, sleepState } from '../player/timing.js';
 import { scheduleLink } from '../schedules/links.js';
@@ -31,6 +31,6 @@ export function speakersView({ signal }) {
 }
 
 function sleepRow() {
-  const set = button(t('Set'), chooseSleep, { id: 'set-sleep', ariaLabel: t('Set the sleep timer') });
+  const set = button(tIn('timer', 'Set'), chooseSleep, { id: 'set-sleep', ariaLabel: t('Set the sleep timer') });
   return h('div', 'row', lines(t('Sleep timer'), sleepState() || t('Off')), set);
 }
