@@ -36,7 +36,7 @@ fn song_with_silence(sound: u32) -> Vec<u8> {
     let end = samples.len() - SILENT_END_SECS * BYTES_PER_SECOND;
     let audible = samples[SILENT_START_SECS * BYTES_PER_SECOND..end].chunks_exact_mut(2);
     for (index, sample) in (0..).zip(audible) {
-        let value: i16 = if index / (4 + sound) % 2 == 0 { 8000 } else { -8000 };
+        let value: i16 = if (index / (4 + sound)).is_multiple_of(2) { 8000 } else { -8000 };
         sample.copy_from_slice(&value.to_le_bytes());
     }
     file
