@@ -8,7 +8,7 @@ mod starts;
 mod tests;
 mod track_number;
 
-pub use self::starts::{Outline, Starts};
+pub use self::starts::{Outline, Starts, expected_end};
 pub use self::track_number::TrackNumber;
 use self::track_number::may_be_consecutive;
 use crate::event::Entry;

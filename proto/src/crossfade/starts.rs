@@ -4,11 +4,36 @@
 //! two songs allow, but the silence that it will leave out is not known yet.
 
 use super::track_number::{TrackNumber, may_be_consecutive};
-use super::{fade_length, is_exempt};
+use super::{Audible, Step, fade_length, is_exempt, next_step};
 use crate::event::Entry;
 use crate::library::Library;
 use crate::room::Room;
 use crate::time::{Flicks, SharedTime};
+
+/// For so long after a room's last event, a missing plan counts as one that is still being made.
+/// After that, the songs probably do not fade, for a reason that only the leader knows.
+const PLANNING_MAX: Flicks = Flicks::from_secs(5);
+
+/// The position at which `current` will stop being current. Unlike [`Room::end_of`], it counts a
+/// fade that the leader is about to plan. `is_held` is as for [`next_step`].
+pub fn expected_end(
+    room: &Room,
+    library: &Library,
+    current: &Entry,
+    now: SharedTime,
+    is_held: bool,
+) -> Flicks {
+    let whole = |song: &Entry| Audible { from: Flicks::ZERO, until: song.length() };
+    let is_recent = now < room.last_effective() + PLANNING_MAX;
+
+    match next_step(room, library, now, is_held) {
+        Step::Plan(songs) if is_recent && songs.outgoing.id == current.id => {
+            let gapless = songs.gapless(|_| 0);
+            songs.overlap(gapless, whole(&songs.outgoing), whole(&songs.incoming)).handover
+        }
+        _ => room.end_of(current),
+    }
+}
 
 /// What decides how long the fades of a waiting song are. It need not have an entry yet.
 #[derive(Clone, Debug)]

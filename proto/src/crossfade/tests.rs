@@ -161,6 +161,26 @@ fn waiting_times_leave_out_the_fades_that_will_happen() {
 }
 
 #[test]
+fn a_waiting_time_leaves_out_a_fade_that_is_about_to_be_planned() {
+    let end = |room: &Room, secs, is_held| {
+        expected_end(room, &Library::default(), &song(1, ""), at(secs), is_held)
+    };
+    let mut room = room_of(vec![song(1, "")]);
+    assert_eq!(end(&room, 1, NOT_HELD), Flicks::from_secs(60));
+
+    apply(&mut room, 4, EventKind::Enqueued { entry: song(2, ""), before: None });
+    assert_eq!(end(&room, 4, NOT_HELD), Flicks::from_secs(56));
+    assert_eq!(end(&room, 4, !NOT_HELD), Flicks::from_secs(60));
+    assert_eq!(end(&room, 20, NOT_HELD), Flicks::from_secs(60), "no plan has come");
+
+    plan(&mut room, 20);
+    assert_eq!(end(&room, 20, NOT_HELD), Flicks::from_secs(54));
+
+    let album = room_of(vec![song(1, "Live"), song(2, "Live")]);
+    assert_eq!(end(&album, 1, NOT_HELD), Flicks::from_secs(60));
+}
+
+#[test]
 fn songs_of_one_album_fade_unless_they_may_follow_each_other_on_it() {
     let room = room_of(vec![song(1, "Hits"), song(2, "Hits")]);
     let fades = |numbers| {

@@ -6,7 +6,9 @@ use jam_listener::print::fields::EntryField;
 use jam_listener::print::output::{Capture, Output};
 use jam_listener::print::playing::queue_waits_for;
 use jam_listener::print::{rows, text};
+use jam_proto::crossfade::{expected_end, must_upgrade};
 use jam_proto::event::{Entry, Repeat};
+use jam_proto::library::Library;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::{OrderPage, OrderRow, Row};
 use serde_json::{Value, json};
@@ -40,7 +42,11 @@ impl<'a> OrderPrinter<'a> {
         let sounding = view.room.at(view.settled());
         let left_ms = match (&order.current, sounding.entry) {
             (Some(row), Some(entry)) if row.entry == entry.id.0 => {
-                let left = view.room.end_of(&entry) - sounding.position;
+                let is_held = view.reply.listeners.iter().any(must_upgrade);
+                // A client has no library, so an episode counts as a song.
+                let library = Library::default();
+                let end = expected_end(&view.room, &library, &entry, view.now(), is_held);
+                let left = end - sounding.position;
                 (left.as_nanos().max(0) / 1_000_000) as u64
             }
             (row, _) => row.as_ref().map_or(0, |row| song_of(row).length_ms),
