@@ -48,9 +48,8 @@ export async function settingsView({ signal }) {
     return [
       h('div', 'row', names, isOwner && button(t('Rename'), askToRename, { id: 'rename-room' })),
       isOwner && (visit.isJam ? scheduleLink() : alarmsLink()),
-      ...(isOwner ? ruleSettings(library) : ruleSummary(library)),
+      ...(isOwner ? ruleSettings(library, crossfade) : [...ruleSummary(library), crossfade]),
       regionSetting(initialLibrary.region),
-      crossfade,
       h('div', 'actions', exitButtons()),
     ];
   };
@@ -176,13 +175,16 @@ function choice(name, label, options) {
   return setting(label, control);
 }
 
-/** @param {RoomLibrary} library */
-function ruleSettings(library) {
+/**
+ * @param {RoomLibrary} library
+ * @param {HTMLElement} crossfade
+ */
+function ruleSettings(library, crossfade) {
   const autoplayLabel = visit.isJam ? t('Autoplay songs that suit who is here') : t('Autoplay when the queue ends');
   const autoplay = libraryFlag(library, 'autoplay', 'setting-autoplay', autoplayLabel);
   const explicit = libraryFlag(library, 'exclude_explicit', 'setting-explicit', t('Exclude songs tagged explicit'));
   const personal = hasAccount() && flag('personal', t('Personal room, which never expires'));
-  if (!visit.isJam) return [group(t('Queue'), autoplay, explicit), group(t('Room'), personal)];
+  if (!visit.isJam) return [group(t('Queue'), autoplay, explicit), crossfade, group(t('Room'), personal)];
 
   return [
     group(
@@ -207,6 +209,7 @@ function ruleSettings(library) {
         any: t('No limit'),
       }),
     ),
+    crossfade,
     group(
       t('Access'),
       choice('access', t('Who can enter'), {
