@@ -218,5 +218,5 @@ async fn an_hls_station_is_saved_without_a_warning_and_plays_as_an_alarm() {
         (shown.stream != 0).then_some(shown.stream)
     })
     .await;
-    assert_eq!(title(&cluster, 1, &room, stream, 0).await, "");
+    assert_eq!(title(&cluster, 1, &room, stream, 0).await, "Ann - Tide");
 }
