@@ -143,7 +143,7 @@ mod tests {
     }
 
     /// The rows of the web app's list of shortcuts. Each is one line, such as
-    /// `N: { label: 'Next song', … },`.
+    /// `N: { label: t('Next song'), … },`.
     fn web_shortcuts() -> String {
         let script = include_str!("../../../web/views/player/shortcuts.js");
         let (_, rest) = script.split_once("const SHORTCUTS = {\n").expect("the list");
@@ -151,8 +151,8 @@ mod tests {
 
         let mut rows = String::new();
         for line in list.lines() {
-            let (key, rest) = line.split_once(": { label: '").expect("a key");
-            let (label, _) = rest.split_once("', ").expect("a label");
+            let (key, rest) = line.split_once(": { label: t('").expect("a key");
+            let (label, _) = rest.split_once("'), ").expect("a label");
             rows += &format!("| `{}` | {label} |\n", key.trim().trim_matches('\''));
         }
         rows
