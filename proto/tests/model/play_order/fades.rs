@@ -1,7 +1,7 @@
 //! The leader's plans for a room that fades. They must not affect the order of its songs.
 
 use jam_proto::command::Command;
-use jam_proto::crossfade::{self, Audible, Step};
+use jam_proto::crossfade::{self, Audible, Fade, Neighbours, Step};
 use jam_proto::event::Entry;
 use jam_proto::rules::Setting;
 use jam_proto::time::Flicks;
@@ -35,6 +35,16 @@ impl Jam {
         };
 
         self.apply(crossfade::operation(&code(), fade));
-        assert_eq!(self.room().planned_fade(), fade, "the room takes the leader's plan");
+
+        // The order's upkeep follows every entry, and may put another song next. The leader then
+        // plans again.
+        let expected = fade.filter(|fade| self.is_between_neighbours(fade));
+        assert_eq!(self.room().planned_fade(), expected, "the room takes the leader's plan");
+    }
+
+    fn is_between_neighbours(&self, fade: &Fade) -> bool {
+        Neighbours::at(self.room(), self.now).is_some_and(|songs| {
+            songs.outgoing.id == fade.outgoing && songs.incoming.id == fade.incoming
+        })
     }
 }
