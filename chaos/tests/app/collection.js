@@ -22,7 +22,7 @@ const SECOND =
   'Harbour Gardens Signals Rivers Weather Lanterns Satellites Orchard Mirrors Tides Avenue Letters Horizon Engines Islands Summer Echoes'.split(
     ' ',
   );
-const ARTISTS = [
+export const ARTISTS = [
   'The Night Ferries',
   'Mara Okonde',
   'Juniper Static',
@@ -37,7 +37,7 @@ const ARTISTS = [
   'Pale Cartographers',
   'Yuna Marlowe',
 ];
-const GENRES = ['Indie', 'Soul', 'Electronic', 'Classical', 'Ambient', 'Jazz', 'Folk', 'Funk'];
+export const GENRES = ['Indie', 'Soul', 'Electronic', 'Classical', 'Ambient', 'Jazz', 'Folk', 'Funk'];
 
 const EXPLICIT_TAG = Buffer.from('ID3\x04\0\0\0\0\0\x1bTXXX\0\0\0\x11\0\0\0ITUNESADVISORY\x001');
 

@@ -28,6 +28,16 @@ export function writeLyrics(path, lines = LINES) {
 }
 
 const EPISODES = ['The lighthouse keeper', 'Maps that lie'];
+/** All texts of the podcast. */
+export const WORDS = [
+  ...EPISODES,
+  HOSTILE,
+  'Field Notes',
+  'Forty years on a rock in the sea.',
+  'Arrival',
+  'The storm',
+  'Going home',
+];
 
 const item = (origin, title, at) => `<item>
   <title>${title}</title><guid>${at}</guid><pubDate>0${9 - at} Mar 2026 12:00:00 GMT</pubDate>

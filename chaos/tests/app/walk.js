@@ -1,0 +1,269 @@
+// A walk through every view, menu and dialog, for the checks that look at all of them.
+
+import { writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { ARTISTS, GENRES, name as titleOf, writeCollection } from './collection.js';
+import { Server } from './server.js';
+import { accountStops, guestStops, libraryStops, roomStops } from './stops.js';
+import { Tab } from './tab.js';
+import { LINES, subscribe, WORDS, writeLyrics } from './words.js';
+
+const PLAYLISTS = ['Kitchen dancing', 'Late trains', 'Slow Sunday'];
+const STATIONS = ['Night Jazz', 'Deep Dub'];
+const BIOGRAPHY = 'They met on a night ferry, and wrote their first songs between two harbours.';
+const TITLE_COUNT = 19 * 17;
+
+/** What the people and the files of the walk have supplied. */
+export const USER_DATA = [
+  ...[ARTISTS, GENRES, LINES, WORDS, PLAYLISTS, STATIONS, BIOGRAPHY].flat(),
+  ...Array.from({ length: TITLE_COUNT }, (_, n) => titleOf(n)),
+  ...['Ann', 'Bea', 'Sam', 'Friday night', 'Quiet evenings', 'Road trip', 'Tin Roof', 'Nobody', 'Turntable'],
+  ...['Kitchen', 'Music', 'night', 'zzz', hostname()],
+];
+
+/**
+ * Calls `look(tab, name)` at each stop whose name matches `pattern`, and resolves with the problems of all tabs.
+ * `languages` and `catalog` are those of `Tab.open`.
+ */
+export async function walk(browser, look, { pattern = '', albums = 300, ...language } = {}) {
+  const walker = new Walker(look, pattern, language.catalog);
+  try {
+    await walker.start(browser, albums, language);
+    await walker.enter();
+    await walker.furnish();
+    await walker.visitAll();
+    return [...walker.problems, ...walker.tabs.flatMap((tab) => tab.problems)];
+  } finally {
+    await walker.stop();
+  }
+}
+
+class Walker {
+  server = new Server();
+  tabs = [];
+  problems = [];
+  /** The ids and paths that stops.js needs. */
+  ids = {};
+  #children = [];
+
+  constructor(look, pattern, catalog = {}) {
+    Object.assign(this, { look, pattern, catalog });
+  }
+
+  async start(browser, albums, language) {
+    const { server } = this;
+    writeCollection(server.music, albums, 8);
+    writeLyrics(`${server.music}/0/1.lrc`);
+    writeFileSync(`${server.music}/0/broken.mp3`, 'no audio');
+    const biography = `<biography>${`${BIOGRAPHY} `.repeat(8)}</biography>`;
+    writeFileSync(`${server.music}/0/artist.nfo`, `<artist><name>${ARTISTS[0]}</name>${biography}</artist>`);
+    await server.start();
+    server.claimAndScan();
+
+    for (const size of ['desktop', 'phone', 'desktop']) this.tabs.push(await Tab.open(browser, size, language));
+    [this.ann, this.sam, this.bea] = this.tabs;
+  }
+
+  async stop() {
+    for (const child of this.#children) child.kill();
+    await this.server.remove();
+  }
+
+  /** Ann is the operator and the host, Bea has an account, and Sam is a guest. */
+  async enter() {
+    const { server, ann, bea, sam, ids } = this;
+    await ann.load(server.url);
+    await ann.fill('#name', 'Ann');
+    await ann.fill('#password', 'wrong\n');
+    await ann.says('form .problem:not(:empty)');
+    await this.see(ann, 'login-refused');
+    await ann.logIn(server.url, 'Ann');
+
+    const { link: registration } = server.jam('people', 'invite');
+    await bea.load(registration);
+    await bea.says('#password');
+    await this.see(bea, 'register');
+    await bea.logIn(registration, 'Bea');
+    for (const path of ['', 'inbox', 'history', 'stats', 'podcasts', 'playlist/likes', 'wishes', 'party', 'server'])
+      await this.visit(bea, `empty-${path.split('/').at(-1) || 'home'}`, `/${path}`);
+
+    await ann.tap('#new-room');
+    await ann.fill('#name', 'Friday night\n');
+    await ann.says('#search');
+    ids.album = (await ann.rpc('Catalog/Search', { words: 'Amber Harbour', type: 'album' })).rows[0];
+    await ann.go(`/album/${ids.album.id}`);
+    await ann.says('.hero');
+    await ann.tap('#view .plus');
+    await ann.tap('#open-invite');
+    await this.see(ann, 'invite');
+    ids.link = await ann.takeLink();
+    ids.room = ids.link.match(/\/j\/([^#]+)/)[1];
+
+    await sam.load(`${server.url}/tv`);
+    await sam.says('.device-code');
+    await this.see(sam, 'tv');
+    await sam.load(ids.link.replace(/#.*/, `#${'0'.repeat(32)}`));
+    await sam.says('.gate:not(#boot)');
+    await this.see(sam, 'entry-refused');
+    await sam.load(ids.link);
+    await sam.says('#name');
+    await this.see(sam, 'entry');
+    await sam.enter(ids.link, 'Sam');
+  }
+
+  /** Gives every view something to show. */
+  async furnish() {
+    const { server, ann, bea, sam, ids } = this;
+    const { room } = ids;
+    const { rows: songs } = await ann.rpc('Catalog/List', { type: 'song', order: 'random', seed: 3 });
+    const idsOf = (from, to) => songs.slice(from, to).map(({ id }) => id);
+    ids.songs = songs;
+    ids.genre = (await ann.rpc('Catalog/List', { type: 'genre' })).rows[0].id;
+    await ann.rpc('Playlists/Like', { ids: idsOf(20, 25) });
+    for (const [at, name] of PLAYLISTS.entries()) {
+      const { playlist } = await ann.rpc('Playlists/Create', { name, ids: idsOf(10 * at + 10, -3) });
+      ids.playlist = playlist.row.id;
+    }
+    await ann.rpc('Library/Remove', { ids: idsOf(-3) });
+    const either = [
+      { field: 'genre', operator: 'is', value: 'Jazz' },
+      { field: 'tempo', operator: 'under', value: '90' },
+    ];
+    const rules = [
+      { field: 'played', operator: 'not-within', value: '30' },
+      { field: 'any', rules: either },
+    ];
+    const smart = await ann.rpc('Playlists/SaveSmart', { name: 'Quiet evenings', rules: { rules, limit: 50 } });
+    ids.smart = smart.playlist.row.id;
+    ids.mix = (await ann.rpc('Radio/Mixes')).mixes[0].id;
+
+    await subscribe(server);
+    const { shows, episodes } = await ann.rpc('Podcasts/List');
+    ids.show = shows[0].id;
+    ids.episode = episodes[0].song.id;
+    await ann.rpc('Podcasts/SetPosition', { id: ids.episode, position_ms: 200_000 });
+    const stations = STATIONS.map((name, at) => `#EXTINF:-1,${name}\nhttp://radio.example/${at}\n`);
+    writeFileSync(`${server.dir}/stations.m3u`, stations.join(''));
+    server.jam('station', 'add', `${server.dir}/stations.m3u`);
+    await bea.rpc('Playlists/Like', { ids: ['user-Ann'] });
+
+    for (const [at, id] of idsOf(0, 10).entries()) await (at % 3 ? sam : ann).rpc('Library/Queue', { room, id });
+    server.jam('repeat', room, 'one');
+    server.jam('seek', room, '1:00');
+    server.jam(
+      'schedule',
+      '--room',
+      room,
+      'start',
+      '10:00',
+      PLAYLISTS[0],
+      '--days',
+      dayAfterTomorrow(),
+      '--zone',
+      'UTC',
+    );
+    this.#children.push(
+      server.spawnJam('listen', '--silent', '--device=Kitchen', '--headless', '--output=none'),
+      server.spawnJam('bridge', room, '--bridge-address=127.0.0.1', '--stream'),
+    );
+    await sam.tap('#found .plus');
+    await this.see(sam, 'guest');
+  }
+
+  async visitAll() {
+    const { server, ann, sam, ids } = this;
+    const queue = `/j/${ids.room}`;
+    const wall = `${queue}/screen${new URL(ids.link).hash}`;
+    await this.visitEach(sam, guestStops(ids));
+    await this.visitEach(ann, { ...roomStops(ids), ...libraryStops(ids), ...accountStops() });
+    await this.visitImport();
+    await this.visitEach(ann, { join: '/join', login: '/login', wall });
+
+    for (const [name, path] of Object.entries({ queue, player: '/?player=1', wall })) {
+      if (!`live-${name}`.match(this.pattern)) continue;
+      await ann.go(queue);
+      // Without a sender, it lasts for 15 s.
+      await ann.rpc('Live/Start', { room: ids.room, kind: 'capture', name: 'Turntable' });
+      await this.visit(ann, `live-${name}`, path);
+    }
+
+    server.jam('close', ids.room);
+    await sam.says('.gate');
+    await this.see(sam, 'room-closed');
+    await this.visitEach(ann, { recap: `/recap/${ids.room}`, history: '/history', stats: '/stats' });
+    await server.kill();
+    await this.visit(ann, 'node-gone', '/stats');
+  }
+
+  async visitImport() {
+    const { server, ann, ids } = this;
+    const rows = ids.songs.slice(0, 8).map((song) => `${song.title},${song.artist}`);
+    writeFileSync(`${server.dir}/Road trip.csv`, ['Title,Artist', ...rows, 'Tin Roof,Nobody'].join('\n'));
+    await this.visit(ann, 'import-start', '/import');
+    if (!'import'.match(this.pattern)) return;
+
+    await ann.go('/import');
+    await ann.says('#import');
+    await (await ann.page.$('#import-files')).uploadFile(`${server.dir}/Road trip.csv`);
+    await this.press(ann, '#import-parts summary');
+    await ann.run(() => {
+      for (const details of document.querySelectorAll('#import details')) details.open = true;
+    });
+    await this.see(ann, 'import');
+  }
+
+  async visitEach(tab, stops) {
+    for (const [name, steps] of Object.entries(stops)) await this.visit(tab, name, ...[steps].flat());
+  }
+
+  /** A stop that cannot be reached is a problem, and the walk goes on. */
+  async visit(tab, name, path, ...controls) {
+    if (!name.match(this.pattern)) return;
+    try {
+      // For another dialog of the same view, the view need not load again.
+      if (controls.length === 0 || path !== (await tab.run(() => location.pathname + location.search)))
+        await tab.go(path);
+      for (const control of controls) await this.press(tab, control);
+      await this.see(tab, name);
+    } catch (error) {
+      this.problems.push(`${name}: ${error.message}`);
+    }
+    await tab.run(() => {
+      for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+    });
+  }
+
+  /** Clicks the first match of a selector, or the button with this English label, in the topmost dialog if one is open. */
+  async press(tab, control) {
+    const isSelector = /^[#.]/.test(control);
+    const pieces = (this.catalog[control] || control).split(/\{\{\w+\}\}/);
+    const click = (selector, pieces) => {
+      const scope = [...document.querySelectorAll('dialog[open]')].at(-1) ?? document;
+      const hasLabel = (label) => (pieces.length > 1 ? pieces.every((it) => label.includes(it)) : label === pieces[0]);
+      const element = [...scope.querySelectorAll(selector)].find(
+        (it) => !it.disabled && it.checkVisibility() && (!pieces || hasLabel(it.ariaLabel ?? it.textContent)),
+      );
+      element?.click();
+      return !!element;
+    };
+    await tab.waitFor(control, click, isSelector ? control : ':is(#view, dialog) button', isSelector ? null : pieces);
+  }
+
+  /** Looks once the page has stopped adding elements. */
+  async see(tab, name) {
+    if (!name.match(this.pattern)) return;
+    await tab.waitFor(`${name} to settle`, async () => {
+      const count = () => document.querySelectorAll('body *').length;
+      const before = count();
+      await new Promise((done) => setTimeout(done, 150));
+      return count() === before && !document.querySelector('.loading');
+    });
+    await this.look(tab, name);
+  }
+}
+
+/** A schedule on this day does not start during the walk. */
+function dayAfterTomorrow() {
+  const day = new Date(Date.now() + 2 * 86_400_000);
+  return day.toLocaleDateString('en', { weekday: 'short', timeZone: 'UTC' }).toLowerCase();
+}
