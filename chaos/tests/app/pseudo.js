@@ -36,6 +36,8 @@ async function detect(userData, padding) {
   await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
 
   const SLACK_PX = 1.5;
+  /** These are the same in every language. */
+  const NAMES = 'Jam jam FLAC Opus MP PCM WAV ListenBrainz Last fm Chrome Linux';
   const isTranslated = (text) => new RegExp(`[${padding}]`, 'i').test(text);
   const faults = [];
   const report = (kind, element, text) => {
@@ -54,7 +56,7 @@ async function detect(userData, padding) {
 
   /** The words that `Intl` supplies. */
   function localWords() {
-    const days = Array.from({ length: 12 }, (_, n) => new Date(2024, n, 1 + n));
+    const days = Array.from({ length: 12 }, (_, n) => new Date(2024, 0, 1 + 31 * n));
     const dates = ['long', 'short'].flatMap((style) =>
       [{ month: style }, { weekday: style }, { weekday: style, month: style, day: 'numeric', hour: 'numeric' }].flatMap(
         (options) => days.map((day) => day.toLocaleString('de', options)),
@@ -62,7 +64,7 @@ async function detect(userData, padding) {
     );
     const rest =
       'und oder um vor in heute gestern morgen jetzt Sek Min Std Tag Tage Tagen Minute Minuten Stunde Stunden';
-    return new Set(`${dates} ${rest} Byte kB MB GB TB ms Jam jam`.match(/\p{L}+/gu));
+    return new Set(`${dates} ${rest} Byte kB MB GB TB ms ${NAMES}`.match(/\p{L}+/gu));
   }
 
   function checkLanguage() {
@@ -83,8 +85,8 @@ async function detect(userData, padding) {
         check(element, element.getAttribute(name));
       for (const side of ['::before', '::after'])
         check(element, getComputedStyle(element, side).content.match(/"(.*)"/)?.[1]);
-      // Commands, and the languages' own names.
-      if (element.closest('code, option[lang]')) continue;
+      // Commands, the languages' own names, and the ids of time zones.
+      if (element.closest('code, option[lang], #time-zone')) continue;
       for (const { data } of textsOf(element)) check(element, data);
     }
   }
@@ -131,7 +133,7 @@ async function detect(userData, padding) {
   function checkWords(element, node) {
     const range = document.createRange();
     const control = element.closest('button, .button')?.getBoundingClientRect();
-    return [...node.data.matchAll(/[\p{L}\d]+/gu)].flatMap(({ 0: word, index }) => {
+    return [...node.data.matchAll(/[\p{L}\d]+[.?…›]*/gu)].flatMap(({ 0: word, index }) => {
       range.setStart(node, index);
       range.setEnd(node, index + word.length);
       const boxes = [...range.getClientRects()].filter(({ width }) => width > 0);

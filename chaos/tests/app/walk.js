@@ -18,7 +18,7 @@ export const USER_DATA = [
   ...[ARTISTS, GENRES, LINES, WORDS, PLAYLISTS, STATIONS, BIOGRAPHY].flat(),
   ...Array.from({ length: TITLE_COUNT }, (_, n) => titleOf(n)),
   ...['Ann', 'Bea', 'Sam', 'Friday night', 'Quiet evenings', 'Road trip', 'Tin Roof', 'Nobody', 'Turntable'],
-  ...['Kitchen', 'Music', 'night', 'zzz', hostname()],
+  ...['Kitchen', 'Music', 'night', 'zzz', `${hostname()} bridge`, hostname()],
 ];
 
 /**
@@ -175,8 +175,14 @@ class Walker {
     const queue = `/j/${ids.room}`;
     const wall = `${queue}/screen${new URL(ids.link).hash}`;
     await this.visitEach(sam, guestStops(ids));
-    await this.visitEach(ann, { ...roomStops(ids), ...libraryStops(ids), ...accountStops() });
+    await this.visitEach(ann, roomStops(ids));
+
+    // Sound would only slow down the next stops.
+    for (const child of this.#children) child.kill();
+    server.jam('pause', ids.room);
+    await this.visitEach(ann, { ...libraryStops(ids), ...accountStops() });
     await this.visitImport();
+    server.jam('play', '--room', ids.room);
     await this.visitEach(ann, { join: '/join', login: '/login', wall });
 
     for (const [name, path] of Object.entries({ queue, player: '/?player=1', wall })) {
