@@ -122,7 +122,6 @@ export function libraryStops(ids) {
     search: '/search?q=night',
     'search-songs': '/search?q=night&type=song',
     'no-such-page': `/j/${ids.room}/nowhere`,
-    'node-error': '/playlist/playlist-999',
   };
 }
 

@@ -193,10 +193,11 @@ class Walker {
       await this.visit(ann, `live-${name}`, path);
     }
 
+    await this.visit(ann, 'recap', `/recap/${ids.room}`);
     server.jam('close', ids.room);
     await sam.says('.gate');
     await this.see(sam, 'room-closed');
-    await this.visitEach(ann, { recap: `/recap/${ids.room}`, history: '/history', stats: '/stats' });
+    await this.visitEach(ann, { 'node-error': `/recap/${ids.room}`, history: '/history', stats: '/stats' });
     await server.kill();
     await this.visit(ann, 'node-gone', '/stats');
   }
