@@ -48,11 +48,11 @@ export function speakerName(name) {
 /** @type {Record<string, string>} */
 export const links = {
   offline: t('No connection. Your downloads still play.'),
-  lost: t('No connection. The music continues until the buffer runs out.'),
+  lost: t('No connection.'),
   expired: t(
     'The server that you joined through is down, so your login has expired. Open your link on another server.',
   ),
-  stale: t('The servers cannot reach each other. The music continues, but nothing can be changed.'),
+  stale: t('The servers cannot reach each other, so nothing can be changed.'),
 };
 
 /** The codes of the page's own failures, whose messages are translated. */
@@ -70,6 +70,7 @@ export const FAILURES = {
   not_member: t('You are not in this room. Ask somebody in it for a link.'),
   room_closed: t('This room has been closed.'),
   room_unknown: t('There is no such room. Check the link.'),
+  item_unknown: t('That does not exist, or you may not see it.'),
   already_skipped: t('Somebody has skipped that song already.'),
   not_current: t('That song is over.'),
   entry_unknown: t('That song is no longer in the queue.'),
@@ -83,7 +84,9 @@ export function explain(failure) {
   const isOwn = failure instanceof Error ? failure.name === 'Error' : !code || OWN_CODES.includes(code);
   if (isOwn && message) return message;
 
-  return word(phrase) ?? FAILURES[code ?? ''] ?? diagnostic(message, summaryOf(code ?? ''));
+  // The node's advice is for a terminal if it names a command.
+  const detail = message.replace(/; [^;]*`jam .*/, '');
+  return word(phrase) ?? FAILURES[code ?? ''] ?? diagnostic(detail, summaryOf(code ?? ''));
 }
 
 /** Of a command, whose outcome may be unknown. @param {unknown} failure */

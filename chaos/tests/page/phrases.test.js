@@ -88,6 +88,13 @@ test('each error code that the page can meet has a text', () => {
   assert.deepEqual(missing, []);
 });
 
+test('an error gives no advice for a terminal', async () => {
+  await loadPhrases();
+  const told = (code, message) => explain({ code, message });
+  assert.equal(told('item_unknown', 'the library has no such id'), FAILURES.item_unknown);
+  assert.match(told('person_unknown', 'there is no such account; `jam people` lists them'), /no such account$/);
+});
+
 test('an error is told by its phrase, else by its code, and English is only a marked detail', async () => {
   await loadPhrases();
   const told = (headers) => explain(failureOf(403, (name) => headers[name] ?? null, 'you are banned\n'));

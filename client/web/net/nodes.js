@@ -22,7 +22,7 @@ const RENEW_RETRY_MS = 5_000;
 /** Half of what a renewal credential lasts. */
 const EXTEND_EVERY_MS = 12 * 3_600_000;
 const NO_SOCKETS = t(
-  'The server answers, but something blocks the connection to the room. Try another browser or network, or turn off a VPN or iCloud Private Relay. If the server is behind a proxy, ask the host to let it pass WebSockets.',
+  'The server answers, but the room does not connect. If this lasts, try another browser or network, without a VPN or iCloud Private Relay. A proxy must pass WebSockets.',
 );
 
 export class Nodes {
@@ -72,7 +72,7 @@ export class Nodes {
   }
 
   /**
-   * Browsers do not say why a socket fails. If a plain request reaches the node meanwhile, or is forbidden, something on the way is the cause.
+   * Browsers do not say why a socket fails. If a plain request reaches the node meanwhile, or is forbidden, the cause is on the way, or a machine is very slow.
    * @param {string} origin
    * @param {() => boolean} isStillFailing
    */

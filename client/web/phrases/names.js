@@ -41,9 +41,6 @@ export const NAMES = {
   // The title of a radio
   radio: ({ title }) => t('{{title}} radio', { title }),
 
-  // Default names of rooms and devices
+  // The default name of a personal room
   my_music: () => t('My music'),
-  browser: () => t('browser'),
-  browser_on: ({ system }) => t('browser on {{system}}', { system }),
-  named_browser_on: ({ browser, system }) => t('{{browser}} on {{system}}', { browser, system }),
 };

@@ -4,7 +4,16 @@ import { t } from '../ui/language.js';
 import { ERRORS } from './errors.js';
 import { PROBLEMS } from './problems.js';
 
-export const RARE = { ...ERRORS, ...PROBLEMS };
+/** @type {import('../api.js').Wordings} */
+export const RARE = {
+  ...ERRORS,
+  ...PROBLEMS,
+
+  // Default names of devices
+  browser: () => t('browser'),
+  browser_on: ({ system }) => t('browser on {{system}}', { system }),
+  named_browser_on: ({ browser, system }) => t('{{browser}} on {{system}}', { browser, system }),
+};
 
 /**
  * For each summary, the codes that it covers. Without a phrase, the node's words follow as a detail.
@@ -21,10 +30,7 @@ export const SUMMARIES = [
   },
   { codes: 'forbidden not_allowed restricted', text: t('You may not do this. Ask the host.') },
   { codes: 'too_fast too_soon', text: t('There were too many attempts. Wait a little, and try again.') },
-  {
-    codes: 'item_unknown person_unknown node_unknown',
-    text: t('That does not exist, or you may not see it. Reload the page.'),
-  },
+  { codes: 'person_unknown node_unknown', text: t('That does not exist, or you may not see it.') },
   { codes: 'track_gone not_copied no_songs', text: t('That music is not available. Choose something else.') },
   { codes: 'unsupported_song', text: t('Jam cannot play this file. Convert it to FLAC or Opus.') },
   { codes: 'disk_full', text: t('The server’s disk is full. Ask the host to free some space.') },

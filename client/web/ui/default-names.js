@@ -27,6 +27,7 @@ export const episodeTitle = ({ title }) => (title === 'Untitled episode' ? t('Un
  */
 export function deviceName(name) {
   if (name === 'phone') return t('phone');
+  if (name === 'virtual device') return t('virtual device');
   return name === 'jam host' ? name : speakerName(name);
 }
 

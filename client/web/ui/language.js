@@ -21,7 +21,8 @@ export const locale = language?.locale ?? 'en';
 
 const PLACEHOLDER = /\{\{(\w+)\}\}/g;
 const numbers = new Intl.NumberFormat(locale);
-const plurals = new Intl.PluralRules(locale);
+// Brazilians write "0 votos", but only Portugal's rules say so.
+const plurals = new Intl.PluralRules(locale.replace(/^pt.*/, 'pt-PT'));
 
 /**
  * Translates a text, and fills its placeholders. Numbers are formatted, so pass years and ids as strings.

@@ -193,7 +193,7 @@ async function deviceList(refresh) {
   const rows = devices.map(({ id, name, seen_unix: seenUnix, is_this: isThis }) => {
     if (isThis) return h('li', 'row', lines(name, t('This device')));
 
-    const seenDate = new Date(seenUnix * 1000).toLocaleDateString(locale, { timeZone: 'UTC' });
+    const seenDate = new Date(seenUnix * 1000).toLocaleDateString(locale, { dateStyle: 'medium', timeZone: 'UTC' });
     const logOutDevice = () =>
       attempt(() => nodes.post('/web/account', { action: 'log_out', device: id }).then(refresh));
     return h('li', 'row', lines(name, t('Last used {{date}}', { date: seenDate })), button(t('Log out'), logOutDevice));

@@ -22,8 +22,13 @@ let requesters = new Map();
 const keyOf = ({ title, artist, album }) => [title, artist, album].join('\n');
 
 /** @param {import('../../api.js').Entry['added_by']} person */
-const queuedBy = (person) =>
-  visit.room?.isYou(person) ? t('Queued by you') : t('Queued by {{name}}', { name: person.name });
+function queuedBy(person) {
+  const { id, name } = person;
+  if (id === null && name === 'radio') return t('Queued from radio');
+  if (id === null && name === 'autoplay') return t('Queued from autoplay');
+  if (id === null && name === 'the schedule') return t('Queued on schedule');
+  return visit.room?.isYou(person) ? t('Queued by you') : t('Queued by {{name}}', { name });
+}
 
 /** Keeps `requesters` current. It uses the entries that the socket carries anyway, so many phones add no load. */
 function followRequests() {

@@ -1,5 +1,6 @@
 // The recap of an evening. The page need not be in the room, since that may be closed.
 
+import { roomName } from '../../phrases.js';
 import { roomCode } from '../../state/address.js';
 import { isGuest, rpc } from '../../state/app.js';
 import { recapCsv, recapDate, recapText } from '../../state/recap-files.js';
@@ -35,6 +36,7 @@ export async function recapView({ id }) {
     );
   }
 
+  recap.name = roomName(recap.name);
   const list = (/** @type {string} */ id, /** @type {RecapSong[]} */ songs) => h('ol', { id }, songs.map(recapRow));
   return h(
     'div',
@@ -160,6 +162,8 @@ export const wallRecap = () =>
     );
     return [
       h('h2', '', t('Thanks for coming')),
+      // A wall is a guest, and so gets only the songs since its arrival.
+      reply?.recap?.since_arrival && h('p', 'quiet', t('Since this screen joined:')),
       reply?.recap && h('p', 'quiet', dotted(figures(reply.recap))),
       reply?.recap && h('p', '', t('Download the recap on your phone before you leave.')),
       top.length > 0 && h('h3', 'eyebrow', t('Most upvoted')),

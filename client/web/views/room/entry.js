@@ -1,9 +1,10 @@
 // The page for joining a room, and the page that explains why the user is no longer in one.
 
-import { keep, recall } from '../../kept.js';
+import { keep, keepInTab, recall, recallInTab } from '../../kept.js';
 import { BASE } from '../../net/base.js';
 import { dialEarly } from '../../net/early-sockets.js';
 import { randomHex } from '../../net/random.js';
+import { roomName } from '../../phrases.js';
 import { currentPath, go, linkSecret, reload, roomCode } from '../../state/address.js';
 import { hasAccount, isAdmitted, nodes, player, rpc } from '../../state/app.js';
 import { countOthers } from '../../state/headcount.js';
@@ -122,7 +123,7 @@ async function joinView(code, secret, invite, knownRoom, logIn) {
   ];
 
   return gate(
-    invite?.name ?? knownRoom?.name ?? t('Join the jam'),
+    roomName(invite?.name ?? knownRoom?.name ?? t('Join the jam')),
     about.filter(Boolean).join(' '),
     nowPlaying(invite?.song ?? (knownRoom?.playing ? knownRoom.current : null)),
     !invite && !knownRoom && recapLink(code),
@@ -187,6 +188,7 @@ function entryForm(code, secret, role) {
       throw failure;
     }
 
+    keepInTab('name', '');
     if ('name' in values) keep('name', name);
     if (listens) keep('listens', 'yes');
     else sound.stop();
@@ -209,7 +211,9 @@ function entryForm(code, secret, role) {
         required: false,
         maxLength: 32,
         placeholder,
-        value: recall('name') ?? '',
+        // A change of language reloads the page.
+        value: recallInTab('name') || recall('name') || '',
+        oninput: ({ target }) => keepInTab('name', /** @type {HTMLInputElement} */ (target).value),
         autocapitalize: 'words',
       }),
     first,

@@ -2,10 +2,12 @@
 
 import { tIn } from '../../ui/language.js';
 
-/** The node's picks are added under these reserved names. */
+/** The node adds entries under these reserved names. */
 const PICKERS = new Map([
   ['radio', tIn('requester', 'radio')],
   ['autoplay', tIn('requester', 'autoplay')],
+  ['the schedule', tIn('requester', 'the schedule')],
+  ['announcement', tIn('requester', 'announcement')],
 ]);
 
 /** @param {string} name */
