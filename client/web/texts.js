@@ -55,6 +55,13 @@ export const links = {
   stale: t('The servers cannot reach each other, so nothing can be changed.'),
 };
 
+/** @type {Record<string, string>} */
+export const linksWhilePlaying = {
+  ...links,
+  lost: t('No connection. The music continues until the buffer runs out.'),
+  stale: t('The servers cannot reach each other. The music continues, but nothing can be changed.'),
+};
+
 /** The codes of the page's own failures, whose messages are translated. */
 const OWN_CODES = ['offline', 'proxy_login', 'too_large'];
 

@@ -7,7 +7,7 @@ import { decks, queuePath } from '../state/deck.js';
 import { liveProblem, upgradeAdvice } from '../state/live.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
-import { links, speakerName } from '../texts.js';
+import { links, linksWhilePlaying, speakerName } from '../texts.js';
 import { avatar, button, h, iconButton, isFramed, link, live, write } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
 import { plural, t } from '../ui/language.js';
@@ -114,8 +114,14 @@ function header() {
 
 function connectionNotice() {
   const notice = h('p', { id: 'trouble', className: 'notice problem', role: 'status' });
-  watch(undefined, () => write(notice, nodes.proxyProblem || (links[offline.isOn ? 'offline' : visit.trouble] ?? '')));
+  watch(undefined, () => write(notice, nodes.proxyProblem || troubleText()));
   return notice;
+}
+
+function troubleText() {
+  const trouble = offline.isOn ? 'offline' : visit.trouble;
+  const texts = visit.isPlaying ? linksWhilePlaying : links;
+  return texts[trouble] ?? '';
 }
 
 /** Asks for the tap that a browser needs before it plays sound. */
