@@ -1,5 +1,5 @@
 // The manual's pictures of the web app, from a party on a real node. scripts/screens runs it.
-// Arguments: the folder to write to, and the music of picture-library.js.
+// Arguments: the folder to write to, and the music of pictures/library.js.
 
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';

@@ -3,8 +3,8 @@
 
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
-import { copyCollection, writeCover, writeSong } from './collection.js';
-import { writeLyrics } from './words.js';
+import { copyCollection, writeCover, writeSong } from '../collection.js';
+import { writeLyrics } from '../words.js';
 
 /** Untagged songs, and albums that would need a Japanese font. */
 const LEFT_OUT = ['Unsorted', 'Tapes', 'Various Artists', '青い灯台守'];
