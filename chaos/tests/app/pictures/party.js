@@ -141,7 +141,7 @@ async function takeGuest(camera, link) {
   await camera.savePair('guest-join', form, await capture(guest));
   await guest.tap('#collapse');
 
-  await guest.tap('#tab-search');
+  await guest.says('#found', 'How about these?');
   await guest.fill('#search', 'summer');
   await guest.says('#found-state');
   await guest.says('#found .main', 'Summer');
@@ -178,7 +178,7 @@ async function takeSettings(camera, host, room) {
   await host.go(`/j/${room}/settings`);
   await host.says('#setting-crossfade');
   await host.page.select('#setting-crossfade', '4');
-  await host.point('#close-room');
+  await host.run(() => document.getElementById('setting-crossfade').scrollIntoView({ block: 'center' }));
   const settings = await capture(host);
 
   await host.tap('#open-invite');
