@@ -43,7 +43,7 @@ impl Jam {
     }
 
     fn is_between_neighbours(&self, fade: &Fade) -> bool {
-        Neighbours::at(self.room(), self.now).is_some_and(|songs| {
+        Neighbours::at(self.room(), self.shard.library(), self.now).is_some_and(|songs| {
             songs.outgoing.id == fade.outgoing && songs.incoming.id == fade.incoming
         })
     }
