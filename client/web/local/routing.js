@@ -9,7 +9,6 @@ import { seek } from '../state/commands.js';
 import { decks } from '../state/deck.js';
 import { listTitle, TITLES } from '../state/list-titles.js';
 import { enqueue } from '../state/queueing.js';
-import { pauseIfAlone } from '../state/rooms.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
 import { t } from '../ui/language.js';
@@ -256,3 +255,10 @@ export function restoreAfterJam() {
   else if (hasLeft) restore('displaced');
 }
 events.addEventListener('tick', restoreAfterJam);
+
+/** Call it before this device plays something else. If it fails, the cluster still pauses a room that nobody hears. */
+export async function pauseIfAlone() {
+  if (!visit.isJam && visit.isPlaying && visit.hasSound) {
+    await visit.room?.send({ kind: 'pause', entry: visit.current?.entry ?? 0 }).catch(() => {});
+  }
+}

@@ -35,13 +35,6 @@ async function resumeRoom() {
   for (const code of candidates) await open(code);
 }
 
-/** Call it before this device plays something else. If it fails, the cluster still pauses a room that nobody hears. */
-export async function pauseIfAlone() {
-  if (!visit.isJam && visit.isPlaying && visit.hasSound) {
-    await visit.room?.send({ kind: 'pause', entry: visit.current?.entry ?? 0 }).catch(() => {});
-  }
-}
-
 /** @param {import('../types.js').RoomSummary} room */
 export const isOwnPersonal = (room) => room.personal && room.owner?.id === nodes.person?.id;
 

@@ -8,7 +8,6 @@ import { handoverOf, positionAt, spanAt } from '../sound/timeline.js';
 import { t } from '../ui/language.js';
 import { changed, clock, events, nodes, player, userName } from './app.js';
 import { playingOf } from './playing.js';
-import { tellRemovals } from './removals.js';
 
 /** @import {Entry, Failure} from '../api.js' */
 
@@ -73,7 +72,10 @@ class Visit {
 
     // A node that is cut off still answers probes, but can't tell the leader that this page is here.
     room.addEventListener('stale', () => probes.redial());
-    if (!isWall) room.addEventListener('removed', () => tellRemovals(room));
+    room.addEventListener('removed', () => {
+      if (isWall || room.removed.length === 0) return;
+      import('./removals.js').then(({ tellRemovals }) => tellRemovals(room), console.error);
+    });
 
     this.isResumed = isResumed;
     if (!isWall) remember(code);

@@ -22,6 +22,7 @@ const forAll = {
   party: () => styled('party', import('./party/party.js')),
   queueing: () => import('../state/queueing.js'),
   edits: () => import('../state/queue.js'),
+  removals: () => import('../state/removals.js'),
   phrases: loadPhrases,
   menu: () => styled('library', import('./library/menu.js')),
   queue: () => styled('lists', import('./room/queue.js')),

@@ -2,10 +2,10 @@
 
 import { mayAdd, requesting } from '../../state/adding.js';
 import { setQuery } from '../../state/address.js';
-import { isGuest, nodes, offline } from '../../state/app.js';
+import { isGuest, nodes, offline, player } from '../../state/app.js';
 import { asRow, catalog } from '../../state/catalog.js';
 import { TITLES } from '../../state/list-titles.js';
-import { afterFirstSound } from '../../state/priority.js';
+import { waitWhile } from '../../state/priority.js';
 import { visit } from '../../state/visit.js';
 import { button, fill, h, iconButton, link, section, write } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
@@ -23,6 +23,8 @@ const SUGGESTIONS = { songs: 6, albums: 8, genres: 12 };
 const PAGE_ROWS = 500;
 /** How many songs are examined to find some that can play. */
 const CANDIDATES_MAX = 2_000;
+/** This is short, because the user is looking at the view that waits. */
+const FIRST_SOUND_MS_MAX = 2_000;
 const TYPES = {
   '': t('All'),
   song: t('Songs'),
@@ -258,4 +260,10 @@ async function suggestions() {
     genres.length > 0 && section(t('Genres'), null, genreTiles(genres)),
   ];
   return { parts };
+}
+
+/** Delays the content of the view until the first sound. */
+function afterFirstSound() {
+  const untilMs = performance.now() + FIRST_SOUND_MS_MAX;
+  return waitWhile(() => player.state === 'joining' && performance.now() < untilMs);
 }

@@ -3,10 +3,11 @@
 import { go } from '../../state/address.js';
 import { events } from '../../state/app.js';
 import { deck } from '../../state/deck.js';
-import { undoLastEdit } from '../../state/undo.js';
+import { undoesLastEdit } from '../../state/undo.js';
 import { dialog } from '../../ui/dialogs.js';
 import { h } from '../../ui/dom.js';
 import { t, tIn } from '../../ui/language.js';
+import { toast } from '../../ui/overlays.js';
 import { isExpanded, toggleExpanded } from './player.js';
 import { SEEK_STEP_MS } from './timeline.js';
 
@@ -89,4 +90,10 @@ function handleKey(event) {
   if (!shortcut || pressesButton) return;
   event.preventDefault();
   shortcut.run();
+}
+
+function undoLastEdit() {
+  const button = document.getElementById('undo');
+  if (button && undoesLastEdit(button)) button.click();
+  else toast(button ? t('Your last edit has no Undo') : t('There is nothing to undo now'));
 }

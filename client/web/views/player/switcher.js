@@ -2,12 +2,12 @@
 
 import { keepInTab, recallInTab } from '../../kept.js';
 import { local } from '../../local/deck.js';
-import { moveToRoom, restoreAfterJam } from '../../local/routing.js';
+import { moveToRoom, pauseIfAlone, restoreAfterJam } from '../../local/routing.js';
 import { currentPath, go, reload } from '../../state/address.js';
 import { hasAccount, isGuest, player, rpc } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { decks, queuePath } from '../../state/deck.js';
-import { isOwnPersonal, listRooms, pauseIfAlone } from '../../state/rooms.js';
+import { isOwnPersonal, listRooms } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
