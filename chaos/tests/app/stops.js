@@ -45,6 +45,7 @@ export function roomStops({ room }) {
     'replace-link': [people, '#replace-link'],
     'other-links': [people, '#open-links'],
     'new-link': [people, '#open-links', '#new-link'],
+    'show-link': [people, '#open-links', 'Show {{title}}'],
     'invite-friends': [people, '#share-link', '#invite-friends'],
     'wall-screen': [people, '#open-wall', '#wall-link summary'],
     'last-song': [people, '#last-song'],
@@ -56,10 +57,10 @@ export function roomStops({ room }) {
     'add-announcement': [schedule, '#add-announcement'],
     'wall-text': [schedule, '#edit-wall-text'],
     wishes: '/wishes',
+    'clear-wishes': ['/wishes', '#clear-wishes'],
     speakers: '/speakers',
     'speaker-menu': ['/speakers', 'More for {{speaker}}'],
     'share-speaker': ['/speakers', 'More for {{speaker}}', 'Share…'],
-    'remove-speaker': ['/speakers', 'More for {{speaker}}', 'Remove'],
     lyrics: '/lyrics',
     player: '/?player=1',
     'sleep-timer': ['/?player=1', '#sleep'],
@@ -70,12 +71,26 @@ export function roomStops({ room }) {
   };
 }
 
+/** For an account with which a speaker is shared. */
+export const borrowerStops = () => ({
+  'shared-speaker': '/speakers',
+  'remove-speaker': ['/speakers', 'More for {{speaker}}', 'Remove from my list'],
+});
+
+/** For the time after the last song. */
+export const endingStops = ({ room }) => ({
+  'ending-panel': `/j/${room}/people`,
+  recap: `/recap/${room}`,
+  'recap-download': [`/recap/${room}`, '#download-recap'],
+});
+
 export function libraryStops(ids) {
   const album = `/album/${ids.album.id}`;
   const playlist = `/playlist/${ids.playlist}`;
   const smart = `/playlist/${ids.smart}`;
   return {
     albums: '/library',
+    'upload-menu': ['/library', 'Upload to the library'],
     artists: '/library/artists',
     songs: '/library/songs',
     filters: ['/library/songs', '#filters'],
@@ -134,6 +149,7 @@ export const accountStops = () => ({
   'profile-menu': ['/people/Bea', 'More about {{name}}'],
   block: ['/people/Bea', 'More about {{name}}', 'Block'],
   account: '/account',
+  language: ['/account', '#language'],
   rename: ['/account', '#rename'],
   password: ['/account', '#change-password'],
   shortcuts: ['/account', '#shortcuts'],

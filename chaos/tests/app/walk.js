@@ -2,20 +2,21 @@
 
 import { writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { ARTISTS, GENRES, name as titleOf, writeCollection } from './collection.js';
-import { Server } from './server.js';
-import { accountStops, guestStops, libraryStops, roomStops } from './stops.js';
+import { ARTISTS, GENRES, name as titleOf, writeCollection, writeSong } from './collection.js';
+import { Server, until } from './server.js';
+import { accountStops, borrowerStops, endingStops, guestStops, libraryStops, roomStops } from './stops.js';
 import { Tab } from './tab.js';
 import { LINES, subscribe, WORDS, writeLyrics } from './words.js';
 
 const PLAYLISTS = ['Kitchen dancing', 'Late trains', 'Slow Sunday'];
 const STATIONS = ['Night Jazz', 'Deep Dub'];
 const BIOGRAPHY = 'They met on a night ferry, and wrote their first songs between two harbours.';
+const UPLOADS = ['Tin Roof.wav', 'Nobody.mp3', 'Road trip.m3u'];
 const TITLE_COUNT = 19 * 17;
 
 /** What the people and the files of the walk have supplied. */
 export const USER_DATA = [
-  ...[ARTISTS, GENRES, LINES, WORDS, PLAYLISTS, STATIONS, BIOGRAPHY].flat(),
+  ...[ARTISTS, GENRES, LINES, WORDS, PLAYLISTS, STATIONS, UPLOADS, BIOGRAPHY].flat(),
   ...Array.from({ length: TITLE_COUNT }, (_, n) => titleOf(n)),
   ...['Ann', 'Bea', 'Sam', 'Friday night', 'Quiet evenings', 'Road trip', 'Tin Roof', 'Nobody', 'Turntable'],
   ...['Kitchen', 'Music', 'night', 'zzz', `${hostname()} bridge`, hostname()],
@@ -166,24 +167,36 @@ class Walker {
       server.spawnJam('listen', '--silent', '--device=Kitchen', '--headless', '--output=none'),
       server.spawnJam('bridge', room, '--bridge-address=127.0.0.1', '--stream'),
     );
+    const speaker = await until('the speaker', async () =>
+      (await ann.rpc('Speakers/List')).house.find(({ name }) => name === 'Kitchen'),
+    );
+    await ann.rpc('Speakers/Share', { speaker: speaker.id, account: 'Bea' });
+
+    await sam.rpc('Party/AddWish', { room, text: 'Tin Roof' });
+    await ann.run(async () => {
+      const { createLink } = await import('/web/app/state/room-links.js');
+      await createLink({ name: 'Kitchen', role: 'dj', uses: 10, hours: 24 });
+    });
     await sam.tap('#found .plus');
     await this.see(sam, 'guest');
   }
 
   async visitAll() {
-    const { server, ann, sam, ids } = this;
+    const { server, ann, bea, sam, ids } = this;
     const queue = `/j/${ids.room}`;
     const wall = `${queue}/screen${new URL(ids.link).hash}`;
     await this.visitEach(sam, guestStops(ids));
     await this.visitEach(ann, roomStops(ids));
+    await this.visitEach(bea, borrowerStops());
 
     // Sound would only slow down the next stops.
     for (const child of this.#children) child.kill();
     server.jam('pause', ids.room);
     await this.visitEach(ann, { ...libraryStops(ids), ...accountStops() });
     await this.visitImport();
+    await this.visitUploads();
     server.jam('play', '--room', ids.room);
-    await this.visitEach(ann, { join: '/join', login: '/login', wall });
+    await this.visitEach(ann, { join: '/join', login: '/login', 'login-language': ['/login', '#language'], wall });
 
     for (const [name, path] of Object.entries({ queue, player: '/?player=1', wall })) {
       if (!`live-${name}`.match(this.pattern)) continue;
@@ -193,11 +206,19 @@ class Walker {
       await this.visit(ann, `live-${name}`, path);
     }
 
-    await this.visit(ann, 'recap', `/recap/${ids.room}`);
+    await ann.go(queue);
+    await ann.rpc('Live/End', { room: ids.room });
+    await ann.rpc('Party/LastSong', { room: ids.room });
+    await this.visit(ann, 'ending-last-song', queue);
+    server.jam('skip', ids.room);
+    await sam.says('#open-recap');
+    await this.see(sam, 'ending-guest');
+    await this.visitEach(ann, { ...endingStops(ids), 'ending-wall': wall });
+
     server.jam('close', ids.room);
     await sam.says('.gate');
     await this.see(sam, 'room-closed');
-    await this.visitEach(ann, { 'node-error': `/recap/${ids.room}`, history: '/history', stats: '/stats' });
+    await this.visitEach(ann, { 'node-error': '/recap/ZZZZZZ', history: '/history', stats: '/stats' });
     await server.kill();
     await this.visit(ann, 'node-gone', '/stats');
   }
@@ -217,6 +238,42 @@ class Walker {
       for (const details of document.querySelectorAll('#import details')) details.open = true;
     });
     await this.see(ann, 'import');
+  }
+
+  async visitUploads() {
+    if (!['uploading', 'uploaded', 'delete-upload'].some((name) => name.match(this.pattern))) return;
+    const { server, ann } = this;
+    const paths = UPLOADS.map((name) => `${server.dir}/${name}`);
+    const [song, broken, playlist] = paths;
+    writeSong(song, { title: 'Tin Roof', artist: 'Nobody', album: 'Road trip', secs: 20 });
+    writeFileSync(broken, 'no audio');
+    writeFileSync(playlist, `#EXTM3U\n${UPLOADS[0]}\n`);
+
+    const upload = async (...files) => {
+      await ann.go('/library');
+      await this.press(ann, 'Upload to the library');
+      const [chooser] = await Promise.all([ann.page.waitForFileChooser(), this.press(ann, 'Choose files')]);
+      await chooser.accept(files);
+    };
+
+    // The slow link keeps the progress bar on the page.
+    await ann.page.emulateNetworkConditions({ download: -1, upload: 2_000, latency: 0 });
+    await upload(song);
+    await ann.says('#uploads progress');
+    await this.see(ann, 'uploading');
+    await this.press(ann, '#uploads button');
+    await ann.page.emulateNetworkConditions(null);
+
+    await upload(...paths);
+    await ann.says('#offer-import');
+    await this.see(ann, 'uploaded');
+    await ann.run(() => document.getElementById('uploads').replaceChildren());
+
+    const album = await until('the upload', async () => {
+      const { rows } = await ann.rpc('Catalog/Search', { words: 'Road trip', type: 'album' });
+      return rows[0];
+    });
+    await this.visit(ann, 'delete-upload', `/album/${album.id}`, 'More about {{title}}', 'Delete the upload');
   }
 
   async visitEach(tab, stops) {
