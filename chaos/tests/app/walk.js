@@ -10,16 +10,17 @@ import { LINES, subscribe, WORDS, writeLyrics } from './words.js';
 
 const PLAYLISTS = ['Kitchen dancing', 'Late trains', 'Slow Sunday'];
 const STATIONS = ['Night Jazz', 'Deep Dub'];
-const BIOGRAPHY = 'They met on a night ferry, and wrote their first songs between two harbours.';
+/** The page cuts it after any word, so each counts as data, and none may be English. */
+const BIOGRAPHY = 'Lorem ipsum dolor amet consectetur adipiscing elit sed eiusmod tempor incididunt';
 const UPLOADS = ['Tin Roof.wav', 'Nobody.mp3', 'Road trip.m3u'];
 const TITLE_COUNT = 19 * 17;
 
 /** What the people and the files of the walk have supplied. */
 export const USER_DATA = [
-  ...[ARTISTS, GENRES, LINES, WORDS, PLAYLISTS, STATIONS, UPLOADS, BIOGRAPHY].flat(),
+  ...[ARTISTS, GENRES, LINES, WORDS, PLAYLISTS, STATIONS, UPLOADS, BIOGRAPHY.split(' ')].flat(),
   ...Array.from({ length: TITLE_COUNT }, (_, n) => titleOf(n)),
   ...['Ann', 'Bea', 'Sam', 'Friday night', 'Quiet evenings', 'Road trip', 'Tin Roof', 'Nobody', 'Turntable'],
-  ...['Kitchen', 'Music', 'night', 'zzz', `${hostname()} bridge`, hostname()],
+  ...['radio.example', 'Kitchen', 'Music', 'night', 'zzz', `${hostname()} bridge`, hostname()],
 ];
 
 /**

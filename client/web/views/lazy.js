@@ -12,7 +12,7 @@ const forAll = {
   // Its own bundle spares the language picker from loading Home.
   forms: () => import('../ui/forms.js'),
   home: () => import('./library/home.js'),
-  searchResults: () => import('./library/search-results.js'),
+  searchResults: () => styled('library', import('./library/search-results.js')),
   login: () => import('./account/login.js'),
   language: () => import('./language-picker.js'),
   join: () => styled('login', import('./room/join.js')),

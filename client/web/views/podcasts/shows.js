@@ -7,7 +7,7 @@ import { cover } from '../../ui/cover.js';
 import { showTitle } from '../../ui/default-names.js';
 import { dialog } from '../../ui/dialogs.js';
 import { button, h, heading, lines, link, live, section } from '../../ui/dom.js';
-import { plural, t, tIn } from '../../ui/language.js';
+import { parts, plural, t, tIn } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
 import { empty } from '../../ui/states.js';
 import { libraryTabs } from '../library/browse.js';
@@ -126,9 +126,12 @@ function explainAdding() {
     [t('Fetch new episodes'), 'jam podcast refresh'],
     [t('Add an audiobook'), 'jam podcast add FILE'],
   ];
-  const about = t('A feed’s address can hold a secret, so it stays on your computer. Log in there with {{command}}.', {
-    command: 'jam login',
-  });
+  const about = parts(
+    'A feed’s address can hold a secret, so it stays on your computer. Log in there with {{command}}.',
+    {
+      command: h('code', '', 'jam login'),
+    },
+  );
   dialog(t('Add podcasts and audiobooks'), () => [
     h('p', 'quiet', about),
     ...commands.map(([label, command]) => h('p', 'field', label, h('code', '', command))),
