@@ -150,11 +150,19 @@ export const section = (title, action, ...children) =>
  * @param {Record<string, string>} labels Keyed by path.
  * @param {string} current The path to highlight.
  */
-export const chips = (labels, current) =>
-  h(
-    'div',
-    'chips',
-    Object.entries(labels).map(([path, label]) =>
-      h('a', { href: BASE + path, className: 'button', ariaCurrent: path === current ? 'page' : null }, label),
-    ),
+export function chips(labels, current) {
+  const links = Object.entries(labels).map(([path, label]) =>
+    h('a', { href: BASE + path, className: 'button', ariaCurrent: path === current ? 'page' : null }, label),
   );
+  const row = h('div', 'chips', links);
+
+  // A phone may have no room for all links, so the current one is scrolled into view once they have been laid out.
+  const observer = new ResizeObserver(() => {
+    const right = row.querySelector('[aria-current]')?.getBoundingClientRect().right;
+    if (!right) return;
+    row.scrollLeft = right - row.clientWidth;
+    observer.disconnect();
+  });
+  observer.observe(row);
+  return row;
+}

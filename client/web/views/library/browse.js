@@ -43,7 +43,7 @@ const types = () => Object.keys(ORDERS).filter((type) => type !== 'playlist' || 
  */
 export function libraryTabs(current) {
   const labels = Object.fromEntries(types().map((type) => [`/library/${type}s`, TYPE_HEADINGS[type]]));
-  const tabs = chips(
+  return chips(
     {
       ...labels,
       ...(!isGuest() && {
@@ -55,16 +55,6 @@ export function libraryTabs(current) {
     },
     current,
   );
-
-  // A phone has no room for all tabs, so the current one is scrolled into view once they have been laid out.
-  const observer = new ResizeObserver(() => {
-    const { right } = (tabs.querySelector('[aria-current]') ?? tabs).getBoundingClientRect();
-    if (right === 0) return;
-    tabs.scrollLeft = right - tabs.clientWidth;
-    observer.disconnect();
-  });
-  observer.observe(tabs);
-  return tabs;
 }
 
 /** @param {import('../../types.js').Context} context */
