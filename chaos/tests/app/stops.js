@@ -2,6 +2,8 @@
 // A new view, menu or dialog needs a line here.
 
 const SONG_MENU = 'More about {{title}}';
+/** The first row is the operator's own, whose menu is shorter. */
+const OTHER_ACCOUNT = '#people li:nth-child(2) button';
 
 export const guestStops = ({ room, album }) => ({
   'guest-queue': `/j/${room}`,
@@ -155,7 +157,7 @@ export const accountStops = () => ({
   shortcuts: ['/account', '#shortcuts'],
   'offer-login': ['/account', '#offer-login'],
   'app-password': ['/account', '#new-app-password'],
-  listenbrainz: ['/account', 'Connect'],
+  listenbrainz: ['/account', '#connect-listenbrainz'],
   'invite-account': ['/account', '#invite-account'],
   'delete-account': ['/account', '#delete-account'],
   'link-device': '/link',
@@ -168,10 +170,10 @@ export const accountStops = () => ({
   'skipped-files': ['/server/library', '#skipped-0'],
   accounts: '/server/people',
   'add-person': ['/server/people', '#add-person'],
-  'account-menu': ['/server/people', 'Manage {{name}}'],
-  'make-operator': ['/server/people', 'Manage {{name}}', 'Make an operator'],
-  'reset-password': ['/server/people', 'Manage {{name}}', 'Reset the password'],
-  'set-region': ['/server/people', 'Manage {{name}}', 'Set the region'],
-  'delete-person': ['/server/people', 'Manage {{name}}', 'Delete'],
+  'account-menu': ['/server/people', OTHER_ACCOUNT],
+  'make-operator': ['/server/people', OTHER_ACCOUNT, 'Make an operator'],
+  'reset-password': ['/server/people', OTHER_ACCOUNT, 'Reset the password'],
+  'set-region': ['/server/people', OTHER_ACCOUNT, 'Set the region'],
+  'delete-person': ['/server/people', OTHER_ACCOUNT, 'Delete'],
   regions: '/server/regions',
 });

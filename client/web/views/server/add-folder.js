@@ -6,7 +6,7 @@ import { withFolder } from '../../state/server.js';
 import { dialog } from '../../ui/dialogs.js';
 import { fill, h } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
-import { t } from '../../ui/language.js';
+import { parts, t } from '../../ui/language.js';
 import { later } from '../../ui/states.js';
 import { snippet } from './parts.js';
 
@@ -45,9 +45,9 @@ function stepsFor(installation, path) {
     ];
   }
 
-  const serviceHint = t(
+  const serviceHint = parts(
     'The packaged service reads {{file}}, and restarts with “{{command}}”. It runs as the user {{user}}, and cannot see {{folder}}.',
-    { file: '/etc/jam/jamd.toml', command: 'systemctl restart jamd', user: 'jam', folder: '/home' },
+    { file: '/etc/jam/jamd.toml', command: h('code', '', 'systemctl restart jamd'), user: 'jam', folder: '/home' },
   );
   return [
     snippet(t('Put this in jamd’s settings file, and restart it:'), setting),

@@ -9,7 +9,7 @@ import { fill, h } from '../../ui/dom.js';
 import { form } from '../../ui/form.js';
 import { duration } from '../../ui/format.js';
 import { select } from '../../ui/forms.js';
-import { t } from '../../ui/language.js';
+import { parts, t } from '../../ui/language.js';
 import { later } from '../../ui/states.js';
 import { caution, snippet } from './parts.js';
 
@@ -66,16 +66,16 @@ function manualSteps(ids) {
   let id = 1;
   while (ids.includes(id)) id += 1;
 
-  const flags = { idFlag: '--id', peersFlag: '--peers' };
+  const flags = () => ({ idFlag: h('code', '', '--id'), peersFlag: h('code', '', '--peers') });
   return [
-    h('p', '', t('This cluster was set up with {{idFlag}} and {{peersFlag}}, so it has no join tokens.', flags)),
+    h('p', '', parts('This cluster was set up with {{idFlag}} and {{peersFlag}}, so it has no join tokens.', flags())),
     snippet(t('As an operator, reserve an id for the new machine’s address:'), `jam cluster add ${id}=HOST:PORT`),
     h(
       'p',
       'quiet',
-      t(
+      parts(
         'Then start jamd there with that {{idFlag}}, all nodes in {{peersFlag}}, an empty data folder, and the cluster’s peer token or a certificate.',
-        flags,
+        flags(),
       ),
     ),
   ];
