@@ -150,7 +150,10 @@ export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } 
     { public_url: string | null; id: string; uses_left: number; expires_unix: number; secret?: string }
   >;
   '/web/logout': Call<Empty>;
-  '/web/members': Call<{ room: string }, { members: (RoomState['members'][0] & { is_wall?: boolean })[]; banned: Person[] }>;
+  '/web/members': Call<
+    { room: string },
+    { members: (RoomState['members'][0] & { is_wall?: boolean })[]; banned: Person[] }
+  >;
   '/web/preview': Call<{ invite?: string; code?: string }, Preview & { secret?: string | null }>;
   '/web/qr': Call<{ text: string }, { rows: string[] }>;
   '/web/queue': Call<
