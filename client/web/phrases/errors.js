@@ -67,7 +67,7 @@ export const ERRORS = {
   listens_only: () => t('You may add songs to none of your rooms; ask an owner for another role.'),
   too_many_waiting: ({ count }) =>
     plural(
-      count,
+      Number(count),
       'A guest may have {{count}} song waiting here; wait until a song of yours begins, or ask a DJ.',
       'A guest may have {{count}} songs waiting here; wait until a song of yours begins, or ask a DJ.',
     ),
