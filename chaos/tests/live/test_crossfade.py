@@ -38,6 +38,9 @@ SETTLE_SECS = 4
 SETTLING_SHARE_MIN = 0.75
 # The joiner must sound at least a second of its first fade.
 JOINED_WINDOWS_MIN = 10
+# The rig gives all threads of a terminal real-time priority. One that starts and decodes at that priority takes every
+# processor from the page, whose card then runs dry. So only the joiner's audio thread gets it.
+ORDINARY_PRIORITY = ("chrt", "--other", "0", "env", "CARD_REAL_TIME=1")
 WINDOW_NS = WINDOW_FRAMES * SEC_NS // heard.RATE
 
 
@@ -52,7 +55,7 @@ class Crossfade(LiveCase):
             _, from_ns = self.record(SETTLE_SECS)
 
             self.wait_for_song("Birch")
-            self.join("joiner", -60)
+            self.join("joiner", -60, prefix=ORDINARY_PRIORITY)
             self.wait_for_song("Cedar")
             rig.cluster.kill_one()
             killed_ns = time.monotonic_ns()
@@ -98,11 +101,11 @@ class Crossfade(LiveCase):
         self.record_stream()
         self.wait_for_listeners(3)
 
-    def join(self, name: str, ppm: int) -> None:
+    def join(self, name: str, ppm: int, prefix: tuple[str, ...] = ()) -> None:
         """Starts a terminal that normalizes, and has no song in its cache."""
         shared_cache = f"{self.rig.folder}/cache"
         jam = [f"{shared_cache}-{name}" if word == shared_cache else word for word in self.rig.jam]
-        self.rig.start(name, [*jam, "join", "--headless", "--host=alsa"], ppm)
+        self.rig.start(name, [*prefix, *jam, "join", "--headless", "--host=alsa"], ppm)
 
     def record_stream(self) -> None:
         """Records the bridge's lossless stream, in the format of a card's recording."""
