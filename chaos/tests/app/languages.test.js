@@ -25,8 +25,11 @@ after(() => Promise.all([browser?.close(), server.remove()]));
 
 /** Waits until the page is in this language, and returns the files of languages that it has loaded. */
 async function speaks(tab, tag) {
-  const shown = (tag, label) =>
-    document.documentElement.lang === tag && document.getElementById('language').ariaLabel === label;
+  const shown = (tag, label) => {
+    // Before joining, the picker is behind a button.
+    document.getElementById('show-languages')?.click();
+    return document.documentElement.lang === tag && document.getElementById('language')?.ariaLabel === label;
+  };
   await tab.waitFor(`a picker in ${tag}`, shown, tag, readCatalog(tag).Language);
   const urls = await tab.run(() => performance.getEntriesByType('resource').map(({ name }) => name));
   return [...new Set(urls.flatMap((url) => url.split('/languages/')[1] ?? []))];

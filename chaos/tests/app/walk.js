@@ -197,7 +197,12 @@ class Walker {
     await this.visitImport();
     await this.visitUploads();
     server.jam('play', '--room', ids.room);
-    await this.visitEach(ann, { join: '/join', login: '/login', 'login-language': ['/login', '#language'], wall });
+    await this.visitEach(ann, {
+      join: '/join',
+      login: '/login',
+      'login-language': ['/login', '#show-languages', '#language'],
+      wall,
+    });
 
     for (const [name, path] of Object.entries({ queue, player: '/?player=1', wall })) {
       if (!`live-${name}`.match(this.pattern)) continue;

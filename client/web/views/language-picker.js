@@ -15,6 +15,12 @@ export const languageSetting = () => setting(t('Language'), picker());
 /** For a view that has no settings. */
 export const languagePicker = () => h('div', 'language', picker());
 
+/** Replaces the button that stands for the picker on the pages for joining and logging in. */
+export function showPicker() {
+  document.getElementById('show-languages')?.replaceWith(languagePicker());
+  document.getElementById('language')?.focus();
+}
+
 function picker() {
   /** @type {import('../ui/language.js').Language} */
   const { offered, tag } = Reflect.get(globalThis, 'jamLanguage');

@@ -7,7 +7,7 @@ import { currentPath, go, roomCode } from '../state/address.js';
 import { changed, events, hasAccount, isAdmitted, nodes, offline } from '../state/app.js';
 import { resume } from '../state/rooms.js';
 import { visit } from '../state/visit.js';
-import { fill, h, link } from '../ui/dom.js';
+import { button, fill, link } from '../ui/dom.js';
 import { t } from '../ui/language.js';
 import { empty, failed, loading } from '../ui/states.js';
 import { startBackgroundWork } from './background.js';
@@ -65,12 +65,13 @@ const VIEWS = new Map(
 const notFound = () =>
   empty('search', t('There is no such page'), t('The link may be incomplete.'), link('/', 'button primary', t('Home')));
 
-/** Keeps the space for the language picker, which loads after the view. Without a node, it could change nothing. */
-function languageSlot() {
-  const slot = h('div', 'language');
-  lazy.language().then(({ languagePicker }) => slot.replaceWith(languagePicker()), console.error);
-  return slot;
-}
+/** The picker loads only on a tap, so that a guest's sound does not wait for it. */
+const languageButton = () =>
+  button(t('Language'), async () => (await lazy.language()).showPicker(), {
+    id: 'show-languages',
+    className: 'plain',
+    glyph: 'globe',
+  });
 
 /** Splits the current path, which has the form `/SECTION/ID/PART`. Missing segments are empty. */
 function currentRoute() {
@@ -177,7 +178,7 @@ export function startRoutes(outlet) {
     if (signal.aborted || !element) return;
 
     document.body.classList.toggle('framed', !element.classList.contains('bare'));
-    if (element.classList.contains('gate')) element.append(languageSlot());
+    if (element.classList.contains('gate')) element.append(languageButton());
     outlet.replaceChildren(element);
     // Virtual lists must have their height before the scroll position is restored.
     for (const list of outlet.querySelectorAll('.virtual')) list.dispatchEvent(new Event('attached'));
