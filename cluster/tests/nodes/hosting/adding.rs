@@ -57,6 +57,7 @@ async fn root_leaves_no_file_in_the_party_of_another_user() {
     }
     let ann = Home::new("ann");
     fs::create_dir(ann.path("usb")).expect("a folder");
+    fs::copy(ann.path("Music/slow-tide.opus"), ann.path("usb/a.opus")).expect("a song");
     let _host = ann.silent(&["Music"]).await;
     chown(ann.path("data/node/admin-token"), Some(NOBODY), None).expect("another owner");
 
