@@ -34,7 +34,8 @@ export function roomStops({ room }) {
     'queue-menu': [queue, '#queue-menu'],
     'queue-save': [queue, '#queue-menu', 'Save as a playlist'],
     'request-menu': [queue, '#view #queue [id^=more-]'],
-    'request-note': [queue, '#view #queue [id^=more-]', 'Write a note'],
+    // Only one's own request has a note, and cannot be upvoted.
+    'request-note': [queue, '#view #queue .row:has(.upvotes :disabled) [id^=more-]', 'Write a note'],
     switcher: [queue, '#switch-room'],
     devices: [queue, '#open-devices'],
     calibration: [queue, '#open-devices', '#calibration'],

@@ -17,7 +17,8 @@ export function scheduleLink() {
     id: 'open-schedule',
     ariaLabel: t('Open the schedule'),
   });
-  return h('div', 'row', lines(t('Schedule of this room'), t('Opening hours, announcements')), open);
+  const about = h('span', 'quiet wraps', t('Opening hours, announcements'));
+  return h('div', 'row', h('span', 'lines', h('b', '', t('Schedule of this room')), about), open);
 }
 
 export function alarmsLink() {
