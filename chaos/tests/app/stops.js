@@ -35,7 +35,7 @@ export function roomStops({ room }) {
     'queue-save': [queue, '#queue-menu', 'Save as a playlist'],
     'request-menu': [queue, '#view #queue [id^=more-]'],
     // Only one's own request has a note, and cannot be upvoted.
-    'request-note': [queue, '#view #queue .row:has(.upvotes :disabled) [id^=more-]', 'Write a note'],
+    'request-note': [queue, '#view #queue .row:has(.upvotes:empty) [id^=more-]', 'Write a note'],
     switcher: [queue, '#switch-room'],
     devices: [queue, '#open-devices'],
     calibration: [queue, '#open-devices', '#calibration'],
