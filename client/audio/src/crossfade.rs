@@ -3,7 +3,7 @@
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
 use jam_proto::room::{FadeGains, Room, Tail};
-use jam_proto::time::SharedTime;
+use jam_proto::time::{Flicks, SharedTime};
 
 use super::PlayerState;
 use super::due::{Due, Playhead, Song};
@@ -11,12 +11,17 @@ use super::library::Library;
 use super::ring::CHANNELS;
 use super::spliced_source::SplicedSource;
 
+/// An outgoing song that becomes available during its fade rises to its gain in this time.
+const LATE_RAMP: Flicks = Flicks::from_millis(20);
+
 /// A fade that is being rendered. Its gains are a function of shared time, so every player mixes
 /// the same, whenever it joins.
 pub struct Crossfade {
     /// Plays the outgoing song. Without it, the current song still fades in.
     pub source: Option<SplicedSource>,
     tail: Tail,
+    /// When the source was added, if the fade began without it.
+    added_at: Option<SharedTime>,
     /// The gains at the end of the last block.
     gains: FadeGains,
     /// The samples of the outgoing song, kept so that a block needs no allocation.
@@ -47,7 +52,13 @@ pub fn as_played(mut tail: Tail, room: &Room, library: &Library) -> Tail {
 impl Crossfade {
     /// Starts to render `tail` at `time`.
     pub fn new(tail: Tail, source: Option<SplicedSource>, time: SharedTime) -> Self {
-        Self { source, gains: tail.gains_at(time), tail, samples: Vec::new() }
+        Self { source, gains: tail.gains_at(time), tail, added_at: None, samples: Vec::new() }
+    }
+
+    /// Adds the outgoing song to a fade that began without it.
+    pub fn add_source(&mut self, source: SplicedSource, time: SharedTime) {
+        self.source = Some(source);
+        self.added_at = Some(time);
     }
 
     /// The outgoing song.
@@ -76,9 +87,18 @@ impl Crossfade {
         }
 
         let frames = (out.len() / CHANNELS) as f64;
-        let first = self.tail.gains_at(playhead.time());
-        self.gains = self.tail.gains_at(playhead.after(frames * step).time());
+        let first = self.gains_at(playhead.time());
+        self.gains = self.gains_at(playhead.after(frames * step).time());
         self.add_samples(out, first);
+    }
+
+    fn gains_at(&self, time: SharedTime) -> FadeGains {
+        let mut gains = self.tail.gains_at(time);
+        if let Some(added_at) = self.added_at {
+            let progress = time.since(added_at).0 as f64 / LATE_RAMP.0 as f64;
+            gains.outgoing *= progress.clamp(0.0, 1.0);
+        }
+        gains
     }
 
     /// Like [`Self::mix`], but continues from the last block at its gains, for a fade-out. `rate`

@@ -94,8 +94,21 @@ impl Mixer {
             let source = self.open_tail(&tail, playhead, step, now_ns);
             let tail = crossfade::as_played(tail, room, &self.library);
             self.crossfade = Some(Crossfade::new(tail, source, time));
+        } else {
+            self.add_late_tail(&tail, playhead, step, now_ns);
         }
         true
+    }
+
+    /// A player that joins during a fade may get the current song before the outgoing one.
+    fn add_late_tail(&mut self, tail: &Tail, playhead: Playhead, step: f64, now_ns: i64) {
+        let is_missing = self.crossfade.as_ref().is_some_and(|fade| fade.source.is_none());
+        if is_missing
+            && let Some(source) = self.open_tail(tail, playhead, step, now_ns)
+            && let Some(crossfade) = &mut self.crossfade
+        {
+            crossfade.add_source(source, playhead.time());
+        }
     }
 
     /// Ends the crossfade, unless it is that of `tail`.

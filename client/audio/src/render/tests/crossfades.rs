@@ -89,6 +89,25 @@ fn a_player_that_joins_during_a_fade_sounds_the_same_mix() {
     assert!(worst < 2.0 * CLOSE, "{worst}");
 }
 
+#[test]
+fn an_outgoing_song_that_arrives_during_its_fade_is_mixed_in_without_a_click() {
+    let mut sim = Sim::empty(0.0);
+    let first = sim.add(7 * 44_100, 44_100);
+    let second = sim.add(9 * 48_000, 48_000);
+    sim.bring(&second);
+    sim.event(1.0, EventKind::Played);
+    plan_fade(&mut sim);
+
+    sim.began = 5.2;
+    sim.run_until(5.7);
+    sim.bring(&first);
+    sim.run_until(7.5);
+
+    let worst = worst_in_fade(&sim, &PLANNED, 6.3..7.5);
+    assert!(worst < 2.0 * CLOSE, "{worst}");
+    assert!(sim.steepest(5.6, 7.5) < 0.1, "{}", sim.steepest(5.6, 7.5));
+}
+
 /// The worst difference from a fade-out of `sound` that ends at second `until`.
 fn worst_in_fade_out(sim: &Sim, until: f64, sound: impl Fn(f64) -> f64) -> f64 {
     let gain = |seconds: f64| (((until - seconds) / 0.4).min(1.0) * FRAC_PI_2).sin();
