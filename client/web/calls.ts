@@ -130,7 +130,7 @@ export type ImportPreview = {
 export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } & {
   '/web/accept': Call<{ invite: string }>;
   '/web/account': AccountCall;
-  '/web/address': Call<Empty, { public_url: string | null; origins: string[] }>;
+  '/web/address': Call<Empty, { public_url: string | null; origins: string[]; node_urls?: string[] }>;
   '/web/create': Call<{ name: string; session: string; user?: string }, { room: string }>;
   '/web/export': Call<
     { playlist: string; prefix: string; base: string; user: string },

@@ -18,6 +18,7 @@ const PARTS = [
   async () => (await lazy.party()).startParty(),
   async () => (await lazy.extras()).startExtras(),
   async () => (await lazy.invite()).watchWall(),
+  async () => (await lazy.discovery()).discoverNodes(),
 ];
 
 export function startBackgroundWork() {

@@ -49,6 +49,7 @@ const forAll = {
   schedule: () => styled('schedules', import('./schedules/schedule.js')),
   speakersPage: () => styled('player', styled('schedules', import('./speakers/speakers.js'))),
   mosaic: () => import('../ui/mosaic.js'),
+  discovery: () => import('../state/discovery.js'),
 };
 
 const forAllButGuests = {

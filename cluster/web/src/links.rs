@@ -102,10 +102,15 @@ pub fn is_wall(shard: &Shard, member: &Author, room: &RoomCode) -> bool {
     member.id().is_some_and(|id| shard.people().is_wall(id, room))
 }
 
-/// The page may have been opened on loopback, or at a node that has stopped since.
+/// The page may have been opened on loopback, or at a node that has stopped since. So `origins` are
+/// those of this node. `node_urls` are those of all nodes, to which the page can fail over.
 pub async fn address(State(web): State<Arc<Web>>) -> Response {
     let mut members = web.rooms.group.status().members;
     members.retain(|member| member.place == web.rooms.group.place());
     let public_url = &web.accounts.directory.settings.public_url;
-    respond(&json!({"public_url": public_url, "origins": web.settings.origins.of(&members)}))
+    respond(&json!({
+        "public_url": public_url,
+        "origins": web.settings.origins.of(&members),
+        "node_urls": web.node_urls(),
+    }))
 }
