@@ -1,5 +1,6 @@
 //! The HTTP client for a radio station, which turns its address into live sound.
 
+mod batch;
 mod body;
 pub(crate) mod connect;
 mod hls;

@@ -5,19 +5,15 @@ use std::time::Duration;
 use jam_fetch::Response;
 use jam_sender::hls::Position;
 use jam_sender::{Decoding, Sender};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
-use super::body::{read_to, title_interval};
+use super::batch::Batch;
+use super::body::title_interval;
 use super::connect::{Source, Stream};
 use super::problem::Problem;
 
 /// This is above FLAC at 192 kHz. It bounds the work for a server that sends anything but sound.
 const BYTES_PER_SEC_MAX: f64 = 1_048_576.0;
-/// Bytes are gathered for this long, or up to this many, before they go to the decoder. A server
-/// may send each frame of 26 ms as a chunk of its own. A busy machine takes longer than that to
-/// wake the decoder and to return from a sleep, so it would fall further behind with each chunk.
-const GATHER_TIME: Duration = Duration::from_millis(100);
-const GATHER_BYTES: usize = 64 * 1024;
 /// A connection is given up after between one and two of these without sound.
 const SOUND_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -73,18 +69,13 @@ async fn transfer(
         }
         sleep(pause).await;
 
-        let Some(next) = response.chunk().await? else { return Ok(()) };
-        bytes = next.to_vec();
-        let gathered = timeout(GATHER_TIME, read_to(GATHER_BYTES, response, &mut bytes)).await;
-        let outcome = match gathered {
-            Ok(Ok(false)) | Err(_) => continue,
-            Ok(Ok(true)) => Ok(()),
-            Ok(Err(error)) => Err(error),
-        };
-
-        // What came before the end is still played.
-        decoding.push(bytes).await;
-        return outcome;
+        let batch = Batch::gather(response).await;
+        if let Some(end) = batch.end {
+            // What came before the end is still played.
+            decoding.push(batch.bytes).await;
+            return end;
+        }
+        bytes = batch.bytes;
     }
 }
 
