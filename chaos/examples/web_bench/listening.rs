@@ -93,6 +93,7 @@ pub fn together(library: &Path, ppm: i32, figures: &mut Figures) -> Result<()> {
         figures.add("tap to sound, as a new guest, ms", (first_ns - tap_ns) as f64 / 1e6);
         let first = skews_us(page, &ann, (first_ns, until_ns), |_| true).first().copied();
         figures.add("that sound from `jam join`'s, µs", first.context("no sound")?.abs());
+        figures.add("from that sound until within 1 ms, ms", settling_ms(page, &ann, first_ns));
     }
     let underruns = [dry, dry_too].concat();
     let is_steady = |at_ns: i64| {
@@ -172,6 +173,18 @@ pub fn bare_page(library: &Path, figures: &mut Figures) -> Result<()> {
     page.run(LOOP_AT_A_TAP)?;
     page.tap("name")?;
     page.hide(|| measure_cpu(&page, "that only loops a buffer, hidden", &[CPU_SPAN], figures))
+}
+
+/// How long after its first sound a page was still more than 1 ms from another player. Only the
+/// time before it counts as steady is searched.
+fn settling_ms(page: &Heard, other: &Heard, first_ns: i64) -> f64 {
+    let is_apart = |at_ns: &i64| {
+        let skews = skews_us(page, other, (*at_ns, at_ns + 1), |_| true);
+        skews.iter().any(|skew| skew.abs() > 1000.0)
+    };
+    let looks = (first_ns..first_ns + AFTER_START_NS).step_by(LOOK_EVERY_NS);
+    let last_apart_ns = looks.filter(is_apart).max();
+    last_apart_ns.map_or(0.0, |at_ns| (at_ns - first_ns + LOOK_EVERY_NS as i64) as f64 / 1e6)
 }
 
 /// How much later `a` sounds than `b`, at each sampled instant.
