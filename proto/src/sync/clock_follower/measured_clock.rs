@@ -7,8 +7,6 @@ use crate::sync::{ClockFilter, MapId, Probe};
 /// `SLEWED_PPB_MAX` to do so.
 const SLEWED_OVER_NS: i64 = 2_000_000_000;
 const SLEWED_PPB_MAX: i64 = 300_000;
-/// The tolerance by which a valid exchange may still disagree with a correct bound.
-const DISAGREE_NS: i64 = 1_000_000;
 /// Converts a ratio to parts in 10^9.
 const PPB_PER_UNIT: i64 = 1_000_000_000;
 
@@ -72,8 +70,9 @@ impl MeasuredClock {
     }
 
     /// Whether the probes contradict the estimate. An exchange bounds the offset strictly, by half
-    /// of its round trip. If the estimate lies outside that bound, the node's clock was restarted
-    /// instead of continued.
+    /// of its round trip. If the estimate's own bound does not reach that far, the node's clock was
+    /// restarted, or its drift was learnt while it slewed. The filter would take the exchange for
+    /// an outlier, and go on claiming its bound.
     fn is_refuted_by(&self, probes: &[Probe]) -> bool {
         let Some(best) = probes.iter().min_by_key(|probe| probe.rtt_ns()) else { return false };
         let Some(estimate) = self.filter.estimate(best.back_ns) else { return false };
@@ -81,6 +80,6 @@ impl MeasuredClock {
         // Neither delay would be negative if the estimate were exact.
         let outbound_ns = best.received.since(estimate.map.at(best.sent_ns)).as_nanos();
         let return_ns = estimate.map.at(best.back_ns).since(best.replied).as_nanos();
-        outbound_ns.min(return_ns) < -(estimate.bound_ns() + DISAGREE_NS)
+        outbound_ns.min(return_ns) < -estimate.bound_ns()
     }
 }

@@ -234,8 +234,9 @@ fn a_restarted_clock_is_measured_again() {
     let last = TimeReply { epoch: 1, set_raw_ns: 5, ..TimeReply::default() };
     let burst = |clock: &SharedMap| Burst { probes: vec![probe(clock)], last: last.clone() };
     clock.observe(&burst(&truth(0)), true);
-    clock.observe(&burst(&truth(300_000)), true);
-    assert!(off_ns(&clock, &truth(0)) < 299_000, "noise is filtered");
+    // An exchange can be off by half of its round trip.
+    clock.observe(&burst(&truth(50_000)), true);
+    assert!(off_ns(&clock, &truth(0)) < 49_000, "noise is filtered");
     clock.observe(&burst(&truth(50 * MILLI)), true);
     assert!(off_ns(&clock, &truth(50 * MILLI)).abs() < 100_000);
 }
@@ -282,6 +283,32 @@ fn the_bound_covers_a_follower_that_slewed_towards_another_leader() {
     for _ in 0..2 {
         listener.hear_leader(source(2, 3, 1), &truth(MILLI));
         let off_ns = listener.off_by(&truth(MILLI)).abs();
+        let published = listener.published();
+        assert!(off_ns <= published.bound_ns, "{off_ns} ns off, {published:?}");
+    }
+}
+
+#[test]
+fn the_bound_covers_a_next_leader_whose_drift_was_learnt_while_it_slewed() {
+    let mut listener = Listener::new();
+    let follows = TimeReply { error_bound_ns: 60_000, ..reply(source(2, 1, 1)) };
+    let leads = TimeReply { leads: true, ..reply(source(2, 2, 1)) };
+    let quick_ns = 20_000;
+
+    // The node has just started. Its slewing looks like a drift of -20 ppm, but it has ended.
+    listener.receive_burst(follows.clone(), 8, quick_ns, &truth(200_000));
+    listener.raw_ns += 10 * SECOND;
+    listener.receive_burst(follows.clone(), 8, quick_ns, &truth(0));
+    listener.raw_ns += 9 * SECOND;
+
+    // The probe that searches for a leader is too slow to correct that.
+    listener.receive_burst(follows, 1, 2 * MILLI, &truth(0));
+
+    for _ in 0..4 {
+        listener.raw_ns += 150 * MILLI;
+        listener.receive_burst(leads.clone(), 8, quick_ns, &truth(0));
+
+        let off_ns = listener.off_by(&truth(0)).abs();
         let published = listener.published();
         assert!(off_ns <= published.bound_ns, "{off_ns} ns off, {published:?}");
     }
