@@ -67,6 +67,8 @@ class Output:
         self.env = self.server.env if self.server else private_environment(self.home)
         self.room = json.loads(self.run("create", kind).splitlines()[-1])["room"]
         self.run("add", self.room, folder / "song.wav")
+        # The clicks must keep their interval. A seek would break it, and the players could be compared at different clicks.
+        self.run("repeat", self.room, "one")
         self.skews_us: list[float] = []
         self.wakes_ms: list[float] = []
 
@@ -75,8 +77,7 @@ class Output:
 
     @contextmanager
     def players(self, *names: str) -> Iterator[None]:
-        """Plays the song from its start, and waits until these players sound."""
-        self.run("seek", self.room, "0")
+        """Plays the song, and waits until these players sound."""
         self.run("play", self.room)
         with ExitStack() as stack:
             traces = [self.home / f"{name}.trace" for name in names]
