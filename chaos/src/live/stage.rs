@@ -258,6 +258,7 @@ async fn start_clients(
     let world = mesh.connect_here("office").await?;
     if load.people {
         crowd.spawn(Member::new(&world, context.clone()).run());
+        crowd.spawn(Member::stay_logged_in(world.clone(), context.clone()));
         crowd.spawn(Party::new(&world, context.clone()).run());
     }
     let addresses = context.addresses.clone();

@@ -30,6 +30,10 @@ const TIMEOUT: Duration = Duration::from_millis(1500);
 const PAUSE: Duration = Duration::from_millis(120);
 /// The most token rotations in one login.
 const ROTATIONS_MAX: u64 = 8;
+/// The number of the login that never ends. The others count from 1.
+const LASTING_LOGIN: u64 = 0;
+/// The pause between the token rotations of that login.
+const LASTING_PAUSE: Duration = Duration::from_secs(1);
 
 /// The workload of one person. It switches nodes between calls.
 pub struct Member {
@@ -45,7 +49,12 @@ pub struct Member {
 impl Member {
     /// Creates the member on the machine of `world`.
     pub fn new(world: &World, context: WorkloadContext) -> Self {
-        let mut random = Stream::new(context.seed, "member");
+        Self::with_stream(world, context, "member")
+    }
+
+    /// Creates a person who draws from the random stream of this name.
+    fn with_stream(world: &World, context: WorkloadContext, stream: &str) -> Self {
+        let mut random = Stream::new(context.seed, stream);
         let nodes = Nodes::of(world, &context, &mut random);
         Self {
             context,
@@ -64,10 +73,30 @@ impl Member {
         let _ = timeout(time_left, self.cycle_logins()).await;
     }
 
+    /// Runs a second person, who keeps one login until the workload ends. The first person may be
+    /// between two logins when the quorum is lost, and then has no token that could expire.
+    pub(crate) async fn stay_logged_in(world: World, context: WorkloadContext) {
+        let time_left = context.time_left();
+        let mut person = Self::with_stream(&world, context, "resident");
+        // The rotations never stop, so the timeout is their normal end.
+        let _ = timeout(time_left, person.keep_rotating()).await;
+    }
+
+    async fn keep_rotating(&mut self) {
+        let credentials = self.register("Resident").await;
+        self.log_in(&credentials).await;
+        self.login = LASTING_LOGIN;
+
+        loop {
+            sleep(LASTING_PAUSE).await;
+            self.rotate().await;
+        }
+    }
+
     /// Registers, and then repeats for ever: log in, rotate the tokens, end the login, and try its
     /// tokens again. A login ends by the reuse of an old token, a logout, or a logout everywhere.
     async fn cycle_logins(&mut self) {
-        let credentials = self.register().await;
+        let credentials = self.register("Member").await;
         loop {
             self.log_in(&credentials).await;
             let first = self.refresh;
@@ -90,8 +119,8 @@ impl Member {
     }
 
     /// Creates the account, and returns its credentials.
-    async fn register(&mut self) -> Credentials {
-        let (invite, credentials) = invitation("Member", &Purpose::Account, &mut self.random);
+    async fn register(&mut self, name: &str) -> Credentials {
+        let (invite, credentials) = invitation(name, &Purpose::Account, &mut self.random);
         let credentials = Credentials { password: "chaos password".to_owned(), ..credentials };
 
         loop {
