@@ -67,7 +67,7 @@ class Output:
         self.env = self.server.env if self.server else private_environment(self.home)
         self.room = json.loads(self.run("create", kind).splitlines()[-1])["room"]
         self.run("add", self.room, folder / "song.wav")
-        # The clicks must keep their interval. A seek would break it, and the players could be compared at different clicks.
+        # A seek would break the clicks' interval, and the players could then be compared at different clicks.
         self.run("repeat", self.room, "one")
         self.skews_us: list[float] = []
         self.wakes_ms: list[float] = []
