@@ -189,7 +189,7 @@ impl Player {
 
         if self.current.is_none() {
             self.votes.clear();
-            if let Some(row) = self.row(0) {
+            if let Some(row) = self.row(0).or_else(|| self.first_of_next_round()) {
                 self.begin(row);
             }
         }
@@ -437,6 +437,13 @@ impl Player {
 
     fn row(&self, at: usize) -> Option<Row> {
         self.upcoming().into_iter().nth(at)
+    }
+
+    /// On repeat, a list starts again even if all songs of this round have become requests.
+    fn first_of_next_round(&self) -> Option<Row> {
+        let list = self.list().filter(|_| self.repeat == Repeat::All)?;
+        let (_, left) = List { used: BTreeSet::new(), ..list.clone() }.split();
+        Some(listed(list, *left.first()?))
     }
 
     fn list(&self) -> Option<&List> {

@@ -23,7 +23,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use jam_proto::command::Command;
 use jam_proto::level::FeatureLevel;
-use jam_reference::{Control, DJS, Person, Player, Random, Row, Song};
+use jam_reference::{Control, DJS, Person, Player, Random, Repeat, Row, Song, Source};
 
 use self::jam::{ANN, Jam, length_secs};
 
@@ -59,6 +59,31 @@ fn random_controls_play_the_same_songs_as_the_reference() {
 #[test]
 fn random_controls_play_the_same_songs_while_the_room_fades() {
     run_seeds(FADING_SEEDS, Changes::Fading);
+}
+
+#[test]
+fn a_repeated_list_starts_again_after_its_only_song_has_played_as_a_request() {
+    let jam = Jam::at_level(FeatureLevel::TRUST, &[2, 1]);
+    let mut run = Run { jam, player: Player::default(), ready: 0 };
+    let mut random = Random::new(0);
+    let controls = [
+        Control::Start { source: Source::Album, songs: vec![1, 2], first: 0, seed: 0, now: true },
+        Control::Repeat(Repeat::All),
+        Control::Request(vec![3], false),
+        // Song 2 goes ahead of the request, and song 1 leaves the list.
+        Control::Move(1, Some(0)),
+        Control::RemoveCurrent,
+    ];
+    for control in &controls {
+        run.control(ANN, control, &mut random);
+    }
+
+    let mut heard = Vec::new();
+    for _ in 0..3 {
+        run.end_song();
+        heard.extend(run.jam.heard());
+    }
+    assert_eq!(heard, [3, 2, 2]);
 }
 
 fn run_seeds(default_seeds: &str, changes: Changes) {
