@@ -441,7 +441,11 @@ impl Player {
 
     /// On repeat, a list starts again even if all songs of this round have become requests.
     fn first_of_next_round(&self) -> Option<Row> {
-        let list = self.list().filter(|_| self.repeat == Repeat::All)?;
+        if self.repeat != Repeat::All {
+            return None;
+        }
+
+        let list = self.list()?;
         let (_, left) = List { used: BTreeSet::new(), ..list.clone() }.split();
         Some(listed(list, *left.first()?))
     }
