@@ -88,3 +88,14 @@ async fn a_guest_is_banned_after_a_kick() {
     assert_eq!(sam.refusal(&format!("status {room}")).await.0, "not_member");
     assert_eq!(kim.refusal(&enter).await.0, "invite_void");
 }
+
+#[tokio::test(flavor = "local", start_paused = true)]
+async fn an_invite_names_its_room_and_keeps_the_default_room() {
+    let cluster = Cluster::start(1, &["--renditions=none"]).await;
+    let host = Jam::at(&cluster, &[1]).named("host");
+    host.claim(&cluster).await;
+    host.all(&["create Kitchen", "create Study"]).await;
+
+    host.expect_shown("invite Kitchen", "the link opens 'Kitchen'").await;
+    host.expect_shown("invite", "the link opens 'Study'").await;
+}

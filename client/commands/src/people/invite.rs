@@ -5,14 +5,17 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use jam_listener::error::Failure;
+use jam_listener::options::Options;
 use jam_listener::options::room_arg::RoomArg;
 use jam_listener::options::target::Target;
+use jam_listener::print::text;
 use jam_proto::people::{Purpose, Role};
 use jam_screen::commands::JobKind;
 
 use super::invites;
 use crate::common::run::{Context, Run};
 use crate::common::values;
+use crate::common::view::View;
 
 /// Create an invite link and a QR code for guests
 #[derive(Args, Debug, Clone)]
@@ -37,8 +40,12 @@ pub struct InviteArgs {
 impl Run for InviteArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
-        let room = Target::find(options, self.room.word()).await?.room;
-        invites::make(options, &Purpose::Room(room, self.role), self.lifetime, self.uses).await
+        let target = Target::find(options, self.room.word()).await?;
+        let purpose = Purpose::Room(target.room.clone(), self.role);
+        invites::make(options, &purpose, self.lifetime, self.uses).await?;
+
+        name_room(options, target).await;
+        Ok(())
     }
 
     fn changes_something(&self) -> bool {
@@ -47,6 +54,19 @@ impl Run for InviteArgs {
 
     fn on_screen(&self) -> Option<JobKind> {
         Some(JobKind::Invite)
+    }
+}
+
+/// Says which room the link opens, because the default room may not be the one that the user has in
+/// mind. The link exists already, so a failure only leaves this remark out.
+async fn name_room(options: &Options, target: Target) {
+    if !options.output().is_text() || options.quiet {
+        return;
+    }
+
+    let mut target = Target::for_one_command(target.cluster, target.room);
+    if let Ok(view) = View::of(&mut target).await {
+        options.output().remark(&format!("the link opens '{}'", text::clean(view.room.name())));
     }
 }
 
