@@ -122,6 +122,9 @@ async fn a_list_is_named_on_repeat_and_not_after_it_was_deleted() {
     wait("the next round", async || (ann.rows("queue").await.len() > 4).then_some(())).await;
     let shown = ann.typed("queue").await;
     assert_eq!(shown.matches("added by").count(), 1, "{shown}");
+    for command in ["queue", "status", "queue --all"] {
+        ann.expect_shown(command, "Next from Short (2 songs, shuffle off):").await;
+    }
 
     ann.all(&["repeat off", "clear", "playlist delete Short"]).await;
     let shown = ann.typed("clear --undo").await;

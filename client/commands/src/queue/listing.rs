@@ -13,7 +13,7 @@ use jam_proto::wire::v1::OrderPage;
 use serde_json::Value;
 
 use crate::common::look::{LookArgs, report_age, with_age};
-use crate::common::order::show::OrderPrinter;
+use crate::common::order::show::{OrderPrinter, one_round};
 use crate::common::remarks::Remarks;
 use crate::common::view::View;
 
@@ -56,7 +56,7 @@ impl<'a> Listing<'a> {
         let entries = view.room.queue_at(view.settled());
 
         self.show(&entries, EMPTY, || match OrderPrinter::with_sections(view, order) {
-            Some(printer) => printer.entries(&entries),
+            Some(printer) => printer.entries(&one_round(view, order)),
             None => {
                 let sounding = view.room.at(view.settled());
                 let remarks = Remarks::of(view, order);

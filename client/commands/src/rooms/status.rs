@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 
 use crate::common::look::{LookArgs, report_age, with_age};
 use crate::common::order::read;
-use crate::common::order::show::OrderPrinter;
+use crate::common::order::show::{OrderPrinter, one_round};
 use crate::common::remarks::Remarks;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
@@ -188,7 +188,7 @@ fn status_text(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetai
 /// Describes the songs after the current one.
 fn upcoming_text(view: &View, order: Option<&wire::OrderPage>) -> String {
     let current = view.current().entry.map(|entry| entry.id);
-    let queue = view.room.queue_at(view.settled());
+    let queue = one_round(view, order);
     let upcoming: Vec<_> = queue.into_iter().filter(|entry| Some(entry.id) != current).collect();
 
     let sections =

@@ -180,6 +180,19 @@ impl<'a> OrderPrinter<'a> {
     }
 }
 
+/// The queue's entries for a table, from the current song on. A short list on repeat is queued many
+/// times over, and a table shows it once.
+pub(crate) fn one_round(view: &View, order: Option<&OrderPage>) -> Vec<Entry> {
+    let mut entries = view.room.queue_at(view.settled());
+    if let Some(order) = order
+        && order.list.is_some()
+        && view.room.repeat() == Repeat::All
+    {
+        entries.truncate(1 + read::total(order));
+    }
+    entries
+}
+
 fn heading(order: &OrderPage, section: &str, count: usize) -> String {
     let mut facts = vec![text::count(count, "song")];
     let name = match (section, &order.list) {
