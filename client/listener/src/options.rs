@@ -20,6 +20,7 @@ pub mod target;
 mod tls;
 pub mod value_sources;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,6 +33,7 @@ use jam_proto::author::Author;
 use jam_proto::ids::check_user_name;
 use jam_world::system;
 
+use self::known_rooms::KnownRooms;
 use self::value_sources::ValueSources;
 use crate::error::Failure;
 use crate::net::login::Login;
@@ -192,6 +194,14 @@ impl Options {
         self.state_dir
             .clone()
             .map_or_else(|| home_folder("XDG_STATE_HOME", ".local/state", "--state-dir"), Ok)
+    }
+
+    /// The names of the rooms that this user has used, by their codes.
+    #[doc(hidden)]
+    pub fn room_names(&self) -> BTreeMap<String, String> {
+        let known = self.state_dir().map(|folder| KnownRooms::all(&folder)).unwrap_or_default();
+        let named = known.into_iter().filter(|known| !known.name.is_empty());
+        named.map(|known| (known.room, known.name)).collect()
     }
 
     /// The latency corrections that were saved for this machine's outputs. Without a state folder,

@@ -161,3 +161,19 @@ async fn a_speaker_plays_for_its_borrower_and_has_its_own_volume_after_a_crash()
     let _speaker = bob.spawn(listen);
     assert_eq!(volume().await, 30);
 }
+
+#[tokio::test(flavor = "local", start_paused = true)]
+async fn the_list_of_speakers_names_the_other_room_in_which_one_sounds() {
+    let cluster = Cluster::start(1, &["--renditions=none"]).await;
+    let bob = Jam::at(&cluster, &[1]).named("bob");
+    bob.claim(&cluster).await;
+    bob.all(&["create Kitchen", "create Study"]).await;
+    let listed = async |state: &str| {
+        wait(state, async || bob.typed("speakers").await.contains(state).then_some(())).await;
+    };
+
+    let _radio = bob.listen("Kitchen");
+    listed("has the sound").await;
+    let _laptop = bob.listen("Study");
+    listed("sounds in 'Kitchen'").await;
+}

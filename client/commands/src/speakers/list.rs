@@ -78,8 +78,9 @@ pub(super) fn print(options: &Options, list: &SpeakerList, is_shown: impl Fn(&Sp
     let mut shown = speakers::rows(list);
     shown.retain(is_shown);
 
+    let room_names = options.room_names();
     let row = |speaker: &Speaker| {
-        let cells = speakers::cells(speaker, &list.house, &list.room);
+        let cells = speakers::cells(speaker, &list.house, &list.room, &room_names);
         cells
             .into_iter()
             .chain([speaker.id.clone()])

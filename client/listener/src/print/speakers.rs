@@ -1,6 +1,6 @@
 //! A speaker in words and as JSON.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jam_proto::wire::v1::{HouseSpeaker, Listener, Speaker, SpeakerList, Takeover};
 use serde_json::{Value, json};
@@ -32,8 +32,13 @@ pub fn in_house<'a>(speaker: &Speaker, house: &'a [HouseSpeaker]) -> Option<&'a 
     house.iter().find(|entry| entry.id == speaker.house)
 }
 
-/// Its name, its state as seen from a room, and its volume.
-pub fn cells(speaker: &Speaker, house: &[HouseSpeaker], room: &str) -> [String; 3] {
+/// Its name, its state as seen from a room, and its volume. `room_names` is keyed by room code.
+pub fn cells(
+    speaker: &Speaker,
+    house: &[HouseSpeaker],
+    room: &str,
+    room_names: &BTreeMap<String, String>,
+) -> [String; 3] {
     let name = text::clean(&speaker.name);
     let state = match in_house(speaker, house) {
         Some(entry) if !entry.is_running => return [name, "not running".to_owned(), String::new()],
@@ -42,7 +47,10 @@ pub fn cells(speaker: &Speaker, house: &[HouseSpeaker], room: &str) -> [String; 
         _ if !speaker.asked_room.is_empty() => "getting ready".to_owned(),
         _ if !speaker.sounds => "silent".to_owned(),
         _ if speaker.room == room => "has the sound".to_owned(),
-        _ => "sounds in another room".to_owned(),
+        _ => match room_names.get(&speaker.room) {
+            Some(name) => format!("sounds in '{}'", text::clean(name)),
+            None => "sounds in another room".to_owned(),
+        },
     };
     let volume = if speaker.muted { "muted".to_owned() } else { format!("{}%", speaker.volume) };
     [name, state, volume]

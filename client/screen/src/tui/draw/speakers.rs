@@ -1,5 +1,7 @@
 //! The speaker picker.
 
+use std::collections::BTreeMap;
+
 use jam_listener::print::speakers;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -24,11 +26,13 @@ const KEYS: [(Action, &str); 6] = [
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect, last: Rect) {
     let picker = &model.speakers;
     let room = model.room().map_or("", |room| room.code().as_str());
+    // Drawing reads no files.
+    let no_names = BTreeMap::new();
 
     canvas.line(&mut area, "Your speakers", Style::new().bold());
     Table::new(COLUMNS, area.width).list(canvas, area, &picker.cursor, picker.rows.len(), |row| {
         let speaker = picker.rows.get(row)?;
-        let [name, state, volume] = speakers::cells(speaker, &picker.house, room);
+        let [name, state, volume] = speakers::cells(speaker, &picker.house, room, &no_names);
         let name = if speaker.id == picker.own { format!("{name} (this one)") } else { name };
         let style = if speaker.sounds { Style::new() } else { model.theme.muted };
         Some(([name, state, volume], style))
