@@ -86,3 +86,42 @@ test('the library follows a playlist that is deleted and restored elsewhere', as
   await ann.lacks('#deleted-playlists [aria-label="Restore Road trip"]');
   assert.deepEqual(ann.problems, []);
 });
+
+test('the page of a playlist returns when that is restored elsewhere', async () => {
+  server.jam('playlist', 'create', 'Garden party');
+  const { playlists } = await ann.rpc('Playlists/List');
+  const playlist = playlists.find(({ row }) => row.title === 'Garden party').row.id;
+  await ann.go(`/playlist/${playlist}`);
+  await ann.says('#view h1', 'Garden party');
+
+  await ann.rpc('Playlists/Delete', { playlist });
+  await ann.says('#view .empty', 'Try again');
+  await ann.rpc('Trash/Restore', { playlist });
+  await ann.says('#view h1', 'Garden party');
+  assert.deepEqual(ann.problems, []);
+});
+
+test('Enter in the search field finds what is new since the text was typed', async () => {
+  await ann.go('/search');
+  await ann.fill('#search', 'zephyr');
+  await ann.says('#found', 'Nothing found');
+
+  server.jam('playlist', 'create', 'Zephyr winds');
+  await ann.page.keyboard.press('Enter');
+  await ann.says('#found', 'Zephyr winds');
+  assert.deepEqual(ann.problems, []);
+});
+
+test('Home follows the rooms that are changed elsewhere, and keeps the focus on a tile', async () => {
+  const { room } = server.jam('create', 'Kitchen');
+  const tile = `#rooms a[href$="${room}"]`;
+  await ann.go('/');
+  await ann.says(tile, 'Kitchen');
+  await ann.run((tile) => document.querySelector(tile).focus(), tile);
+
+  server.jam('add', '--find', 'paper rivers');
+  server.jam('create', 'Garden');
+  await ann.says(`${tile}:focus`, 'Paper Rivers');
+  await ann.says('#rooms', 'Garden');
+  assert.deepEqual(ann.problems, []);
+});

@@ -4,7 +4,7 @@ import { keep } from '../../kept.js';
 import { randomHex } from '../../net/random.js';
 import { mayAdd, shuffleLibrary } from '../../state/adding.js';
 import { go, roomCode } from '../../state/address.js';
-import { hasAccount, isGuest, nodes, player, rpc, userName } from '../../state/app.js';
+import { changed, hasAccount, isGuest, nodes, offline, player, rpc, userName } from '../../state/app.js';
 import { asRow, catalog } from '../../state/catalog.js';
 import { control } from '../../state/commands.js';
 import { createRoom } from '../../state/new-room.js';
@@ -12,7 +12,7 @@ import { isOwnPersonal, listRooms, resume } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
-import { avatar, button, chips, fill, h, heading, lines, link, section } from '../../ui/dom.js';
+import { avatar, button, chips, fill, h, heading, lines, link, live, section } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { ask, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
@@ -29,6 +29,7 @@ import { openMenu, pathOf, shelf } from './rows.js';
 /** @import {RoomSummary} from '../../types.js' */
 
 const MIXES_WAIT_MS = 400;
+const ROOMS_POLL_MS = 5_000;
 /** Fewer items to resume would leave most of a row of covers empty, so they become tiles below the newest albums. */
 const RESUME_COVERS_MIN = 4;
 const SHELF_ITEMS = 10;
@@ -46,8 +47,11 @@ const seed = Math.floor(Math.random() * 2 ** 31);
  */
 let hasShown = false;
 
-/** Only the rooms are essential. Any other part is left out if it fails, since its own view reports errors. */
-export async function homeView() {
+/**
+ * Only the rooms are essential. Any other part is left out if it fails, since its own view reports errors.
+ * @param {import('../../types.js').Context} context
+ */
+export async function homeView({ signal }) {
   // A guest reads the library through their room.
   if (isGuest()) await resume();
 
@@ -62,21 +66,19 @@ export async function homeView() {
   const [added, rooms, recent, wishes, lower] = await loading;
   hasShown = true;
 
-  const ownRoom = rooms.find(isOwnPersonal);
-  const ownTiles = ownRoom?.current ? [resumeTile(ownRoom.room, ownRoom.current)] : [];
-  const tiles = [...ownTiles, ...recent].slice(0, SHELF_ITEMS);
-  const resumeLeads = tiles.length >= RESUME_COVERS_MIN;
-  const resumeSection =
-    tiles.length > 0 &&
-    section(
-      t('Continue listening'),
-      null,
-      h('div', { id: 'continue', className: resumeLeads ? 'shelf' : 'tiles' }, tiles),
-    );
+  const latestRooms = followRooms(signal, rooms);
+  const ownRoom = () => latestRooms().find(isOwnPersonal);
+  const otherRooms = () => latestRooms().filter((room) => !isOwnPersonal(room));
+
+  const tiles = () => resumeTiles(ownRoom(), recent);
+  const tileCount = tiles().length;
+  const resumeLeads = tileCount >= RESUME_COVERS_MIN;
+  const resumeList = h('div', { id: 'continue', className: resumeLeads ? 'shelf' : 'tiles' });
+  live(signal, () => ownRoom()?.current, tiles, resumeList);
+  const resumeSection = tileCount > 0 && section(t('Continue listening'), null, resumeList);
 
   const newest = added && forRoom(resumed, () => shelf(t('Recently added'), added, '/library/albums?order=added'));
-  const otherRooms = rooms.filter((room) => room !== ownRoom);
-  const shared = roomSection(otherRooms, wishes);
+  const shared = roomSection(signal, otherRooms, wishes);
   return h(
     'div',
     'view',
@@ -161,11 +163,34 @@ function phoneLinks() {
 }
 
 /**
+ * Polls the rooms while Home is visible, since the page gets events only for the room that it is in. Returns a function
+ * that gives the latest ones.
+ * @param {AbortSignal} signal
+ * @param {RoomSummary[]} first
+ */
+function followRooms(signal, first) {
+  let rooms = first;
+  const poll = async () => {
+    if (signal.aborted) return;
+    // After a failure, the previous rooms stay until the next poll.
+    if (!document.hidden && !offline.isOn) {
+      rooms = await listRooms().catch(() => rooms);
+      changed();
+    }
+    setTimeout(poll, ROOMS_POLL_MS);
+  };
+
+  setTimeout(poll, ROOMS_POLL_MS);
+  return () => rooms;
+}
+
+/**
  * The wish list is here because guests of these rooms fill it.
- * @param {RoomSummary[]} rooms
+ * @param {AbortSignal} signal
+ * @param {() => RoomSummary[]} rooms
  * @param {HTMLElement | null} wishes
  */
-function roomSection(rooms, wishes) {
+function roomSection(signal, rooms, wishes) {
   const actions = h(
     'div',
     'actions',
@@ -176,12 +201,14 @@ function roomSection(rooms, wishes) {
     ? t('Open the link that you were given.')
     : t('In a room, everybody hears the same music at the same instant.');
 
-  const playing = rooms.filter((room) => room.playing);
-  const idle = rooms.filter((room) => !room.playing);
-  const tiles = [...playing, ...idle].map(roomTile);
-  const content =
-    tiles.length > 0 || wishes ? h('div', { id: 'rooms', className: 'tiles' }, tiles, wishes) : h('p', 'quiet', about);
-  return section(t('Rooms'), actions, content);
+  const build = () => {
+    const playing = rooms().filter((room) => room.playing);
+    const idle = rooms().filter((room) => !room.playing);
+    const tiles = [...playing, ...idle].map(roomTile);
+    if (tiles.length === 0 && !wishes) return h('p', 'quiet', about);
+    return h('div', { id: 'rooms', className: 'tiles' }, tiles, wishes);
+  };
+  return section(t('Rooms'), actions, live(signal, rooms, build));
 }
 
 /** The day's first request generates the mixes. If that takes long, Home is shown without waiting for them. */
@@ -210,6 +237,15 @@ async function recentTiles() {
 }
 
 /**
+ * @param {RoomSummary | undefined} ownRoom
+ * @param {HTMLElement[]} recent
+ */
+function resumeTiles(ownRoom, recent) {
+  const own = ownRoom?.current ? [resumeTile(ownRoom.room, ownRoom.current)] : [];
+  return [...own, ...recent].slice(0, SHELF_ITEMS);
+}
+
+/**
  * The tile that resumes the user's personal room.
  * @param {string} code
  * @param {import('../../api.js').Entry} entry
@@ -231,14 +267,18 @@ function resumeTile(code, entry) {
 }
 
 /** @param {RoomSummary} room */
-const roomTile = ({ room, name, owner, playing, live, current }) =>
-  link(
+function roomTile({ room, name, owner, playing, live: liveName, current }) {
+  const tile = link(
     `/j/${room}`,
     'tile',
-    cover(current && !live ? asRow(current) : { type: 'room', id: '', title: name }),
-    lines(name, owner?.name, live ?? current?.title),
+    cover(current && !liveName ? asRow(current) : { type: 'room', id: '', title: name }),
+    lines(name, owner?.name, liveName ?? current?.title),
     playing && h('span', 'badge', tIn('room', 'Live')),
   );
+  // The id keeps the focus on the tile when the tiles are built again.
+  tile.id = `room-${room}`;
+  return tile;
+}
 
 /** The people who are listening now, with those that the user follows first. */
 async function friends() {

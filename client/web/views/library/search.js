@@ -106,6 +106,10 @@ export async function searchView({ signal, query }) {
     draft.text = input.value;
     if (!signal.aborted) search();
   };
+  // The library may have gained songs since the text was typed. keys.js then moves the focus to the new results.
+  input.onkeydown = ({ key, isComposing }) => {
+    if (key === 'Enter' && !isComposing && !found.ariaBusy && !signal.aborted) search();
+  };
   input.onblur = () => {
     if (!signal.aborted && found.isConnected) setQuery({ q: input.value.trim(), type });
   };

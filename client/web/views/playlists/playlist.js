@@ -1,7 +1,7 @@
 // A playlist, or the liked songs. Other people's edits appear as they are made.
 
 import { reload } from '../../state/address.js';
-import { changed, events, isGuest, rpc } from '../../state/app.js';
+import { changed, events, isGuest, offline, rpc } from '../../state/app.js';
 import { confirm } from '../../ui/dialogs.js';
 import { h, iconButton, link, live } from '../../ui/dom.js';
 import { grip } from '../../ui/drag.js';
@@ -20,6 +20,7 @@ import { removers } from '../library/selection.js';
 import { inviteToPlaylist, stopEditing } from '../social/invite.js';
 import { personLink } from '../social/person.js';
 import { likeButton, setLikes } from './likes.js';
+import { followRevision } from './revision.js';
 import { editRules } from './rule-editor.js';
 import { deletePlaylist } from './trash.js';
 
@@ -35,7 +36,10 @@ const RETRY_MS = 3_000;
 /** @param {import('../../types.js').Context} context */
 export async function playlistView(context) {
   const { signal, id } = context;
-  let { playlist } = await rpc('Playlists/Show', { playlist: id, limit: 1 });
+  let { playlist } = await rpc('Playlists/Show', { playlist: id, limit: 1 }).catch((failure) => {
+    if (failure.code === 'item_unknown' && !isGuest()) reloadOnceRestored(signal, id);
+    throw failure;
+  });
   /** Each page also updates the playlist's details. @type {import('../../types.js').Source<ListedRow>} */
   const plain = async (offset, limit) => {
     const page = await rpc('Playlists/Show', { playlist: id, offset, limit });
@@ -121,6 +125,24 @@ async function follow(signal, id, refresh, isOutdated) {
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     }
   }
+}
+
+/**
+ * Builds the view again when a deleted playlist returns. It waits while a dialog is open, which a new view would close.
+ * @param {AbortSignal} signal
+ * @param {string} id
+ */
+function reloadOnceRestored(signal, id) {
+  followRevision({
+    signal,
+    isShown: () => !offline.isOn && !document.querySelector('dialog[open]'),
+    read: () => rpc('Playlists/Watch', { wait_ms: 1 }),
+    refresh: async () => {
+      // This fails for as long as the playlist is gone.
+      await rpc('Playlists/Show', { playlist: id, limit: 1 });
+      if (!signal.aborted) reload();
+    },
+  });
 }
 
 /** @param {Playlist} playlist */
