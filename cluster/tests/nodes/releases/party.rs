@@ -1,6 +1,7 @@
 //! A release's `jam host` party, as `scripts/compat.d/party_data.py` left it: Ann hosts, and Bob's
 //! machine has joined.
 
+mod browser;
 mod house;
 
 use std::collections::BTreeMap;
