@@ -33,6 +33,8 @@ GUESTS_SONG = "Dawn 03"
 WEEKDAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 # A play that is reported over an hour late also stores the time of its report.
 REPORT_DELAY_SECS = 2 * 3600
+# A schedule's warnings are not stored, and depend on which speakers are running.
+SCHEDULE_FIELDS = ("times", "next_time", "next_due_unix", "without_music", "misses", "announcements", "wall_text")
 
 
 @dataclass
@@ -139,7 +141,7 @@ class House:
         for it in self.rounds:
             # A resumed party may give the library's songs new entries, but keeps their rows.
             answers += [
-                answer(f"--room={it.bar} schedule"),
+                answer(f"--room={it.bar} schedule", *SCHEDULE_FIELDS),
                 answer(f"queue {it.bar} --all", "row", "title", "added_by"),
                 answer(f"queue {it.den} --all", "row", "title", "added_by"),
                 answer(f"status {it.den}", "playing", "frame", "list"),
@@ -176,10 +178,10 @@ def house() -> Iterator[House]:
         yield House(services, speakers)
 
 
-def answer(words: str, *fields: str) -> Json:
-    """What Ann's command prints: these fields of each line, or else all."""
-    lines = [{field: line[field] for field in fields or line} for line in jam("ann", words)]
-    return {"user": "ann", "words": words.split(), "lines": lines}
+def answer(words: str, *fields: str, user: str = "ann") -> Json:
+    """What a command prints: these fields of each line, or else all."""
+    lines = [{field: line[field] for field in fields or line} for line in jam(user, words)]
+    return {"user": user, "words": words.split(), "lines": lines}
 
 
 def call(user: str, method: str, request: Json, *fields: str) -> Json:
@@ -208,10 +210,10 @@ def create_room(name: str) -> str:
     return room
 
 
-def report_play(title: str, app_password: str) -> None:
-    song = jam("ann", f"search '{title}'")[0]["id"]
+def report_play(title: str, app_password: str, user: str = "ann") -> None:
+    song = jam(user, f"search '{title}'")[0]["id"]
     played_ms = int(time.time() - REPORT_DELAY_SECS) * 1000
-    query = f"v=1.16.1&c=fixture&u=ann&p={app_password}&id={song}&time={played_ms}"
+    query = f"v=1.16.1&c=fixture&u={user}&p={app_password}&id={song}&time={played_ms}"
     with urllib.request.urlopen(f"http://{ADDRESS}:7700/rest/scrobble?{query}") as response:
         if b'status="ok"' not in response.read():
             sys.exit("compat: the play was refused")

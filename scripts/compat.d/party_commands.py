@@ -52,9 +52,9 @@ def host(user: str, words: str) -> Iterator[Json]:
             process.send_signal(signal.SIGTERM)
 
 
-def admit_guest(room: str, guest: str) -> None:
+def admit_guest(room: str, guest: str, name: str = "") -> None:
     link = jam("ann", f"invite {room}")[-1]["link"]
-    jam(guest, f"join '{link}' --output=none --headless --for=1")
+    jam(guest, f"join '{link}' --user={name or guest} --output=none --headless --for=1")
 
 
 def browser(user: str) -> Browser:

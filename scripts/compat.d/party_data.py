@@ -18,7 +18,9 @@ from http.server import HTTPServer, SimpleHTTPRequestHandler
 from pathlib import Path
 
 import house_data
+import venue_data
 from cargo_build import Json
+from changed_files import ChangedFiles
 from party_commands import ADDRESS, ROOT, admit_guest, browser, host, jam, run, write_silence
 from stored_data import wait_for
 
@@ -146,8 +148,9 @@ def play_half(room: str, songs: list[Json], is_shuffled: bool) -> Json:
     return {"room": room, "is_shuffled": is_shuffled, "left": left}
 
 
-def populate(party: str, house: house_data.House) -> Json:
+def populate(party: str, house: house_data.House, venue: venue_data.Venue) -> Json:
     """Leaves a snapshot with log entries after it."""
+    changed_files = ChangedFiles()
     collect()
     password = jam("ann", "app-password create phone")[-1]["password"]
     rate(password)
@@ -160,8 +163,15 @@ def populate(party: str, house: house_data.House) -> Json:
     album = jam("ann", "create Album")[-1]["room"]
     jam("ann", f"add {album} --find 'Long Night'")
     house.store_before_snapshot(password)
+    changed_files.store("Early")
+    venue.store("Early")
     jam("ann", "cluster snapshot")
+    early_snapshot_bytes = snapshot_bytes()
     house.store_after_snapshot(password)
+    changed_files.store("Late")
+    venue.store("Late")
+    # A shuffle of the library also plays the songs that were added after it began.
+    lists[0]["left"] += [it["title"] for it in jam("ann", "songs") if it["source"] != "Music"]
     lists.append(play_half(album, jam("ann", "songs --album 'Long Night'"), is_shuffled=False))
     playlist = jam("ann", "create Playlist")[-1]["room"]
     jam("ann", f"playlist play Everything {playlist} --shuffle")
@@ -178,7 +188,18 @@ def populate(party: str, house: house_data.House) -> Json:
         it["queued"] = [entry["title"] for entry in status["queue"]]
     jam("ann", "cluster backup backup.jam --songs")
     facts = {"app_password": password, "plays": jam("ann", "recent"), "lists": lists, "answers": answers}
-    return {**facts, "daily": daily_facts(party, requests), "house": house.facts()}
+    facts |= {"daily": daily_facts(party, requests), "house": house.facts()}
+    facts |= {"venue": venue.facts(), "changed_files": changed_files.facts()}
+    # A deletion can make a node write a snapshot by itself.
+    if snapshot_bytes() != early_snapshot_bytes:
+        sys.exit("compat: the node has written a later snapshot, so its log lacks the second half of the data")
+    return facts
+
+
+def snapshot_bytes() -> int:
+    """The size of the snapshot of Ann's node."""
+    nodes = jam("ann", "cluster status")[-1]["nodes"]
+    return int(nodes[0]["snapshot_bytes"])
 
 
 def daily_facts(party: str, requests: str) -> Json:
@@ -198,14 +219,17 @@ def main(folder: Path) -> None:
     os.chdir(ROOT)
     write_music()
     founder = f"ann/Music --listen={ADDRESS}:7700 --output=virtual --stream {house_data.REMEMBERED_BY_ANN}"
+    founder += f" {venue_data.REMEMBERED_BY_ANN}"
+    venue = venue_data.Venue()
     with house_data.house() as house, host("ann", founder) as ann:
         wait_for("the daily backup", lambda: any(Path("ann/.local/share/jam/host/backups").glob("000001-*.jam")))
         token = jam("ann", "cluster invite")[-1]["token"]
         friend = f"--join={token} --listen={ADDRESS}:7710 --output=none {house_data.REMEMBERED_BY_BOTH}"
         with host("bob", friend) as bob:
-            facts = populate(ann["room"], house)
+            facts = populate(ann["room"], house, venue)
     # This play stays on the device, unreported.
     jam("ann", "listen --offline 'Night 07' --output=virtual --for=40")
+    venue.expect_open_starts()
     facts |= {"token": token, "links": {"ann": ann["link"], "bob": bob["link"]}, "recorded_unix": int(time.time())}
     subprocess.run(["tar", "--sort=name", "--exclude=jamd.log", "-cJf", folder / "party.tar.xz", "."], check=True)
     (folder / "party.json").write_text(json.dumps(facts, indent=1) + "\n")
