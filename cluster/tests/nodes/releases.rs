@@ -19,8 +19,8 @@ use crate::jam::Ran;
 use crate::ports::free_ports;
 
 const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/releases");
-const OLDER: [&str; 4] = ["d1efb77", "3465e7e", "2e14079f", "dfd377b9"];
-const NEWEST: &str = "328c39aa";
+const OLDER: [&str; 5] = ["d1efb77", "3465e7e", "2e14079f", "dfd377b9", "328c39aa"];
+const NEWEST: &str = "2f6c14b3";
 /// The node's address in the stored data. `--connect-to` maps it to a free port.
 const ADDRESS: &str = "jam.invalid:7701";
 /// These fields must exist, but a restart, a rewording or another hash changes their values.

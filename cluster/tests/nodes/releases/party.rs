@@ -2,7 +2,9 @@
 //! machine has joined.
 
 mod browser;
+mod changed_files;
 mod house;
+mod venue;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -26,6 +28,8 @@ const MACHINE: usize = 1;
 const ANN: &str = "192.0.2.1:7700";
 const BOB: &str = "192.0.2.1:7710";
 const RESTORED: &str = "127.0.0.1:7701";
+/// How long after its recording a party is opened.
+const CLOCK_AHEAD_SECS: i64 = 3600;
 
 #[tokio::test]
 async fn a_hosted_party_resumes_whole() {
@@ -41,6 +45,8 @@ async fn a_hosted_party_resumes_whole() {
         party.assert_state();
         party.assert_app_password();
         party.assert_daily_state().await;
+        venue::assert_resumed(&party);
+        changed_files::assert_marks(&party);
         // It verifies the two songs, and fetches only the one that Bob added later.
         let mut fetched = party.jam("ann", "download");
         assert_eq!(fetched.pop().expect("the list")["downloaded"], 3);
@@ -80,6 +86,8 @@ async fn the_backup_of_a_party_restores_whole() {
         party.assert_state_except(&["app-password list", "people"]);
         party.assert_restored_accounts();
         party.assert_restored_requests();
+        changed_files::assert_marks(&party);
+        venue::assert_restored(&party);
         house::assert_restored(&party).await;
         for list in &party.facts.lists {
             party.assert_plays_to_the_end(list).await;
@@ -101,7 +109,10 @@ async fn a_daily_backup_restores_whole() {
         .await;
         let songs = party.facts.answers.iter().find(|it| it.words == ["songs"]).expect("the songs");
         let ids = |songs: &[Value]| songs.iter().map(|it| it["id"].clone()).collect::<Vec<_>>();
-        assert_eq!(ids(&party.jam("ann", "songs")), ids(songs.lines.as_array().expect("songs")));
+        // Any other source was added after this backup.
+        let mut songs = songs.lines.as_array().expect("songs").clone();
+        songs.retain(|song| song["source"] == "Music");
+        assert_eq!(ids(&party.jam("ann", "songs")), ids(&songs));
         assert_eq!(party.last("ann", "status")["room"], party.facts.lists[0].room);
         stop(host);
     }
@@ -131,6 +142,9 @@ struct Facts {
     daily: Option<Daily>,
     /// From feature level 18 on.
     house: Option<house::Facts>,
+    /// These two from feature level 21 on.
+    venue: Option<venue::Facts>,
+    changed_files: Option<changed_files::Facts>,
 }
 
 /// What releases from feature level 13 on have stored besides.
@@ -173,13 +187,16 @@ impl Party {
         let lan = Lan::new();
         let facts = fs::read(format!("{RELEASES}/{name}/party.json")).expect("a file");
         let facts: Facts = serde_json::from_slice(&facts).expect("facts");
-        assert!(name != NEWEST || facts.house.is_some(), "{name} has no house to check");
+        let has_all_parts =
+            facts.house.is_some() && facts.venue.is_some() && facts.changed_files.is_some();
+        assert!(name != NEWEST || has_all_parts, "{name} lacks a part that the tests check");
         let archive = format!("{RELEASES}/{name}/party.tar.xz");
         fs::copy(archive, lan.folder.path().join("party.tar.xz")).expect("a copy");
         // libfaketime leaves files in /dev/shm when a process is killed.
         lan.done(MACHINE, "tar -xof party.tar.xz -C /var/lib; mount -t tmpfs shm /dev/shm");
         let now = UNIX_EPOCH.elapsed().expect("a date").as_secs() as i64;
-        let party = Self { lan, clock_offset_secs: facts.recorded_unix + 3600 - now, facts };
+        let party =
+            Self { lan, clock_offset_secs: facts.recorded_unix + CLOCK_AHEAD_SECS - now, facts };
         let loaded = party.lan.run(MACHINE, &party.script("ann", "jam --version"));
         assert_eq!(loaded.stderr, "", "this test needs libfaketime");
         party

@@ -1,0 +1,59 @@
+//! Bob's marks on songs whose files were moved, lost, hidden or retagged, as
+//! `scripts/compat.d/changed_files.py` left them.
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::{MACHINE, Party};
+use crate::releases::{Answer, includes};
+
+/// The field `changed_files` of `party.json`.
+#[derive(Deserialize)]
+pub(super) struct Facts {
+    rounds: [Round; 2],
+    /// The hidden songs, and Bob's playlists, ratings, plays, saved albums and follows.
+    answers: Vec<Answer>,
+}
+
+/// The songs that changed on one side of the snapshot.
+#[derive(Deserialize)]
+struct Round {
+    /// The ids of all of them. Bob has liked, rated and played each.
+    songs: Vec<String>,
+    hidden: String,
+}
+
+pub(super) fn assert_marks(party: &Party) {
+    let Some(facts) = &party.facts.changed_files else { return };
+    facts.answers.iter().for_each(|it| party.assert_answer(it));
+}
+
+/// Puts the missing files back in another place, and restores the hidden songs.
+pub(super) fn assert_songs_return(party: &Party) {
+    let Some(facts) = &party.facts.changed_files else { return };
+
+    party.lan.done(MACHINE, "cd /var/lib; mv lost ann/Attic/Found");
+    party.jam("ann", "library scan Attic --wait");
+    for Round { hidden, .. } in &facts.rounds {
+        party.jam("ann", &format!("library restore {hidden}"));
+    }
+
+    let mut songs = party.jam("bob", "songs");
+    songs.retain(|song| song["source"] == "Attic");
+    let ids: Vec<_> = facts.rounds.iter().flat_map(|round| &round.songs).collect();
+    assert_eq!(songs.len(), ids.len(), "no file has become a second song: {songs:?}");
+
+    let likes = party.jam("bob", "likes");
+    let ratings = party.jam("bob", "rate");
+    let plays = party.jam("bob", "recent --limit=100");
+    for id in ids {
+        assert_has(&songs, &json!({"id": id}));
+        assert_has(&likes, &json!({"id": id}));
+        assert_has(&ratings, &json!({"id": id, "rating": 4}));
+        assert_has(&plays, &json!({"id": id}));
+    }
+}
+
+fn assert_has(rows: &[Value], expected: &Value) {
+    assert!(rows.iter().any(|row| includes(row, expected)), "{expected} is not in {rows:?}");
+}
