@@ -49,6 +49,13 @@ install() {
         die "could not install ${missing[*]}"
 }
 
+# The system's libraries that the programs link.
+need_build_packages() {
+    [[ $OSTYPE = darwin* ]] || { install "${build_packages[@]}"; return; }
+    export OPUS_LIB_STATIC=true OPUS_LIB_DIR=${OPUS_LIB_DIR:-$(brew --prefix opus)/lib}
+    [ -f "$OPUS_LIB_DIR/libopus.a" ] || die "libopus is missing; run: brew install opus"
+}
+
 # download_packages DIR PACKAGE...: only root may update the system's package lists, so outdated ones are replaced by private ones.
 download_packages() (
     cd "$1" && mkdir -p lists/partial || exit
@@ -164,7 +171,7 @@ need_rust() {
     fi
 }
 
-# Makes cargo use the debug build that the tests and the demo share.
+# Makes cargo use the debug build that the first party, the demo and the tests share.
 need_debug_build() {
     need_rust
     local debug=${CARGO_TARGET_DIR:-target}/debug
@@ -196,8 +203,8 @@ check_format() {
 build() {
     local programs=(jam jamd "$@")
     need_debug_build
-    install "${build_packages[@]}"
-    note "building (the first time takes some minutes)"
+    need_build_packages
+    note "building ${programs[*]} (the first time takes about 15 minutes on two cores)"
     cargo build --locked --workspace "${programs[@]/#/--bin=}" >&2
     bin=${CARGO_TARGET_DIR:-$PWD/target}/debug
     PATH=$bin:$PATH

@@ -14,16 +14,12 @@ native_build() {
     local program
     need_rust
     case $OSTYPE in
-    darwin*)
-        export OPUS_LIB_STATIC=true OPUS_LIB_DIR=${OPUS_LIB_DIR:-$(brew --prefix opus)/lib}
-        [ -f "$OPUS_LIB_DIR/libopus.a" ] || die "libopus is missing; run: brew install opus"
-        ;;
     msys* | cygwin*)
         # Cargo can't start a shell script there, and not every Windows has the Visual C++ runtime.
         unset RUSTC_WORKSPACE_WRAPPER
         export RUSTFLAGS="${RUSTFLAGS:-} -C target-feature=+crt-static"
         ;;
-    *) install "${build_packages[@]:?}" ;;
+    *) need_build_packages ;;
     esac
     # The node's package needs most of 4 GB, so it is not compiled beside the client's.
     for program in jam jamd; do

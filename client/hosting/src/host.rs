@@ -12,6 +12,7 @@ mod banner;
 mod copying;
 mod copying_record;
 mod defaults;
+mod fallback;
 mod folder;
 mod founder;
 mod friends;
@@ -79,6 +80,7 @@ async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<
     // A problem with the data folder is reported when that is opened.
     let state = defaults::path(typed, &args).and_then(|data| folder::read_state(&data));
     let last_state = state.ok().flatten().unwrap_or_default();
+    fallback::apply(typed, &mut args, &last_state);
     let sources = Sources::ask(&args, &last_state)?;
 
     if let Some(data) = add_music::running_host(typed, &args)? {

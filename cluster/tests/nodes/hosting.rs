@@ -2,6 +2,7 @@
 
 mod adding;
 mod addresses;
+mod first_party;
 pub mod host;
 mod lan;
 mod logind;

@@ -30,6 +30,9 @@ pub struct HostArgs {
     /// party is running, add the folders to it and exit
     #[arg(long)]
     pub(crate) add: bool,
+    /// Play this folder if the party has no other music, and the named folders have no songs
+    #[arg(long, hide_short_help = true, value_name = "[NAME=]DIR")]
+    pub(crate) fallback_music: Option<PathBuf>,
     /// Play the songs and playlists of a Subsonic server, such as Navidrome; asks for the password
     #[arg(long, value_name = "URL", hide_env_values = true)]
     pub(crate) subsonic: Option<String>,

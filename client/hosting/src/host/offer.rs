@@ -16,7 +16,8 @@ const ANSWER_TIMEOUT_SECS: u16 = 30;
 
 /// The folder that the user chose, if they were asked. Blocks, so call it before Ctrl-C is handled.
 pub(super) fn music_folder(options: &Options, args: &HostArgs) -> Result<Option<PathBuf>, Failure> {
-    let names_music = !args.folders.is_empty() || args.subsonic.is_some();
+    let names_music =
+        !args.folders.is_empty() || args.subsonic.is_some() || args.fallback_music.is_some();
     let has_party = args.join.is_some() || args.rejoin || args.recover || args.restore.is_some();
     let is_scripted = args.headless || args.yes || args.stay.is_some() || options.quiet;
     let can_ask = prompt::is_attended(options) && stderr().is_terminal();

@@ -37,13 +37,8 @@ impl Sources {
     pub fn ask(args: &HostArgs, earlier: &State) -> Result<Self, Failure> {
         let used = used_folders(earlier);
         let music = args.folders.iter().map(|word| {
-            let folder = if word.exists() {
-                MusicFolder { name: None, path: word.clone() }
-            } else {
-                MusicFolder::split(word.as_os_str())
-            };
-            let path = jam_cli::expanded(folder.path).map_err(Failure::Usage)?;
-            Ok(MusicFolder { name: folder.name, path: validate_or_await(&path, &used)? })
+            let folder = parse_folder(word)?;
+            Ok(MusicFolder { path: validate_or_await(&folder.path, &used)?, ..folder })
         });
         let music = music.collect::<Result<Vec<_>, Failure>>()?;
 
@@ -155,6 +150,17 @@ impl Sources {
 
         kept.into_iter().chain(folders).map(word).collect()
     }
+}
+
+/// Parses `[NAME=]DIR` from the command line. A path that exists may contain `=`.
+pub(super) fn parse_folder(word: &Path) -> Result<MusicFolder, Failure> {
+    let folder = if word.exists() {
+        MusicFolder { name: None, path: word.to_owned() }
+    } else {
+        MusicFolder::split(word.as_os_str())
+    };
+    let path = jam_cli::expanded(folder.path).map_err(Failure::Usage)?;
+    Ok(MusicFolder { name: folder.name, path })
 }
 
 fn word(folder: MusicFolder) -> OsString {

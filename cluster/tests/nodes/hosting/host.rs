@@ -15,6 +15,7 @@ use crate::jam::{Ran, Running};
 use crate::ports::free_ports;
 
 pub const TUNES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/tunes");
+const PARTY_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/party");
 
 /// Commands run here, and find only the programs in its `bin`.
 pub struct Home {
@@ -96,9 +97,26 @@ impl Home {
 
     pub fn host(&self, words: &[&str]) -> Command {
         let mut jam = self.command();
-        jam.arg("host").args(words).env("JAM_LISTEN", &self.listen);
-        jam.envs([("JAM_DATA", "data"), ("JAM_RENDITIONS", "none"), ("JAM_HOST", "alsa")]);
+        jam.arg("host").args(words).envs(self.host_variables());
         jam
+    }
+
+    /// `scripts/party`, with the programs of this build.
+    pub fn party_script(&self, words: &[&str]) -> Command {
+        let mut script = self.program(Path::new(PARTY_SCRIPT));
+        script.args(words).envs(self.host_variables());
+        script.env("JAM_BIN", Path::new(env!("CARGO_BIN_EXE_jamd")).with_file_name(""));
+        script.envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
+        script
+    }
+
+    fn host_variables(&self) -> [(&str, &str); 4] {
+        [
+            ("JAM_LISTEN", &self.listen),
+            ("JAM_DATA", "data"),
+            ("JAM_RENDITIONS", "none"),
+            ("JAM_HOST", "alsa"),
+        ]
     }
 
     pub fn refusal(&self, words: &[&str]) -> String {
@@ -154,7 +172,11 @@ impl Home {
     }
 
     pub fn command(&self) -> Command {
-        let mut jam = Command::new(Path::new(env!("CARGO_BIN_EXE_jamd")).with_file_name("jam"));
+        self.program(&Path::new(env!("CARGO_BIN_EXE_jamd")).with_file_name("jam"))
+    }
+
+    fn program(&self, path: &Path) -> Command {
+        let mut jam = Command::new(path);
         jam.env_clear().env("HOME", self.folder.path()).env("PATH", self.path("bin"));
         // Tests must not delay the sleep of the machine that runs them.
         jam.env("DBUS_SYSTEM_BUS_ADDRESS", "disabled:");
