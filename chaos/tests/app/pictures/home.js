@@ -3,12 +3,11 @@
 import { once } from 'node:events';
 import { until } from '../server.js';
 import { capture, TIME_ZONE } from './camera.js';
-import { EPISODES, SHOW, STATIONS } from './publisher.js';
+import { EPISODES, SHOW, SHOW_HOST, STATIONS } from './publisher.js';
 
 /** @import {Server} from '../server.js' */
 /** @import {Tab} from '../tab.js' */
 /** @import {Camera} from './camera.js' */
-/** @import {Publisher} from './publisher.js' */
 
 const SPEAKERS = ['Bedroom', 'Kitchen'];
 const SPEAKER_FLAGS = ['--headless', '--silent', '--output=virtual'];
@@ -20,12 +19,11 @@ const ALARMS = [
 /**
  * @param {Camera} camera
  * @param {Server} server
- * @param {Publisher} publisher
  */
-export async function takeHome(camera, server, publisher) {
+export async function takeHome(camera, server) {
   const phone = await camera.open('phone');
   await phone.logIn(server.url, 'Ann');
-  await takeStations(camera, server, phone, publisher);
+  await takeStations(camera, server, phone);
 
   const speakers = SPEAKERS.map((name) => server.spawnJam('listen', ...SPEAKER_FLAGS, `--device=${name}`));
   try {
@@ -37,7 +35,7 @@ export async function takeHome(camera, server, publisher) {
   }
   await Promise.all(speakers.map((speaker) => once(speaker, 'exit')));
 
-  await takePodcast(camera, server, phone, publisher);
+  await takePodcast(camera, server, phone);
   await phone.page.close();
 }
 
@@ -45,11 +43,10 @@ export async function takeHome(camera, server, publisher) {
  * @param {Camera} camera
  * @param {Server} server
  * @param {Tab} phone
- * @param {Publisher} publisher
  */
-async function takeStations(camera, server, phone, publisher) {
-  for (const [index, name] of STATIONS.entries()) {
-    await server.jamAsync('station', 'add', `${publisher.url}/${index}.mp3`, name);
+async function takeStations(camera, server, phone) {
+  for (const { name, host } of STATIONS) {
+    await server.jamAsync('station', 'add', `http://${host}/live.mp3`, name);
   }
   await phone.go('/stations');
   await phone.says('#stations');
@@ -57,7 +54,7 @@ async function takeStations(camera, server, phone, publisher) {
 
   // This one is typed, and never saved.
   await phone.tap('#add-station');
-  await phone.fill('#url', 'https://radio.example/blues.mp3');
+  await phone.fill('#url', 'https://blues.example.org/live.mp3');
   await phone.fill('#name', 'Porch Blues');
   await camera.savePair('stations', list, await capture(phone));
   await phone.page.keyboard.press('Escape');
@@ -107,11 +104,10 @@ async function takeAlarms(camera, server, phone) {
  * @param {Camera} camera
  * @param {Server} server
  * @param {Tab} phone
- * @param {Publisher} publisher
  */
-async function takePodcast(camera, server, phone, publisher) {
-  const feed = `${publisher.url}/feed`;
-  await server.jamAsync('podcast', 'subscribe', feed, '--allow-host=localhost', `--latest=${EPISODES.length}`);
+async function takePodcast(camera, server, phone) {
+  const feed = `http://${SHOW_HOST}/feed`;
+  await server.jamAsync('podcast', 'subscribe', feed, `--allow-host=${SHOW_HOST}`, `--latest=${EPISODES.length}`);
   const { episodes } = await phone.rpc('Podcasts/List');
   await phone.rpc('Podcasts/SetPosition', { id: episodes[0].song.id, position_ms: 290_000 });
 

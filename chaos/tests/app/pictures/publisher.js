@@ -1,7 +1,7 @@
-// A made-up podcast and made-up radio stations, on loopback.
+// A made-up podcast and made-up radio stations. Their names lead to loopback.
 
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { writeCover, writeSong } from '../collection.js';
 
@@ -14,15 +14,18 @@ export const EPISODES = [
   { title: 'The last night train', minutes: 9 },
   { title: 'Who names the storms?', minutes: 10 },
 ];
+/** Every host is under a domain that is reserved for examples. */
 export const STATIONS = [
-  'Night Jazz',
-  'Deep Dub',
-  'Harbour Classical',
-  'Morning Folk',
-  'Soul Kitchenette',
-  'Slow Signals',
-  'Attic Disco',
+  { name: 'Night Jazz', host: 'jazz.example.org' },
+  { name: 'Deep Dub', host: 'dub.example.net' },
+  { name: 'Harbour Classical', host: 'harbour.example.com' },
+  { name: 'Morning Folk', host: 'folk.example.org' },
+  { name: 'Soul Kitchenette', host: 'soul.example.com' },
+  { name: 'Slow Signals', host: 'signals.example.net' },
+  { name: 'Attic Disco', host: 'attic.example.net' },
 ];
+export const SHOW_HOST = 'fieldnotes.example.org';
+export const HOSTS = [SHOW_HOST, ...STATIONS.map(({ host }) => host)];
 
 const TUNE = new URL('../../../../docs/tunes/lantern-street.mp3', import.meta.url);
 const WEEK_MS = 7 * 24 * 3_600_000;
@@ -35,20 +38,16 @@ export class Publisher {
     else response.writeHead(200, { 'content-type': 'audio/mpeg' }).write(readFileSync(TUNE));
   });
 
-  /** @param {string} dir A folder for temporary files. */
-  static async start(dir) {
+  /**
+   * @param {string} dir A folder for temporary files.
+   * @param {string} hostsFile The file that stands in for /etc/hosts.
+   */
+  static async start(dir, hostsFile) {
+    appendFileSync(hostsFile, `127.0.0.1 ${HOSTS.join(' ')}\n`);
     const publisher = new Publisher();
-    await once(publisher.#server.listen(0, '127.0.0.1'), 'listening');
+    await once(publisher.#server.listen(80, '127.0.0.1'), 'listening');
     publisher.#publishShow(dir);
     return publisher;
-  }
-
-  get host() {
-    return `localhost:${this.#server.address().port}`;
-  }
-
-  get url() {
-    return `http://${this.host}`;
   }
 
   close() {
@@ -64,7 +63,7 @@ export class Publisher {
       const path = writeSong(`${dir}/episode.wav`, { title, secs, soundSecs: secs });
       this.#files.set(`/${index}.wav`, readFileSync(path));
     }
-    this.#files.set('/feed', feed(this.url));
+    this.#files.set('/feed', feed(`http://${SHOW_HOST}`));
   }
 }
 
