@@ -96,8 +96,11 @@ impl FeatureLevel {
     pub const WALLS: Self = Self(21);
     /// An operator steps down or is deleted only if another one can log in.
     pub const SUCCESSORS: Self = Self(21);
+    /// An item stays with its audio, and another file of its recording stands in while it is away.
+    /// Marks on albums and artists stay with their songs.
+    pub const RECORDINGS: Self = Self(22);
     /// The highest level that this build knows.
-    pub const CURRENT: Self = Self(21);
+    pub const CURRENT: Self = Self(22);
 }
 
 impl fmt::Display for FeatureLevel {

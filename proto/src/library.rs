@@ -6,13 +6,16 @@
 //! computes those keys, so applying the log needs no Unicode tables.
 
 mod albums;
+mod anchors;
 mod cursor;
 mod ids;
 mod item;
+mod likeness;
 mod limits;
 mod moves;
 mod positions;
 pub mod radio;
+mod recordings;
 mod regions;
 mod spoken;
 mod unreachable;
@@ -29,6 +32,8 @@ pub use self::cursor::{Cursor, Member, RoomLibrary, in_play_order};
 pub(crate) use self::cursor::{RoomLibraries, shuffle_rank};
 pub use self::ids::{Group, GroupKind, ItemId, PlaylistId, Selection, SourceId};
 pub use self::item::{Item, ItemState};
+#[doc(hidden)]
+pub use self::likeness::Likeness;
 pub(crate) use self::limits::Limits;
 pub use self::positions::Positions;
 pub(crate) use self::regions::AccountRegions;
@@ -36,7 +41,7 @@ pub use self::regions::Regions;
 pub use self::viewer::{Scope, Viewer};
 use crate::author::Author;
 use crate::ids::{PersonId, RoomCode, TrackId};
-use crate::wire::log::v1::ItemDetails;
+use crate::wire::log::v1::{Anchor, ItemDetails};
 
 /// Items in the catalog, missing and hidden ones included.
 pub const ITEMS_MAX: usize = 2_000_000;
@@ -66,6 +71,9 @@ pub struct Library {
     pub(crate) item_aliases: OrdMap<ItemId, ItemId>,
     /// Maps the old key of a renamed group to its new key.
     group_aliases: OrdMap<u64, u64>,
+    /// By their keys, which marks have in place of the keys of groups.
+    anchors: OrdMap<u64, Arc<Anchor>>,
+    pub(crate) recordings: recordings::Recordings,
     pub(crate) copy_budget_bytes: Option<u64>,
     pub(crate) rooms: RoomLibraries,
     pub(crate) radio: radio::Radio,
@@ -167,6 +175,7 @@ impl Library {
 
     /// The group's current id, after any renames.
     pub fn resolve(&self, group: Group) -> Group {
+        let group = self.anchored_group(group);
         let keys =
             std::iter::successors(Some(group.key), |key| self.group_aliases.get(key).copied());
         let mut groups = keys.take(RENAMES_MAX).map(|key| Group { key, ..group });
@@ -274,12 +283,16 @@ impl Library {
             }
         }
 
-        if old.as_ref().map(|item| &item.details) != new.as_ref().map(|item| &item.details) {
+        let has_same_file = old
+            .as_ref()
+            .zip(new.as_ref())
+            .is_some_and(|(old, new)| old.source == new.source && old.has_details_of(new));
+        if !has_same_file {
             self.reindex_details(id, old.as_deref(), new.as_deref());
         }
     }
 
-    /// Updates everything that is derived from an item's details, after they have changed.
+    /// Updates everything that is derived from an item's details and source, after a change.
     fn reindex_details(&mut self, id: ItemId, old: Option<&Item>, new: Option<&Item>) {
         // Audio features describe the sound, so they survive a change of the tags.
         let sound_of = |item: &Item| item.details().sound();
@@ -294,6 +307,10 @@ impl Library {
         } else {
             self.spoken.remove(&id);
         }
+
+        let old_likeness = old.and_then(|item| item.likeness_with(&old_details));
+        let new_likeness = new.and_then(|item| item.likeness_with(&new_details));
+        self.recordings.update(id, old_likeness, new_likeness);
 
         self.albums.update(id, &old_details, &new_details);
         self.regroup(id, &old_details, &new_details);

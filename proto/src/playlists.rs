@@ -13,6 +13,7 @@ mod ratings;
 pub mod trash;
 mod wire;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
@@ -285,6 +286,33 @@ impl Playlists {
         self.records -= 1;
         self.followers.remove(&(mark.clone(), user.clone()));
         true
+    }
+
+    /// The albums and artists that anybody has saved, followed or rated, by their stored ids.
+    pub(crate) fn marked_groups(&self) -> BTreeSet<Group> {
+        let mut groups = BTreeSet::new();
+        for own in self.collections.values() {
+            groups.extend(own.marks.keys().filter_map(Mark::group));
+            groups.extend(own.ratings.groups());
+        }
+        groups
+    }
+
+    /// Stores everybody's marks and ratings of these groups under the new ids, which are unused.
+    pub(crate) fn move_marks(&mut self, new_ids: &BTreeMap<Group, Group>) {
+        if new_ids.is_empty() {
+            return;
+        }
+
+        for (user, mut own) in self.collections.clone() {
+            for (old, new) in new_ids {
+                if let Some(marked) = own.marks.remove(&Mark::Group(*old)) {
+                    own.marks.insert(Mark::Group(*new), marked);
+                }
+                own.ratings.merge(Subject::Group(*new), Subject::Group(*old));
+            }
+            self.collections.insert(user, own);
+        }
     }
 
     pub(crate) fn drop_followers(&mut self, mark: &Mark) {

@@ -201,7 +201,7 @@ fn contents<'a>(
             Ok(listed(state, viewer, &smart.filled(state, viewer, list)))
         }
         Some(Selection::Song(id)) => {
-            let item = state.item_for(viewer, id)?;
+            let item = state.song_for(viewer, id)?;
             Ok(Contents { title: item.details().title, items: vec![item] })
         }
         Some(Selection::Group(group)) => group_contents(state, viewer, group, id),
@@ -227,7 +227,8 @@ fn group_contents<'a>(
     let present = state.members_to_play(viewer, Selection::Group(group), is_shuffled);
     let mut items: Vec<_> = present.into_iter().map(|member| member.item).collect();
     let seen = state.library().items_in(group).filter(|item| viewer.sees(item));
-    items.extend(seen.filter(|item| state.state_of(item) == ItemState::Missing));
+    let missing = seen.filter(|item| state.state_of(item) == ItemState::Missing);
+    items.extend(missing.filter(|item| state.stand_in(viewer, item).is_none()));
 
     let first = items.first().ok_or_else(|| {
         let reason = state.restriction_in(viewer, Selection::Group(group));
@@ -239,7 +240,7 @@ fn group_contents<'a>(
 
 /// The songs of a playlist, without those that the viewer may not use.
 fn listed<'a>(state: &'a Shard, viewer: &Viewer, list: &Playlist) -> Contents<'a> {
-    let items = list.entries.iter().filter_map(|entry| state.item_for(viewer, entry.item).ok());
+    let items = list.entries.iter().filter_map(|entry| state.song_for(viewer, entry.item).ok());
     Contents { title: list.name.clone(), items: items.collect() }
 }
 

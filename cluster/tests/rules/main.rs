@@ -75,6 +75,7 @@ mod scrobbling;
 mod song_store;
 mod sources;
 mod speakers;
+mod stand_ins;
 mod stations;
 mod subsonic;
 mod uploads;

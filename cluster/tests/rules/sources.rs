@@ -1,7 +1,7 @@
 //! Music folders: hung ones, upgrades, copies and their renditions.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jam_proto::wire::v1::sources_client::SourcesClient;
@@ -78,7 +78,7 @@ async fn copies(jam: &Jam) -> BTreeMap<String, String> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_doubled_library_merges_after_the_upgrade_except_for_a_differing_copy() {
+async fn a_doubled_library_lists_each_song_once_after_the_upgrade_and_merges_none() {
     let music = Music::new();
     (1..=4).for_each(|number| music.write(format!("{number}.wav"), &song(number, 6, "")));
     let mut cluster =
@@ -101,17 +101,30 @@ async fn a_doubled_library_merges_after_the_upgrade_except_for_a_differing_copy(
     cluster.run(1);
     until(&cluster, |status| status.items == 8).await;
     jam.done("like song-5 --user=bob").await;
-    let mut expected = copies(&jam).await;
-    expected.retain(|id, _| !["song-5", "song-6", "song-7"].contains(&id.as_str()));
+    let before = copies(&jam).await;
 
     cluster.kill(1);
     cluster.set_flags(1, &[&renamed]);
     cluster.run(1);
-    until(&cluster, |status| status.items == 5).await;
-    assert_eq!(copies(&jam).await, expected);
-    assert_eq!(jam.done("likes --user=bob").await["id"], "song-1");
-    jam.done("like song-6 --user=cat").await;
-    assert_eq!(jam.done("likes --user=cat").await["id"], "song-2");
+    let new_ids = ["song-5", "song-6", "song-7", "song-8"];
+    wait("each song once", async || {
+        let songs = jam.lines("songs").await;
+        let ids: BTreeSet<_> = songs.iter().filter_map(|song| song["id"].as_str()).collect();
+        ids.into_iter().eq(new_ids).then_some(())
+    })
+    .await;
+    assert_eq!(jam.done("likes --user=bob").await["id"], "song-5");
+    assert!(jam.column("id", "likes --user=ann").await.into_iter().rev().eq(new_ids));
+
+    // Nothing was merged, so the old name brings back the old songs with their copies.
+    cluster.kill(1);
+    cluster.set_flags(1, &[&music.flag()]);
+    cluster.run(1);
+    wait("the old songs", async || {
+        let like = jam.lines("likes --user=ann").await.pop()?;
+        (like["id"] == "song-1" && like["track"] == before["song-1"].as_str()).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test(start_paused = true)]

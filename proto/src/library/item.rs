@@ -37,6 +37,8 @@ pub struct Item {
     pub(crate) restricted_by: Box<[SourceId]>,
     pub(crate) copy_state: CopyState,
     pub(crate) edition: u64,
+    /// The places that it has left to follow its audio, the oldest first.
+    pub(crate) former_places: Box<[u64]>,
     /// Copied from its details, so that the access check need not decode them.
     pub(crate) is_explicit: bool,
     /// Who shared an upload: an id without a name, or the name of somebody without a login.
@@ -81,6 +83,7 @@ impl Item {
             restricted_by: Box::default(),
             copy_state: CopyState::Unchecked,
             edition: 0,
+            former_places: Box::default(),
             is_explicit,
             uploader: None,
             details,

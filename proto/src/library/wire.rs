@@ -2,6 +2,7 @@
 //! see `shard/features.rs`.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use prost::Message;
 
@@ -15,7 +16,7 @@ impl Library {
     pub(crate) fn to_wire(&self) -> log::LibrarySnapshot {
         let item_alias =
             |(from, to): (&ItemId, &ItemId)| log::Alias { from: from.0.into(), to: to.0.into() };
-        log::LibrarySnapshot {
+        let mut snapshot = log::LibrarySnapshot {
             sources: self.all_sources().map(|(id, source)| source.to_wire(id)).collect(),
             items: self.items().map(|item| item.to_wire()).collect(),
             last_item: self.last_item,
@@ -29,8 +30,11 @@ impl Library {
             copy_budget_bytes: self.copy_budget_bytes,
             revision: self.revision,
             unreachable: self.unreachable_items().map(|id| id.0).collect(),
+            anchors: self.anchors.values().map(|anchor| log::Anchor::clone(anchor)).collect(),
             ..Default::default()
-        }
+        };
+        self.recordings.write(&mut snapshot);
+        snapshot
     }
 
     /// Restores the library from a snapshot. Items are added one by one, which rebuilds the
@@ -50,6 +54,11 @@ impl Library {
         }
         for item in &wire.items {
             library.put(ItemId(item.id), Some(Item::from_wire(item)?));
+        }
+
+        library.recordings.read(wire);
+        for anchor in &wire.anchors {
+            library.anchors.insert(anchor.key, Arc::new(anchor.clone()));
         }
 
         for alias in &wire.item_aliases {
@@ -124,6 +133,7 @@ impl Item {
             restricted_by: self.restricted_by.iter().map(|id| id.0).collect(),
             copy_state: self.copy_state.into(),
             edition: self.edition,
+            former_places: self.former_places.to_vec(),
             regions: self.regions.to_wire(),
             uploader_id: self.uploader.as_ref().map(Author::id_to_wire).unwrap_or_default(),
             uploader: self.uploader.as_ref().map(Author::to_string).unwrap_or_default(),
@@ -144,6 +154,7 @@ impl Item {
             restricted_by: wire.restricted_by.iter().copied().map(SourceId).collect(),
             copy_state: wire.copy_state(),
             edition: wire.edition,
+            former_places: wire.former_places.as_slice().into(),
             regions: Regions::from_wire(&wire.regions),
             is_explicit: details.explicit,
             track: TrackId::optional(&wire.track)?,

@@ -146,18 +146,40 @@ impl Ratings {
         }
     }
 
-    /// Moves albums and artists to the ids that they have now.
-    pub(crate) fn follow_renames(&mut self, library: &Library) {
+    /// The albums and artists among them. One may be listed twice.
+    pub(crate) fn groups(&self) -> Vec<Group> {
         let first = Subject::Group(Group { kind: GroupKind::Album, key: 0 });
         let own = self.own.range(first..).map(|(subject, _)| *subject);
         let imported = self.imported.range(first..).map(|(subject, _)| *subject);
-        let groups: Vec<_> = own.chain(imported).collect();
 
-        for old in groups {
-            let current = old.current(library);
-            if current != old {
-                self.merge(current, old);
+        let as_group = |subject| match subject {
+            Subject::Group(group) => Some(group),
+            Subject::Song(_) => None,
+        };
+        own.chain(imported).filter_map(as_group).collect()
+    }
+
+    /// Moves albums and artists to the ids that they have now, for reading.
+    pub(crate) fn follow_renames(&mut self, library: &Library) {
+        for old in self.groups() {
+            self.follow_rename(old, library.resolve(old));
+        }
+    }
+
+    /// Like [`Self::follow_renames`], for storing. A rating keeps its anchor unless `changed` has
+    /// the current id of its group.
+    pub(crate) fn follow_renames_for_change(&mut self, library: &Library, changed: &[Subject]) {
+        for old in self.groups() {
+            let current = library.resolve(old);
+            if !library.is_anchor(old) || changed.contains(&Subject::Group(current)) {
+                self.follow_rename(old, current);
             }
+        }
+    }
+
+    fn follow_rename(&mut self, old: Group, current: Group) {
+        if current != old {
+            self.merge(Subject::Group(current), Subject::Group(old));
         }
     }
 

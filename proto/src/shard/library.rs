@@ -6,6 +6,7 @@ mod copies;
 mod limits;
 mod retags;
 mod sources;
+mod stand_ins;
 mod uploads;
 
 use super::Core;
@@ -60,6 +61,7 @@ impl Change<'_> {
         use log::folder_change::Kind;
         match self {
             Self::Configure(change) if !change.restore_items.is_empty() => FeatureLevel::OPERATORS,
+            Self::IndexFiles(batch) if !batch.swaps.is_empty() => FeatureLevel::RECORDINGS,
             Self::SetSource(_)
             | Self::IndexFiles(_)
             | Self::Configure(_)
@@ -110,7 +112,8 @@ impl<'a> Catalog<'a> {
             }
 
             Change::IndexFiles(batch) => {
-                let items = batch.files.iter().map(|file| ItemId(file.item));
+                let swapped = batch.swaps.iter().flat_map(|swap| [swap.item, swap.other]);
+                let items = batch.files.iter().map(|file| file.item).chain(swapped).map(ItemId);
                 let indexed =
                     self.with_retags(items, times, applied, |catalog| catalog.index_files(batch))?;
                 indexed.into_answer()

@@ -266,6 +266,18 @@ impl Shard {
         self.view().item_for(viewer, id)
     }
 
+    /// Another file of the same recording, for an item that is gone or can't be played now.
+    #[doc(hidden)]
+    pub fn stand_in(&self, viewer: &Viewer, item: &Item) -> Option<&Arc<Item>> {
+        self.view().stand_in(viewer, item)
+    }
+
+    /// Like [`Self::item_for`], but returns the stand-in of an item that has one.
+    #[doc(hidden)]
+    pub fn song_for(&self, viewer: &Viewer, id: ItemId) -> Result<&Arc<Item>, Rejection> {
+        self.view().song_for(viewer, id)
+    }
+
     /// The songs of a selection that a viewer may use and that are not missing. With `is_ordered`
     /// they come in the selection's order, which takes longer.
     pub fn members(
@@ -336,7 +348,7 @@ impl Shard {
         self.view().keep_best_encodings(items)
     }
 
-    /// Whether the viewer sees no better encoding of the same song. This decodes no details.
+    /// Whether the viewer sees no better encoding of the same song.
     pub fn is_best_encoding(&self, viewer: &Viewer, item: &Item) -> bool {
         self.view().is_best_encoding(viewer, item)
     }

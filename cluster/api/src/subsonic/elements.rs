@@ -53,7 +53,8 @@ pub(super) fn song(view: &View, item: &Item) -> Element {
     let played = view.played(&[item.id]);
     let cover = if details.has_cover { id } else { encodings::sibling_cover(&view.state, item) };
     let rated = encodings::rated(&view.state, &view.viewer, view.ratings(), item.id);
-    let liked_unix = encodings::all(&view.state, item.id)
+    let liked_unix = encodings::sharing_marks(&view.state, item.id)
+        .into_iter()
         .find_map(|id| view.state.playlists().liked_unix(&view.user, id));
 
     let song = with_file(song, view, item, &details)

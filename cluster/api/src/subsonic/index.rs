@@ -7,7 +7,7 @@ pub(super) mod tags;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use jam_features::library::catalog::changes_lists;
+use jam_features::library::catalog::have_lists_changed;
 use jam_proto::library::{ItemId, Library, Scope};
 
 use self::folders::Folders;
@@ -62,13 +62,4 @@ impl Indexes {
         cached.by_scope.truncate(INDEXES_MAX);
         index
     }
-}
-
-fn have_lists_changed(previous: &Library, current: &Library) -> bool {
-    // Which encoding of a song is the best depends on which sources are online.
-    let online = |library: &Library| {
-        library.sources().map(|(_, source)| source.is_online).collect::<Vec<_>>()
-    };
-    online(current) != online(previous)
-        || current.changed_since(previous).any(|(old, new)| changes_lists(old, new))
 }

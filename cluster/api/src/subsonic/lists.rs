@@ -134,8 +134,8 @@ pub(super) fn starred(view: &View, style: Style) -> Answer {
     };
 
     let likes = view.state.playlists().likes_of(&view.user);
-    let songs: Vec<_> =
-        likes.iter().flat_map(|list| list.entries.iter()).map(|entry| entry.item).collect();
+    let entries = likes.iter().flat_map(|list| list.entries.iter());
+    let songs: Vec<_> = entries.filter_map(|entry| Some(view.marked(entry.item)?.id)).collect();
 
     Ok(Element::new()
         .list("artist", elements::artists(view, &keys(GroupKind::Artist), style))

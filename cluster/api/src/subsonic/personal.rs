@@ -222,7 +222,7 @@ pub(super) fn bookmarks(view: &View) -> Answer {
         view.state.library().positions().of(&person).filter(|position| !position.finished);
 
     let bookmarks = unfinished.filter_map(|position| {
-        let song = elements::song(view, view.usable(ItemId(position.item))?);
+        let song = elements::song(view, view.marked(ItemId(position.item))?);
         let bookmark = Element::new()
             .number("position", position.position_ms)
             .text("username", view.name())

@@ -54,7 +54,7 @@ pub(super) fn show(view: &View, id: &str) -> Answer {
     }
 
     let list = &view.filled(find(view, id)?);
-    let songs: Vec<_> = list.entries.iter().map(|entry| entry.item).collect();
+    let songs: Vec<_> = visible_entries(view, list).iter().map(|entry| entry.song).collect();
     Ok(describe(view, list).list("entry", elements::songs(view, &songs)).named("playlist"))
 }
 
@@ -259,7 +259,7 @@ fn find<'a>(view: &'a View, id: &str) -> Result<&'a Arc<Playlist>, Failure> {
 fn visible_entries(view: &View, list: &Playlist) -> Vec<VisibleEntry> {
     list.entries
         .iter()
-        .filter_map(|entry| Some(VisibleEntry { id: entry.id, song: view.usable(entry.item)?.id }))
+        .filter_map(|entry| Some(VisibleEntry { id: entry.id, song: view.marked(entry.item)?.id }))
         .collect()
 }
 

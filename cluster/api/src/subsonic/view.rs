@@ -1,6 +1,6 @@
 //! The state as one caller sees it, and the resolution of the ids in their requests.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use jam_features::library::catalog::{SmartLists, is_listed};
@@ -151,7 +151,7 @@ impl View {
     /// Resolves the id of a song or a track to an item that the caller may use.
     pub fn item(&self, id: &str) -> Result<&Arc<Item>, Failure> {
         match Selection::parse(id) {
-            Some(Selection::Song(id)) => Ok(self.state.item_for(&self.viewer, id)?),
+            Some(Selection::Song(id)) => Ok(self.state.song_for(&self.viewer, id)?),
             Some(Selection::Track(track)) => {
                 self.item_of(track).ok_or_else(|| Rejection::item_unknown(&"such song").into())
             }
@@ -162,6 +162,11 @@ impl View {
     /// Looks up an item, if the caller may use it.
     pub fn usable(&self, id: ItemId) -> Option<&Arc<Item>> {
         self.state.library().item(id).filter(|item| self.state.may_use(&self.viewer, item))
+    }
+
+    /// Like [`Self::usable`], but returns the stand-in of an item that has one.
+    pub fn marked(&self, id: ItemId) -> Option<&Arc<Item>> {
+        self.state.song_for(&self.viewer, id).ok()
     }
 
     /// Returns a playlist with its songs, which a smart playlist has to compute. That may look at
@@ -250,7 +255,8 @@ impl View {
     /// Sums up the caller's plays of these songs, in all their encodings.
     pub fn played(&self, songs: &[ItemId]) -> Played {
         let plays = self.plays.get_or_init(|| self.count_plays());
-        let songs: Vec<_> = songs.iter().flat_map(|id| encodings::all(&self.state, *id)).collect();
+        let files = songs.iter().flat_map(|id| encodings::sharing_marks(&self.state, *id));
+        let songs: BTreeSet<_> = files.collect();
 
         let recorded = songs.iter().filter_map(|id| plays.get(id).copied());
         let imported = songs.iter().filter_map(|id| self.ratings().imported(Subject::Song(*id)));

@@ -286,7 +286,8 @@ fn to_copy(state: &Shard, node: u64, mut free: u64, tried: &BTreeSet<ItemId>) ->
 
     let mut considered = BTreeSet::new();
     let mut chosen = Vec::new();
-    for item in library.held().chain(of_whole_sources) {
+    let held = library.held().map(|item| library.replacement(item).unwrap_or(item));
+    for item in held.chain(of_whole_sources) {
         let is_wanted =
             is_read_by(state, item, node) && needs_copy(state, item) && !tried.contains(&item.id);
         if !is_wanted || !considered.insert(item.id) {

@@ -28,7 +28,7 @@ use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 pub use self::artists::{IGNORED_ARTICLES, main_artists, sort_key};
-pub use self::groups::{changes_lists, group_row, is_listed};
+pub use self::groups::{changes_lists, group_row, have_lists_changed, is_listed};
 pub use self::lists::{Lists, Query, SmartLists, check_rules};
 use self::search::{SearchContext, Searcher};
 use super::rows;
@@ -241,7 +241,7 @@ fn row_of(
     id: Selection,
 ) -> Option<Row> {
     match id {
-        Selection::Song(id) => Some(rows::song(state, state.item_for(viewer, id).ok()?)),
+        Selection::Song(id) => Some(rows::song(state, state.song_for(viewer, id).ok()?)),
         Selection::Group(group) => lists.group(state, viewer, group),
         Selection::Playlist(id) => {
             let playlist = state.playlists().playlist_seen_by(state.view(), viewer, id)?;

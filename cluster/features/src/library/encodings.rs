@@ -1,9 +1,9 @@
-//! What the encodings of a song share. Likes, ratings and plays are stored by file, but lists show
-//! only the best file.
+//! What the files of a song share. Likes, ratings and plays are stored by file, but lists show only
+//! the best file, or the one that stands in.
 
 use std::sync::Arc;
 
-use jam_proto::library::{Item, ItemId, Source, Viewer};
+use jam_proto::library::{Item, ItemId, Library, Source, Viewer};
 use jam_proto::playlists::{Ratings, Subject};
 use jam_proto::shard::Shard;
 
@@ -12,11 +12,32 @@ pub fn all(state: &Shard, id: ItemId) -> impl Iterator<Item = ItemId> {
     std::iter::once(id).chain(state.library().encodings_of(id).filter(move |other| *other != id))
 }
 
-/// Where a song's rating is read and written: at its oldest encoding that has one, or else at `id`.
+/// The items whose likes, ratings and plays count for an item: [`all`] its encodings, and then
+/// those that it may stand in for.
+pub fn sharing_marks(state: &Shard, id: ItemId) -> Vec<ItemId> {
+    let library = state.library();
+    let mut ids: Vec<_> = all(state, id).collect();
+    for other in library.item(id).into_iter().flat_map(|item| library.relatives(item)) {
+        let is_away = library.is_gone(other) || !state.state_of(other).is_playable();
+        if is_away && !ids.contains(&other.id) {
+            ids.push(other.id);
+        }
+    }
+    ids
+}
+
+/// The current id of an item, or that of the item which has replaced it.
+pub(crate) fn listed_id(library: &Library, id: ItemId) -> ItemId {
+    library.item(id).map_or(id, |item| library.replacement(item).unwrap_or(item).id)
+}
+
+/// Where a song's rating is read and written: at its oldest encoding that has one, or at an item
+/// that it stands in for, or else at `id`.
 pub fn rated(state: &Shard, viewer: &Viewer, ratings: &Ratings, id: ItemId) -> Subject {
-    let is_usable = |id: ItemId| state.item_for(viewer, id).is_ok();
+    let is_usable = |id: ItemId| state.song_for(viewer, id).is_ok();
     let has_rating = |file: &ItemId| ratings.rating(Subject::Song(*file)) != 0 && is_usable(*file);
-    match state.library().encodings_of(id).find(has_rating) {
+    let mut files = state.library().encodings_of(id).chain(sharing_marks(state, id));
+    match files.find(has_rating) {
         Some(rated) if is_usable(id) => Subject::Song(rated),
         _ => Subject::Song(id),
     }

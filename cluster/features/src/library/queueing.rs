@@ -283,7 +283,7 @@ impl Start {
         match parse_id(&request.id)? {
             Selection::Track(track) => Ok(one(QueueItem { track: track.to_wire(), ..queue })),
             Selection::Song(id) => {
-                let item = state.item_for(viewer, id)?;
+                let item = state.song_for(viewer, id)?;
                 expect_playable(state, item)?;
                 Ok(one(QueueItem { item: item.id.0, ..queue }))
             }

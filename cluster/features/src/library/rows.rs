@@ -91,9 +91,8 @@ pub fn track(id: TrackId, track: &Track) -> Row {
 /// A playlist that the viewer may read.
 pub fn playlist(state: &Shard, viewer: &Viewer, list: &Playlist) -> Row {
     let entries = list.entries.iter().take(COVER_CANDIDATES);
-    let mut candidates = entries.filter_map(|entry| state.library().item(entry.item));
-    let with_cover =
-        candidates.find(|item| state.may_use(viewer, item) && item.details().has_cover);
+    let mut candidates = entries.filter_map(|entry| state.song_for(viewer, entry.item).ok());
+    let with_cover = candidates.find(|item| item.details().has_cover);
 
     Row {
         r#type: "playlist".to_owned(),

@@ -4,8 +4,8 @@
 //! lists it (`walk`), reads the headers of changed files (`headers`), matches them to items
 //! (`identity`) and commits the result (`scan`). Other nodes reach it through `peers`. Every access
 //! to a folder goes through `root`, so a hung mount holds only a few threads of its own. Songs
-//! follow their files out of a `dropped` source (`arrivals`, `doubles`), and `compare` checks the
-//! copies of changed files. A scan leaves out the files that are being written (`writing`), and
+//! follow their files out of a `dropped` source (`arrivals`), and `compare` checks the copies of
+//! changed files. A scan leaves out the files that are being written (`writing`), and
 //! songs wait for files that can't be read (`unreachable`). Uploads of the songs of a folder merge
 //! into those songs (`uploads`). A source may also be a Subsonic server (`remote`).
 
@@ -16,7 +16,6 @@ mod claim;
 mod compare;
 mod copy;
 mod covers;
-mod doubles;
 mod dropped;
 mod folder;
 mod folders;

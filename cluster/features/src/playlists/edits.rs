@@ -169,8 +169,9 @@ pub(super) fn songs(reader: &Reader, ids: &[String]) -> Result<log::SongList, Ap
             }
             None | Some(Selection::Playlist(_)) => {
                 let list = reader.filled(&reader.playlist(id)?);
-                let usable = list.entries.iter().filter_map(|entry| reader.usable(entry.item));
-                songs.items.extend(usable.map(|item| item.id.0));
+                let items = list.entries.iter().map(|entry| entry.item);
+                let usable = items.filter(|id| reader.state.song_for(&reader.viewer, *id).is_ok());
+                songs.items.extend(usable.map(|id| id.0));
             }
             Some(Selection::Song(item)) if item.0 != 0 => songs.items.push(item.0),
             Some(Selection::Track(track)) => {

@@ -75,7 +75,8 @@ fn add_liked_encodings(reader: &Reader, named: &mut log::SongList) {
 /// This keeps a song from being listed twice.
 fn prefer_liked_encodings(reader: &Reader, named: &mut log::SongList) {
     let is_playable = |id: &ItemId| {
-        reader.usable(*id).is_some_and(|item| reader.state.state_of(item).is_playable())
+        let song = reader.state.song_for(&reader.viewer, *id);
+        song.is_ok_and(|item| reader.state.state_of(item).is_playable())
     };
     for id in named.items.iter_mut().filter(|id| reader.usable(ItemId(**id)).is_some()) {
         if let Some(liked) = reader.liked_encodings(ItemId(*id)).find(is_playable) {

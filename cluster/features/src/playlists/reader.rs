@@ -157,8 +157,10 @@ impl Reader {
         }
     }
 
-    /// A song of a list. One that the caller can't play keeps its position, marked by its state.
+    /// A song of a list, or its stand-in. One that the caller can't play keeps its position, marked
+    /// by its state.
     pub(super) fn song(&self, id: ItemId) -> Row {
+        let id = self.shown_id(id);
         let placeholder = |title: &str, state: &str| Row {
             r#type: "song".to_owned(),
             id: id.to_string(),
@@ -194,6 +196,11 @@ impl Reader {
         sees_source && self.viewer.passes(item.restricted_by()) && self.viewer.is_in(&item.regions)
     }
 
+    /// The id of an item's stand-in, if it has one.
+    pub(super) fn shown_id(&self, id: ItemId) -> ItemId {
+        self.state.song_for(&self.viewer, id).map_or(id, |item| item.id)
+    }
+
     pub(super) fn usable(&self, id: ItemId) -> Option<&Arc<Item>> {
         self.state.library().item(id).filter(|item| self.state.may_use(&self.viewer, item))
     }
@@ -204,8 +211,8 @@ impl Reader {
 
     pub(super) fn liked_encodings(&self, id: ItemId) -> impl Iterator<Item = ItemId> {
         let id = self.state.library().item(id).map_or(id, |item| item.id);
-        encodings::all(&self.state, id)
-            .filter(move |id| self.state.playlists().likes(&self.user, *id))
+        let files = encodings::sharing_marks(&self.state, id).into_iter();
+        files.filter(move |id| self.state.playlists().likes(&self.user, *id))
     }
 
     pub(super) fn is_guest(&self) -> bool {
@@ -216,16 +223,17 @@ impl Reader {
     }
 
     pub(super) fn entry(&self, list: &Playlist, entry: &Entry) -> wire::PlaylistEntry {
-        let path = self.usable(entry.item).map(|item| rows::path(&self.state, &self.viewer, item));
+        let shown = self.shown_id(entry.item);
+        let path = self.usable(shown).map(|item| rows::path(&self.state, &self.viewer, item));
         let added_by = list
             .added_by(entry)
             .map_or(jam_proto::author::FORGOTTEN_NAME, |user| self.state.name_of(user));
         wire::PlaylistEntry {
             entry: entry.id,
-            song: Some(self.song(entry.item)),
+            song: Some(self.song(shown)),
             added_by: added_by.to_owned(),
             added_unix: entry.added_unix,
-            liked: self.likes_song(entry.item),
+            liked: self.likes_song(shown),
             path: path.unwrap_or_default(),
         }
     }

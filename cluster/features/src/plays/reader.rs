@@ -97,6 +97,12 @@ impl Reader {
     /// The row of a song. If the caller may not use the song, the row has only what the room's
     /// queue showed, and its genres.
     pub fn song(&self, id: ItemId) -> Row {
+        if let Ok(item) = self.state.song_for(&self.viewer, id)
+            && item.id != id
+        {
+            return self.song(item.id);
+        }
+
         let state = ItemState::Missing.as_str().to_owned();
         let bare = Row { r#type: "song".into(), id: id.to_string(), state, ..Row::default() };
         let Some(item) = self.state.library().item(id) else {

@@ -8,6 +8,7 @@ use jam_proto::library::ItemId;
 use jam_proto::wire::v1::{self as wire, Link, Row, TopRow};
 
 use super::reader::{Heard, Reader, is_in, limit, months, period};
+use crate::library::encodings::listed_id;
 
 const TOP_LIMIT_DEFAULT: u32 = 10;
 
@@ -27,9 +28,10 @@ impl Reader {
         let mut sums = BTreeMap::<ItemId, Sum>::new();
         let mut shown = BTreeMap::<u32, ItemId>::new();
         for Heard { play, .. } in &heard {
-            // Items that were merged since count as one, and so do the encodings of a song.
-            let id = self.state.library().item(play.item).map_or(play.item, |item| item.id);
-            let id = *shown.entry(self.state.library().song_key(id)).or_insert(id);
+            // The encodings of a song count as one, with the items that they have replaced.
+            let library = self.state.library();
+            let id = library.item(play.item).map_or(play.item, |item| item.id);
+            let id = *shown.entry(library.song_key(listed_id(library, id))).or_insert(id);
             let sum = sums.entry(id).or_default();
             sum.plays += u64::from(play.listeners);
             sum.heard_ms += play.heard_ms;

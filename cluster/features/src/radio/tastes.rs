@@ -8,6 +8,8 @@ use jam_proto::plays::{History, Play};
 use jam_proto::shard::Shard;
 use jam_recommend::Taste;
 
+use crate::library::encodings;
+
 /// A followed artist or a saved album counts as this many of its songs.
 const SONGS_PER_MARK: usize = 5;
 
@@ -84,7 +86,6 @@ fn add_list(state: &Shard, taste: &mut Taste, list: &Playlist) {
     }
 }
 
-/// The current id of an item, which may have been merged into another.
 fn current_id(state: &Shard, id: ItemId) -> u32 {
-    state.library().item(id).map_or(id.0, |item| item.id.0)
+    encodings::listed_id(state.library(), id).0
 }

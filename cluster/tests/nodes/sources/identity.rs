@@ -1,10 +1,10 @@
-//! An item keeps its id, whatever happens to its file.
+//! An item keeps its id wherever its audio goes, and a new encoding stands in for it.
 
 use super::node::Node;
 use crate::music::{Music, song};
 
 #[tokio::test]
-async fn an_id_and_its_date_survive_retags_moves_swaps_and_new_encodings() {
+async fn an_id_survives_retags_moves_and_swaps_and_leads_to_a_new_encoding() {
     let release_track = "TXXX=MusicBrainz Release Track Id\x000b6f1c1e-52d7-4c1a-9a55-3f2b7f0c9d11";
     // The path, the sound and the tags, before and after.
     let changes = [
@@ -36,12 +36,12 @@ async fn an_id_and_its_date_survive_retags_moves_swaps_and_new_encodings() {
     }
     let (status, after) = (node.scan().await, node.items());
 
-    for ((old, ..), (new, ..)) in changes {
-        assert_eq!(
-            (after[new].id, after[new].added_unix),
-            (before[old].id, before[old].added_unix),
-            "{old}"
-        );
+    let library = node.library();
+    for ((old, old_sound, _), (new, new_sound, _)) in changes {
+        let item = library.item(before[old].id).expect("the item stays");
+        let listed = if old_sound == new_sound { Some(item) } else { library.replacement(item) };
+        assert_eq!(listed, Some(&after[new]), "{old}");
+        assert_eq!(after[new].added_unix, before[old].added_unix, "{old}");
     }
     assert_eq!((status.items, status.missing), (11, 0));
 }
@@ -64,8 +64,10 @@ async fn a_move_between_sources_may_take_several_scans_in_either_order() {
     let (status, after) = (node.scan().await, node.items());
     assert_eq!((status.items, status.missing), (4, 0));
     assert_eq!(after["went.wav"].id, before["goes first.wav"].id);
-    assert_eq!(after["came.wav"].id, before["comes first.wav"].id);
-    assert_eq!(node.library().item(interim), Some(&after["came.wav"]));
+    assert_eq!(after["came.wav"].id, interim);
+    let library = node.library();
+    let original = library.item(before["comes first.wav"].id).expect("the item stays");
+    assert_eq!(library.replacement(original), Some(&after["came.wav"]));
 }
 
 #[tokio::test]
@@ -81,7 +83,9 @@ async fn a_file_takes_one_missing_item_at_most_and_another_song_takes_none() {
     music.rename("b.wav", "d.wav");
     music.remove("c.wav");
     let (status, after) = (node.scan().await, node.items());
-    assert_eq!((status.items, status.missing), (2, 2));
+    // `d.wav` stands in for `c.wav`.
+    assert_eq!((status.items, status.missing), (2, 1));
+    assert!(node.library().item(before["c.wav"].id).is_some_and(|item| item.is_missing));
     assert_eq!(after["d.wav"].id, before["b.wav"].id);
     assert_ne!(after["a.wav"].id, before["a.wav"].id);
 }

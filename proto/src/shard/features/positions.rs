@@ -389,12 +389,20 @@ fn updated_position(
 }
 
 /// The items that share a position with this one, including itself. A spoken item shares its
-/// position with every item that has the same track.
+/// position with every item that has the same track, and with those that it has replaced.
 fn equivalent_items(core: &Core, item: &Item) -> Vec<ItemId> {
-    match item.track {
-        Some(track) if core.library.is_spoken(item.id) => {
-            core.library.items_of(track).map(|other| other.id).collect()
-        }
-        _ => vec![item.id],
+    let library = &core.library;
+    if !library.is_spoken(item.id) {
+        return vec![item.id];
     }
+
+    let mut ids = match item.track {
+        Some(track) => library.items_of(track).map(|other| other.id).collect(),
+        None => vec![item.id],
+    };
+    if core.level >= FeatureLevel::RECORDINGS {
+        let replaced = library.relatives(item).into_iter().filter(|other| library.is_gone(other));
+        ids.extend(replaced.map(|other| other.id));
+    }
+    ids
 }

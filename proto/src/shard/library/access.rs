@@ -130,7 +130,7 @@ impl<'a> View<'a> {
             }
             Selection::Library => self.core.library.items().filter(is_seen).collect(),
             Selection::Group(group) => self.core.library.items_in(group).filter(is_seen).collect(),
-            Selection::Song(id) => self.item_for(viewer, id).into_iter().collect(),
+            Selection::Song(id) => self.song_for(viewer, id).into_iter().collect(),
             Selection::Track(track) => {
                 self.core.library.items_of(track).filter(is_seen).take(1).collect()
             }

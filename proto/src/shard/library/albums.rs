@@ -37,6 +37,8 @@ struct Regrouping {
 impl<'a> View<'a> {
     /// Keeps one encoding of each song: the best of those that can be played now.
     pub(in crate::shard) fn keep_best_encodings(self, items: &mut Vec<&Arc<Item>>) {
+        self.drop_replaced(items);
+
         let encodings = &self.core.library.albums.encodings;
         let mut best_by_song = BTreeMap::new();
         for &item in items.iter() {
@@ -54,11 +56,17 @@ impl<'a> View<'a> {
         });
     }
 
-    /// Whether the viewer sees no better encoding of the same song. This decodes no details.
+    /// Whether the viewer sees no better encoding of the same song. This decodes the details only
+    /// of items that are gone.
     pub(in crate::shard) fn is_best_encoding(self, viewer: &Viewer, item: &Item) -> bool {
+        let is_listed = |file: &Item| !self.is_replaced(file, &|other| viewer.sees(other));
+        let is_better = |other: &Item| {
+            viewer.sees(other) && self.encoding_rank(other) > self.encoding_rank(item)
+        };
+
         let mut all =
             self.core.library.encodings_of(item.id).filter_map(|id| self.core.library.item(id));
-        !all.any(|other| viewer.sees(other) && self.encoding_rank(other) > self.encoding_rank(item))
+        is_listed(item) && !all.any(|other| is_better(other) && is_listed(other))
     }
 
     /// Returns the item itself or, while that can't be played, the best encoding of its song that

@@ -3,6 +3,8 @@
 mod duplicates;
 mod files;
 mod folders;
+mod marks;
+mod successors;
 
 use super::Catalog;
 use crate::answer::{Id, Revised};
@@ -80,48 +82,82 @@ impl Catalog<'_> {
         if source.batches != batch.batches {
             return Err(Rejection::Stale { number: batch.batches, last: source.batches });
         }
-        let new_items = batch.files.iter().filter(|file| file.item == NEW_ITEM).count();
-        self.core.expect_space_for(new_items)?;
         let mut files = Vec::with_capacity(batch.files.len());
         for file in &batch.files {
-            let details = file.details.as_ref().ok_or(Malformed::Missing("the details"))?;
-            files.push((ItemId(file.item), details.to_stored()?));
+            files.push(self.scanned_item(batch, file)?);
         }
+        let new_items = files.iter().filter(|found| self.makes_new_item(found)).count();
+        self.core.expect_space_for(new_items)?;
 
         let answer = Revised {
             revision: source.batches + 1,
             value: Id(u64::from(self.core.library.last_item) + 1),
         };
         self.core.put_source(id, Source { batches: answer.revision, ..source });
+        let keeps_audio = self.core.level >= FeatureLevel::RECORDINGS;
+        if keeps_audio {
+            self.anchor_marks(batch);
+        }
+
         for missing in batch.missing.iter().copied().map(ItemId) {
-            if self.core.library.item(missing).is_some_and(|item| item.source == Some(id)) {
+            if self.core.library.item(missing).is_none_or(|item| item.source != Some(id)) {
+                continue;
+            }
+            if keeps_audio {
+                self.lose_file(missing);
+            } else {
                 self.core.edit_item(missing, |item| item.is_missing = true);
             }
         }
 
         let follows_folders = self.core.level >= FeatureLevel::HOUSEHOLD;
         let arrivals = if follows_folders { self.arrivals_from_copied(batch) } else { 0 };
-        for (item, details) in files {
-            let mut found = Item { source: Some(id), ..Item::new(item, details, batch.now_unix) };
-            if follows_folders {
-                found.restricted_by = batch.restricted_by.iter().copied().map(SourceId).collect();
-            }
-            if item == ItemId(NEW_ITEM) {
+        for found in files {
+            if found.id == ItemId(NEW_ITEM) {
                 let id = self.core.next_item_id();
                 self.core.put_item(Item { id, ..found });
+            } else if keeps_audio {
+                self.follow_or_succeed(found.id, &found);
             } else if follows_folders {
-                self.follow_file(item, &found);
+                self.follow_file(found.id, &found);
             } else {
-                self.take_over_file(item, &found);
+                self.take_over_file(found.id, &found);
             }
         }
 
+        for swap in &batch.swaps {
+            self.swap_files(ItemId(swap.item), ItemId(swap.other));
+        }
         self.apply_merges(batch);
         self.keep_copying(id, arrivals);
         Ok(answer)
     }
 
-    /// Merges the pairs of items that a scan has found to be the same song.
+    /// A file of a batch, with the id of the item that the scan has matched it to.
+    fn scanned_item(
+        &self,
+        batch: &log::IndexFiles,
+        file: &log::IndexedFile,
+    ) -> Result<Item, Rejection> {
+        let details = file.details.as_ref().ok_or(Malformed::Missing("the details"))?;
+        let mut found = Item::new(ItemId(file.item), details.to_stored()?, batch.now_unix);
+        found.source = Some(SourceId(batch.source));
+        if self.core.level >= FeatureLevel::HOUSEHOLD {
+            found.restricted_by = batch.restricted_by.iter().copied().map(SourceId).collect();
+        }
+        Ok(found)
+    }
+
+    fn makes_new_item(&self, found: &Item) -> bool {
+        let is_successor = || {
+            let matched = self.item_with_source(found.id);
+            matched.is_some_and(|item| !self.is_same_file(&item, found))
+        };
+        found.id == ItemId(NEW_ITEM)
+            || (self.core.level >= FeatureLevel::RECORDINGS && is_successor())
+    }
+
+    /// Merges the pairs of items that the scan of an earlier release has found to be the same song.
     fn apply_merges(&mut self, batch: &log::IndexFiles) {
         if self.core.level < FeatureLevel::HOUSEHOLD {
             for merge in &batch.merges {

@@ -163,7 +163,7 @@ fn duplicates(
     };
 
     let entries = state.playlists().playlist_for(state.view(), &user, playlist)?.entries.iter();
-    let items = entries.filter_map(|entry| state.item_for(viewer, entry.item).ok());
+    let items = entries.filter_map(|entry| state.song_for(viewer, entry.item).ok());
     let present: BTreeSet<u32> = items.map(|item| library.song_key(item.id)).collect();
     let is_present = |id: ItemId| present.contains(&library.song_key(id));
 
@@ -176,7 +176,7 @@ fn duplicates(
                 songs.push(Addition { id, is_duplicate });
             }
             Selection::Song(song) => {
-                let item = state.item_for(viewer, song)?;
+                let item = state.song_for(viewer, song)?;
                 songs.push(Addition { id, is_duplicate: is_present(item.id) });
             }
             many => {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use jam_proto::library::{Group, GroupKind, Item, Scope, Viewer};
+use jam_proto::library::{Group, GroupKind, Item, Library, Scope, Viewer};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Credit, ItemDetails};
 use jam_proto::wire::v1::Row;
@@ -54,11 +54,23 @@ pub fn is_listed(item: &Item) -> bool {
 pub fn changes_lists(old: Option<&Arc<Item>>, new: Option<&Arc<Item>>) -> bool {
     let Some((old, new)) = old.zip(new) else { return true };
     is_listed(old) != is_listed(new)
+        || old.is_missing != new.is_missing
         || old.source != new.source
         || old.added_unix != new.added_unix
         || old.regions != new.regions
         || old.restricted_by() != new.restricted_by()
         || !old.has_details_of(new)
+}
+
+/// Whether a change of the library affects a list or a group.
+pub fn have_lists_changed(earlier: &Library, library: &Library) -> bool {
+    // Which file of a song is listed depends on which files can be read.
+    let availability = |library: &Library| {
+        Vec::from_iter(library.sources().map(|(_, source)| [source.is_online, source.is_dropped]))
+    };
+    availability(library) != availability(earlier)
+        || !library.unreachable_items().eq(earlier.unreachable_items())
+        || library.changed_since(earlier).any(|(old, new)| changes_lists(old, new))
 }
 
 /// A song's credit for one of its artists or genres. An album has no credit.

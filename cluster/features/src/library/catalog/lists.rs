@@ -29,7 +29,7 @@ pub use self::smart::{SmartLists, check_rules};
 use self::sort::{Listed, Sorted, Sorter};
 use self::table::Table;
 use self::visible::Visible;
-use super::groups::{GroupRows, changes_lists};
+use super::groups::{GroupRows, have_lists_changed};
 use crate::library::rows;
 
 /// A cached list takes 16 bytes for each row.
@@ -53,7 +53,7 @@ struct Current {
     generation: Arc<Generation>,
 }
 
-/// The caches, which stay valid until a change that [`changes_lists`].
+/// The caches, which stay valid until [`have_lists_changed`].
 #[derive(Default)]
 struct Generation {
     table: OnceLock<Arc<Table>>,
@@ -240,12 +240,7 @@ impl Lists {
             return last.generation;
         }
 
-        // Which encoding of a song is listed depends on the sources that are online.
-        let online = |library: &Library| {
-            Vec::from_iter(library.sources().map(|(_, source)| source.is_online))
-        };
-        let has_changed = online(library) != online(&last.library)
-            || library.changed_since(&last.library).any(|(old, new)| changes_lists(old, new));
+        let has_changed = have_lists_changed(&last.library, library);
         let next = if has_changed { Arc::default() } else { last.generation.clone() };
 
         // Another request may have done the same while the lock was released.

@@ -79,6 +79,9 @@ async fn correct(
 /// unless the file now implies another one.
 pub fn for_log(state: &Shard, id: Option<ItemId>, mut new: ItemDetails) -> ItemDetails {
     // Older nodes would drop these fields, and their state would differ.
+    if state.level() < FeatureLevel::RECORDINGS {
+        new.lacks_artist_tag = false;
+    }
     if state.level() < FeatureLevel::COLLECTION {
         new.bpm = 0;
     }

@@ -26,7 +26,7 @@ impl Queueing {
         let state = self.changes.current().await?;
         let viewer = viewer(&state, requester, &request.room)?;
         let id = ItemId::parse(&request.id).ok_or_else(|| Rejection::item_unknown(&"such song"))?;
-        let id = state.item_for(&viewer, id)?.id;
+        let id = state.song_for(&viewer, id)?.id;
         let adder = Adder::new(requester, &request.user, &request.room)?;
         let mut wait = self.waits.resume(&self.sources, &caller, !request.request.is_empty());
 

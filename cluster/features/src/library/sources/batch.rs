@@ -1,26 +1,27 @@
 //! Commits what a scan finds, in operations of bounded size.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::answer::Id;
-use jam_proto::library::{ItemId, SourceId};
+use jam_proto::library::{Item, ItemId, SourceId};
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{
-    Caller, FolderChange, IndexFiles, IndexedFile, ItemDetails, MergeItems, folder_change,
+    Caller, FolderChange, IndexFiles, IndexedFile, ItemDetails, ItemPair, folder_change,
 };
 use prost::Message;
 use tokio::time::Instant;
 
 use crate::changes::{Changes, NO_CALLER, operation};
-use crate::library::details::albums;
+use crate::library::details::{albums, path_of};
 
 const BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;
 /// The tag and the length prefix of a file in the encoded operation.
 const FILE_FRAMING_BYTES: usize = 4;
-/// Marking or merging an item takes few bytes but as long to apply as a file, so it counts as much
+/// Marking or swapping an item takes few bytes but as long to apply as a file, so it counts as much
 /// as a small one.
 const ID_BYTES: usize = 128;
 /// On a slow disk, a batch is committed after this time although it is not full.
@@ -46,11 +47,6 @@ impl Batch {
     pub fn new(changes: &Changes, source: SourceId, batches: u64) -> Self {
         let open = IndexFiles { source: source.0, batches, ..IndexFiles::default() };
         Self { changes: changes.clone(), open, bytes: 0, committed_at: None }
-    }
-
-    /// How many batches the source has had.
-    pub fn number(&self) -> u64 {
-        self.open.batches
     }
 
     /// Adds the songs of one file.
@@ -82,7 +78,14 @@ impl Batch {
         }
         self.open.files.push(unstamped);
         let new_id = self.propose().await?;
-        if first.item == 0 {
+        // Other audio gets a new item, even if it was matched to an old one.
+        let has_file = |item: &Arc<Item>| {
+            let path = first.details.as_ref().map(path_of);
+            item.source == Some(SourceId(self.open.source))
+                && Some(path_of(&item.details())) == path
+        };
+        let library = self.changes.group.read(|state| state.library().clone());
+        if first.item == 0 || library.item(ItemId(new_id)).is_some_and(has_file) {
             first.item = new_id;
         }
 
@@ -100,16 +103,10 @@ impl Batch {
         Ok(())
     }
 
-    pub async fn merge(&mut self, merge: MergeItems) -> Result<(), ApiError> {
+    /// Needs the feature level `RECORDINGS`.
+    pub async fn swap_files(&mut self, swap: ItemPair) -> Result<(), ApiError> {
         self.reserve(ID_BYTES).await?;
-        self.open.merges.push(merge);
-        Ok(())
-    }
-
-    /// As [`Self::merge`], for an item of an absent source whose copy was compared with the file.
-    pub async fn merge_double(&mut self, merge: MergeItems) -> Result<(), ApiError> {
-        self.reserve(ID_BYTES).await?;
-        self.open.doubles.push(merge);
+        self.open.swaps.push(swap);
         Ok(())
     }
 

@@ -58,6 +58,18 @@ impl Sources {
         Ok(())
     }
 
+    /// Forgets the absent sources that have nothing left, as after a rename.
+    pub(super) async fn retire_vacated(&self) -> Result<(), ApiError> {
+        let state = self.changes.group.read(Shard::clone);
+        for source in self.absent_sources(&state) {
+            let library = state.library().clone();
+            if self.changes.compute(move || library.is_vacated(source)).await? {
+                self.changes.propose(folder_change(NO_CALLER, Kind::Retire(source.0))).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Waits briefly for the feature level to rise. At the old level, a folder that was renamed
     /// during the upgrade would be indexed without its restriction.
     async fn await_upgrade(&self) -> Result<(), ApiError> {

@@ -168,6 +168,7 @@ fn entries(
 
         let tagged = ItemDetails {
             has_cover: tags.has_cover || cover.is_some(),
+            lacks_artist_tag: tags.artist.is_empty(),
             file: Some(ItemFile {
                 path: bytes(&file.path),
                 bytes: file.stat.len,

@@ -6,7 +6,7 @@
 mod absent;
 mod cache;
 mod deferred;
-mod merges;
+mod returns;
 
 use std::collections::BTreeSet;
 use std::io;
@@ -142,7 +142,8 @@ async fn scan(
         }
     }
 
-    scan.merge(&mut cache.merge_search).await?;
+    scan.hand_back_files().await?;
+    sources.retire_vacated().await?;
     sources.regrouper.after_scan(scan.library.clone()).await?;
     let layout = scan.take_layout();
     scan.publish(began.elapsed());

@@ -98,10 +98,10 @@ pub fn summarize(
     let mut copies = BTreeSet::new();
     for item in library.items().filter(|item| viewer.sees(item)) {
         let counts = item.source.and_then(|id| sources.get_mut(&id)).unwrap_or(&mut uploads);
-        if item.is_missing {
-            counts.missing += 1;
-        } else {
+        if !item.is_missing {
             counts.items += 1;
+        } else if state.stand_in(&viewer, item).is_none() {
+            counts.missing += 1;
         }
         if let Some(copy) = state.copy_of(item) {
             counts.copied += 1;

@@ -65,7 +65,7 @@ fn count_songs(reader: &Reader, from_unix: i64) -> BTreeMap<ItemId, Tally> {
         let rooms = state.plays().of(&person.author);
         let plays = rooms.into_iter().flat_map(|(_, history)| history.iter());
         for play in plays.filter(|play| play.counts() && i64::from(play.at_unix) >= from_unix) {
-            let Some(item) = library.item(play.item) else { continue };
+            let Ok(item) = state.song_for(&reader.viewer, play.item) else { continue };
             if reader.viewer.sees(item) && is_listed(item) && !library.is_spoken(item.id) {
                 let id = *shown.entry(library.song_key(item.id)).or_insert(item.id);
                 let tally = songs.entry(id).or_default();

@@ -63,7 +63,7 @@ impl RoomOrders {
         if list.plan.arrangement.is_some() {
             return list
                 .playable()
-                .filter(|slot| view.item_for(viewer, slot.item).is_ok())
+                .filter(|slot| view.song_for(viewer, slot.item).is_ok())
                 .collect();
         }
 
@@ -73,7 +73,7 @@ impl RoomOrders {
         let Some(selection) = Selection::parse(&list.plan.selection) else {
             // The list consists of songs that were chosen one by one.
             let chosen = (1..).zip(&list.plan.items).filter_map(|(key, id)| {
-                let item = view.item_for(viewer, ItemId(*id)).ok()?;
+                let item = view.song_for(viewer, ItemId(*id)).ok()?;
                 view.is_member(item, waits).then(|| Slot::new(key, item.id))
             });
             return chosen.collect();
@@ -174,12 +174,13 @@ pub(super) fn readiness(view: View<'_>, row: &Row, room: &Room) -> Readiness {
         };
     }
 
-    let item = row.item.and_then(|id| view.library.item(id));
+    let mut item = row.item.and_then(|id| view.library.item(id));
     let song = match row.track.and_then(|track| view.song(&track, &row.title)) {
         // Access to it was checked when it was requested.
         Some(song) if allows_track(view.core, row, song.track, room) => song,
         // Otherwise the item's present copy is used.
         _ => {
+            item = item.map(|item| item_to_play(view, row, item, room));
             let Some(item) = item.filter(|item| allows_item(view, row, item, room)) else {
                 return Readiness::Gone;
             };
@@ -216,24 +217,38 @@ fn allows_track(core: &Core, row: &Row, track: TrackId, room: &Room) -> bool {
     core.expect_available(track, &row.by, room.code()).is_ok()
 }
 
-/// Whether a row's item may be played in this room, by the room's rights or by those of the row's
-/// author.
-fn allows_item(view: View<'_>, row: &Row, item: &Item, room: &Room) -> bool {
+/// A row's item or, if that has lost its audio since the row was made, its stand-in.
+fn item_to_play<'a>(view: View<'a>, row: &Row, item: &'a Arc<Item>, room: &Room) -> &'a Arc<Item> {
+    if view.state_of(item).is_playable() && !item.is_hidden {
+        return item;
+    }
+    view.stand_in(&row_viewer(view, row, room), item).unwrap_or(item)
+}
+
+/// Whose rights apply to a row: the room's, or those of the row's author.
+fn row_viewer(view: View<'_>, row: &Row, room: &Room) -> Viewer {
     let code = room.code();
     if view.owns_requests() && row.is_request() {
-        let viewer = view.request_viewer(code);
+        return view.request_viewer(code);
+    }
+
+    let operates = false;
+    viewer_for_absent_author(view, &row.by, code)
+        .unwrap_or_else(|| view.viewer(row.by.id(), operates, Some(code)))
+}
+
+/// Whether a row's item may be played in this room.
+fn allows_item(view: View<'_>, row: &Row, item: &Item, room: &Room) -> bool {
+    let viewer = row_viewer(view, row, room);
+    if view.owns_requests() && row.is_request() {
         // An upload that is not shared counts as hidden.
         let is_allowed_upload =
             item.source.is_none() && viewer.scope.limits.on_item(item).is_none();
         return is_allowed_upload || viewer.sees(item);
     }
 
-    if let Some(viewer) = viewer_for_absent_author(view, &row.by, code) {
-        return view.may_use(&viewer, item);
-    }
-    let operates = false;
-    let viewer = view.viewer(row.by.id(), operates, Some(code));
-    view.may_use(&viewer, item) && view.role(&row.by, room).is_ok()
+    // A room that owns its requests also plays the songs of an author who has left.
+    view.may_use(&viewer, item) && (view.owns_requests() || view.role(&row.by, room).is_ok())
 }
 
 /// A row's own track, or else that of its item.

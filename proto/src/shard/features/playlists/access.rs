@@ -79,8 +79,7 @@ impl Playlists {
         let Some(list) = self.playlist_seen_by(view, viewer, id) else { return Vec::new() };
 
         let member = |entry: &Entry| {
-            let item =
-                view.core.library.item(entry.item).filter(|item| view.may_use(viewer, item))?;
+            let item = view.song_for(viewer, entry.item).ok()?;
             let item = view.playable_encoding(viewer, item);
             view.is_member(item, waits).then_some(Member { key: entry.id.into(), item })
         };

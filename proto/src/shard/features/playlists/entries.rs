@@ -225,7 +225,7 @@ pub(super) fn expect_songs(
             let track = TrackId::from_wire(track).map_err(Malformed::from)?;
             expect_heard(view, track, edit)?
         } else {
-            Song::Item(view.item_for(&edit.viewer, ItemId(item))?.id)
+            Song::Item(view.item_to_mark(&edit.viewer, ItemId(item))?.id)
         };
         all.push(song);
     }

@@ -186,7 +186,7 @@ impl Playlists {
     /// Completes an import. It removes the records and stars that only earlier runs had, and the
     /// likes that those stars had added.
     fn remove_earlier_runs(&mut self, cx: &mut dyn Holds, ratings: &mut Ratings, edit: &Edit) {
-        ratings.follow_renames(&cx.library);
+        ratings.follow_renames_for_change(&cx.library, &[]);
         let run = ratings.run.number;
         let saved = self.saved_groups(cx, &edit.user);
 
@@ -207,6 +207,7 @@ impl Playlists {
                 Subject::Song(id) => songs.push(id.0),
                 // If renames have joined several marks, one of them may be the person's own.
                 Subject::Group(group) => {
+                    let group = cx.library.resolve(group);
                     if let Some([only]) = saved.get(&group).map(Vec::as_slice) {
                         self.unmark(&edit.user, &Mark::Group(*only));
                     }

@@ -58,11 +58,14 @@ impl Playlists {
         user: &User,
         subjects: impl IntoIterator<Item = Subject>,
     ) -> Ratings {
-        if subjects.into_iter().any(|subject| matches!(subject, Subject::Group(_))) {
-            self.ratings_of(core, user)
-        } else {
-            self.stored_ratings(user)
+        let groups = subjects.into_iter().filter(|subject| matches!(subject, Subject::Group(_)));
+        let changed: Vec<_> = groups.map(|group| group.current(&core.library)).collect();
+
+        let mut ratings = self.stored_ratings(user);
+        if !changed.is_empty() {
+            ratings.follow_renames_for_change(&core.library, &changed);
         }
+        ratings
     }
 
     /// Checks that the sender can see a song, an album or an artist.
@@ -73,7 +76,7 @@ impl Playlists {
         edit: &Edit,
     ) -> Result<(), Rejection> {
         match subject {
-            Subject::Song(id) => view.item_for(&edit.viewer, id).map(drop),
+            Subject::Song(id) => view.item_to_mark(&edit.viewer, id).map(drop),
             Subject::Group(group) => self.expect_markable(view, &Mark::Group(group), edit),
         }
     }

@@ -67,12 +67,12 @@ impl Catalog<'_> {
     }
 
     /// Returns an item unless it is an upload.
-    fn item_with_source(&self, id: ItemId) -> Option<Arc<Item>> {
+    pub(super) fn item_with_source(&self, id: ItemId) -> Option<Arc<Item>> {
         self.core.library.item(id).filter(|item| item.source.is_some()).cloned()
     }
 
     /// Returns `old` with the file of `found`. It keeps its copy only if the audio seems unchanged.
-    fn with_file(&self, old: &Item, found: &Item, has_moved: bool) -> Item {
+    pub(super) fn with_file(&self, old: &Item, found: &Item, has_moved: bool) -> Item {
         let old_details = old.details();
         let new_details = found.details();
         let is_same_sound = old_details.sound() == new_details.sound();

@@ -9,6 +9,7 @@ use jam_proto::plays::Play;
 use jam_proto::shard::Shard;
 
 use super::query::{Order, Query};
+use crate::library::encodings::listed_id;
 
 /// One person's like, rating and plays of a song or a group.
 #[derive(Clone, Copy, Default)]
@@ -99,10 +100,12 @@ impl<'a> Personal<'a> {
         self.records.entry(key).or_default()
     }
 
-    /// Maps all encodings of a song to the same key.
+    /// Maps all encodings of a song, and the items that they have replaced, to the same key.
     fn key(&self, subject: Subject) -> Subject {
         match subject {
-            Subject::Song(id) => Subject::Song(ItemId(self.library.song_key(id))),
+            Subject::Song(id) => {
+                Subject::Song(ItemId(self.library.song_key(listed_id(self.library, id))))
+            }
             other => other,
         }
     }

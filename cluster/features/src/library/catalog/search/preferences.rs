@@ -55,6 +55,8 @@ struct PersonCounts {
 pub(super) struct Preferences<'a> {
     state: &'a Shard,
     user: User,
+    /// The albums and artists that they have saved or follow, by their current ids.
+    marked: BTreeSet<Group>,
     own: &'a Counts,
     in_rooms: &'a Counts,
     listeners: &'a Counts,
@@ -92,8 +94,13 @@ impl PlayCounts {
 
         let counts =
             self.people.entry(user.clone()).or_insert_with(|| PersonCounts::new(state, person));
+        let marked = state.playlists().marks_of(&user).filter_map(|(mark, _)| match mark {
+            Mark::Group(group) => Some(state.library().resolve(*group)),
+            _ => None,
+        });
         Preferences {
             state,
+            marked: marked.collect(),
             user,
             own: &counts.own,
             in_rooms: &counts.in_rooms,
@@ -165,8 +172,7 @@ impl Preferences<'_> {
 
     /// A saved album or a followed artist counts as a liked song.
     pub fn of_group(&self, group: Group) -> u64 {
-        let is_marked = self.state.playlists().has_mark(&self.user, &Mark::Group(group));
-        if is_marked { u64::from(LIKE_PLAYS) << OWN_SHIFT } else { 0 }
+        if self.marked.contains(&group) { u64::from(LIKE_PLAYS) << OWN_SHIFT } else { 0 }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use jam_proto::library::Item;
+use jam_proto::library::{Item, Likeness};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Credit, Grouping, ItemDetails};
 use jam_search::fold;
@@ -115,7 +115,8 @@ impl<'a> Song<'a> {
         let ours = &self.tags;
         let theirs = &other.tags;
         let is_recoded = self.is_encoded_unlike(other);
-        let is_numbered = ours.number > 0;
+        // The next CD that is ripped without a lookup has the same numbers and names.
+        let is_numbered = ours.number > 0 && !Likeness::has_placeholder_names(ours);
 
         let same_title = fold(&ours.title) == fold(&theirs.title)
             || (is_recoded
@@ -132,7 +133,7 @@ impl<'a> Song<'a> {
         same_title && same_length && is_distinctive && self.has_artist_of(other)
     }
 
-    /// Whether both have the same first artist, or one credit begins with the other.
+    /// Whether both have the same first artist, or one credit begins with the words of the other.
     fn has_artist_of(&self, other: &Song) -> bool {
         if self.lead_artist() == other.lead_artist() {
             return true;
@@ -140,7 +141,12 @@ impl<'a> Song<'a> {
 
         let ours = fold(&self.tags.artist);
         let theirs = fold(&other.tags.artist);
-        ours.starts_with(&theirs) || theirs.starts_with(&ours)
+        let begins_with = |long: &str, short: &str| {
+            let is_cut = short.is_empty() || CUT_TITLE_LENGTHS.contains(&short.len());
+            long.strip_prefix(short)
+                .is_some_and(|rest| is_cut || rest.is_empty() || rest.starts_with(' '))
+        };
+        begins_with(&ours, &theirs) || begins_with(&theirs, &ours)
     }
 
     /// Whether the codecs differ, or one bitrate is more than a quarter higher than the other.

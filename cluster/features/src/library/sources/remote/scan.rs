@@ -21,7 +21,6 @@ use crate::changes::Changes;
 use crate::library::details::albums::{self, Regrouper};
 use crate::library::sources::batch::{Batch, ScannedSong};
 use crate::library::sources::folder::{Folder, Unindexed};
-use crate::library::sources::identity;
 
 /// The pause before each retry of a failed request.
 const REQUEST_PAUSES_MS: [u64; 2] = [50, 500];
@@ -107,11 +106,6 @@ async fn scan(
     }
     batch.commit().await?;
 
-    let library = changes.group.read(|state| state.library().clone());
-    for merge in changes.compute(move || identity::merges(&library)).await? {
-        batch.merge(merge).await?;
-    }
-    batch.commit().await?;
     regrouper.after_scan(earlier).await?;
     let problem = playlists::mirror(changes, server, source).await?;
 

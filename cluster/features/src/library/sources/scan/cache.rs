@@ -4,14 +4,12 @@ use std::mem::take;
 
 use jam_proto::library::SourceId;
 
-use super::merges::MergeSearch;
 use crate::changes::Changes;
 use crate::library::sources::walk::KnownFiles;
 
 #[derive(Default)]
 pub(super) struct Cache {
     pub files: KnownFiles,
-    pub merge_search: Option<MergeSearch>,
 }
 
 impl Cache {

@@ -1,0 +1,146 @@
+//! Keeps an item with its audio, from feature level `RECORDINGS` on.
+//!
+//! An item follows a file only if that has its sound or its path. Any other file that a scan has
+//! matched to it becomes its *successor*: a new item, which stands in for it.
+
+use std::collections::BTreeSet;
+
+use crate::library::{Item, ItemId, SourceId};
+use crate::shard::library::Catalog;
+use crate::wire::log::v1::CopyState;
+
+impl Catalog<'_> {
+    /// Updates an item with the file that a scan has matched to it, or gives it a successor.
+    pub(super) fn follow_or_succeed(&mut self, id: ItemId, found: &Item) {
+        let Some(old) = self.item_with_source(id) else { return };
+        if !self.is_same_file(&old, found) {
+            self.succeed(&old, found);
+            return;
+        }
+
+        let related = self.core.library.evident_relatives(&old);
+        self.follow_file(old.id, found);
+        self.remember_move(&old);
+        self.keep_relatives(old.id, &related);
+        if old.is_missing {
+            self.take_restrictions_back(&old);
+        }
+    }
+
+    /// Whether `found` has the sound of an item, or is its file after an edit.
+    pub(super) fn is_same_file(&self, item: &Item, found: &Item) -> bool {
+        let old_details = item.details();
+        let new_details = found.details();
+        if old_details.sound() == new_details.sound() {
+            return true;
+        }
+
+        let old = old_details.file.unwrap_or_default();
+        let new = new_details.file.unwrap_or_default();
+        let predecessor = self.core.library.source_of(found).and_then(|source| source.predecessor);
+        let is_same_folder = item.source == found.source || item.source == predecessor;
+        let is_same_on_server = !old.remote_id.is_empty() && old.remote_id == new.remote_id;
+        is_same_folder && (old.path == new.path || is_same_on_server)
+    }
+
+    /// Marks an item as missing. Its file may have been moved by a copy and a deletion, so the
+    /// newer files of its recording get its restrictions until it returns.
+    pub(super) fn lose_file(&mut self, id: ItemId) {
+        let Some(item) = self.item_with_source(id) else { return };
+        self.core.edit_item(item.id, |item| item.is_missing = true);
+        let restrictions = self.restrictions_of(&item);
+        if restrictions.is_empty() || item.is_hidden {
+            return;
+        }
+
+        let library = self.core.library.clone();
+        let newer = library.relatives(&item).into_iter().filter(|other| other.id > item.id);
+        for other in newer.filter(|other| other.source.is_some() && !other.is_missing) {
+            let own = self.restrictions_of(other);
+            // Where the two overlap, it would be unclear what to take back.
+            if own.is_disjoint(&restrictions) {
+                self.core.library.recordings.add_loan(item.id, other.id);
+            }
+            let all = other.restricted_by().iter().chain(restrictions.difference(&own));
+            let all: BTreeSet<SourceId> = all.copied().collect();
+            self.core.edit_item(other.id, |other| other.restricted_by = all.into_iter().collect());
+        }
+    }
+
+    /// Gives an item back the file at a path that it has left. `finder` is the item that has that
+    /// file now, and gets the other one.
+    pub(super) fn swap_files(&mut self, owner: ItemId, finder: ItemId) {
+        let Some(owner) = self.item_with_source(owner) else { return };
+        let Some(finder) = self.item_with_source(finder) else { return };
+        if finder.is_missing || !owner.was_at_file_of(&finder) {
+            return;
+        }
+
+        let restrictions = [&owner, &finder].map(|item| item.restricted_by());
+        for (item, file) in [(&owner, &finder), (&finder, &owner)] {
+            let has_moved = true;
+            let mut new = self.with_file(item, file, has_moved);
+            // The owner's stay in another source was a mistake, and does not restrict it.
+            if item.id == owner.id {
+                let earlier = restrictions.iter().flat_map(|sources| sources.iter().copied());
+                let earlier: BTreeSet<_> = earlier.filter(|id| Some(*id) != new.source).collect();
+                new.restricted_by = earlier.into_iter().collect();
+            }
+            self.core.library.set_unreachable(new.id, false);
+            self.core.put_item(new);
+        }
+        self.remember_move(&owner);
+    }
+
+    /// The successor has the date and the restrictions of the old item, and is hidden if that is.
+    fn succeed(&mut self, old: &Item, found: &Item) {
+        let has_moved = true;
+        let successor = Item {
+            id: self.core.next_item_id(),
+            copy_state: CopyState::Unchecked,
+            edition: 0,
+            former_places: Box::default(),
+            ..self.with_file(old, found, has_moved)
+        };
+        self.core.put_item(successor);
+        self.core.edit_item(old.id, |item| item.is_missing = true);
+    }
+
+    /// Records the path that an item has just left. `old` is the item before that.
+    fn remember_move(&mut self, old: &Item) {
+        let place = |item: &Item| item.likeness().map(|likeness| likeness.place());
+        let to = self.core.library.item(old.id).and_then(|new| place(new));
+        if let Some((from, to)) = place(old).zip(to).filter(|(from, to)| from != to) {
+            let places = old.places_after_move(from, to);
+            self.core.edit_item(old.id, |item| item.former_places = places);
+        }
+    }
+
+    /// Links an item with those of its earlier relatives that its new tags or path do not show.
+    fn keep_relatives(&mut self, id: ItemId, earlier: &[ItemId]) {
+        let Some(item) = self.item_with_source(id).filter(|_| !earlier.is_empty()) else { return };
+        let evident = self.core.library.evident_relatives(&item);
+        for other in earlier.iter().filter(|other| !evident.contains(other)) {
+            self.core.library.recordings.link(id, *other);
+        }
+    }
+
+    /// Undoes what [`Self::lose_file`] did to other items.
+    fn take_restrictions_back(&mut self, lender: &Item) {
+        let lent = BTreeSet::from_iter(lender.source.iter().chain(lender.restricted_by()));
+        for id in self.core.library.recordings.take_loans(lender.id) {
+            self.core.edit_item(id, |item| {
+                let kept = item.restricted_by().iter().filter(|source| !lent.contains(source));
+                item.restricted_by = kept.copied().collect();
+            });
+        }
+    }
+
+    /// The sources that limit an item, which may include its own.
+    fn restrictions_of(&self, item: &Item) -> BTreeSet<SourceId> {
+        let is_limited =
+            self.core.library.source_of(item).is_some_and(|source| source.is_limited());
+        let own = if is_limited { item.source } else { None };
+        item.restricted_by().iter().copied().chain(own).collect()
+    }
+}
