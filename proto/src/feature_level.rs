@@ -99,6 +99,8 @@ impl FeatureLevel {
     /// An item stays with its audio, and another file of its recording stands in while it is away.
     /// Marks on albums and artists stay with their songs.
     pub const RECORDINGS: Self = Self(22);
+    /// Songs whose files Jam itself wrote are withdrawn from the library.
+    pub const OWN_FILES: Self = Self(22);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(22);
 }

@@ -85,6 +85,7 @@ impl Change<'_> {
                 Some(Kind::SetUnreachable(_)) => FeatureLevel::MASTERED,
                 Some(Kind::MergeUpload(_)) => FeatureLevel::CONTROLS,
                 Some(Kind::DefaultBudget(_)) => FeatureLevel::COLLECTION,
+                Some(Kind::WithdrawItems(_)) => FeatureLevel::OWN_FILES,
             },
         }
     }

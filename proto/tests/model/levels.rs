@@ -100,6 +100,7 @@ fn levels_of_folder_changes() {
     );
     check(op, 16, [Some(Kind::SetUnreachable(any())), Some(Kind::MergeUpload(any()))]);
     check(op, 17, [Some(Kind::DefaultBudget(any()))]);
+    check(op, 22, [Some(Kind::WithdrawItems(any()))]);
 }
 
 #[test]

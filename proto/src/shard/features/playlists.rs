@@ -10,6 +10,7 @@ mod likes;
 mod mirrors;
 mod play_queue;
 mod ratings;
+mod recount;
 mod settings;
 mod smart;
 mod trash;

@@ -5,6 +5,7 @@ mod files;
 mod folders;
 mod marks;
 mod successors;
+mod withdrawals;
 
 use super::Catalog;
 use crate::answer::{Id, Revised};

@@ -6,6 +6,7 @@ mod ratings;
 mod smart;
 mod steps;
 mod trash;
+mod withdrawals;
 
 use jam_proto::error_code::ErrorCode::{
     Forbidden, Invalid, ItemUnknown, Limit, PersonUnknown, TrackGone,

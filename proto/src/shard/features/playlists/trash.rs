@@ -152,7 +152,7 @@ impl Playlists {
         self.trash.forget_contributor(user);
     }
 
-    fn remove_from_trash(&mut self, cx: &mut dyn Holds, list: &Playlist) {
+    pub(super) fn remove_from_trash(&mut self, cx: &mut dyn Holds, list: &Playlist) {
         for entry in list.entries.iter() {
             cx.release_item(entry.item, list.owner.id());
         }

@@ -52,6 +52,10 @@ impl Catalog<'_> {
                 self.merge_upload(merge)?;
                 Ok(Answer::default())
             }
+            Kind::WithdrawItems(withdraw) => {
+                self.withdraw_items(withdraw)?;
+                Ok(Answer::default())
+            }
             Kind::DefaultBudget(bytes) => {
                 self.core.library.copy_budget_bytes.get_or_insert(*bytes);
                 Ok(Answer::default())
