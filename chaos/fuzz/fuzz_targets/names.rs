@@ -27,6 +27,7 @@ fuzz_target!(|input: (&str, u64)| {
     let _ = text.parse::<Peers>();
     let _ = text.parse::<ElectionMs>();
     let _ = jam_media::title_from_file_name(text);
+    let _ = jam_files::own::is_own_path(text.as_ref());
     let _ = jam_client::print::text::pad(text, 20);
     if let Some(track) = parse_track(text) {
         assert_eq!(track.to_string(), text.to_ascii_lowercase());

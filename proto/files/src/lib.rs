@@ -17,6 +17,8 @@ pub mod lyrics;
 pub mod names;
 #[doc(hidden)]
 pub mod nsp;
+#[doc(hidden)]
+pub mod own;
 pub mod settings;
 #[doc(hidden)]
 pub mod shares;

@@ -2,8 +2,8 @@
 //!
 //! Files are taken as they are named, and the songs of a playlist or cue sheet as they are listed.
 //! A folder is taken with all that is in it, album by album in the order of their paths, and within
-//! an album by disc, track number and file name. Files that are not songs are left out with a note.
-//! The node decides whether a song can be played.
+//! an album by disc, track number and file name. Files that are not songs, and those that Jam
+//! itself wrote, are left out with a note. The node decides whether a song can be played.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -12,9 +12,10 @@ use std::path::{Path, PathBuf};
 
 use jam_files::convert::{Convertible, Ffmpeg};
 use jam_files::layout::Implied;
-use jam_files::{cue, names};
+use jam_files::{cue, names, own};
 use jam_media::{Details, Limits, Tags};
 use jam_proto::error_code::ErrorCode;
+use jam_world::system;
 
 use super::playlist::{self, Listed};
 use super::sheets;
@@ -32,7 +33,7 @@ pub struct Plan {
     pub tracks: BTreeMap<usize, cue::Track>,
     /// Cue sheets in a folder that can't be used.
     pub bad_sheets: Vec<BadSheet>,
-    /// Files in a folder that are not songs.
+    /// Files in a folder that are not songs, or are Jam's own.
     pub skipped: Vec<PathBuf>,
     /// The folders within a named one that can't be read.
     pub unread: Vec<Unread>,
@@ -191,10 +192,21 @@ impl Plan {
     }
 }
 
+/// Whether a file is part of a backup, a data folder or a cache. What is wrong with one that can't
+/// be read is reported when its turn comes.
+fn is_own(path: &Path) -> bool {
+    let Ok(real) = system::real_path(path) else { return false };
+    let name = real.file_name().unwrap_or_default();
+    let has_own_contents =
+        || fs::File::open(&real).and_then(|file| own::has_own_contents(name, file));
+    own::is_own_path(&real)
+        || (own::may_have_own_contents(name) && has_own_contents().unwrap_or(false))
+}
+
 /// The tags that a file is sorted by; `None` if it is not a song. What is wrong with a song is
 /// reported when its turn comes.
 fn tags_of(path: &Path) -> Option<Tags> {
-    if names::is_companion(path.as_os_str()) || !path.exists() {
+    if names::is_companion(path.as_os_str()) || !path.exists() || is_own(path) {
         return None;
     }
 
@@ -377,6 +389,23 @@ mod tests {
             by(Some("Ann"), "b/2.mp3", 3),
         ];
         assert_eq!(ordered(songs), ["a/2.mp3", "a/1.mp3", "b/2.mp3", "b/1.mp3"]);
+    }
+
+    #[test]
+    fn the_songs_of_a_backup_are_left_out_of_a_folder_unless_they_are_named() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let songs = folder.path().join("shared.uploads/songs/ab");
+        let upload = songs.join("ab".repeat(32));
+        let album_song = songs.join("01.wav");
+        fs::create_dir_all(&songs).expect("made");
+        fs::write(&upload, wav(1000)).expect("written");
+        fs::write(&album_song, wav(1000)).expect("written");
+        std::os::unix::fs::symlink(&upload, songs.join("02.wav")).expect("a link");
+
+        let plan = Plan::of(&[folder.path().to_owned()]).expect("readable");
+        assert_eq!(plan.files, [album_song]);
+        assert_eq!(plan.skipped.len(), 2);
+        assert_eq!(Plan::of(std::slice::from_ref(&upload)).expect("readable").files, [upload]);
     }
 
     #[test]

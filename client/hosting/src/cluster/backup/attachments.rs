@@ -15,6 +15,7 @@ use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use jam_backup::{Contents, State};
+use jam_files::own;
 use jam_listener::error::Failure;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::library::{Item, Source};
@@ -22,6 +23,7 @@ use jam_proto::wire::v1::Track;
 use jam_world::system;
 
 use super::encryption::{SecretKeys, encrypted_name, file_error};
+use super::listing;
 
 pub(crate) const SHARED_SONGS: &str = "shared.uploads";
 
@@ -93,9 +95,19 @@ fn has_original(state: &State, track: TrackId) -> bool {
     let is_original = |item: &Item| {
         let source = item.source.and_then(|id| library.source(id));
         let is_current = !item.is_missing && !item.is_hidden && item.current_track() == Some(track);
-        is_current && source.is_some_and(|source| is_readable_at(source, state.head.place))
+        is_current
+            && source.is_some_and(|source| is_readable_at(source, state.head.place))
+            && !is_own_copy(item, track)
     };
     library.items_of(track).any(|item| is_original(item))
+}
+
+/// Whether an item's file is Jam's own copy of the track, as in a backup that an earlier release
+/// has indexed.
+fn is_own_copy(item: &Item, track: TrackId) -> bool {
+    let path = item.details().file.unwrap_or_default().path;
+    let name = Path::new(system::os_str(&path)).file_name();
+    name.and_then(own::hash_in) == Some(track.0)
 }
 
 /// The folder of another machine does not count, because a restored cluster has no other machines.
@@ -113,8 +125,7 @@ pub(super) fn restore_songs(
     contents: &mut Contents,
 ) -> Result<(), Failure> {
     let songs = contents.state.songs();
-    let folders = [songs_of(backup), backup.with_file_name(SHARED_SONGS)];
-    for folder in folders.iter().filter(|folder| folder.is_dir()) {
+    for folder in &song_folders(backup) {
         jam_backup::link_songs(folder, data, songs.keys().copied())?;
         for id in songs.keys() {
             let source = encrypted_name(&song_path(folder, id));
@@ -129,6 +140,23 @@ pub(super) fn restore_songs(
         contents.lacking = songs.len() - lengths.len();
     }
     Ok(())
+}
+
+/// The folders of songs beside a backup, its own first. Those of the other backups count too, since
+/// an earlier release left out the uploads that it had indexed in a backup.
+fn song_folders(backup: &Path) -> Vec<PathBuf> {
+    let mut folders = vec![songs_of(backup), backup.with_file_name(SHARED_SONGS)];
+    let mut others = listing::entries(&backup.with_file_name("."));
+    others.retain(|path| {
+        let is_of_songs = path.extension().is_some_and(|extension| extension == "uploads");
+        let is_listed = folders.iter().any(|folder| folder.file_name() == path.file_name());
+        // A folder of another user must not fail the restore.
+        is_of_songs && !is_listed && fs::read_dir(path).is_ok()
+    });
+
+    folders.append(&mut others);
+    folders.retain(|folder| folder.is_dir());
+    folders
 }
 
 /// Skips a song that is missing or damaged, since that must not fail the whole restore.
@@ -168,6 +196,17 @@ fn song_path(folder: &Path, id: &ContentHash) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_restore_looks_for_songs_beside_the_other_backups_too() {
+        let home = tempfile::tempdir().expect("a folder");
+        for name in ["000001.uploads", "latest.uploads", "Album"] {
+            fs::create_dir(home.path().join(name)).expect("a folder");
+        }
+
+        let expected = ["latest.uploads", "000001.uploads"].map(|name| home.path().join(name));
+        assert_eq!(song_folders(&home.path().join("latest.jam")), expected);
+    }
 
     #[test]
     fn only_a_readable_folder_of_the_same_machine_replaces_a_copy() {

@@ -64,7 +64,7 @@ pub(super) fn modified(file: &Path) -> Option<SystemTime> {
 
 /// A folder that can't be listed counts as empty, and entries that can't be read are left out.
 /// [`warn_of_unlisted`] reports both.
-fn entries(folder: &Path) -> Vec<PathBuf> {
+pub(super) fn entries(folder: &Path) -> Vec<PathBuf> {
     let Ok(entries) = fs::read_dir(folder) else { return Vec::new() };
     entries.filter_map(Result::ok).map(|entry| entry.path()).collect()
 }
