@@ -1,6 +1,6 @@
 //! A scan lists only the folders in which the system has reported a change.
 
-use std::fs::File;
+use std::fs::{File, rename};
 use std::io::Write;
 use std::os::unix::fs::symlink;
 use std::time::Duration;
@@ -166,6 +166,28 @@ async fn a_folder_that_is_named_like_a_companion_file_is_noticed() {
 
     let status = library.status().await;
     assert_eq!((status.items, status.missing), (6, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_folder_that_replaces_the_music_folder_by_a_rename_is_scanned_and_watched() {
+    let library = Library::start(&[]).await;
+    // It has the same top folders, so that only its identity differs.
+    let new = Music::new();
+    for (sound, folder) in (6..).zip(["A", "B", "C"]) {
+        new.put(format!("{folder}/{sound}.wav"), sound, "");
+    }
+
+    let replace = |music: &Music| {
+        rename(music.root(), music.beside("Music.old")).expect("renamed");
+        rename(new.root(), music.root()).expect("renamed");
+    };
+    library.change(replace).await;
+    let status = library.status().await;
+    assert_eq!((status.items, status.missing), (3, 5));
+
+    let scans = library.change(|music| music.put("B/9.wav", 9, "")).await;
+    assert_eq!(scans, [Scan { listed: 2, read: 1 }]);
+    assert_eq!(library.status().await.sources[0].watch_problem, "");
 }
 
 #[tokio::test(start_paused = true)]

@@ -18,6 +18,7 @@ mod work;
 pub mod fuzzing;
 
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -55,6 +56,18 @@ impl World {
             disk: Arc::new(disk::FileSystem),
             work: Arc::new(work::Threads),
         }
+    }
+
+    /// A number that differs once another folder has taken the place of this one. Blocks.
+    ///
+    /// # Errors
+    /// If the folder can't be read, or the disk is not the operating system's.
+    #[doc(hidden)]
+    pub fn folder_identity(&self, folder: &Path) -> io::Result<u128> {
+        if !self.disk.is_native() {
+            return Err(io::ErrorKind::Unsupported.into());
+        }
+        system::folder_identity(folder)
     }
 
     /// Runs `work`, which waits for the disk or computes for long, on a thread where it delays no

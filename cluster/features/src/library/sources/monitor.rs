@@ -16,7 +16,7 @@ use super::Sources;
 use super::claim::{Claim, Role, set_source};
 use super::folder::Folder;
 use super::notifications::Scope;
-use super::root::Mounts;
+use super::root::Target;
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 /// While a new cluster raises its feature level, the first songs should not wait for a whole
@@ -28,7 +28,7 @@ const SILENT_ROUNDS: u32 = 3;
 
 impl Sources {
     /// Probes a folder periodically and on request, updates this node's claim on its source, and
-    /// publishes the result. It requests a full scan if the folder may have been remounted.
+    /// publishes the result. It requests a full scan if the folder may have been replaced.
     pub(super) async fn monitor(&self, folder: &Folder) {
         let mut claim = Claim::default();
         // An entry that the last probe found in the folder.
@@ -36,21 +36,21 @@ impl Sources {
         let mut pause = RETRY_FIRST;
         // A probe that hangs is awaited again, so there is never a second one.
         let mut hanging = None;
-        let mut mounts: Option<Mounts> = None;
+        let mut target: Option<Target> = None;
 
         loop {
             let request = folder.state.borrow().requested;
             let root = folder.root.clone();
             let before = witness.clone();
-            let probe = self.changes.compute(move || (root.probe(before), root.mounts()));
+            let probe = self.changes.compute(move || (root.probe(before), root.target()));
             let mut probe = hanging.take().unwrap_or(probe.boxed());
 
-            let mut has_remounted = false;
+            let mut is_replaced = false;
             let probed = match timeout(PROBE_TIMEOUT, &mut probe).await {
                 Ok(Ok((probed, found))) => {
                     if let Some(found) = found {
-                        has_remounted = mounts.as_ref().is_some_and(|known| *known != found);
-                        mounts = Some(found);
+                        is_replaced = target.as_ref().is_some_and(|known| *known != found);
+                        target = Some(found);
                     }
                     probed
                 }
@@ -62,9 +62,9 @@ impl Sources {
             };
 
             let before = std::mem::replace(&mut witness, probed.clone().ok());
-            // A mount raises no notification. Where mounts are unknown, another witness may mean
-            // one.
-            if has_remounted || before.is_some() && before != witness {
+            // Neither a mount nor a rename of the folder raises a notification. Where the target is
+            // unknown, another witness may mean one.
+            if is_replaced || before.is_some() && before != witness {
                 folder.state.send_modify(|state| state.request_scan(Scope::Everything));
             }
 

@@ -33,9 +33,11 @@ pub(super) enum Lane {
 
 /// What a folder's path leads to.
 #[derive(PartialEq)]
-pub(super) struct Mounts {
+pub(super) struct Target {
     folder: PathBuf,
-    table: Vec<u8>,
+    identity: u128,
+    /// `None` on a system that does not list them.
+    mounts: Option<Vec<u8>>,
 }
 
 /// The top of a music folder. Methods that are not `async` block, and run inside [`Root::run`].
@@ -108,16 +110,12 @@ impl Root {
         contents.next().map(|(name, _)| name).ok_or_else(empty)
     }
 
-    /// Changes when something is mounted or unmounted in or above the folder, or a link to it is
-    /// changed. `None`: that is unknown.
-    pub fn mounts(&self) -> Option<Mounts> {
-        let disk = &self.world.disk;
-        if !disk.is_native() {
-            return None;
-        }
-
-        let folder = disk.resolve(&self.path).ok()?;
-        Some(Mounts { table: system::mounts_around(&folder).ok()?, folder })
+    /// Changes when another folder takes this one's place, by a rename or a link, or when something
+    /// is mounted or unmounted in or above it. `None`: that is unknown.
+    pub fn target(&self) -> Option<Target> {
+        let identity = self.world.folder_identity(&self.path).ok()?;
+        let folder = self.world.disk.resolve(&self.path).ok()?;
+        Some(Target { identity, mounts: system::mounts_around(&folder).ok(), folder })
     }
 
     /// Reads something for a scan, unless an earlier scan still hangs on it.

@@ -70,6 +70,11 @@ pub(crate) fn is_named(file: &File, path: &Path) -> io::Result<bool> {
     Ok((named.dev(), named.ino()) == (opened.dev(), opened.ino()))
 }
 
+pub(crate) fn folder_identity(folder: &Path) -> io::Result<u128> {
+    let meta = fs::metadata(folder)?;
+    Ok(u128::from(meta.dev()) << 64 | u128::from(meta.ino()))
+}
+
 pub(crate) fn free_bytes(folder: &Path) -> io::Result<u64> {
     let disk = statvfs(folder)?;
     Ok(disk.f_bavail.saturating_mul(disk.f_frsize))

@@ -97,6 +97,13 @@ pub(crate) fn is_named(file: &File, path: &Path) -> io::Result<bool> {
     Ok(identity(file)? == identity(&File::open(path)?)?)
 }
 
+pub(crate) fn folder_identity(folder: &Path) -> io::Result<u128> {
+    let folder =
+        File::options().read(true).custom_flags(FILE_FLAG_BACKUP_SEMANTICS).open(folder)?;
+    let [volume, index_high, index_low] = identity(&folder)?.map(u128::from);
+    Ok(volume << 64 | index_high << 32 | index_low)
+}
+
 fn identity(file: &File) -> io::Result<[u32; 3]> {
     let mut info = BY_HANDLE_FILE_INFORMATION::default();
     // SAFETY: the handle is open, and `info` is valid for writing.
