@@ -38,6 +38,12 @@ export const PROBLEMS = {
   folder_silent: () => t('The folder does not respond; check its disk or mount.'),
   folder_dropped: () =>
     t('Its node runs without this folder or server. Its songs keep their places in playlists, and return with it.'),
+  watch_limit: ({ command }) =>
+    t('A system limit keeps Jam from watching the whole folder. Run {{command}} on its machine, and scan again.', {
+      command,
+    }),
+  not_watched: () =>
+    t("Jam can't watch this folder, so changes may wait for the next scheduled scan. Scan it after a change."),
   scan_interrupted: () => t('The scan was interrupted, and will continue.'),
   library_full: ({ limit }) =>
     t('The library is at its limit of {{limit}} songs; raise it, or index a smaller folder.', { limit }),

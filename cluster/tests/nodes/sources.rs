@@ -15,3 +15,4 @@ mod outages;
 mod relay;
 mod scans;
 mod space;
+mod watches;

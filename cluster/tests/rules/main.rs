@@ -56,6 +56,7 @@ mod live;
 mod long_lists;
 mod members;
 mod operators;
+mod own_files;
 mod pages;
 mod playlist_files;
 mod playlists;

@@ -123,6 +123,9 @@ pub(super) fn source_text(source: &SourceStatus) -> String {
     if !source.problem.is_empty() {
         lines.push(text::clean(&source.problem));
     }
+    if !source.watch_problem.is_empty() {
+        lines.push(text::clean(&source.watch_problem));
+    }
     lines.push(counts(source.items, source.copied, source.missing, source.skipped));
 
     if source.copy_all {

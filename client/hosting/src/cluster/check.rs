@@ -7,7 +7,8 @@ use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::rights::LEEWAY_SECS;
-use jam_proto::wire::v1::NodeReport;
+use jam_proto::wire::v1::sources_client::SourcesClient;
+use jam_proto::wire::v1::{LibraryStatusRequest, NodeReport, SourceStatus};
 use serde_json::json;
 
 use super::status::roughly;
@@ -60,6 +61,7 @@ enum Kind {
     LegacyMode,
     BuildsDiffer,
     LevelHeld,
+    SourceUnwatched,
     BackupOld,
 }
 
@@ -98,7 +100,10 @@ impl Findings {
 /// Prints what is wrong with the cluster, with advice. It fails if any finding is an error rather
 /// than a warning.
 pub(super) async fn check(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
-    let survey = Survey::take(cluster).await?;
+    let mut survey = Survey::take(cluster).await?;
+    if survey.has_leader() {
+        survey.sources = sources(cluster).await;
+    }
     let findings = diagnose(&survey);
 
     for (Finding { kind, node, what, advice }, number) in findings.iter().zip(1..) {
@@ -122,6 +127,14 @@ pub(super) async fn check(cluster: &mut ClusterConnection, output: Output) -> Re
     }
 }
 
+/// The library's sources. A failure gives none, since the other findings matter most then.
+async fn sources(cluster: &mut ClusterConnection) -> Vec<SourceStatus> {
+    let asked = cluster.ask("the library's status", async |node, _| {
+        node.service(SourcesClient::new).status(LibraryStatusRequest {}).await
+    });
+    asked.await.map(|status| status.sources).unwrap_or_default()
+}
+
 /// Runs all checks, and returns the findings sorted by kind and then by node.
 fn diagnose(survey: &Survey) -> Vec<Finding> {
     let mut found = Findings { node: None, all: Vec::new() };
@@ -141,6 +154,11 @@ fn diagnose(survey: &Survey) -> Vec<Finding> {
         }
     }
 
+    for source in &survey.sources {
+        found.node = Some(source.node);
+        check_watching(source, &mut found);
+    }
+
     for &node in &survey.waiting {
         let is_superseded = found
             .all
@@ -156,6 +174,15 @@ fn diagnose(survey: &Survey) -> Vec<Finding> {
 
     found.all.sort_by_key(|finding| (finding.kind, finding.node));
     found.all
+}
+
+/// Reports a source that is not fully watched, with the remedy that its node gives.
+fn check_watching(source: &SourceStatus, found: &mut Findings) {
+    let problem = text::clean(&source.watch_problem);
+    if let Some((cause, remedy)) = problem.rsplit_once("; ") {
+        let what = format!("does not fully watch {}: {cause}.", text::clean(&source.name));
+        found.add(Kind::SourceUnwatched, what, format!("To have them sooner, {remedy}."));
+    }
 }
 
 fn check_legacy_mode(report: &NodeReport, found: &mut Findings) {

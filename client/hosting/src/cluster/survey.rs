@@ -7,7 +7,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::place;
 use jam_proto::wire::v1::{
     ClusterStatusReply, InspectReply, InspectRequest, MachineStatus, NodeReport, NodeStatus,
-    ShowFailoverReply, ShowFailoverRequest,
+    ShowFailoverReply, ShowFailoverRequest, SourceStatus,
 };
 
 /// The node id of the machine that founded a cluster.
@@ -28,6 +28,8 @@ pub(super) struct Survey {
     pub managed: Vec<u64>,
     /// `None` if the node is too old to report this, or the user may not see it.
     pub failover: Option<ShowFailoverReply>,
+    /// The library's sources, which only `jam cluster check` asks for.
+    pub sources: Vec<SourceStatus>,
 }
 
 /// One member.
@@ -75,7 +77,7 @@ impl Survey {
 
         // A failure here is ignored, because the reports are needed most when calls fail.
         let failover = Self::failover(cluster).await.unwrap_or_default();
-        Ok(Self { status, reports, refusing, waiting, managed, failover })
+        Ok(Self { status, reports, refusing, waiting, managed, failover, sources: Vec::new() })
     }
 
     /// The names of the machines, and which of them the music depends on.

@@ -1,5 +1,6 @@
 //! Starts the music from the host's folders, and reports on their scan.
 
+use std::convert::Infallible;
 use std::time::Duration;
 
 use jam_commands::common::edit::Editor;
@@ -29,6 +30,8 @@ const FAST_POLL: Duration = Duration::from_millis(100);
 const SLOW_POLL: Duration = Duration::from_secs(1);
 /// The poll interval while a folder is offline, which may last for the whole party.
 const OFFLINE_POLL: Duration = Duration::from_secs(3);
+/// A source may run out of watches at any time, but nobody waits for that news.
+const WATCH_POLL: Duration = Duration::from_secs(30);
 /// The node copies and decodes the first song before it answers.
 const FIRST_COPY_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long the party waits for a scan to find queued songs of a dropped folder in an unrelated
@@ -80,11 +83,19 @@ fn offered(status: &wire::LibraryStatus) -> u32 {
     status.items.saturating_sub(dropped.map(|source| source.items).sum())
 }
 
-/// Starts the music as soon as there is some, and reports the result of the scan. Returns the
-/// host's folders that it reported as offline.
-pub(super) async fn start(party: &Party<'_>) -> Vec<String> {
+/// The problems of sources that the host has been told about.
+#[derive(Default)]
+pub(super) struct Reported {
+    /// The names of the host's folders that are offline.
+    offline: Vec<String>,
+    /// The lines about sources that are not fully watched.
+    unwatched: Vec<String>,
+}
+
+/// Starts the music as soon as there is some, and reports the result of the scan.
+pub(super) async fn start(party: &Party<'_>) -> Reported {
     let state = party.folder.state();
-    let mut offline = Vec::new();
+    let mut reported = Reported::default();
     // A machine that joins leaves the queue as it finds it.
     let mut is_started = state.is_joined;
     let mut is_reported = false;
@@ -104,7 +115,8 @@ pub(super) async fn start(party: &Party<'_>) -> Vec<String> {
             if !is_reported && is_scan_finished(&status, &state) {
                 is_reported = true;
                 report_scan(party, &status, &state).await;
-                offline = own_offline_folders(&status, &state);
+                reported.offline = own_offline_folders(&status, &state);
+                reported.unwatched = unwatched_lines(&status);
             }
             Ok::<(), Failure>(())
         };
@@ -120,7 +132,7 @@ pub(super) async fn start(party: &Party<'_>) -> Vec<String> {
         let is_urgent = !is_started && !is_reported && last_failure.is_none();
         sleep(if is_urgent { FAST_POLL } else { SLOW_POLL }).await;
     }
-    offline
+    reported
 }
 
 fn has_no_source(state: &State) -> bool {
@@ -162,23 +174,42 @@ fn own_offline_folders(status: &wire::LibraryStatus, state: &State) -> Vec<Strin
     offline
 }
 
-/// Prints a notice when each of the `offline` folders is back and scanned.
-pub(super) async fn report_returns(party: &Party<'_>, mut offline: Vec<String>) {
-    while !offline.is_empty() {
-        sleep(OFFLINE_POLL).await;
+/// One line for each source that is not fully watched, with the remedy.
+fn unwatched_lines(status: &wire::LibraryStatus) -> Vec<String> {
+    let unwatched = status.sources.iter().filter(|source| !source.watch_problem.is_empty());
+    let line = |source: &wire::SourceStatus| {
+        format!("{}: {}", text::clean(&source.name), text::clean(&source.watch_problem))
+    };
+    unwatched.map(line).collect()
+}
+
+/// Prints a notice when an offline folder is back and scanned, and when a source is no longer fully
+/// watched.
+pub(super) async fn report_changes(party: &Party<'_>, mut reported: Reported) -> Infallible {
+    loop {
+        sleep(if reported.offline.is_empty() { WATCH_POLL } else { OFFLINE_POLL }).await;
+        if party.folder.state().music.is_empty() {
+            continue;
+        }
         // After a failure, the next poll tries again.
         let Ok(status) = status(&party.admin).await else { continue };
 
         for source in &status.sources {
             let is_back = source.online && !source.scanning && source.scanned_unix > 0;
-            if is_back && offline.contains(&source.name) {
-                offline.retain(|name| *name != source.name);
+            if is_back && reported.offline.contains(&source.name) {
+                reported.offline.retain(|name| *name != source.name);
                 let name = text::clean(&source.name);
                 let songs = text::count(source.items as usize, "song");
                 let text = format!("{name}: the folder is back, with {songs}.");
                 notice(&party.user, "library", &text).await;
             }
         }
+
+        let unwatched = unwatched_lines(&status);
+        for line in unwatched.iter().filter(|line| !reported.unwatched.contains(line)) {
+            notice(&party.user, "library", line).await;
+        }
+        reported.unwatched = unwatched;
     }
 }
 
@@ -316,6 +347,9 @@ fn summary(status: &wire::LibraryStatus, has_server: bool) -> String {
         let is_left_out = source.dropped && source.renamed_to.is_empty();
         let problem = if is_left_out { dropped } else { &source.problem };
         text += &format!("\n{}: {}", text::clean(&source.name), text::clean(problem));
+    }
+    for line in unwatched_lines(status) {
+        text += &format!("\n{line}");
     }
     text
 }

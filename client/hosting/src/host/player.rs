@@ -163,9 +163,9 @@ impl<'a> Player<'a> {
         let speaker = self.speaker;
         let start_music = async {
             if !self.has_started_music {
-                let offline = music::start(party).await;
+                let reported = music::start(party).await;
                 self.has_started_music = true;
-                music::report_returns(party, offline).await;
+                return music::report_changes(party, reported).await;
             }
             // Only the end of the watch may end the `select!` below.
             pending::<Infallible>().await

@@ -151,6 +151,7 @@ function folderSection({ name: source, ...status }, index) {
         health(status.online ? t('Online') : t('Offline'), status.online),
       ),
       status.problem && h('p', 'setting problem', status.problem),
+      status.watch_problem && h('p', 'setting problem', status.watch_problem),
       status.skipped > 0 &&
         setting(
           plural(status.skipped, '{{count}} file skipped', '{{count}} files skipped'),

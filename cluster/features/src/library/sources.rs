@@ -7,7 +7,8 @@
 //! follow their files out of a `dropped` source (`arrivals`), and `compare` checks the copies of
 //! changed files. A scan leaves out the files that are being written (`writing`), and
 //! songs wait for files that can't be read (`unreachable`). Uploads of the songs of a folder merge
-//! into those songs (`uploads`). A source may also be a Subsonic server (`remote`).
+//! into those songs (`uploads`). Files that Jam itself wrote are no songs (`own_files`). A source
+//! may also be a Subsonic server (`remote`).
 
 mod arrivals;
 mod artists;
@@ -26,6 +27,7 @@ mod monitor;
 mod notifications;
 mod obstacle;
 mod overlap;
+mod own_files;
 mod peers;
 mod prepare;
 mod progress;
@@ -110,7 +112,12 @@ impl Sources {
     /// Keeps the catalog in sync with this node's folders, for as long as it is polled.
     pub async fn run(self: Arc<Self>) {
         let folders = join_all(self.folders.iter().map(|folder| self.run_folder(folder)));
-        tokio::join!(folders, self.watch_unconfigured(), self.run_added_folders());
+        tokio::join!(
+            folders,
+            self.watch_unconfigured(),
+            self.run_added_folders(),
+            Box::pin(self.withdraw_by_path())
+        );
     }
 
     async fn run_folder(self: &Arc<Self>, folder: &Folder) {
@@ -124,6 +131,7 @@ impl Sources {
             scan::run(self, folder),
             Box::pin(self.compare_copies(folder)),
             Box::pin(self.merge_uploads(folder)),
+            Box::pin(self.withdraw_by_file(folder)),
             Box::pin(unreachable::retry(folder)),
             folder.schedule()
         );

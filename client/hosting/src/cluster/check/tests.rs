@@ -46,6 +46,19 @@ fn a_split_is_only_a_warning() {
 }
 
 #[test]
+fn a_source_that_is_not_fully_watched_is_a_warning_with_its_remedy() {
+    let watched = SourceStatus { name: "Music".to_owned(), node: 2, ..SourceStatus::default() };
+    let watch_problem = "changes wait; raise the limit".to_owned();
+    let sources = vec![watched.clone(), SourceStatus { watch_problem, ..watched }];
+
+    let findings = diagnose(&Survey { sources, ..healthy() });
+    let [finding] = &findings[..] else { panic!("{findings:?}") };
+    assert!(!finding.kind.is_error());
+    assert_eq!(finding.what, "Node 2 does not fully watch Music: changes wait.");
+    assert_eq!(finding.advice, "To have them sooner, raise the limit.");
+}
+
+#[test]
 fn the_clock_of_a_distant_node_is_held_to_its_own_limit() {
     let with_limit = |limit| {
         found(|survey| {

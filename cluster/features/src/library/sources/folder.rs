@@ -14,7 +14,7 @@ use jam_world::World;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::notifications::{Notifications, Scope};
+use super::notifications::{Gap, Notifications, Scope};
 use super::obstacle::Obstacle;
 use super::root::Root;
 use crate::library::details::hash;
@@ -59,6 +59,8 @@ pub(super) struct State {
     pub scope: Scope,
     pub offline_reason: String,
     pub scan_problem: String,
+    /// Why the last scan could not watch everything.
+    pub watch_gap: Option<Gap>,
     pub files_seen: u32,
     pub scanned_unix: i64,
     /// The feature level at which the last scan began.
@@ -170,6 +172,20 @@ impl Folder {
         self.state.send_modify(|state| state.is_unattended = false);
     }
 
+    /// Records at the end of a scan whether all folders are watched, and logs a new gap.
+    pub fn publish_watch_gap(&self) {
+        let gap = self.notifications.gap();
+        if let Some(gap) = &gap
+            && self.state.borrow().watch_gap.as_ref() != Some(gap)
+        {
+            tracing::warn!(
+                source = self.settings.name,
+                "a music folder is not fully watched: {gap}"
+            );
+        }
+        self.state.send_modify(|state| state.watch_gap = gap);
+    }
+
     /// The part of a source's status that only its node knows.
     pub fn report(&self, with_files: bool) -> SourceStatus {
         let state = self.state.borrow();
@@ -181,12 +197,15 @@ impl Folder {
             reason: reason.clone(),
         });
 
+        let watch_gap = state.active.and(state.watch_gap.as_ref());
+
         SourceStatus {
             name: self.settings.name.clone(),
             scanning: state.answered < state.requested,
             files_seen: state.files_seen,
             scanned_unix: state.scanned_unix,
             problem: state.active.map_or(&state.offline_reason, |_| &state.scan_problem).clone(),
+            watch_problem: watch_gap.map(Gap::to_string).unwrap_or_default(),
             skipped: skipped.count() as u32,
             skipped_files: listed.collect(),
             ..SourceStatus::default()

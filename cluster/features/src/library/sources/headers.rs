@@ -18,7 +18,7 @@ use prost::Message;
 use super::folder::{Folder, Unindexed};
 use super::root::{Root, unreadable};
 use super::walk::{Changed, Images, Siblings, name};
-use super::{Sources, stamp};
+use super::{Sources, own_files, stamp};
 use crate::library::details::{self, LIMITS, paths};
 
 const LEVEL_INTERVAL: Duration = Duration::from_millis(200);
@@ -87,6 +87,12 @@ pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries,
             }
             sheet => refused(sheet.err().map(|error| error.to_string())),
         });
+    }
+
+    match own_files::has_own_contents(root, &file.path) {
+        Ok(true) => return Err(refused(None)),
+        Ok(false) => {}
+        Err(error) => return Err(failed(&file.path, unreadable(error).to_string())),
     }
 
     let images = file.siblings.images.get_or_init(|| images(root, &file.siblings));

@@ -410,6 +410,7 @@ impl<'a> Scan<'a> {
         let listed = self.walk.folders_listed;
         tracing::info!(source, files, listed, read, took_ms, "scanned a music folder");
 
+        self.folder.publish_watch_gap();
         self.folder.state.send_modify(|state| {
             state.scan_problem = problem;
             state.scanned_unix = self.changes.world.clock.unix_secs();

@@ -1,5 +1,5 @@
 //! Lists a music folder a few entries at a time, and finds the files that differ from the catalog.
-//! It reads no file.
+//! It reads no file, and leaves out those that are named like Jam's own.
 
 mod known;
 mod layout;
@@ -11,7 +11,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use jam_files::{cue, names};
+use jam_files::{cue, names, own};
 use jam_media::SECTORS_PER_SEC;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::ItemId;
@@ -80,6 +80,7 @@ pub(super) struct Walk {
     incomplete: BTreeSet<Vec<u8>>,
     notifications: Option<Arc<Notifications>>,
     real_root: PathBuf,
+    /// The node's data folder, if it is below the root.
     data: Option<PathBuf>,
     pub changed: Vec<Changed>,
     pub unindexed: BTreeMap<PathBuf, Unindexed>,
@@ -102,10 +103,12 @@ impl Walk {
         let real_root = root.world.disk.resolve(&root.path)?;
         let data = root.world.disk.resolve(&root.data)?;
         let data = data.strip_prefix(&real_root).ok().map(Path::to_owned);
+        let data = data.filter(|below| !below.as_os_str().is_empty());
         Ok(Self { pending: vec![Pending::default()], real_root, data, ..Self::default() })
     }
 
     /// Leaves out the files that are known and the folders of `layout`, and watches the others.
+    /// Blocks.
     pub fn for_scan(
         self,
         known: &KnownFiles,
@@ -114,7 +117,7 @@ impl Walk {
         notifications: Arc<Notifications>,
     ) -> Self {
         if layout.is_empty() {
-            notifications.forget_folders();
+            notifications.start_over();
         }
         let notifications = Some(notifications);
         Self { unseen: known.unseen(), layout, unindexed_before, notifications, ..self }
@@ -190,6 +193,7 @@ impl Walk {
     /// catalog. The folder enters the layout only if notifications would report every change in it.
     fn visit(&mut self, root: &Root, folder: Pending, mut listed: Entries, is_watched: bool) {
         listed.retain(|(name, _)| !names::is_litter(name));
+        self.leave_out_own(&folder.path, &mut listed);
         listed.sort_by(|(one, _), (other, _)| names::natural_order(one, other));
         let is_link = |stat: &Stat| stat.kind == FileKind::Link;
         let has_links = listed.iter().any(|(_, stat)| stat.as_ref().is_ok_and(is_link));
@@ -211,6 +215,22 @@ impl Walk {
         } else {
             self.layout.forget_ancestors(&folder.path);
         }
+    }
+
+    /// Removes what Jam wrote from a folder's listing.
+    fn leave_out_own(&self, folder: &Path, listed: &mut Entries) {
+        let is_data = own::is_data_folder(listed.iter().map(|(name, _)| name.as_os_str()));
+        if is_data && let Some(notifications) = &self.notifications {
+            notifications.ignore_state_in(folder);
+        }
+
+        // The root may itself be one of Jam's folders.
+        let real_folder = self.real_root.join(folder);
+        listed.retain(|(name, stat)| {
+            let is_folder = stat.as_ref().is_ok_and(|stat| stat.kind == FileKind::Folder);
+            let is_state = is_data && own::is_state(name, is_folder);
+            !is_state && (is_folder || !own::is_own_name(&real_folder, name))
+        });
     }
 
     /// Returns the usable files and subfolders.
@@ -248,9 +268,13 @@ impl Walk {
     }
 
     /// The file behind a link. `None`: the walk reaches the target by its own path, so it is
-    /// indexed once.
+    /// indexed once, or the target is Jam's own.
     fn follow(&self, root: &Root, link: &Path) -> io::Result<Option<Stat>> {
         let target = root.world.disk.resolve(&root.path.join(link))?;
+        if own::is_own_path(&target) {
+            return Ok(None);
+        }
+
         let within = target.strip_prefix(&self.real_root).ok();
         let within =
             within.filter(|path| !self.data.as_ref().is_some_and(|data| path.starts_with(data)));
