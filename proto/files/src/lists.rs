@@ -96,16 +96,18 @@ pub fn read_text(file: impl Read) -> io::Result<String> {
     read_up_to(file, LIST_BYTES_MAX)
 }
 
-/// As [`read_text`], but an export of iTunes may have [`itunes::LIBRARY_BYTES_MAX`] bytes.
+/// As [`read_text`], but an export of iTunes or in JSON may have [`itunes::LIBRARY_BYTES_MAX`]
+/// bytes.
 ///
 /// # Errors
 /// If reading fails, or the file is too large.
 pub fn read_export(mut file: impl Read) -> io::Result<String> {
     let mut start = Vec::new();
     file.by_ref().take(DETECT_BYTES).read_to_end(&mut start)?;
-    let is_itunes = itunes::detect(&decode_text(&start));
+    let text = decode_text(&start);
+    let is_library = itunes::detect(&text) || text.trim_start().starts_with('{');
 
-    let bytes_max = if is_itunes { itunes::LIBRARY_BYTES_MAX } else { LIST_BYTES_MAX };
+    let bytes_max = if is_library { itunes::LIBRARY_BYTES_MAX } else { LIST_BYTES_MAX };
     read_up_to(start.chain(file), bytes_max)
 }
 

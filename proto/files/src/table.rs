@@ -9,6 +9,7 @@ mod tests;
 use std::cmp::Reverse;
 use std::io::Cursor;
 
+use chrono::{DateTime, NaiveDate, NaiveTime};
 use csv::{ReaderBuilder, StringRecord, Trim};
 
 pub(crate) const DELIMITERS: [u8; 4] = *b",;\t|";
@@ -27,6 +28,7 @@ const ISRC: &[&str] = &["isrc", "trackisrc"];
 const LENGTH_MS: &[&str] = &["trackdurationms", "durationms", "lengthms"];
 const LENGTH: &[&str] = &["trackduration", "duration", "durations", "length", "time"];
 const PLAYLIST: &[&str] = &["playlistname", "playlist"];
+const ADDED: &[&str] = &["addedat", "dateadded", "addeddate", "likedat", "added"];
 /// The ends of headings whose columns hold no artist's name.
 const NO_NAME: &[&str] = &[
     "id", "ids", "uri", "uris", "url", "urls", "link", "genre", "genres", "comment", "comments",
@@ -52,6 +54,8 @@ pub struct Song {
     pub length_ms: u32,
     /// The playlist that it belongs to. Some exporters put several into one file.
     pub playlist: String,
+    /// When it was added to the list, as written. [`unix_secs`] reads it.
+    pub added: String,
 }
 
 /// Why a text is not a list of songs.
@@ -78,6 +82,7 @@ struct Columns {
     length_ms: Option<usize>,
     length: Option<usize>,
     playlist: Option<usize>,
+    added: Option<usize>,
     kind: Option<usize>,
     /// Without `artist`, a bit for each column that may name one. Ignoring them would let any
     /// artist's song of that title match.
@@ -186,6 +191,7 @@ impl Columns {
             length_ms: find(LENGTH_MS),
             length: find(LENGTH),
             playlist: find(PLAYLIST),
+            added: find(ADDED),
             kind: find(&["type"]),
             maybe_artists: 0,
         };
@@ -200,6 +206,7 @@ impl Columns {
                 artist: Some(3),
                 album: Some(5),
                 length_ms: Some(12),
+                added: Some(18),
                 ..named
             });
         }
@@ -220,6 +227,7 @@ impl Columns {
             self.length_ms,
             self.length,
             self.playlist,
+            self.added,
             self.kind,
         ];
         let columns = |fits: fn(&str) -> bool| {
@@ -276,6 +284,7 @@ impl Columns {
             isrc: cell(self.isrc),
             length_ms: duration_ms.unwrap_or(0.0).round() as u32,
             playlist: cell(self.playlist),
+            added: cell(self.added),
         };
 
         // TuneMyMusic lists saved albums and followed artists among the songs.
@@ -289,6 +298,27 @@ impl Columns {
 pub(crate) fn text_of(cell: &str) -> String {
     let cell = cell.strip_prefix("=\"").and_then(|open| open.strip_suffix('"')).unwrap_or(cell);
     cell.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Parses a date with or without a time. Without a zone, that is in UTC.
+///
+/// Returns `None` for a date such as 01/02/2024, in which either number may be the month.
+pub fn unix_secs(text: &str) -> Option<i64> {
+    if let Ok(exact) = DateTime::parse_from_rfc3339(text) {
+        return Some(exact.timestamp());
+    }
+
+    let (date, time) = text.split_once(['T', ' ']).unwrap_or((text, ""));
+    let date = ["%Y-%m-%d", "%Y/%m/%d", "%d.%m.%Y"].iter().find_map(|format| {
+        // A year of two digits would be read as one of the first century.
+        NaiveDate::parse_from_str(date, format).ok().filter(|date| *date > NaiveDate::default())
+    })?;
+
+    let time = time.trim_end_matches("UTC").trim_end_matches(['Z', ' ']);
+    let time = ["%H:%M:%S%.f", "%H:%M", "%I:%M:%S %p", "%I:%M %p"]
+        .iter()
+        .find_map(|format| NaiveTime::parse_from_str(time, format).ok());
+    Some(date.and_time(time.unwrap_or_default()).and_utc().timestamp())
 }
 
 /// Parses a number in any locale, with or without a unit. The last separator groups thousands if

@@ -35,6 +35,10 @@ pub struct Library {
     /// The playlists that have songs. Folders and built-in playlists, such as "Music", are left out
     /// of a whole library.
     pub playlists: Vec<Playlist>,
+    /// The same in all exports of one library. It may be empty.
+    pub persistent_id: String,
+    /// Whether it is the export of one playlist, which lacks the library's other tracks.
+    pub is_one_playlist: bool,
 }
 
 /// A song, with its owner's ratings and plays.
@@ -53,6 +57,8 @@ pub struct Track {
     pub plays: u32,
     /// When it was last played; 0: unknown.
     pub played_unix: i64,
+    /// The same in all exports of one library. It may be empty.
+    pub persistent_id: String,
 }
 
 /// How a user has rated a song or an album.
@@ -132,7 +138,7 @@ pub fn parse(xml: &str) -> Result<Library, ListError> {
 
 /// The export of one playlist, as a list like those of other formats.
 pub(super) fn parse_list(xml: &str) -> Result<List, ListError> {
-    let Library { tracks, playlists } = parse(xml)?;
+    let Library { tracks, playlists, .. } = parse(xml)?;
     let [list] = &playlists[..] else { return Err(ListError::Library) };
     let entries = list.tracks.iter().map(|at| &tracks[*at].entry);
     check_count(entries.len())?;
@@ -151,6 +157,7 @@ pub(super) fn parse_list(xml: &str) -> Result<List, ListError> {
 #[derive(Default)]
 struct Builder {
     has_tracks: bool,
+    persistent_id: String,
     tracks: Vec<Track>,
     /// The index in `tracks` of each track id.
     by_id: BTreeMap<u64, usize>,
@@ -181,6 +188,7 @@ impl Builder {
         let Some((section, path)) = path.split_first() else { return Ok(()) };
 
         match (section.as_str(), path) {
+            ("Library Persistent ID", []) => self.persistent_id = clean(value),
             ("Tracks", []) => self.has_tracks = true,
             ("Tracks", [id]) => self.finish_track(id),
             ("Tracks", [_, field]) => self.set_field(field, value),
@@ -238,6 +246,7 @@ impl Builder {
             "Album" => track.entry.album = clean(value),
             "Album Artist" => track.album_artist = clean(value),
             "Location" => value.clone_into(&mut track.entry.location),
+            "Persistent ID" => track.persistent_id = clean(value),
             "Total Time" => track.entry.length_ms = number,
             "Play Count" => track.plays = number,
             "Play Date UTC" => {
@@ -255,16 +264,17 @@ impl Builder {
     }
 
     fn finish(self) -> Result<Library, ListError> {
-        let Self { has_tracks: true, tracks, by_id, lists, .. } = self else {
+        let Self { has_tracks: true, tracks, by_id, lists, persistent_id, .. } = self else {
             return Err(ListError::NotItunes);
         };
 
         let is_one = lists.len() == 1;
+        let is_one_playlist = is_one && !lists[0].is_built_in;
         let playlists = lists.into_iter().filter(|list| is_one || !list.is_built_in).map(|list| {
             let tracks = list.ids.iter().filter_map(|id| by_id.get(id).copied()).collect();
             Playlist { name: list.name, tracks }
         });
         let playlists = playlists.filter(|playlist| !playlist.tracks.is_empty()).collect();
-        Ok(Library { tracks, playlists })
+        Ok(Library { tracks, playlists, persistent_id, is_one_playlist })
     }
 }

@@ -9,6 +9,26 @@ fn song(title: &str, artist: &str, length_ms: u32) -> Song {
 }
 
 #[test]
+fn a_date_is_read_unless_it_is_ambiguous() {
+    let songs = parse("Title,Added At\nEbb,2020-03-04T05:06:00Z").expect("a table");
+    assert_eq!(unix_secs(&songs[0].added), Some(1_583_298_360));
+
+    for (text, expected) in [
+        ("2020-03-04T06:06:00+01:00", Some(1_583_298_360)),
+        ("2020-03-04 05:06:00", Some(1_583_298_360)),
+        ("2020/3/4 5:06", Some(1_583_298_360)),
+        ("04.03.2020 05:06", Some(1_583_298_360)),
+        ("2020-03-04", Some(1_583_280_000)),
+        ("03/04/2020", None),
+        ("03/04/20", None),
+        ("04.03.20", None),
+        ("", None),
+    ] {
+        assert_eq!(unix_secs(text), expected, "{text}");
+    }
+}
+
+#[test]
 fn exporters_and_spreadsheets_give_the_same_songs() {
     for text in [
         "\"Track URI\",\"Track Name\",\"Album Artist Name(s)\",\"Artist Name(s)\",\"Track Duration (ms)\"\n\"x\",\"Né, ici\",\"VA\",\"Ann\",\"215000\"",

@@ -35,7 +35,7 @@ fn built_in_playlists_and_computed_ratings_are_left_out() {
         list("Coast", "", &[9, 8, 7, 9]),
     ];
 
-    let Library { tracks, playlists } = parse(&export(tracks, &lists.concat())).expect("valid");
+    let Library { tracks, playlists, .. } = parse(&export(tracks, &lists.concat())).expect("valid");
     assert_eq!(playlists, [Playlist { name: "Coast".into(), tracks: vec![1, 0, 1] }]);
     assert_eq!((&*tracks[0].entry.title, tracks[0].played_unix), ("Salt & Tar", 86_401));
     let opinions = [tracks[0].opinion, tracks[0].album_opinion, tracks[1].opinion];
@@ -73,7 +73,7 @@ proptest! {
         prop_assert!(entries.iter().map(|it| &it.title).eq(songs.iter().rev().map(|it| &it.0)));
         if let Some((start, end)) = xml.split_at_checked(cut.index(xml.len())) {
             prop_assert!(parse(start).is_err());
-            let Library { tracks, playlists } = parse(&[start, &noise, end].concat()).unwrap_or_default();
+            let Library { tracks, playlists, .. } = parse(&[start, &noise, end].concat()).unwrap_or_default();
             prop_assert!(playlists.iter().flat_map(|it| &it.tracks).all(|at| *at < tracks.len()));
         }
     }
