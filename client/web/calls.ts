@@ -113,18 +113,39 @@ type AccountCall =
 export type ImportedSong = {
   has_lost_letters: boolean;
   listed: ListedSong;
-  found: { id: string; title: string; artist: string } | null;
+  found: { id: string; title: string; artist: string; is_unliked?: boolean } | null;
 };
 /** The reply of `/web/import`, whose request is a file. */
 export type ImportPreview = {
   songs: ImportedSong[];
-  lists: { name: string; songs: number[]; earlier: { id: string; add: string[] } | null; has_namesake: boolean }[];
+  lists: {
+    name: string;
+    songs: number[];
+    earlier: { id: string; add: string[] } | null;
+    has_namesake: boolean;
+    is_likes?: boolean;
+    added_unix?: number[];
+    has_unread_dates?: boolean;
+  }[];
   smart: { request: Request<'Playlists/SaveSmart'>; songs: number; unknown_keys: string[] } | null;
   ratings: {
     records: ImportedRecord[];
     missing: { kind: string; title: string; artist: string }[];
     replaces: boolean;
+    /** A node of an earlier release sends neither of these. */
+    found?: number;
+    changes?: { added: number; updated: number; dropped: { title: string; artist: string }[] };
   } | null;
+};
+
+/** A node of an earlier release sends only the first two fields. */
+export type Exported = {
+  text: string;
+  left_out: number;
+  left_out_names?: string[];
+  sources?: string[];
+  unplaced_sources?: string[];
+  tickets?: number;
 };
 
 export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } & {
@@ -133,8 +154,8 @@ export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } 
   '/web/address': Call<Empty, { public_url: string | null; origins: string[]; node_urls?: string[] }>;
   '/web/create': Call<{ name: string; session: string; user?: string }, { room: string }>;
   '/web/export': Call<
-    { playlist: string; prefix: string; base: string; user: string },
-    { text: string; left_out: number }
+    { playlist: string; prefix?: string; folders?: Record<string, string>; base: string; user: string },
+    Exported
   >;
   '/web/installation': Call<Empty, Installation>;
   '/web/invites': Call<

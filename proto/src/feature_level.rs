@@ -101,6 +101,9 @@ impl FeatureLevel {
     pub const RECORDINGS: Self = Self(22);
     /// Songs whose files Jam itself wrote are withdrawn from the library.
     pub const OWN_FILES: Self = Self(22);
+    /// Playlists and likes remember the songs that were removed from them, imported records keep
+    /// their origins, and a like can have an earlier date.
+    pub const IMPORTS: Self = Self(22);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(22);
 }

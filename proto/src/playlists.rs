@@ -9,6 +9,7 @@ mod ids;
 mod inbox;
 mod playlist;
 mod ratings;
+mod removals;
 #[doc(hidden)]
 pub mod trash;
 mod wire;
@@ -23,6 +24,8 @@ pub use self::ids::{Mark, Visibility};
 pub use self::inbox::INBOX_SECS;
 pub(crate) use self::playlist::NewEntry;
 pub use self::playlist::Playlist;
+#[doc(hidden)]
+pub use self::ratings::ORIGINS_MAX;
 pub use self::ratings::{IMPORT_BATCH_MAX, Imported, RATINGS_MAX, Ratings, STARS_MAX, Subject};
 use self::trash::Trash;
 use crate::author::Author;
@@ -51,8 +54,8 @@ pub const NAME_BYTES_MAX: usize = 400;
 pub const DESCRIPTION_BYTES_MAX: usize = 2_000;
 /// Playlists in the cluster, and also people who have a collection.
 pub const PLAYLISTS_MAX: usize = 100_000;
-/// Entries, marks, editors, ratings, imported records, records of inboxes and songs of saved play
-/// queues in the cluster.
+/// Entries, removed songs, marks, editors, ratings, imported records, records of inboxes and songs
+/// of saved play queues in the cluster.
 pub const RECORDS_MAX: usize = 5_000_000;
 
 /// Everybody's playlists, likes and follows. Clones share all data.
@@ -83,6 +86,8 @@ pub(crate) struct Collection {
     pub edited: OrdSet<PlaylistId>,
     pub marks: OrdMap<Mark, Marked>,
     pub ratings: Ratings,
+    /// The songs that were taken out of their playlists and likes, and not added again.
+    pub removed_songs: OrdSet<(PlaylistId, ItemId)>,
     /// The number of entries that count towards [`OWN_ENTRIES_MAX`].
     pub entries: usize,
 }

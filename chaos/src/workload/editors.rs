@@ -202,6 +202,7 @@ impl Editor {
                     entries: vec![entry],
                     request,
                     user,
+                    is_import: false,
                 };
                 self.call_until_final(remove, |mut node, message| async move {
                     node.remove(message).await

@@ -44,6 +44,37 @@ test('lists are told from songs and from what else a folder holds', () => {
   assert.deepEqual(lists('a.flac', 'a.cue', 'a.txt', 'a.m3u'), ['a.m3u']);
 });
 
+test('of the folder from Spotify, only the playlists and the library are sent', () => {
+  const names = ['Playlist1.json', 'Playlist12.json', 'YourLibrary.json', 'Userdata.json', 'Payments.json'];
+  const files = names.map((name) => ({ path: `/MyData/${name}`, file: { name } }));
+  assert.deepEqual(listsAmong(files), files.slice(0, 3));
+});
+
+test('likes keep their dates, and leave out what was unliked', async () => {
+  const found = [{ id: 'song-1' }, null, { id: 'song-3', is_unliked: true }, { id: 'song-4' }];
+  const songs = found.map((song) => ({ listed: { title: 'One' }, found: song }));
+  const lists = [{ name: 'Mine', songs: [0, 1, 2, 3], is_likes: true, added_unix: [10, 20, 30, 0] }];
+  const { calls, rpc } = recorder();
+  await savePart(partsOf({ songs, lists })[0], rpc);
+  assert.deepEqual(
+    calls.map(({ method, ids, liked_unix: dates }) => [method, ids, dates]),
+    [['Playlists/Like', ['song-1', 'song-4'], [10, 0]]],
+  );
+});
+
+test('records with origins fit their requests, and are left out at first only if they remove something', async () => {
+  const origin = { source: 2 ** 47, names: 2 ** 47, foreign_id: 2 ** 47, starred: true, rating: 5, plays: 100 };
+  const records = numbers(300).map((index) => ({ id: `song-${index}`, origins: Array(8).fill(origin) }));
+  const partOf = (dropped) =>
+    partsOf({ songs: [], lists: [], ratings: { records, missing: [], replaces: true, changes: { dropped } } })[0];
+  assert.deepEqual([partOf([]).choice, partOf([{ title: 'One' }]).choice], ['ratings', 'skip']);
+
+  const { calls, rpc } = recorder();
+  await savePart(partOf([]), rpc);
+  assert.ok(calls.every((call) => JSON.stringify(call).length < 64 << 10));
+  assert.equal(calls.flatMap((call) => call.records).length, 300);
+});
+
 test('a file that is too large is refused before it is sent', async () => {
   await assert.rejects(previewImport(null, { size: (64 << 20) + 1 }, 'a.xml', ''), /larger than 64 MiB/);
 });
@@ -179,9 +210,9 @@ test('a ZIP archive is refused before it is sent', async () => {
 
 test('the liked songs of Spotify become likes unless the person chooses otherwise', () => {
   const songs = [{ listed: { title: 'One', artist: 'Ann' }, found: { id: 'song-1' } }];
-  const lists = ['Liked_Songs', 'Songs I liked'].map((name) => ({ name, songs: [0] }));
+  const lists = ['Liked_Songs', 'liked', 'Songs I liked'].map((name) => ({ name, songs: [0] }));
   assert.deepEqual(
     partsOf({ songs, lists }).map(({ choice }) => choice),
-    ['likes', 'new'],
+    ['likes', 'likes', 'new'],
   );
 });

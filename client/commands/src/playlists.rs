@@ -2,6 +2,7 @@
 
 mod args;
 mod edit;
+mod export;
 pub mod follow;
 mod import;
 pub mod import_ratings;
@@ -121,9 +122,7 @@ async fn dispatch(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
 
         PlaylistVerb::Import(args) if is_nsp(&args.file) => service.import_nsp(&args).await,
         PlaylistVerb::Import(args) => service.import(&args).await,
-        PlaylistVerb::Export { which, prefix } => {
-            service.export(&which.into(), &prefix.unwrap_or_default()).await
-        }
+        PlaylistVerb::Export { which, prefix } => service.export(&which.into(), &prefix).await,
 
         PlaylistVerb::Delete { playlist } => service.delete(&Which::of(&playlist)).await,
         PlaylistVerb::Deleted(page) => service.print_deleted(page).await,

@@ -27,6 +27,8 @@ import { recordImport, songsToAdd } from './import-records.js';
  * @property {string} name
  * @property {string} [file] The path of its file, from the folder that was dropped.
  * @property {ImportedSong[]} songs
+ * @property {number[]} [addedUnix] When each of the songs was added, if the file says so.
+ * @property {boolean} [hasUnreadDates]
  * @property {Listed[]} missing
  * @property {{id: string, add: string[]} | null} [earlier] The playlist of an earlier import.
  * @property {boolean} [hasOtherNamesake] The person has a playlist of this name that is no earlier import.
@@ -43,26 +45,33 @@ import { recordImport, songsToAdd } from './import-records.js';
 
 /** This many fit into a request of 64 KiB, even with the longest ids. */
 const IDS_MAX = 800;
+/** The same for ids with dates. */
+const LIKES_MAX = 700;
 const RECORDS_MAX = 300;
+/** Records differ in size, and must fit into a request of 64 KiB too. */
+const RECORD_BYTES_MAX = 60_000;
 /** What exports of Spotify call the liked songs. */
-const LIKES_NAME = /^liked[ _]songs$/i;
+const LIKES_NAME = /^liked([ _]songs)?$/i;
 
 /**
  * @param {ImportPreview} preview
  * @returns {Part[]}
  */
 export function partsOf({ songs, lists, smart, ratings }) {
-  const parts = lists.map(({ name, songs: indexes, earlier: saved, has_namesake: hasNamesake }) => {
+  const parts = lists.map((list) => {
+    const { name, songs: indexes, earlier: saved, has_namesake: hasNamesake } = list;
     const own = indexes.map((index) => songs[index]);
     const missing = own.filter(({ found }) => !found).map(asMissing);
     const earlier = saved && { id: saved.id, add: songsToAdd(saved.id, foundIds(own), saved.add) };
     /** @type {Choice[]} */
-    const fresh = LIKES_NAME.test(name) ? ['likes', 'new'] : ['new', 'likes'];
+    const fresh = list.is_likes || LIKES_NAME.test(name) ? ['likes', 'new'] : ['new', 'likes'];
     /** @type {Choice[]} */
     const choices = earlier ? ['update', ...fresh] : fresh;
     const hasOtherNamesake = hasNamesake && !earlier;
     return newPart(name, missing.length < own.length ? choices : [], {
       songs: own,
+      addedUnix: list.added_unix,
+      hasUnreadDates: list.has_unread_dates,
       missing,
       earlier,
       hasOtherNamesake,
@@ -72,13 +81,14 @@ export function partsOf({ songs, lists, smart, ratings }) {
   if (smart) parts.push(newPart(smart.request.name ?? '', [smart.request.playlist ? 'update' : 'new'], { smart }));
 
   if (ratings) {
-    const { records, missing, replaces } = ratings;
-    const part = newPart(t('Stars, ratings and play counts'), records.length > 0 ? ['ratings'] : [], {
+    const { records, missing, replaces, changes, found = records.length } = ratings;
+    const part = newPart(t('Stars, ratings and play counts'), found > 0 ? ['ratings'] : [], {
       ratings,
       missing,
     });
-    // The export of one playlist has ratings too, which must not replace those of a whole library unasked.
-    parts.push(replaces ? { ...part, choice: 'skip' } : part);
+    // Nothing is removed unasked. A node of an earlier release replaces the whole last import.
+    const removes = changes ? changes.dropped.length > 0 : replaces;
+    parts.push(removes ? { ...part, choice: 'skip' } : part);
   }
   return parts;
 }
@@ -156,12 +166,9 @@ function stepsOf(part, rpc) {
     return [(request) => rpc('Playlists/SaveSmart', { ...settings, request }).then(remember)];
   }
 
-  const found = foundIds(part.songs);
   if (choice === 'likes') {
     part.playlist = 'likes';
-    // The first song of the file becomes the newest like.
-    const batches = chunks(found, IDS_MAX).reverse();
-    return batches.map((ids) => (request) => rpc('Playlists/Like', { ids, request }));
+    return likeSteps(part, rpc);
   }
 
   const add = (/** @type {string[]} */ ids) => (/** @type {string} */ request) =>
@@ -171,8 +178,26 @@ function stepsOf(part, rpc) {
     return chunks(earlier.add, IDS_MAX).map(add);
   }
 
-  const [first, ...rest] = chunks(found, IDS_MAX);
+  const [first, ...rest] = chunks(foundIds(part.songs), IDS_MAX);
   return [(request) => rpc('Playlists/Create', { name, ids: first, request }).then(remember), ...rest.map(add)];
+}
+
+/**
+ * Likes the songs that were found, except those that the person has unliked.
+ * @param {Part} part
+ * @param {Rpc} rpc
+ */
+function likeSteps({ songs, addedUnix = [] }, rpc) {
+  const likes = songs.flatMap(({ found }, index) =>
+    found && !found.is_unliked ? { id: found.id, date: addedUnix[index] } : [],
+  );
+
+  // Without dates, the first song of the file becomes the newest like.
+  const batches = chunks(likes, LIKES_MAX).reverse();
+  return batches.map((batch) => {
+    const message = { ids: batch.map(({ id }) => id), liked_unix: batch.flatMap(({ date }) => date ?? []) };
+    return (/** @type {string} */ request) => rpc('Playlists/Like', { ...message, request });
+  });
 }
 
 /**
@@ -183,11 +208,28 @@ function stepsOf(part, rpc) {
 function ratingSteps(all, randomText, rpc) {
   // The id of a run must not be 0.
   const run = Number.parseInt(randomText.slice(0, 7), 16) + 1;
-  const batches = chunks(all, RECORDS_MAX);
+  const batches = recordBatches(all);
   return batches.map((records, batch) => {
     const last = batch === batches.length - 1;
     return () => rpc('Ratings/Import', { run, batch, last, records });
   });
+}
+
+/** @param {ImportedRecord[]} records */
+function recordBatches(records) {
+  /** @type {ImportedRecord[][]} */
+  const batches = [[]];
+  let bytes = 0;
+  for (const record of records) {
+    const size = JSON.stringify(record).length + 1;
+    if (batches[batches.length - 1].length === RECORDS_MAX || bytes + size > RECORD_BYTES_MAX) {
+      batches.push([]);
+      bytes = 0;
+    }
+    batches[batches.length - 1].push(record);
+    bytes += size;
+  }
+  return batches;
 }
 
 /**

@@ -7,6 +7,8 @@ import { isAudioExtension } from './file-names.js';
 const LIST = /\.(csv|m3u8?|nsp|pls|tsv|xspf)$/i;
 /** These count only if they were chosen by themselves, since folders hold them for other reasons too. */
 const LOOSE_LIST = /\.(cue|json|ods|txt|xlsx?|xml)$/i;
+/** The exports of iTunes and Spotify, among the other files of their folders. */
+const EXPORT = /(library\.xml|^playlist\d+\.json|^yourlibrary\.json)$/i;
 
 /** @param {Found} found */
 const isLoose = ({ path }) => !path.slice(1).includes('/');
@@ -28,6 +30,6 @@ export function listsAmong(all) {
     if (name.startsWith('._')) return false;
     if (LIST.test(name)) return true;
     if (hasSongs) return false;
-    return isLoose(found) ? LOOSE_LIST.test(name) : /library\.xml$/i.test(name);
+    return isLoose(found) ? LOOSE_LIST.test(name) : EXPORT.test(name);
   });
 }

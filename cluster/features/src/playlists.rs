@@ -1,6 +1,7 @@
 //! The `Playlists` and `Ratings` services. They turn ids into changes for the log, and state into
 //! rows; [`jam_proto::shard`] checks the rights.
 
+mod compare;
 mod edits;
 pub mod files;
 mod identify;
@@ -281,6 +282,10 @@ impl wire::playlists_server::Playlists for PlaylistService {
             identify::identify(reader, &mut index, asked)
         })
         .await
+    }
+
+    async fn compare(&self, request: Request<wire::CompareRequest>) -> Reply<wire::CompareReply> {
+        self.read(request.get_ref().user.clone(), request, compare::compare).await
     }
 
     async fn identify_files(

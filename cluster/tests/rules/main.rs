@@ -59,6 +59,7 @@ mod operators;
 mod own_files;
 mod pages;
 mod playlist_files;
+mod playlist_imports;
 mod playlists;
 mod plays;
 mod podcasts;

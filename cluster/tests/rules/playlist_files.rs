@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::calls::{json_of, status};
 use crate::jam::{Jam, text};
+use crate::mp3::write_song;
 use crate::site::Site;
 use crate::stage::Stage;
 
@@ -126,6 +127,39 @@ async fn an_export_is_that_of_the_terminal_and_keeps_private_playlists_private()
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_export_places_each_source_and_names_the_missing_songs() {
+    let usb = tempfile::tempdir().expect("a folder");
+    let stage = Stage::start(&[&format!("--music=usb={}", usb.path().display())]).await;
+    let ann = stage.person("ann");
+    write_song(&usb.path().join("Sap.mp3"), &[("TIT2", "Sap"), ("TPE1", "Elm")], 10);
+    write(&ann, "mix.csv", "Title,Artist\nZebra,Kit\nSap,Elm\nHarbour,Zoë Ann\n");
+    ann.all(&["library scan --wait", "playlist import ~/mix.csv"]).await;
+    fs::remove_file(stage.file("Zoë Ann/Côte/03 Harbour.mp3")).expect("a song");
+    ann.all(&["library scan --wait"]).await;
+
+    let one = ann.run("playlist export mix --prefix /sd/Music").await;
+    assert!(one.stdout.contains("/sd/Music/#1.mp3\n") && one.stdout.contains("/web/sound/song-"));
+    assert!(one.stderr.contains("'usb'") && one.stderr.contains("Zoë Ann - Harbour"), "{one:?}");
+
+    let both = "playlist export mix --prefix /sd/a --prefix usb=/sd/b";
+    assert_eq!(ann.column("location", both).await, ["/sd/a/#1.mp3", "/sd/b/Sap.mp3"]);
+    ann.expect_shown("playlist export mix --prefix ~/", "lacks 1 song").await;
+    ann.expect_shown("playlist export mix --prefix ubs=/sd", "no source 'ubs'").await;
+
+    let playlist = ann.row("playlist list").await;
+    let export = async |mut request: Value| {
+        request["playlist"] = playlist["id"].clone();
+        request["user"] = "ann".into();
+        json_of(&stage.cluster.http(1, "POST /web/export", "", &request.to_string()).await)
+    };
+    let first = export(json!({"prefix": "/sd/Music"})).await;
+    assert_eq!(first["unplaced_sources"], json!(["usb"]));
+    assert_eq!(first["left_out_names"], json!(["Zoë Ann - Harbour"]));
+    let second = export(json!({"folders": {"Music": "/sd/a", "usb": "/sd/b"}})).await;
+    assert_eq!(text(&second, "text").trim_end(), ann.text(both).await.trim_end());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_file_that_is_no_list_is_refused_with_the_reason() {
     let stage = Stage::start(&[]).await;
     for (name, content, reason) in [
@@ -133,6 +167,7 @@ async fn a_file_that_is_no_list_is_refused_with_the_reason() {
         ("notes.txt", "milk\neggs", "it has no header row"),
         ("book.xlsx", "PK\x03\x04\0\0sheet", "save a workbook as CSV"),
         ("all.zip", "PK\x03\x04\0\0lists", "unpack it"),
+        ("history.txt", "[{\n\"track\": \"Ebb\"\n}]", "it is JSON, but no export"),
         ("a.nsp", "{", "it is not JSON"),
     ] {
         let response = send(&stage, name, content).await;

@@ -9,9 +9,11 @@
 //! "can't import FILE:".
 #![allow(missing_docs, reason = "items are public only for the client and the node")]
 
+pub mod json;
 pub mod lists;
 pub mod m3u;
 pub mod names;
+pub mod origins;
 pub mod plan;
 pub mod ratings;
 pub mod smart;

@@ -11,46 +11,93 @@ use jam_proto::playlists::{ENTRIES_MAX, NAME_BYTES_MAX};
 use jam_proto::wire::v1::ListedSong;
 use prost::Message;
 
+use crate::json;
+
 /// The bytes that a song's Protobuf tag and length take in a request.
 const FRAMING_BYTES: usize = 4;
 /// The limit of `Playlists.Identify`.
 const BATCH_SONGS_MAX: usize = 500;
 /// The most cells of a table. A cell takes far more memory than its separator does in the file.
 const CELLS_MAX: usize = 5_000_000;
+const ONLY_MARKS: &str =
+    "it has no playlist of yours; `jam import` reads its likes, ratings and play counts";
 
 /// The playlists of a file, and the songs that they refer to.
+#[derive(Default)]
 pub struct Lists {
     pub songs: Vec<ListedSong>,
+    /// The liked songs, if the file names any, are the last.
     pub lists: Vec<List>,
+    /// Whether a JSON file also has albums, artists, ratings or play counts.
+    pub has_other_marks: bool,
 }
 
+#[derive(Default)]
 pub struct List {
     /// The name in the file, which may be empty.
     pub title: String,
     /// Indexes into [`Lists::songs`].
     pub songs: Vec<usize>,
+    /// When each of them was added, or 0. It is empty if the file has no dates.
+    pub added_unix: Vec<i64>,
+    /// How many dates in the file are ambiguous, or no dates.
+    pub unread_dates: usize,
+    /// Whether the file says that these are the liked songs.
+    pub is_likes: bool,
 }
 
-/// Detects the format and parses the file. With `as_one_list`, the playlists of a CSV file are
-/// merged, and an iTunes library may have only one.
-pub fn parse(path: &Path, content: &str, as_one_list: bool) -> Result<Lists, String> {
+/// What the caller makes of a file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Wanted {
+    All,
+    /// The playlists of a CSV file are merged, and another file may have only one.
+    OnePlaylist,
+    /// The file's liked songs if it has any, and otherwise as `OnePlaylist`.
+    Likes,
+}
+
+impl Lists {
+    /// Adds a list with these songs, unless there are none.
+    pub(crate) fn add(&mut self, list: List, songs: impl IntoIterator<Item = ListedSong>) {
+        let first = self.songs.len();
+        self.songs.extend(songs);
+        if self.songs.len() > first {
+            self.lists.push(List { songs: (first..self.songs.len()).collect(), ..list });
+        }
+    }
+}
+
+impl List {
+    pub(crate) fn of_likes(added_unix: Vec<i64>) -> Self {
+        Self { title: "Liked songs".to_owned(), added_unix, is_likes: true, ..Self::default() }
+    }
+}
+
+/// Detects the format and parses the file.
+pub fn parse(path: &Path, content: &str, wanted: Wanted) -> Result<Lists, String> {
     if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("zip")) {
         return Err("it is a ZIP archive; unpack it, and import the files in it".to_owned());
     }
 
     let parsed = if itunes::detect(content) {
-        parse_itunes(content, as_one_list)?
+        parse_itunes(content, wanted)?
+    } else if json::detect(path, content) {
+        parse_json(content, wanted)?
     } else if let Some(format) = Format::detect(content).or_else(|| Format::of(path)) {
         let list = lists::parse(format, content).map_err(|error| error.to_string())?;
-        let lists = vec![List { title: list.title, songs: (0..list.entries.len()).collect() }];
-        Lists { songs: list.entries.into_iter().map(listed).collect(), lists }
+        let mut parsed = Lists::default();
+        parsed.add(
+            List { title: list.title, ..List::default() },
+            list.entries.into_iter().map(listed),
+        );
+        parsed
     } else if content.trim_end_matches('\0').contains('\0') {
         return Err(
             "it is not text; give an M3U, PLS, XSPF, iTunes XML or CSV file, and save a workbook as CSV first"
                 .to_owned(),
         );
     } else {
-        parse_table(content, as_one_list)?
+        parse_table(content, wanted)?
     };
 
     check_lengths(&parsed)?;
@@ -69,16 +116,19 @@ pub fn check_lengths(parsed: &Lists) -> Result<(), String> {
     }
 }
 
-/// Parses a table of songs, and groups them by their playlist column unless `as_one_list` is set.
-fn parse_table(content: &str, as_one_list: bool) -> Result<Lists, String> {
+/// Parses a table of songs. If all its lists are wanted, it groups them by their playlist column.
+fn parse_table(content: &str, wanted: Wanted) -> Result<Lists, String> {
     check_table_size(content)?;
+    let rows = table::parse(content).map_err(|error| error.to_string())?;
+    let has_dates = rows.iter().any(|row| !row.added.is_empty());
 
     let mut songs = Vec::new();
-    let mut by_title = BTreeMap::<String, Vec<usize>>::new();
-    for row in table::parse(content).map_err(|error| error.to_string())? {
-        let table::Song { title, artist, album, isrc, length_ms, playlist, .. } = row;
-        let list_title = if as_one_list { String::new() } else { playlist };
-        by_title.entry(list_title).or_default().push(songs.len());
+    let mut by_title = BTreeMap::<String, List>::new();
+    for row in rows {
+        let table::Song { title, artist, album, isrc, length_ms, playlist, added, .. } = row;
+        let list_title = if wanted == Wanted::All { playlist } else { String::new() };
+        let list = by_title.entry(list_title).or_default();
+        list.songs.push(songs.len());
         songs.push(ListedSong {
             path: String::new(),
             isrc,
@@ -87,10 +137,18 @@ fn parse_table(content: &str, as_one_list: bool) -> Result<Lists, String> {
             album,
             length_ms: length_ms.into(),
         });
+
+        let added_unix = table::unix_secs(&added);
+        if has_dates {
+            list.added_unix.push(added_unix.unwrap_or(0));
+        }
+        if added_unix.is_none() && !added.is_empty() {
+            list.unread_dates += 1;
+        }
     }
 
-    let lists = by_title.into_iter().map(|(title, songs)| List { title, songs }).collect();
-    Ok(Lists { songs, lists })
+    let lists = by_title.into_iter().map(|(title, list)| List { title, ..list }).collect();
+    Ok(Lists { songs, lists, ..Lists::default() })
 }
 
 /// Refuses a table before its rows fill the memory.
@@ -107,23 +165,40 @@ fn check_table_size(content: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Parses the playlists of an iTunes library. With `as_one_list`, it must have only one.
-fn parse_itunes(content: &str, as_one_list: bool) -> Result<Lists, String> {
+fn parse_itunes(content: &str, wanted: Wanted) -> Result<Lists, String> {
     let library = itunes::parse(content).map_err(|error| error.to_string())?;
-    match library.playlists.len() {
-        0 => return Err(
-            "it has no playlist of yours; `jam import` reads its likes, ratings and play counts"
-                .to_owned(),
-        ),
-        count @ 2.. if as_one_list => {
-            return Err(format!(
-                "it has {count} playlists; export one of them, or leave out --name and --likes"
-            ));
-        }
-        _ => {}
+    if library.playlists.is_empty() {
+        return Err(ONLY_MARKS.to_owned());
     }
 
+    check_list_count(library.playlists.len(), wanted)?;
     Ok(of_itunes(&library))
+}
+
+fn parse_json(content: &str, wanted: Wanted) -> Result<Lists, String> {
+    let json::Collection { lists: mut parsed, marks } = json::parse(content)?;
+    if parsed.lists.is_empty() && !marks.marked.is_empty() {
+        return Err(ONLY_MARKS.to_owned());
+    }
+
+    if wanted == Wanted::Likes
+        && let Some(likes) = parsed.lists.pop_if(|last| last.is_likes)
+    {
+        let songs: Vec<_> = likes.songs.iter().map(|index| parsed.songs[*index].clone()).collect();
+        parsed = Lists::default();
+        parsed.add(likes, songs);
+    }
+    check_list_count(parsed.lists.len(), wanted)?;
+    Ok(Lists { has_other_marks: marks.has_more_than_likes(), ..parsed })
+}
+
+fn check_list_count(count: usize, wanted: Wanted) -> Result<(), String> {
+    if count > 1 && wanted != Wanted::All {
+        return Err(format!(
+            "it has {count} playlists; export one of them, or leave out --name and --likes"
+        ));
+    }
+    Ok(())
 }
 
 /// The playlists of an iTunes export. Only their tracks are looked up, each once.
@@ -140,9 +215,9 @@ pub fn of_itunes(library: &itunes::Library) -> Lists {
             });
             indexes.push(*index);
         }
-        lists.push(List { title: playlist.name.clone(), songs: indexes });
+        lists.push(List { title: playlist.name.clone(), songs: indexes, ..List::default() });
     }
-    Lists { songs, lists }
+    Lists { songs, lists, ..Lists::default() }
 }
 
 pub(crate) fn listed(entry: lists::Entry) -> ListedSong {
@@ -232,7 +307,7 @@ mod tests {
 
     #[test]
     fn a_table_that_would_fill_the_memory_is_refused() {
-        let refusal = |content: String| parse(Path::new("all.csv"), &content, false).err();
+        let refusal = |content: String| parse(Path::new("all.csv"), &content, Wanted::All).err();
 
         let long = refusal(format!("Title\r\n{}", "a\r\n".repeat(lists::ENTRIES_MAX)));
         assert_eq!(long.as_deref(), Some("it has 200001 rows, and may have 200000; split it"));

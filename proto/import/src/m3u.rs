@@ -1,52 +1,112 @@
 //! Writes a playlist as M3U8.
 
-use std::path::Path;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use jam_media::clean;
 use jam_proto::ids::TrackId;
-use jam_proto::library::Selection;
+use jam_proto::library::{ItemId, Selection};
 use jam_proto::wire::v1::PlaylistEntry;
+
+/// Where the other player finds the music folders, by the names of their sources.
+pub struct Folders(pub BTreeMap<String, PathBuf>);
+
+/// How a line leads to its song.
+pub enum Place {
+    File(String),
+    /// The URL of an upload, by which an import recognizes it.
+    Upload(TrackId),
+    /// The URL of a song whose source has no folder in the export.
+    UnplacedSource(ItemId),
+    /// The URL of a song that no path leads to.
+    Item(ItemId),
+    /// The song is missing or restricted.
+    Nowhere,
+}
 
 /// The first two lines of the file.
 pub fn header(title: &str) -> String {
     format!("#EXTM3U\n#PLAYLIST:{}", clean(title))
 }
 
-/// The track of an entry that has no path. The export names such a song by its track, which an
-/// import recognises.
-pub fn track_without_file(entry: &PlaylistEntry) -> Option<TrackId> {
-    if !entry.path.is_empty() {
-        return None;
+/// The sources that have files of these entries, the one with the most songs first.
+pub fn sources(entries: &[PlaylistEntry]) -> Vec<String> {
+    let mut counts = BTreeMap::<&str, usize>::new();
+    for song in entries.iter().filter(|entry| has_file(entry)).flat_map(|entry| &entry.song) {
+        *counts.entry(&song.source).or_default() += 1;
     }
 
-    let song = entry.song.as_ref()?;
-    match Selection::parse(&format!("track-{}", song.track))? {
-        Selection::Track(track) => Some(track),
-        _ => None,
+    let mut names: Vec<&str> = counts.keys().copied().collect();
+    names.sort_by_key(|name| Reverse(counts[name]));
+    names.into_iter().map(str::to_owned).collect()
+}
+
+impl Folders {
+    /// Adds a folder that was given without a source's name, or an empty one for relative paths. It
+    /// stands for one source only: that of its own name among `all`, or else the first of `used`
+    /// that has no folder yet.
+    pub fn add_unnamed(&mut self, folder: &Path, all: &[String], used: &[String]) {
+        let text = folder.to_string_lossy();
+        let own_name = text.trim_end_matches(['/', '\\']).rsplit(['/', '\\']).next();
+        let namesakes = all.iter().filter(|name| Some(name.as_str()) == own_name);
+
+        if let Some(source) = namesakes.chain(used).find(|name| !self.0.contains_key(*name)) {
+            self.0.insert(source.clone(), folder.to_owned());
+        }
+    }
+
+    pub fn place(&self, entry: &PlaylistEntry) -> Place {
+        let Some(song) = &entry.song else { return Place::Nowhere };
+        if matches!(song.state.as_str(), "missing" | "restricted") {
+            return Place::Nowhere;
+        }
+        if entry.path.is_empty()
+            && let Some(Selection::Track(track)) =
+                Selection::parse(&format!("track-{}", song.track))
+        {
+            return Place::Upload(track);
+        }
+
+        let Some(item) = ItemId::parse(&song.id) else { return Place::Nowhere };
+        if !has_file(entry) {
+            return Place::Item(item);
+        }
+        match self.0.get(&song.source) {
+            Some(folder) => Place::File(file_location(folder, &entry.path)),
+            None => Place::UnplacedSource(item),
+        }
+    }
+}
+
+/// Whether an entry's path leads to its song, and fits into a line of UTF-8.
+fn has_file(entry: &PlaylistEntry) -> bool {
+    let is_lost = |letter: char| letter.is_control() || letter == char::REPLACEMENT_CHARACTER;
+    !entry.path.is_empty() && !entry.lacks_own_file && !entry.path.contains(is_lost)
+}
+
+/// "Artist - Title".
+pub fn name(entry: &PlaylistEntry) -> String {
+    let Some(song) = &entry.song else { return String::new() };
+    if song.artist.is_empty() {
+        clean(&song.title)
+    } else {
+        clean(&format!("{} - {}", song.artist, song.title))
     }
 }
 
 /// The two lines of a song in an M3U file.
 pub fn entry(entry: &PlaylistEntry, location: &str) -> String {
-    let song = entry.song.clone().unwrap_or_default();
-    let name = if song.artist.is_empty() {
-        song.title
-    } else {
-        format!("{} - {}", song.artist, song.title)
-    };
-    let rounded_secs = song.length_ms.saturating_add(500) / 1000;
-    format!("#EXTINF:{rounded_secs},{}\n{location}", clean(&name))
+    let length_ms = entry.song.as_ref().map_or(0, |song| song.length_ms);
+    let rounded_secs = length_ms.saturating_add(500) / 1000;
+    format!("#EXTINF:{rounded_secs},{}\n{location}", name(entry))
 }
 
-/// The path of an entry's file, as a line of an M3U file.
-pub fn file_location(entry: &PlaylistEntry, prefix: &Path) -> Option<String> {
-    if entry.path.is_empty() {
-        return None;
-    }
-
-    let path = join(prefix, &entry.path).replace(char::is_control, "?");
+/// The path of a file, as a line of an M3U file.
+fn file_location(folder: &Path, relative: &str) -> String {
+    let path = join(folder, relative).replace(char::is_control, "?");
     // Players take a leading `#` for a comment, and trim a leading space.
-    Some(if path.starts_with(['#', ' ']) { format!("./{path}") } else { path })
+    if path.starts_with(['#', ' ']) { format!("./{path}") } else { path }
 }
 
 /// Continues a folder with its own separator, since it may be on another system than this one.
@@ -61,6 +121,18 @@ fn join(folder: &Path, relative: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_folder_without_a_name_stands_for_one_source() {
+        let all = ["Music", "usb", "nas"].map(str::to_owned);
+        for (folder, source) in
+            [("/home/ann/Music/", "Music"), (r"E:\nas", "nas"), ("/x", "usb"), ("", "usb")]
+        {
+            let mut folders = Folders(BTreeMap::new());
+            folders.add_unnamed(Path::new(folder), &all, &all[1..]);
+            assert_eq!(Vec::from_iter(folders.0.keys()), [source], "{folder}");
+        }
+    }
 
     #[test]
     fn a_windows_folder_is_continued_with_backslashes() {

@@ -4,16 +4,11 @@ use std::collections::BTreeMap;
 
 use jam_proto::wire::v1::Row;
 
-/// How much of an artist's name is searched for.
+/// How much of a name is searched for.
 const SEARCH_CHARS_MAX: usize = 200;
 
 /// The id of the album with this title that has most of these songs. It is empty if there is none.
 pub fn album_of(title: &str, songs: &[Row]) -> String {
-    // Titles are compared without an addition in brackets.
-    let title_key = |title: &str| {
-        name_key(title.split(['(', '[']).find(|part| !part.is_empty()).unwrap_or(title))
-    };
-
     let mut songs_by_album = BTreeMap::<&str, usize>::new();
     for song in songs {
         if title_key(&song.album) == title_key(title) {
@@ -23,6 +18,23 @@ pub fn album_of(title: &str, songs: &[Row]) -> String {
 
     let best = songs_by_album.into_iter().max_by_key(|(_, count)| *count);
     best.map(|(album_id, _)| album_id.to_owned()).unwrap_or_default()
+}
+
+/// The words to search for an album with, if none of its songs is known.
+pub fn album_words(title: &str, artist: &str) -> String {
+    let words = format!("{} {}", without_addition(title), without_guests(artist));
+    words.chars().take(SEARCH_CHARS_MAX).collect()
+}
+
+/// The id of an album among those `found` by [`album_words`]. It is empty unless one by this artist
+/// has this title. The exact title wins over other editions.
+pub fn album_named(title: &str, artist: &str, found: &[Row]) -> String {
+    let lead = |credit: &str| artist_key(&without_guests(credit));
+    let editions = found.iter().filter(|row| {
+        title_key(&row.title) == title_key(title) && lead(&row.artist) == lead(artist)
+    });
+    let best = editions.min_by_key(|row| name_key(&row.title) != name_key(title));
+    best.map(|row| row.id.clone()).unwrap_or_default()
 }
 
 /// The words to search for an artist with. Other servers list "Ann feat. Bo" as an artist, while
@@ -40,6 +52,15 @@ pub fn artist_named(credit: &str, found: &[Row]) -> String {
 
     let named: Vec<&Row> = found.iter().filter(|row| key(&row.title) == key(&name)).collect();
     if let [only] = named[..] { only.id.clone() } else { String::new() }
+}
+
+fn title_key(title: &str) -> String {
+    name_key(without_addition(title))
+}
+
+/// A title without an addition in brackets.
+fn without_addition(title: &str) -> &str {
+    title.split(['(', '[']).find(|part| !part.is_empty()).unwrap_or(title)
 }
 
 /// A name for comparisons: in lower case, without spaces and punctuation. A name that has only

@@ -1,12 +1,12 @@
 //! Decides which playlist a list was imported into before, and what importing it again changes.
 //!
 //! A playlist that nobody has edited becomes a mirror of its file. Any other playlist only gains,
-//! at its end, the songs that no import has brought before. So the user's additions, removals and
-//! moves are kept.
+//! at its end, the songs that no import has brought before and that nobody has removed. So the
+//! user's additions, removals and moves are kept.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use jam_proto::wire::v1::{Playlist, PlaylistEntry};
+use jam_proto::wire::v1::{ComparedSong, Playlist, PlaylistEntry};
 use serde::{Deserialize, Serialize};
 
 /// What an import has brought into a playlist.
@@ -27,6 +27,8 @@ pub struct Candidate {
     /// The record of its last import. It is `None` if the playlist was made by hand, on another
     /// machine, or by an earlier release.
     pub record: Option<Record>,
+    /// What `Playlists.Compare` says about the list's songs, by their ids.
+    pub compared: BTreeMap<String, ComparedSong>,
 }
 
 /// How much a playlist resembles a list. The fields are compared in this order.
@@ -42,6 +44,8 @@ pub struct Plan {
     pub remove: Vec<u32>,
     /// The ids of the songs to add.
     pub add: Vec<String>,
+    /// How many songs of the file stay out because somebody has removed them.
+    pub left_out: usize,
     /// The songs for the new record.
     pub imported: Vec<String>,
     /// Whether the playlist is to have exactly the songs of the file, in their order.
@@ -55,7 +59,8 @@ impl Candidate {
         let songs =
             self.record.as_ref().map_or_else(|| self.songs(), |record| record.songs.clone());
         let old: BTreeSet<&String> = songs.iter().collect();
-        let listed: BTreeSet<&String> = new.songs.iter().collect();
+        let listed = self.as_shown(&new.songs);
+        let listed: BTreeSet<&String> = listed.iter().collect();
         let shared = old.intersection(&listed).count();
         let has_grown = shared > 0 && shared == old.len();
         let shares_most = 2 * shared > old.len().max(listed.len());
@@ -69,6 +74,12 @@ impl Candidate {
         is_related.then_some(Likeness { is_same_file, shared_songs: shared })
     }
 
+    /// The ids under which the playlist has these songs. A file that was added to the library since
+    /// the last import may match better, and is the same song all the same.
+    pub fn as_shown(&self, ids: &[String]) -> Vec<String> {
+        ids.iter().map(|id| self.compared.get(id).map_or(id, |song| &song.id).clone()).collect()
+    }
+
     fn songs(&self) -> Vec<String> {
         self.entries.iter().map(|entry| song_of(entry).to_owned()).collect()
     }
@@ -79,27 +90,36 @@ impl Plan {
     /// the playlist's.
     pub fn new(earlier: &Candidate, new: &Record, is_complete: bool) -> Self {
         let present = earlier.songs();
+        let listed = earlier.as_shown(&new.songs);
         let record = earlier.record.as_ref();
         let is_unedited = record.is_some_and(|old| old.file == new.file && old.songs == present);
         let dropped: Vec<_> =
-            surplus(&present, &new.songs).map(|index| &earlier.entries[index]).collect();
+            surplus(&present, &listed).map(|index| &earlier.entries[index]).collect();
 
         if is_unedited && dropped.iter().all(|entry| is_complete && is_available(entry)) {
             return Self {
                 remove: dropped.iter().map(|entry| entry.entry).collect(),
-                add: without(&new.songs, &present),
-                imported: new.songs.clone(),
+                add: without(&listed, &present),
+                left_out: 0,
+                imported: listed,
                 is_mirror: true,
             };
         }
 
         // A song is added only if no import has brought it, and the user has not added it either.
         let mut imported = record.map(|old| old.songs.clone()).unwrap_or_default();
-        let new_in_file = without(&new.songs, &imported);
+        let new_in_file = without(&listed, &imported);
         let added_by_user = without(&present, &imported);
-        let add = without(&new_in_file, &added_by_user);
+        let mut add = without(&new_in_file, &added_by_user);
         imported.extend(new_in_file);
-        Self { remove: Vec::new(), add, imported, is_mirror: false }
+
+        // The node also knows what was removed after an import from another machine.
+        let removed = earlier.compared.values().filter(|song| song.was_removed);
+        let removed: BTreeSet<&String> = removed.map(|song| &song.id).collect();
+        add.retain(|id| !removed.contains(id));
+
+        let left_out = without(&listed, &present).len().saturating_sub(add.len());
+        Self { remove: Vec::new(), add, left_out, imported, is_mirror: false }
     }
 
     /// The entry numbers in the order of the file. It is `None` if the playlist is no mirror, or
@@ -182,7 +202,12 @@ mod tests {
 
     fn candidate(title: &str, record: Option<Record>, songs: &str) -> Candidate {
         let row = Some(Row { title: title.to_owned(), ..Row::default() });
-        Candidate { list: Playlist { row, ..Playlist::default() }, entries: entries(songs), record }
+        Candidate {
+            list: Playlist { row, ..Playlist::default() },
+            entries: entries(songs),
+            record,
+            compared: BTreeMap::new(),
+        }
     }
 
     /// The playlist after an import of `listed`, and the new record. `!` is a song that was not

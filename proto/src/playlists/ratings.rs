@@ -5,12 +5,14 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::sync::Arc;
 
 use imbl::OrdMap;
 
 use crate::convert::Malformed;
 use crate::library::{Group, GroupKind, ItemId, Library};
 use crate::wire::log::v1 as log;
+use crate::wire::v1::ImportOrigin;
 
 /// The best rating.
 pub const STARS_MAX: u32 = 5;
@@ -18,6 +20,8 @@ pub const STARS_MAX: u32 = 5;
 pub const RATINGS_MAX: usize = 200_000;
 /// Records in one batch of an import.
 pub const IMPORT_BATCH_MAX: usize = 500;
+/// Origins of one imported record.
+pub const ORIGINS_MAX: usize = 8;
 
 /// What can be rated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,6 +39,8 @@ pub struct Ratings {
     /// The ratings given in Jam. A 0 hides an imported rating.
     pub(crate) own: OrdMap<Subject, u32>,
     pub(crate) imported: OrdMap<Subject, Imported>,
+    /// The rows of other players that the imported records were made from.
+    pub(crate) origins: OrdMap<Subject, Arc<[ImportOrigin]>>,
     pub(crate) run: log::ImportRun,
 }
 
@@ -109,6 +115,20 @@ impl Ratings {
         self.imported.get(&subject)
     }
 
+    /// The rows of other players that a subject's imported record was made from.
+    #[doc(hidden)]
+    pub fn origins(&self, subject: Subject) -> &[ImportOrigin] {
+        self.origins.get(&subject).map(|origins| &origins[..]).unwrap_or_default()
+    }
+
+    pub(crate) fn add_origins(&mut self, subject: Subject, more: &[ImportOrigin]) {
+        if more.is_empty() {
+            return;
+        }
+        let all = self.origins(subject).iter().chain(more).take(ORIGINS_MAX).copied().collect();
+        self.origins.insert(subject, all);
+    }
+
     /// All subjects that have a rating or an imported record.
     pub fn subjects(&self) -> BTreeSet<Subject> {
         let rated = self.own.iter().filter(|(_, stars)| **stars != 0).map(|(subject, _)| subject);
@@ -143,6 +163,9 @@ impl Ratings {
         if let Some(record) = self.imported.remove(&drop) {
             let kept = self.imported.entry(keep).or_default();
             *kept = kept.with(record);
+        }
+        if let Some(origins) = self.origins.remove(&drop) {
+            self.add_origins(keep, &origins);
         }
     }
 
@@ -193,8 +216,18 @@ impl Ratings {
         let own = own.map(|(id, rating)| log::SetRating { id: id.to_string(), rating: *rating });
         let imported = self.imported.iter().map(|(id, record)| {
             let Imported { rating, plays, played_unix, run, starred_in, owns_like } = *record;
+            let origins = self.origins(*id).to_vec();
             let id = id.to_string();
-            log::StoredImported { id, rating, plays, played_unix, run, starred_in, owns_like }
+            log::StoredImported {
+                id,
+                rating,
+                plays,
+                played_unix,
+                run,
+                starred_in,
+                owns_like,
+                origins,
+            }
         });
 
         Some(log::StoredRatings {
@@ -217,7 +250,9 @@ impl Ratings {
                 rating, plays, played_unix, run, starred_in, owns_like, ..
             } = *stored;
             let record = Imported { rating, plays, played_unix, run, starred_in, owns_like };
-            all.imported.insert(subject(&stored.id)?, record);
+            let subject = subject(&stored.id)?;
+            all.imported.insert(subject, record);
+            all.add_origins(subject, &stored.origins);
         }
         Ok(all)
     }

@@ -17,11 +17,16 @@ impl Playlists {
             revision: marked.revision,
             added_unix: marked.added_unix,
         };
+        let removed_song = |(playlist, item): &(PlaylistId, ItemId)| log::RemovedSong {
+            playlist: playlist.0,
+            item: item.0,
+        };
         let collection = |(user, own): (&User, &Collection)| log::StoredCollection {
             person: user.to_string(),
             revision: own.revision,
             marks: own.marks.iter().map(mark).collect(),
             ratings: own.ratings.to_wire(),
+            removed_songs: own.removed_songs.iter().map(removed_song).collect(),
         };
 
         let play_queues = self.play_queues.iter().map(|(user, queue)| log::StoredPlayQueue {
@@ -79,6 +84,9 @@ impl Playlists {
             }
             if let Some(ratings) = &own.ratings {
                 all.put_ratings(&user, Ratings::from_wire(ratings)?);
+            }
+            for removed in &own.removed_songs {
+                all.remember_removal(&user, PlaylistId(removed.playlist), ItemId(removed.item));
             }
             all.collection_mut(&user).revision = own.revision;
         }

@@ -64,7 +64,7 @@ pub(super) async fn scan(
     Ok(())
 }
 
-pub(super) async fn read(
+pub(crate) async fn read(
     options: &Options,
     cluster: &mut ClusterConnection,
 ) -> Result<LibraryStatus, Failure> {

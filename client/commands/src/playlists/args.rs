@@ -160,19 +160,22 @@ pub(crate) enum PlaylistVerb {
         #[arg(long)]
         evening: bool,
     },
-    /// Import an M3U, PLS, XSPF, CSV, iTunes XML or Navidrome NSP file
+    /// Import M3U, PLS, XSPF, CSV, iTunes XML, Navidrome NSP, or the JSON of Spotify or Jam
     #[command(
-        after_help = "Examples:\n  jam playlist import mix.m3u8\n  jam playlist import liked.csv --likes\n  jam playlist import favourites.nsp\n\nIt lists the songs that it does not find, and the rules that Jam lacks."
+        after_help = "Examples:\n  jam playlist import mix.m3u8\n  jam playlist import liked.csv --likes\n  jam playlist import Playlist1.json\n  jam playlist import favourites.nsp\n\nIt lists the songs that it does not find, and the rules that Jam lacks."
     )]
     Import(ImportArgs),
     /// Print a playlist as M3U8
-    #[command(after_help = "Example:\n  jam playlist export road --prefix ~/Music > road.m3u8")]
+    #[command(
+        after_help = "Examples:\n  jam playlist export road --prefix ~/Music > road.m3u8\n  jam playlist export road --prefix Music=/sd/music --prefix usb=/sd/more > road.m3u8"
+    )]
     Export {
         #[command(flatten)]
         which: Words,
-        /// Where the other player finds the music folder [default: paths are relative to it]
-        #[arg(long, value_name = "DIR")]
-        prefix: Option<PathBuf>,
+        /// Where the other player finds the music folder; repeat it with the name of each source
+        /// [default: paths are relative to the folder]
+        #[arg(long, value_name = "[SOURCE=]DIR")]
+        prefix: Vec<PathBuf>,
     },
     /// Delete a playlist, which its owner can restore for 30 days
     #[command(

@@ -102,6 +102,7 @@ impl Service<'_> {
             entries,
             request: self.next_request_id(),
             user: self.user.clone(),
+            is_import: false,
         };
         let edit = self.send(async |mut node| node.remove(request.clone()).await).await?;
         self.print_edit("removed", "from", edit, list);

@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 
 use jam_files::{lists, location};
 use jam_import::lists::{
-    List, first_batch, fits_request, has_lost_letters, name_for, parse, with_plain_path,
+    Wanted, first_batch, fits_request, found_ids, has_lost_letters, name_for, parse,
+    with_plain_path,
 };
 use jam_listener::error::{Failure, malformed};
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::{IdentifyRequest, ListedSong, Playlist};
 use jam_world::system;
 use serde_json::json;
 
-use super::args::{ImportArgs, Which};
+use super::args::ImportArgs;
 use super::service::Service;
 use super::show::{playlist_json, summary};
 
@@ -25,8 +25,12 @@ impl Service<'_> {
     pub(super) async fn import(&mut self, args: &ImportArgs) -> Result<(), Failure> {
         let path = text::clean(&args.file.to_string_lossy());
         let content = read_file(&args.file)?;
-        let as_one_list = args.likes || args.name.is_some();
-        let parsed = parse(&args.file, &content, as_one_list).map_err(|why| {
+        let wanted = match args.name {
+            Some(_) => Wanted::OnePlaylist,
+            None if args.likes => Wanted::Likes,
+            None => Wanted::All,
+        };
+        let parsed = parse(&args.file, &content, wanted).map_err(|why| {
             Failure::refused(ErrorCode::Invalid, format!("can't import {path}: {why}"))
         })?;
         self.depend_on(&content);
@@ -36,30 +40,31 @@ impl Service<'_> {
 
         let mut import = self.begin_import(&args.file).await?;
         let mut has_imported = false;
-        for List { title, songs } in parsed.lists {
-            let mut ids = Vec::new();
-            for (position, index) in (1..).zip(&songs) {
-                match song_ids[*index].as_str() {
-                    "" => self.show_not_found(position, &parsed.songs[*index]),
-                    id => ids.push(id.to_owned()),
+        for list in &parsed.lists {
+            for (position, index) in (1..).zip(&list.songs) {
+                if song_ids[*index].is_empty() {
+                    self.show_not_found(position, &parsed.songs[*index]);
                 }
             }
+            let ids = found_ids(&list.songs, &song_ids);
             if ids.is_empty() {
                 continue;
             }
 
             let found = ids.len();
-            let list = if args.likes {
-                let undo = false;
-                self.set_likes(&ids, undo).await?;
-                self.find(&Which { playlist: LIKES.to_owned() }).await?
+            let saved = if args.likes || (list.is_likes && args.name.is_none()) {
+                self.import_likes(&import, list, &song_ids).await?
             } else {
-                let name = args.name.clone().unwrap_or_else(|| name_for(&title, &args.file));
-                let is_complete = found == songs.len();
+                let name = args.name.clone().unwrap_or_else(|| name_for(&list.title, &args.file));
+                let is_complete = found == list.songs.len();
                 self.import_list(&mut import, name, ids, is_complete).await?
             };
-            self.show_imported(&list, found, songs.len());
+            self.show_imported(&saved, found, list.songs.len());
             has_imported = true;
+        }
+        if parsed.has_other_marks {
+            self.output
+                .remark("the file also has albums, artists or ratings; use `jam import` for those");
         }
 
         let is_damaged = parsed

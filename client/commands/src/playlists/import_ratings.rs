@@ -5,17 +5,19 @@
 
 mod sources;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
 use jam_import::lists::found_ids;
 use jam_import::names;
+use jam_import::origins::{self, Changes, Dropped, Earlier, Joined};
 use jam_import::ratings::{self, Export, Marked, Subject};
 use jam_listener::error::Failure;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::playlists::{IMPORT_BATCH_MAX, RATINGS_MAX};
+use jam_proto::playlists::RATINGS_MAX;
 use jam_proto::wire::v1::ratings_client::RatingsClient;
 use jam_proto::wire::v1::{ImportRatingsRequest, ImportedRecord, ListRatingsRequest};
 use serde_json::json;
@@ -29,13 +31,14 @@ const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
 /// This many rows fit into one reply, even with the largest tags.
 const PAGE_RATINGS: u32 = 200;
 
-/// Bring your stars, ratings and play counts from Subsonic or iTunes
+/// Bring your stars, ratings and play counts from Subsonic, iTunes, Spotify or Jam
 #[derive(Args, Debug)]
 #[command(
-    after_help = "Examples:\n  jam import https://ann@music.example.net\n  jam import Library.xml --dry-run\n\nEach import replaces the last one. `jam playlist import` reads playlists."
+    after_help = "Examples:\n  jam import https://ann@music.example.net\n  jam import Library.xml --dry-run\n  jam import YourLibrary.json\n\nAnother import removes only what its source has dropped. `jam playlist import` reads playlists."
 )]
 pub struct MoveInArgs {
-    /// A Subsonic server's URL, or a library that iTunes or Apple Music exported as XML
+    /// A Subsonic server's URL, the XML of iTunes or Apple Music, Spotify's YourLibrary.json, or the
+    /// file of `jam me export`
     #[arg(value_name = "URL|FILE", required_unless_present = "undo")]
     pub(crate) source: Option<PathBuf>,
     /// Your name at that server [default: the one in the URL]
@@ -75,12 +78,30 @@ impl Service<'_> {
         let Some(source) = &args.source else { return self.undo_import().await };
 
         let export = sources::read(source, args, self.output).await?;
-        let mut records = self.match_records(&export).await?;
-        let listed = export.marked.len();
-        if listed == 0 {
-            let message = "the source has no stars, ratings or play counts, so nothing was changed; check the file or the account";
+        if export.marked.is_empty() {
+            let advice = match export.playlists {
+                0 => "check the file or the account",
+                _ => "`jam playlist import` reads its playlists",
+            };
+            let message = format!(
+                "the source has no stars, ratings or play counts, so nothing was changed; {advice}"
+            );
             return Err(Failure::refused(ErrorCode::NoSongs, message));
-        } else if records.is_empty() {
+        }
+
+        let matches = self.match_marks(&export).await?;
+        let earlier = self.earlier_imports().await?;
+        let Joined { records, is_found, changes } = origins::join(&export, &matches, &earlier);
+
+        let mut found = Vec::new();
+        for (marked, is_found) in export.marked.iter().zip(is_found) {
+            if is_found {
+                found.push(&marked.record);
+            } else {
+                self.show_missing(marked);
+            }
+        }
+        if found.is_empty() {
             let message = "none of these is in the library, so nothing was changed; add the music first, and import again";
             return Err(Failure::refused(ErrorCode::NoSongs, message));
         } else if records.len() > RATINGS_MAX {
@@ -89,14 +110,16 @@ impl Service<'_> {
             return Err(Failure::refused(ErrorCode::Invalid, message));
         }
 
-        ratings::sort(&mut records);
         let gone = if args.dry_run { 0 } else { self.send_records(&records).await? };
         if gone > 0 {
             self.output
                 .warn(&format!("{gone} of them left the library during the import; import again"));
         }
 
-        self.show_summary(&records, listed, args.dry_run);
+        for dropped in &changes.dropped {
+            self.show_dropped(dropped, args.dry_run);
+        }
+        self.show_summary(&found, export.marked.len(), &changes, args.dry_run);
         if export.playlists > 0 {
             let lists = text::count(export.playlists, "playlist");
             self.output
@@ -106,8 +129,8 @@ impl Service<'_> {
     }
 
     async fn undo_import(&mut self) -> Result<(), Failure> {
-        let undone = self.has_import().await?;
-        // An import without records undoes the previous one.
+        let undone = !self.earlier_imports().await?.is_empty();
+        // An import without records undoes all earlier ones.
         self.send_records(&[]).await?;
 
         let line = if undone { "removed what was imported" } else { "there is no import to undo" };
@@ -115,10 +138,12 @@ impl Service<'_> {
         Ok(())
     }
 
-    /// Whether any of the user's ratings came from an import.
-    async fn has_import(&mut self) -> Result<bool, Failure> {
+    /// All that the user has imported so far.
+    async fn earlier_imports(&mut self) -> Result<Vec<Earlier>, Failure> {
         let user = self.user.clone();
         let mut request = ListRatingsRequest { limit: PAGE_RATINGS, user, ..Default::default() };
+        // By id, since a rating that is given meanwhile shifts the pages.
+        let mut all = BTreeMap::new();
         loop {
             self.catalog.cluster.extend(self.options.deadline);
             let page = self
@@ -129,26 +154,33 @@ impl Service<'_> {
                 })
                 .await?;
 
-            let has_any = page.rows.iter().any(|row| row.imported.is_some());
+            for row in page.rows {
+                all.insert(row.imported.as_ref().map(|record| record.id.clone()), row);
+            }
             request.offset += PAGE_RATINGS;
-            if has_any || request.offset >= page.total {
-                return Ok(has_any);
+            if request.offset >= page.total {
+                return Ok(all.into_values().filter_map(Earlier::of).collect());
             }
         }
     }
 
-    /// Returns the records of the items that the library has, and prints the others.
-    async fn match_records(&mut self, export: &Export) -> Result<Vec<ImportedRecord>, Failure> {
+    /// The id that each marked song, album or artist matches. It is empty if the library lacks that.
+    async fn match_marks(&mut self, export: &Export) -> Result<Vec<String>, Failure> {
         // A room's rules, such as that on explicit songs, must not hide anything.
         self.catalog.room.clear();
-        let ids = self.find_songs(&export.songs, Path::new("")).await?;
+        let song_ids = self.find_songs(&export.songs, Path::new("")).await?;
 
-        let mut records = Vec::new();
-        for Marked { subject, title, artist, record } in &export.marked {
-            let id = match subject {
-                Subject::Song(index) => ids[*index].clone(),
+        let mut ids = Vec::new();
+        for Marked { subject, title, artist, .. } in &export.marked {
+            ids.push(match subject {
+                Subject::Song(index) => song_ids[*index].clone(),
+                Subject::Album(songs) if songs.is_empty() => {
+                    let words = names::album_words(title, artist);
+                    let found = self.catalog.search(&words, "album", 0, 0).await?;
+                    names::album_named(title, artist, &found.rows)
+                }
                 Subject::Album(songs) => {
-                    let rows = self.catalog.rows(found_ids(songs, &ids)).await?;
+                    let rows = self.catalog.rows(found_ids(songs, &song_ids)).await?;
                     names::album_of(title, &rows)
                 }
                 Subject::Artist => {
@@ -156,38 +188,21 @@ impl Service<'_> {
                     let found = self.catalog.search(&words, "artist", 0, 0).await?;
                     names::artist_named(title, &found.rows)
                 }
-            };
-            if !id.is_empty() {
-                records.push(ImportedRecord { id, ..record.clone() });
-                continue;
-            }
-
-            let kind = subject.kind();
-            let ImportedRecord { starred, rating, plays, .. } = record;
-            self.output.show(
-                || {
-                    json!({"type": "not_found", "kind": kind, "title": title, "artist": artist,
-                    "starred": starred, "rating": rating, "plays": plays})
-                },
-                || format!("not found: {kind:6}  {}", text::song(title, artist)),
-            );
+            });
         }
-        Ok(records)
+        Ok(ids)
     }
 
-    /// Replaces the previous import, and returns how many records name nothing that the cluster
-    /// knows.
+    /// Replaces all imported records, and returns how many name nothing that the cluster knows.
     async fn send_records(&mut self, records: &[ImportedRecord]) -> Result<u32, Failure> {
         // The id of a run must not be 0.
         let run = rand::random::<u32>().max(1);
-        let mut chunks = records.chunks(IMPORT_BATCH_MAX);
-        // Without records, one empty batch is sent.
-        let batches = chunks.len().max(1) as u32;
+        let batches = ratings::batches(records);
 
         let mut unknown = 0;
-        for batch in 0..batches {
-            let records = chunks.next().unwrap_or_default().to_vec();
-            let last = batch + 1 == batches;
+        for (batch, records) in (0_u32..).zip(&batches) {
+            let last = batch as usize + 1 == batches.len();
+            let records = records.to_vec();
             let request =
                 ImportRatingsRequest { run, batch, last, records, user: self.user.clone() };
             unknown += self.send_batch(&request).await?;
@@ -210,7 +225,7 @@ impl Service<'_> {
                 }
                 Err(failure) => {
                     if request.batch > 0 {
-                        self.output.warn("only a part was imported; a new import replaces it");
+                        self.output.warn("only a part was imported; a new import completes it");
                     }
                     return Err(failure);
                 }
@@ -218,24 +233,63 @@ impl Service<'_> {
         }
     }
 
-    fn show_summary(&self, records: &[ImportedRecord], listed: usize, is_dry_run: bool) {
+    fn show_missing(&self, marked: &Marked) {
+        let Marked { subject, title, artist, record, .. } = marked;
+        let kind = subject.kind();
+        let ImportedRecord { starred, rating, plays, .. } = record;
+        self.output.show(
+            || {
+                json!({"type": "not_found", "kind": kind, "title": title, "artist": artist,
+                "starred": starred, "rating": rating, "plays": plays})
+            },
+            || format!("not found: {kind:6}  {}", text::song(title, artist)),
+        );
+    }
+
+    fn show_dropped(&self, dropped: &Dropped, is_dry_run: bool) {
+        let mut object = json!(dropped);
+        object["type"] = "dropped".into();
+
+        let Dropped { kind, title, artist, starred, rating, plays } = dropped;
+        let lost = [(*starred, "star"), (*rating > 0, "rating"), (*plays > 0, "plays")];
+        let lost = lost.into_iter().filter(|(is_lost, _)| *is_lost).map(|(_, what)| what);
+        let lost = lost.collect::<Vec<_>>().join(", ");
+        let verb = if is_dry_run { "would remove" } else { "removed" };
+        self.output.show(
+            || object,
+            || format!("{verb}: {kind:6}  {}  (imported {lost})", text::song(title, artist)),
+        );
+    }
+
+    fn show_summary(
+        &self,
+        records: &[&ImportedRecord],
+        listed: usize,
+        changes: &Changes,
+        is_dry_run: bool,
+    ) {
         let found = records.len();
         let stars = records.iter().filter(|record| record.starred).count();
         let ratings = records.iter().filter(|record| record.rating > 0).count();
         let plays =
             records.iter().fold(0_usize, |sum, record| sum.saturating_add(record.plays as usize));
+        let Changes { added, updated, .. } = changes;
+        let dropped = changes.dropped.len();
 
         self.output.show(
             || {
                 json!({"type": "import", "found": found, "not_found": listed - found,
-                "likes": stars, "ratings": ratings, "plays": plays, "dry_run": is_dry_run})
+                "likes": stars, "ratings": ratings, "plays": plays, "dry_run": is_dry_run,
+                "added": added, "updated": updated, "dropped": dropped})
             },
             || {
                 let verb = if is_dry_run { "would import" } else { "imported" };
                 let likes = text::count(stars, "like");
                 let ratings = text::count(ratings, "rating");
                 let plays = text::count(plays, "play");
-                format!("found {found} of {listed}; {verb} {likes}, {ratings} and {plays}")
+                format!(
+                    "found {found} of {listed}; {verb} {likes}, {ratings} and {plays}\n{added} new, {updated} changed, {dropped} dropped by the source"
+                )
             },
         );
     }

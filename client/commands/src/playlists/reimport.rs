@@ -3,16 +3,19 @@
 
 mod record;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
+use jam_import::lists::{List, found_ids};
 use jam_import::plan::{Candidate, Likeness, Plan, Record};
 use jam_listener::error::Failure;
 use jam_listener::print::{rows, text};
+use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::{self as wire, Playlist};
 use jam_world::system;
 
 use self::record::Records;
-use super::args::Page;
+use super::args::{Page, Which};
 use super::service::{AT_END, Service, row_of};
 
 /// The import of one file.
@@ -42,6 +45,45 @@ struct Match {
 }
 
 impl Service<'_> {
+    /// Likes the songs of one list, except those that the user has unliked.
+    pub(super) async fn import_likes(
+        &mut self,
+        import: &Import,
+        list: &List,
+        song_ids: &[String],
+    ) -> Result<Playlist, Failure> {
+        let compared = self.compare(LIKES, &found_ids(&list.songs, song_ids)).await?;
+
+        let mut ids = Vec::new();
+        let mut dates = Vec::new();
+        let mut unliked = BTreeSet::new();
+        for (position, id) in list.songs.iter().map(|index| &song_ids[*index]).enumerate() {
+            if compared.get(id).is_some_and(|song| song.was_removed) {
+                unliked.insert(id);
+            } else if !id.is_empty() {
+                ids.push(id.clone());
+                dates.extend(list.added_unix.get(position).copied());
+            }
+        }
+
+        self.begin_step(&import.request_id, &ids.join(" "));
+        let undo = false;
+        let liked = self.set_dated_likes(&ids, &dates, undo).await?;
+
+        let mut summary = format!("liked {}", text::count(liked as usize, "new song"));
+        if !unliked.is_empty() {
+            summary = format!("{summary}, and left out {} that you had unliked", unliked.len());
+        }
+        self.output.remark(&summary);
+        if list.unread_dates > 0 {
+            self.output.warn(&format!(
+                "can't read {} of the file, which counts as today; write dates as 2024-12-31",
+                text::count(list.unread_dates, "date")
+            ));
+        }
+        self.find(&Which { playlist: LIKES.to_owned() }).await
+    }
+
     pub(super) async fn begin_import(&mut self, file: &Path) -> Result<Import, Failure> {
         let records = Records::of(self.options)?;
         let mut owned = Vec::new();
@@ -109,8 +151,8 @@ impl Service<'_> {
         }
         self.output.remark(&describe(&plan));
 
-        let is_other_file = earlier.record.is_some_and(|old| old.file != record.file);
-        if is_other_file && plan.imported != record.songs {
+        let is_other_file = earlier.record.as_ref().is_some_and(|old| old.file != record.file);
+        if is_other_file && plan.imported != earlier.as_shown(&record.songs) {
             // The playlist now has the songs of two files, so neither file may remove any.
             record.file.clear();
         }
@@ -131,7 +173,8 @@ impl Service<'_> {
             let had_name = record.as_ref().is_some_and(|old| old.name == new.name);
             if row.title == new.name || had_name {
                 let (list, entries) = self.entries(&row.id, Page::default()).await?;
-                let candidate = Candidate { list, entries, record: record.clone() };
+                let compared = self.compare(&row.id, &new.songs).await?;
+                let candidate = Candidate { list, entries, record: record.clone(), compared };
                 if let Some(likeness) = candidate.likeness(new) {
                     matches.push(Match { likeness, index, candidate });
                 }
@@ -155,6 +198,7 @@ impl Service<'_> {
                 entries: plan.remove.clone(),
                 request: self.next_request_id(),
                 user: self.user.clone(),
+                is_import: true,
             };
             self.send(async |mut node| node.remove(request.clone()).await).await?;
         }
@@ -186,10 +230,14 @@ impl Service<'_> {
 
 fn describe(plan: &Plan) -> String {
     let added = text::count(plan.add.len(), "song");
-    let what = match (plan.add.len(), plan.remove.len()) {
+    let mut what = match (plan.add.len(), plan.remove.len()) {
         (0, 0) => "it lacks no new song".to_owned(),
         (_, 0) => format!("added {added}"),
         (_, removed) => format!("added {added}, and removed {removed} that the file no longer has"),
     };
+    if plan.left_out > 0 {
+        let left_out = text::count(plan.left_out, "song");
+        what = format!("{what}, and left out {left_out} that you had removed");
+    }
     format!("you have this playlist already: {what}; --name makes another")
 }

@@ -1,12 +1,14 @@
 //! Calls of the `Playlists` service, with retries and paging.
 
-use jam_listener::error::Failure;
+use std::collections::BTreeMap;
+
+use jam_listener::error::{Failure, malformed};
 use jam_listener::net::connection::{NodeClient, Signed};
 use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::playlists_client::PlaylistsClient;
-use jam_proto::wire::v1::{self as wire, Playlist, PlaylistEdit, PlaylistEntry, Row};
+use jam_proto::wire::v1::{self as wire, ComparedSong, Playlist, PlaylistEdit, PlaylistEntry, Row};
 use tonic::{Response, Status};
 
 use super::args::Page;
@@ -17,6 +19,8 @@ use crate::common::once::{self, RequestId};
 pub(super) const AT_END: u32 = 0;
 /// This many ids fit into one request, even the longest ones.
 const IDS_MAX: usize = 800;
+/// The limit of `Playlists.Compare`.
+const COMPARED_MAX: usize = 500;
 /// The size limit of a reply. The tags of each row may take 16 KiB.
 pub(super) const PAGE_BYTES_MAX: usize = 32 << 20;
 /// How often a long playlist is read again because it changed between two pages.
@@ -156,10 +160,22 @@ impl<'a> Service<'a> {
     /// Likes the ids, or with `undo` takes that back, and returns how many changed. The first id
     /// ends up as the newest like.
     pub async fn set_likes(&mut self, ids: &[String], undo: bool) -> Result<u32, Failure> {
+        self.set_dated_likes(ids, &[], undo).await
+    }
+
+    /// As [`Self::set_likes`], for songs that have one of `liked_unix` each, or none.
+    pub async fn set_dated_likes(
+        &mut self,
+        ids: &[String],
+        liked_unix: &[i64],
+        undo: bool,
+    ) -> Result<u32, Failure> {
         let mut changed = 0;
+        let mut dates = liked_unix.rchunks(IDS_MAX);
         for ids in ids.rchunks(IDS_MAX) {
             let request = wire::LikeRequest {
                 ids: ids.to_vec(),
+                liked_unix: dates.next().unwrap_or_default().to_vec(),
                 undo,
                 request: self.next_request_id(),
                 user: self.user.clone(),
@@ -168,6 +184,32 @@ impl<'a> Service<'a> {
             changed += reply.map_err(|failure| partly_done(failure, changed))?.changed;
         }
         Ok(changed)
+    }
+
+    /// What a playlist knows about each of these songs. A node of an earlier release knows nothing.
+    pub async fn compare(
+        &mut self,
+        playlist: &str,
+        ids: &[String],
+    ) -> Result<BTreeMap<String, ComparedSong>, Failure> {
+        let mut all = BTreeMap::new();
+        for ids in ids.chunks(COMPARED_MAX) {
+            let request = wire::CompareRequest {
+                playlist: playlist.to_owned(),
+                ids: ids.to_vec(),
+                user: self.user.clone(),
+            };
+            let songs = match self.ask(async |mut node| node.compare(request.clone()).await).await {
+                Err(failure) if failure.code() == ErrorCode::Unimplemented => break,
+                reply => reply?.songs,
+            };
+
+            if songs.len() != ids.len() {
+                return Err(malformed("the wrong number of songs"));
+            }
+            all.extend(ids.iter().cloned().zip(songs));
+        }
+        Ok(all)
     }
 
     pub async fn playlists(

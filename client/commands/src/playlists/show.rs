@@ -1,8 +1,5 @@
-//! Playlists as text, as JSON and as M3U8.
+//! Playlists as text and as JSON.
 
-use std::path::Path;
-
-use jam_import::m3u;
 use jam_listener::error::{Failure, malformed};
 use jam_listener::options::Options;
 use jam_listener::print::output::Output;
@@ -15,7 +12,6 @@ use tokio::time::timeout;
 use super::args::{Page, Which};
 use super::rules;
 use super::service::{Service, Version, row_of};
-use crate::common::locations::{self, Song};
 
 const NAME_COLUMNS_MAX: usize = 56;
 const ADDRESS_BYTES_MAX: usize = 64 << 10;
@@ -98,52 +94,6 @@ impl Service<'_> {
                 Err(failure) => return Err(failure),
             }
         }
-    }
-
-    /// Prints a playlist as M3U8. Songs with a file get its path below `prefix`, and the others a
-    /// URL.
-    pub(super) async fn export(&mut self, which: &Which, prefix: &Path) -> Result<(), Failure> {
-        let row = row_of(&self.find(which).await?);
-        let (_, entries) = self.entries(&row.id, Page::default()).await?;
-        let base = self.base_url().await?;
-
-        let tracks: Vec<Song> = entries
-            .iter()
-            .filter_map(m3u::track_without_file)
-            .map(|track| Song::Track(track, None))
-            .collect();
-        let cluster = &mut self.catalog.cluster;
-        let finding = locations::find(self.options, cluster, &base, &tracks, self.output);
-        let mut urls = Box::pin(finding).await?.into_iter();
-
-        let mut located = Vec::new();
-        for entry in &entries {
-            let location = if m3u::track_without_file(entry).is_some() {
-                urls.next()
-            } else {
-                m3u::file_location(entry, prefix)
-            };
-            if let Some(location) = location {
-                located.push((entry, location));
-            }
-        }
-
-        if !self.output.is_json() {
-            self.output.line(m3u::header(&row.title));
-        }
-        for (entry, location) in &located {
-            let mut object = entry_json(entry);
-            object["location"] = location.as_str().into();
-            self.output.show(|| object, || m3u::entry(entry, location));
-        }
-
-        if located.len() < entries.len() {
-            self.output.remark(&format!(
-                "left out {} that you can't play",
-                text::count(entries.len() - located.len(), "song")
-            ));
-        }
-        Ok(())
     }
 
     /// The URL at which browsers and other players reach the cluster.
@@ -239,7 +189,7 @@ fn print_songs(output: Output, entries: &[PlaylistEntry], is_smart: bool) {
     }
 }
 
-fn entry_json(entry: &PlaylistEntry) -> Value {
+pub(super) fn entry_json(entry: &PlaylistEntry) -> Value {
     flattened(json!(entry), "song")
 }
 

@@ -30,6 +30,7 @@ const FILES_MAX = 1_000;
 const ABOUT = t(
   'Drop files or a folder here: CSV from Exportify or TuneMyMusic for Spotify, M3U, PLS, XSPF, the XML of iTunes or Apple Music, and the smart playlists of Navidrome. A file may have 32 MiB, and XML from iTunes 64 MiB.',
 );
+const ABOUT_JSON = t('The data exports of Spotify and of Jam work too.');
 
 /** The files stay while the person looks at other views. @type {Source[]} */
 let sources = [];
@@ -39,7 +40,7 @@ let isReading = false;
 let isSaving = false;
 /** A card is kept until its part changes, so that its lists stay open. @type {WeakMap<Part, HTMLElement>} */
 const cards = new WeakMap();
-const introduction = h('p', 'quiet', ABOUT);
+const introduction = h('p', 'quiet', paragraph(ABOUT, ABOUT_JSON));
 const status = h('p', { id: 'import-status', role: 'status' });
 const body = h('div', 'contents');
 
@@ -86,6 +87,9 @@ function forgetFilesOfOthers() {
 
 const allParts = () => sources.flatMap(({ parts }) => parts ?? []);
 
+/** @param {Source} source */
+const preview = ({ file, path }) => previewImport(nodes, file, path, nodes.person ? '' : userName());
+
 /** Reads one file at a time, including those that are added meanwhile. */
 async function readAll() {
   isReading = true;
@@ -95,11 +99,8 @@ async function readAll() {
     write(status, t('Reading {{position}} of {{total}}: {{file}}', step));
     draw();
     try {
-      const parts = partsOf(await previewImport(nodes, source.file, source.path, nodes.person ? '' : userName()));
-      for (const part of parts) part.file = source.path;
-      // Each import of ratings replaces the last one, so only one is chosen.
-      const hasRatings = allParts().some(({ choice }) => choice === 'ratings');
-      source.parts = parts.map((part) => (hasRatings && part.ratings ? { ...part, choice: 'skip' } : part));
+      source.parts = partsOf(await preview(source));
+      for (const part of source.parts) part.file = source.path;
     } catch (failure) {
       Object.assign(source, { parts: [], failure });
     }
@@ -117,7 +118,7 @@ async function saveAll() {
     const step = { position: index + 1, total: due.length, playlist: part.name };
     write(status, t('Saving {{position}} of {{total}}: {{playlist}}', step));
     draw();
-    part.failure = await savePart(part, rpc).catch((failure) => failure);
+    part.failure = await save(part).catch((failure) => failure);
     cards.delete(part);
     // Without a node, each of the others would wait for its timeouts too.
     if (part.failure && /** @type {{outcome?: string}} */ (part.failure).outcome !== 'refused') break;
@@ -131,18 +132,26 @@ async function saveAll() {
   draw();
 }
 
+/** @param {Part} part */
+async function save(part) {
+  // The records include those of earlier imports, which may have changed since the file was read.
+  const source = sources.find(({ parts }) => parts?.includes(part));
+  if (source && part.ratings && part.state === 'chosen') part.ratings = (await preview(source)).ratings ?? part.ratings;
+  await savePart(part, rpc);
+}
+
 /**
  * @param {Part} part
  * @param {Choice} choice
  */
 function choose(part, choice) {
-  const rivals = choice === 'ratings' ? allParts().filter((other) => other.ratings && other.state === 'chosen') : [];
-  for (const rival of rivals) {
-    rival.choice = 'skip';
-    cards.delete(rival);
-  }
+  const changesRemarks = choice === 'likes' || part.choice === 'likes';
   part.choice = choice;
+  if (!changesRemarks) return draw();
+
+  cards.delete(part);
   draw();
+  document.getElementById(`choice-${part.request}`)?.focus();
 }
 
 function draw() {
@@ -189,7 +198,7 @@ function actions(parts) {
 async function removeRatings() {
   const about = t('This removes the stars, ratings and play counts that you have imported. Those given in Jam stay.');
   if (!(await confirm(t('Remove imported ratings?'), about, t('Remove')))) return;
-  // An import without records undoes the previous one.
+  // An import without records undoes all earlier ones.
   await rpc('Ratings/Import', { run: 1 + Math.floor(Math.random() * 2 ** 31), last: true });
   toast(t('Removed the imported ratings'));
 }

@@ -43,6 +43,7 @@ export function partCard(part, choose) {
     !!failure && h('p', { className: 'problem', role: 'alert' }, explain(failure)),
     folded(tIn('unmatched', 'Missing'), missing, missingRow),
     folded(t('Found'), matches, foundRow),
+    folded(t('Dropped by the source'), part.ratings?.changes?.dropped ?? [], (item) => lines(item.title, item.artist)),
   );
 }
 
@@ -52,7 +53,7 @@ function summary({ songs, missing, smart, ratings }) {
     return plural(smart.songs, 'Smart playlist with {{count}} song now', 'Smart playlist with {{count}} songs now');
   }
 
-  const total = ratings ? ratings.records.length + missing.length : songs.length;
+  const total = ratings ? (ratings.found ?? ratings.records.length) + missing.length : songs.length;
   const found = total - missing.length;
   return ratings
     ? plural(total, 'Found {{found}} of {{count}} item', 'Found {{found}} of {{count}} items', { found })
@@ -60,12 +61,13 @@ function summary({ songs, missing, smart, ratings }) {
 }
 
 /** @param {Part} part */
-function remarks({ state, earlier, hasOtherNamesake, smart, ratings, songs, missing, file }) {
+function remarks({ state, earlier, hasOtherNamesake, smart, ratings, songs, missing, file, choice, hasUnreadDates }) {
   const isSaved = state === 'saved';
   const update = earlier?.add.length
     ? plural(earlier.add.length, 'An update adds {{count}} song.', 'An update adds {{count}} songs.')
     : t('An update adds no song.');
   const isAllStreams = songs.length > 0 && songs.every(({ listed, found }) => !found && /^https?:/.test(listed.path));
+  const unliked = choice === 'likes' ? songs.filter(({ found }) => found?.is_unliked).length : 0;
 
   const all = [
     file?.includes('/') && t('From {{file}}', { file }),
@@ -75,10 +77,26 @@ function remarks({ state, earlier, hasOtherNamesake, smart, ratings, songs, miss
     smart?.request.playlist && !isSaved && t('An update replaces the rules of your smart playlist of this name.'),
     smart?.request.visibility === 'public' && t('The file makes it public.'),
     smart?.unknown_keys.length && t('These keys have no effect: {{keys}}.', { keys: smart.unknown_keys.join(COMMA) }),
-    ratings?.replaces && !isSaved && t('This replaces the stars, ratings and play counts that you imported before.'),
+    ratings?.replaces && ratingChanges(ratings),
+    unliked > 0 &&
+      plural(
+        unliked,
+        '{{count}} song that you have unliked will not be liked again.',
+        '{{count}} songs that you have unliked will not be liked again.',
+      ),
+    choice === 'likes' &&
+      hasUnreadDates &&
+      t('Some dates in the file cannot be read, so those likes count as new. Write dates as 2024-12-31.'),
     isAllStreams && t('If these are radio stations, add the file under Library › Stations.'),
   ];
   return all.filter((text) => typeof text === 'string' && text !== '').map(String);
+}
+
+/** @param {NonNullable<Part['ratings']>} ratings */
+function ratingChanges({ changes }) {
+  if (!changes) return t('This replaces the stars, ratings and play counts that you imported before.');
+  const counts = { added: changes.added, updated: changes.updated, dropped: changes.dropped.length };
+  return t('New: {{added}}. Changed: {{updated}}. Dropped by the source: {{dropped}}.', counts);
 }
 
 /**

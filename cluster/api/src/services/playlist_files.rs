@@ -21,6 +21,7 @@ use percent_encoding::percent_decode;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
+use super::admission::token::{bearer, presented};
 use crate::calls::json::{parse, respond};
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
@@ -95,10 +96,12 @@ async fn import(
 async fn export(
     State(services): State<Arc<Services>>,
     extensions: Extensions,
+    headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, HttpError> {
     let files = services.for_caller(extensions);
-    Ok(respond(&files.export(parse(&body)?).await?))
+    let token = presented(&headers).and_then(bearer);
+    Ok(respond(&files.export(parse(&body)?, token).await?))
 }
 
 async fn receive(body: Body) -> Result<Vec<u8>, ApiError> {

@@ -65,6 +65,12 @@ pub fn path(state: &Shard, viewer: &Viewer, item: &Item) -> String {
     file.map(|file| String::from_utf8_lossy(&file.path).into_owned()).unwrap_or_default()
 }
 
+/// Whether a song's path leads to no file, or to a whole disc.
+pub(crate) fn lacks_own_file(item: &Item) -> bool {
+    let is_part = item.details().file.is_some_and(|file| file.cue_start != 0 || file.cue_end != 0);
+    item.is_missing || is_part
+}
+
 /// A song by its track alone: an upload that is not in the catalog, or an entry whose item the
 /// caller does not see.
 pub fn track(id: TrackId, track: &Track) -> Row {

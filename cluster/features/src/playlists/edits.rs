@@ -141,7 +141,7 @@ impl Change for wire::RemoveFromPlaylistRequest {
     fn for_log(self: Box<Self>, _: &Reader, _: SharedTime) -> ForLog {
         Ok((
             playlist_id(&self.playlist)?,
-            Kind::Remove(log::RemoveEntries { entries: self.entries }),
+            Kind::Remove(log::RemoveEntries { entries: self.entries, is_import: self.is_import }),
         ))
     }
 }

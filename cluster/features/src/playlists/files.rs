@@ -13,18 +13,17 @@ use std::sync::Arc;
 use jam_engine::error::api_error::ApiError;
 use jam_import::lists::{first_batch, fits_request, found_ids, with_plain_path};
 use jam_import::names;
-use jam_import::ratings::{self, Export, Marked, Subject};
+use jam_import::ratings::{Export, Marked, Subject};
 use jam_people::Requester;
 use jam_proto::wire::v1::catalog_server::Catalog;
 use jam_proto::wire::v1::playlists_server::Playlists;
-use jam_proto::wire::v1::{GetRequest, IdentifyRequest, ImportedRecord, ListedSong, SearchRequest};
+use jam_proto::wire::v1::{GetRequest, IdentifyRequest, ListedSong, Row, SearchRequest};
 use tonic::metadata::MetadataMap;
 use tonic::{Extensions, Request, Status};
 
 use self::content::Content;
 pub use self::export::{ExportRequest, Exported};
 pub use self::preview::Preview;
-use self::preview::{Missing, Ratings};
 use super::PlaylistService;
 use super::reader::Reader;
 use crate::library::catalog::CatalogService;
@@ -74,22 +73,31 @@ impl PlaylistFiles {
         };
 
         let ids = self.find_songs(&lists.songs, &path).await?;
-        let mut ratings = self.match_marks(&marks).await?;
+        let matches = self.match_marks(&marks).await?;
         let reader = self.reader(&user).await;
-        let describe = move || {
-            if let Some(ratings) = &mut ratings {
-                ratings.replaces = saved::has_ratings_import(&reader);
-            }
-            Preview { ratings, ..saved::lists(&reader, lists, &ids, &path) }
+        let describe = move || Preview {
+            ratings: saved::ratings(&reader, &marks, &matches),
+            ..saved::lists(&reader, lists, &ids, &path)
         };
         Ok(changes.compute(describe).await?)
     }
 
-    pub async fn export(&self, request: ExportRequest) -> Result<Exported, ApiError> {
+    /// With the caller's access `token`, the URLs of songs get tickets.
+    pub async fn export(
+        &self,
+        request: ExportRequest,
+        token: Option<&[u8]>,
+    ) -> Result<Exported, ApiError> {
         let changes = &self.playlists.changes;
-        changes.people.limits.account.take(Requester::of(&self.extensions).person())?;
+        let person = Requester::of(&self.extensions).person();
+        changes.people.limits.account.take(person)?;
+
         let reader = self.reader(&request.user).await;
-        changes.compute(move || export::m3u(&reader, &request)).await?
+        let mut draft = changes.compute(move || export::Draft::new(&reader, &request)).await??;
+        if let Some(token) = token.filter(|_| person.is_some()) {
+            draft.add_tickets(changes, token).await?;
+        }
+        Ok(draft.finish())
     }
 
     /// Returns the id of each song, which is empty if the library lacks the song.
@@ -129,50 +137,39 @@ impl PlaylistFiles {
         Ok(ids)
     }
 
-    /// Returns `None` if the file has no stars, ratings or play counts.
-    async fn match_marks(&self, export: &Export) -> Result<Option<Ratings>, Status> {
-        if export.marked.is_empty() {
-            return Ok(None);
-        }
-
-        let ids = self.find_songs(&export.songs, "").await?;
-        let mut matched = Ratings::default();
+    /// The id that each marked song, album or artist matches. It is empty if the library lacks that.
+    async fn match_marks(&self, export: &Export) -> Result<Vec<String>, Status> {
+        let song_ids = self.find_songs(&export.songs, "").await?;
+        let mut ids = Vec::new();
         for marked in &export.marked {
-            let Marked { subject, title, artist, record } = marked;
-            let id = self.id_of(marked, &ids).await?;
-            if id.is_empty() {
-                let kind = subject.kind();
-                matched.missing.push(Missing {
-                    kind,
-                    title: title.clone(),
-                    artist: artist.clone(),
-                });
-            } else {
-                matched.records.push(ImportedRecord { id, ..record.clone() });
-            }
+            ids.push(self.id_of(marked, &song_ids).await?);
         }
-
-        ratings::sort(&mut matched.records);
-        Ok(Some(matched))
+        Ok(ids)
     }
 
-    /// The id of a marked song, album or artist. It is empty if the library lacks that.
     async fn id_of(&self, marked: &Marked, song_ids: &[String]) -> Result<String, Status> {
-        Ok(match &marked.subject {
+        let Marked { subject, title, artist, .. } = marked;
+        Ok(match subject {
             Subject::Song(index) => song_ids[*index].clone(),
+            Subject::Album(songs) if songs.is_empty() => {
+                let found = self.search(names::album_words(title, artist), "album").await?;
+                names::album_named(title, artist, &found)
+            }
             Subject::Album(songs) => {
                 let ids = found_ids(songs, song_ids);
                 let request = self.call(GetRequest { ids, room: String::new() });
-                names::album_of(&marked.title, &self.catalog.get(request).await?.get_ref().rows)
+                names::album_of(title, &self.catalog.get(request).await?.get_ref().rows)
             }
             Subject::Artist => {
-                let words = names::artist_words(&marked.title);
-                let r#type = "artist".to_owned();
-                let request = self.call(SearchRequest { words, r#type, ..Default::default() });
-                let found = self.catalog.search(request).await?;
-                names::artist_named(&marked.title, &found.get_ref().rows)
+                let found = self.search(names::artist_words(title), "artist").await?;
+                names::artist_named(title, &found)
             }
         })
+    }
+
+    async fn search(&self, words: String, kind: &str) -> Result<Vec<Row>, Status> {
+        let request = SearchRequest { words, r#type: kind.to_owned(), ..Default::default() };
+        Ok(self.catalog.search(self.call(request)).await?.into_inner().rows)
     }
 
     async fn reader(&self, user: &str) -> Reader {

@@ -44,7 +44,14 @@ impl Change for wire::LikeRequest {
             prefer_liked_encodings(reader, &mut named);
         }
 
-        let mut set = log::SetLikes { songs: Some(named), marks: Vec::new(), undo: self.undo };
+        let liked_unix = self.liked_unix;
+        if !liked_unix.is_empty() && (liked_unix.len() != song_ids.len() || !others.is_empty()) {
+            let message = "`liked_unix` needs one date for each id, and only songs";
+            return Err(ApiError::Invalid(message.to_owned()));
+        }
+
+        let mut set =
+            log::SetLikes { songs: Some(named), marks: Vec::new(), undo: self.undo, liked_unix };
         for id in &others {
             let mark = parse_mark(reader, id)?;
             match own.get(&mark) {

@@ -63,6 +63,14 @@ pub(super) fn list(
     Ok(wire::RatingListing { rows, total: all.len() as u32 })
 }
 
+/// All that the caller has imported.
+pub(super) fn imported(reader: &Reader) -> Vec<wire::RatedRow> {
+    let ratings = reader.state.playlists().ratings_of(reader.state.core(), &reader.user);
+    let subjects = ratings.subjects().into_iter();
+    let imported = subjects.filter(|subject| ratings.imported(*subject).is_some());
+    imported.map(|subject| row(reader, &ratings, subject)).collect()
+}
+
 /// Describes a rated song or group, with what an import has recorded about it.
 fn row(reader: &Reader, ratings: &Ratings, subject: Subject) -> wire::RatedRow {
     let row = match subject {
@@ -78,6 +86,7 @@ fn row(reader: &Reader, ratings: &Ratings, subject: Subject) -> wire::RatedRow {
         rating: record.rating,
         plays: record.plays,
         played_unix: record.played_unix.into(),
+        origins: ratings.origins(subject).to_vec(),
     });
     wire::RatedRow { row, rating: ratings.rating(subject), imported }
 }

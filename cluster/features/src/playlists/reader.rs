@@ -224,7 +224,8 @@ impl Reader {
 
     pub(super) fn entry(&self, list: &Playlist, entry: &Entry) -> wire::PlaylistEntry {
         let shown = self.shown_id(entry.item);
-        let path = self.usable(shown).map(|item| rows::path(&self.state, &self.viewer, item));
+        let item = self.usable(shown);
+        let path = item.map(|item| rows::path(&self.state, &self.viewer, item));
         let added_by = list
             .added_by(entry)
             .map_or(jam_proto::author::FORGOTTEN_NAME, |user| self.state.name_of(user));
@@ -235,6 +236,7 @@ impl Reader {
             added_unix: entry.added_unix,
             liked: self.likes_song(shown),
             path: path.unwrap_or_default(),
+            lacks_own_file: item.is_some_and(|item| rows::lacks_own_file(item)),
         }
     }
 }

@@ -55,6 +55,12 @@ impl Account {
         self.base.host_str().unwrap_or_default()
     }
 
+    /// The user's name and the server's URL, which together identify the account.
+    #[doc(hidden)]
+    pub fn identity(&self) -> String {
+        format!("{} {}", self.user, self.base)
+    }
+
     /// Whether the address is on loopback, so that it names a different server on each machine.
     pub fn is_loopback(&self) -> bool {
         match self.base.host() {

@@ -18,7 +18,7 @@ mod trash;
 use std::sync::Arc;
 
 pub(in crate::shard) use self::context::{Context, Holds};
-use super::export::Field;
+use super::export::{Field, Value};
 use super::{Feature, Upkeep};
 use crate::answer::{Count, Encode, Revised};
 use crate::author::{Author, User};
@@ -88,9 +88,13 @@ impl Feature for Playlists {
     /// [`Self::forget`] for that.
     fn rename_or_forget(&mut self, _: &Author, _: &Author, _: &mut Upkeep<'_>) {}
 
-    /// The node exports them page by page.
-    fn export(&self, _: &Core, _: &User) -> Vec<Field> {
-        Vec::new()
+    /// The node exports all else page by page.
+    fn export(&self, _: &Core, user: &User) -> Vec<Field> {
+        let own = self.collections.get(user).into_iter();
+        let removed = own.flat_map(|own| own.removed_songs.iter()).map(|(playlist, song)| {
+            Value::record([("playlist", Value::text(playlist)), ("song", Value::text(song))])
+        });
+        vec![("removed_songs", Value::list(removed))]
     }
 }
 
@@ -201,6 +205,7 @@ impl Playlists {
         }
         for id in own.owned.iter().chain(&own.likes) {
             self.drop_playlist(cx, *id);
+            self.forget_removals(&user, *id);
         }
         for mark in own.marks.keys() {
             self.unmark(&user, mark);

@@ -1,4 +1,4 @@
-//! Reads what a person has starred, rated and played, from a Subsonic server or an iTunes export.
+//! Reads what a person has starred, rated and played, from a Subsonic server or from a file.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, IsTerminal, Read, stdin};
@@ -6,7 +6,8 @@ use std::path::Path;
 
 use jam_files::lists::ListError;
 use jam_files::lists::itunes;
-use jam_import::ratings::{Export, Marked, Subject, is_marked, of_itunes};
+use jam_import::json;
+use jam_import::ratings::{Export, Marked, is_marked, of_itunes};
 use jam_listener::error::Failure;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
@@ -19,14 +20,14 @@ use crate::playlists::import::read_file;
 
 const PASSWORD_BYTES_MAX: u64 = 4096;
 
-/// Reads `source`, which is either the URL of a Subsonic server or an iTunes file.
+/// Reads `source`, which is either the URL of a Subsonic server or an exported file.
 pub(super) async fn read(
     source: &Path,
     args: &MoveInArgs,
     output: Output,
 ) -> Result<Export, Failure> {
     let is_url = |source: &&str| source.contains("://") || args.subsonic_user.is_some();
-    let Some(url) = source.to_str().filter(is_url) else { return read_itunes(source) };
+    let Some(url) = source.to_str().filter(is_url) else { return read_export(source) };
 
     let account = |password| {
         Account::new(url, args.subsonic_user.as_deref(), password)
@@ -35,18 +36,25 @@ pub(super) async fn read(
     // The URL is validated before the user is asked for the password.
     let host = account(String::new())?.host().to_owned();
     let password = read_password(args, &host)?;
-    let client = Client::new(account(password)?, rand::random());
+    let account = account(password)?;
+    let identity = format!("subsonic {}", account.identity());
+    let client = Client::new(account, rand::random());
 
     output.remark(&format!("reading the songs of {host}"));
-    let export = of_subsonic(&client).await;
+    let export = of_subsonic(&client, &identity).await;
     export.map_err(|error| Failure::local("nothing was imported", io::Error::other(error)))
 }
 
-fn read_itunes(path: &Path) -> Result<Export, Failure> {
-    let xml = read_file(path)?;
-    let library =
-        if itunes::detect(&xml) { itunes::parse(&xml) } else { Err(ListError::NotItunes) };
-    library.map(of_itunes).map_err(|why| {
+fn read_export(path: &Path) -> Result<Export, Failure> {
+    let content = read_file(path)?;
+    let export = if itunes::detect(&content) {
+        itunes::parse(&content).map(of_itunes).map_err(|why| why.to_string())
+    } else if json::detect(path, &content) {
+        json::parse(&content).map(|collection| collection.marks)
+    } else {
+        Err(ListError::NotItunes.to_string())
+    };
+    export.map_err(|why| {
         Failure::refused(ErrorCode::Invalid, format!("can't import {}: {why}", text::path(path)))
     })
 }
@@ -69,7 +77,7 @@ fn read_password(args: &MoveInArgs, host: &str) -> Result<String, Failure> {
 }
 
 /// Reads the user's likes, ratings and play counts from a Subsonic server.
-async fn of_subsonic(client: &Client) -> Result<Export, subsonic::Error> {
+async fn of_subsonic(client: &Client, identity: &str) -> Result<Export, subsonic::Error> {
     client.ping().await?;
     let mut listing = Listing::default();
     let mut songs = Vec::new();
@@ -77,32 +85,43 @@ async fn of_subsonic(client: &Client) -> Result<Export, subsonic::Error> {
         songs.extend(page);
     }
 
-    let mut export = Export::default();
-    let by_id =
-        |album: &Named| Some((album.id.clone(), marked(Subject::Album(Vec::new()), album)?));
-    let mut albums: BTreeMap<_, _> = listing.personal_albums().iter().filter_map(by_id).collect();
-    for subsonic::Song { path, isrc, artist, title, album, album_id, secs, personal, .. } in songs {
-        let song =
-            ListedSong { path, isrc, artist, title, album, length_ms: u64::from(secs) * 1000 };
-        export.add_song(song, record_of(&personal), albums.get_mut(&album_id));
+    let mut export = Export::of(identity);
+    export.is_partial = true;
+
+    let mut albums = BTreeMap::new();
+    for Named { id, name, artist, personal, .. } in listing.personal_albums() {
+        if let Some(record) = group_record(personal) {
+            albums.insert(id.clone(), Marked::album(name.clone(), artist.clone(), id, record));
+        }
+    }
+
+    for song in songs {
+        export.list_album(&song.album, &song.album_artist, &song.album_id);
+        let subsonic::Song { path, isrc, artist, title, album, .. } = song;
+        let length_ms = u64::from(song.secs) * 1000;
+        let listed = ListedSong { path, isrc, artist, title, album, length_ms };
+        export.add_song(
+            listed,
+            &song.id,
+            record_of(&song.personal),
+            albums.get_mut(&song.album_id),
+        );
     }
     export.marked.extend(albums.into_values());
 
-    let artists = client.personal_artists().await?;
-    export.marked.extend(artists.iter().filter_map(|artist| marked(Subject::Artist, artist)));
+    for Named { name, personal, .. } in client.personal_artists().await? {
+        export.marked.extend(group_record(&personal).map(|record| Marked::artist(name, record)));
+    }
     Ok(export)
 }
 
-/// Returns an album or an artist if it is starred or rated. Its plays are left out, since they are
-/// those of its songs.
-fn marked(subject: Subject, named: &Named) -> Option<Marked> {
-    let record = ImportedRecord { plays: 0, played_unix: 0, ..record_of(&named.personal) };
-    let title = named.name.clone();
-    let artist = named.artist.clone();
-    is_marked(&record).then_some(Marked { subject, title, artist, record })
+/// The record of an album or an artist, if it is starred or rated. Its plays are left out, since
+/// they are those of its songs.
+fn group_record(personal: &Personal) -> Option<ImportedRecord> {
+    Some(ImportedRecord { plays: 0, played_unix: 0, ..record_of(personal) }).filter(is_marked)
 }
 
 fn record_of(personal: &Personal) -> ImportedRecord {
     let Personal { is_starred: starred, starred_unix, rating, plays, played_unix, .. } = *personal;
-    ImportedRecord { id: String::new(), starred, starred_unix, rating, plays, played_unix }
+    ImportedRecord { starred, starred_unix, rating, plays, played_unix, ..Default::default() }
 }

@@ -4,7 +4,8 @@ use std::path::Path;
 
 use jam_files::lists::{itunes, read_export};
 use jam_files::{location, nsp};
-use jam_import::lists::{self, Lists};
+use jam_import::json;
+use jam_import::lists::{self, Lists, Wanted};
 use jam_import::ratings::{self, Export};
 use jam_import::smart::is_nsp;
 use jam_proto::wire::v1::ListedSong;
@@ -14,10 +15,10 @@ const LISTS_MAX: usize = 1_000;
 
 pub(super) enum Content {
     Smart(nsp::SmartList),
-    /// Only an export of iTunes has `marks`, and it may have no `lists`.
+    /// Only an export of iTunes, Spotify or Jam has `marks`, and it may have no `lists`.
     Songs {
         lists: Lists,
-        marks: Export,
+        marks: Box<Export>,
     },
 }
 
@@ -35,8 +36,12 @@ impl Content {
         let (lists, marks) = if itunes::detect(&text) {
             let library = itunes::parse(&text).map_err(|error| error.to_string())?;
             (lists::of_itunes(&library), ratings::of_itunes(library))
+        } else if json::detect(path, &text) {
+            let json::Collection { lists, marks } = json::parse(&text)?;
+            // The liked songs are among the lists.
+            (lists, if marks.has_more_than_likes() { marks } else { Export::default() })
         } else {
-            (lists::parse(path, &text, false)?, Export::default())
+            (lists::parse(path, &text, Wanted::All)?, Export::default())
         };
 
         let count = lists.lists.len();
@@ -47,7 +52,7 @@ impl Content {
         if !has_only_marks {
             lists::check_lengths(&lists)?;
         }
-        Ok(Self::Songs { lists, marks })
+        Ok(Self::Songs { lists, marks: Box::new(marks) })
     }
 }
 

@@ -1,5 +1,8 @@
 //! The reply to `POST /web/import`.
 
+use std::ops::Not;
+
+use jam_import::origins::Changes;
 use jam_proto::wire::v1::{ImportedRecord, ListedSong, SaveSmartPlaylistRequest};
 use serde::Serialize;
 
@@ -27,6 +30,8 @@ pub(super) struct Found {
     pub id: String,
     pub title: String,
     pub artist: String,
+    /// Whether the caller has unliked it, so that an import must not like it.
+    pub is_unliked: bool,
 }
 
 #[derive(Serialize)]
@@ -37,13 +42,22 @@ pub(super) struct List {
     pub earlier: Option<Earlier>,
     /// Whether the caller has a playlist of this name, whatever its songs are.
     pub has_namesake: bool,
+    /// Whether the file says that these are the liked songs.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub is_likes: bool,
+    /// When each of `songs` was added, or 0.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub added_unix: Vec<i64>,
+    /// Whether some of the file's dates are ambiguous, or no dates.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub has_unread_dates: bool,
 }
 
 /// The playlist that an earlier import of a list has made.
 #[derive(Serialize)]
 pub(super) struct Earlier {
     pub id: String,
-    /// The ids of the songs that it lacks.
+    /// The ids of the songs that it lacks, and that nobody has removed from it.
     pub add: Vec<String>,
 }
 
@@ -57,13 +71,16 @@ pub(super) struct Smart {
     pub unknown_keys: Vec<String>,
 }
 
-#[derive(Default, Serialize)]
+#[derive(Serialize)]
 pub(super) struct Ratings {
-    /// For `Ratings.Import`, in this order.
+    /// For `Ratings.Import`, in this order. They include what stays of earlier imports.
     pub records: Vec<ImportedRecord>,
     pub missing: Vec<Missing>,
-    /// Whether the caller has an import of ratings, which this one would replace.
+    /// How many of the file's items are not missing.
+    pub found: usize,
+    /// Whether the caller has imported ratings before.
     pub replaces: bool,
+    pub changes: Changes,
 }
 
 /// A starred, rated or played item that the library lacks.

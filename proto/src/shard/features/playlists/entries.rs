@@ -8,13 +8,14 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::{EntryId, RoomCode, TrackId};
+use crate::level::FeatureLevel;
 use crate::library::{ITEMS_MAX, ItemId, PlaylistId};
 use crate::playlists::{
     BATCH_MAX, ENTRIES_MAX, Entry, NewEntry, OWN_ENTRIES_MAX, Playlist, Playlists,
 };
-use crate::shard::Edited;
 use crate::shard::features::View;
 use crate::shard::uses::count_down;
+use crate::shard::{Core, Edited};
 use crate::wire::log::v1 as log;
 
 /// A song that the sender may add.
@@ -50,6 +51,10 @@ impl Playlists {
     ) -> Result<Count, Rejection> {
         let list = expect_not_smart(self.expect_editor(cx.view(self), edit)?)?;
         expect_assigned(list, &remove.entries, 0)?;
+
+        if !remove.is_import {
+            self.remember_removals(cx, edit.id, &remove.entries);
+        }
         let removed = self.take_entries(cx, edit.id, &remove.entries, edit.now_unix);
         Ok(Count::of(removed))
     }
@@ -112,8 +117,25 @@ impl Playlists {
         let owner = list.owner.clone();
         for entry in &items {
             self.count_entry(cx, id, &owner, entry.item);
+            self.forget_removal(&owner, id, entry.item);
         }
         Ok(())
+    }
+
+    /// Records the songs of the entries that a person is about to remove.
+    pub(super) fn remember_removals(&mut self, core: &Core, id: PlaylistId, entries: &[u32]) {
+        if core.level < FeatureLevel::IMPORTS {
+            return;
+        }
+
+        let list = &self.lists[&id];
+        let owner = list.owner.clone();
+        let present = entries.iter().filter(|entry| list.entries.contains(**entry));
+        let found = present.filter_map(|entry| list.entries.starting_with(*entry).next());
+        let items: Vec<_> = found.map(|entry| entry.item).collect();
+        for item in items {
+            self.remember_removal(&owner, id, item);
+        }
     }
 
     /// Removes entries from a playlist, and returns how many of them it had.

@@ -4,16 +4,17 @@
 //! with the run's number, and the last one removes the records of earlier runs. An interrupted
 //! import therefore loses nothing, and the next one completes it.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::entries::Song;
+use super::likes::Star;
 use super::ratings::{expect_stars, parse_subject};
 use super::{Context, Edit, Holds, expect_at_most, invalid};
 use crate::answer::Count;
 use crate::author::User;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
+use crate::level::FeatureLevel;
 use crate::library::{Group, ItemId};
 use crate::playlists::{
     IMPORT_BATCH_MAX, Imported, MARKS_MAX, Mark, Marked, Playlists, RATINGS_MAX, Ratings, Subject,
@@ -25,20 +26,15 @@ use crate::wire::v1::{ImportRatingsRequest, ImportedRecord};
 /// The likes that a batch adds.
 #[derive(Default)]
 struct Stars {
-    songs: Vec<Star<ItemId>>,
+    songs: Vec<Star<Song>>,
     groups: Vec<Star<Group>>,
 }
 
-/// A like from the other player, with the date that it has there.
-struct Star<T> {
-    liked: T,
-    added_unix: i64,
-}
-
-/// A record whose subject the sender can see.
+/// A record whose subject the sender can see, or has imported before.
 struct KnownRecord<'a> {
     subject: Subject,
     record: &'a ImportedRecord,
+    is_seen: bool,
 }
 
 impl Playlists {
@@ -50,14 +46,7 @@ impl Playlists {
         edit: &Edit,
     ) -> Result<Count, Rejection> {
         expect_at_most(batch.records.len(), IMPORT_BATCH_MAX, "records in a batch")?;
-        let mut known = Vec::new();
-        for record in &batch.records {
-            expect_stars(record.rating)?;
-            let subject = parse_subject(&record.id)?.current(&cx.library);
-            if self.expect_seen(cx.view(self), subject, edit).is_ok() {
-                known.push(KnownRecord { subject, record });
-            }
-        }
+        let known = self.known_records(cx, &batch.records, edit)?;
         let unknown = Count::of(batch.records.len() - known.len());
 
         // This works on a copy of the ratings, which is stored only after all checks.
@@ -78,6 +67,31 @@ impl Playlists {
         }
         self.put_ratings(&edit.user, ratings);
         Ok(unknown)
+    }
+
+    /// Checks the records of a batch, and returns those that take effect. An earlier record counts
+    /// even while its song is hidden or restricted, since the import would otherwise remove it.
+    fn known_records<'a>(
+        &self,
+        cx: &dyn Context,
+        records: &'a [ImportedRecord],
+        edit: &Edit,
+    ) -> Result<Vec<KnownRecord<'a>>, Rejection> {
+        let mut all = Vec::new();
+        for record in records {
+            expect_stars(record.rating)?;
+            let subject = parse_subject(&record.id)?.current(&cx.library);
+            let is_seen = self.expect_seen(cx.view(self), subject, edit).is_ok();
+            all.push(KnownRecord { subject, record, is_seen });
+        }
+
+        let unseen = all.iter().filter(|known| !known.is_seen).map(|known| known.subject);
+        let earlier = self.ratings_for_change(cx, &edit.user, unseen);
+        let keeps_unseen = cx.level >= FeatureLevel::IMPORTS;
+        all.retain(|known| {
+            known.is_seen || (keeps_unseen && earlier.imported(known.subject).is_some())
+        });
+        Ok(all)
     }
 
     /// Records that the person has liked or unliked these songs and marks in Jam, so that no import
@@ -115,7 +129,7 @@ impl Playlists {
         // This is built only if the batch has a starred album or artist.
         let mut saved = None;
 
-        for &KnownRecord { subject, record } in records {
+        for &KnownRecord { subject, record, is_seen } in records {
             let stored = ratings.imported.entry(subject).or_default();
             let mut is_liked = || match subject {
                 Subject::Song(id) => self.likes(&edit.user, id),
@@ -123,27 +137,46 @@ impl Playlists {
                     .get_or_insert_with(|| self.saved_groups(core, &edit.user))
                     .contains_key(&group),
             };
-            let owns_like = record.starred && !stored.is_starred() && !is_liked();
-
-            let has_valid_date = (1..edit.now_unix).contains(&record.starred_unix);
-            let added_unix = if has_valid_date { record.starred_unix } else { edit.now_unix };
+            // A song that the sender can't see now keeps its star, but gains none.
+            let is_starred = record.starred && (is_seen || stored.is_starred());
+            let owns_like = is_starred
+                && !stored.is_starred()
+                && !is_liked()
+                && !self.has_unliked_recording(core, &edit.user, subject);
             if owns_like {
+                let date = record.starred_unix;
                 match subject {
-                    Subject::Song(id) => stars.songs.push(Star { liked: id, added_unix }),
-                    Subject::Group(group) => stars.groups.push(Star { liked: group, added_unix }),
+                    Subject::Song(id) => stars.songs.push(Star::new(Song::Item(id), date, edit)),
+                    Subject::Group(group) => stars.groups.push(Star::new(group, date, edit)),
                 }
             }
 
+            let is_first_in_run = stored.run != run;
             *stored = stored.with(Imported {
                 rating: record.rating,
                 plays: if matches!(subject, Subject::Song(_)) { record.plays } else { 0 },
                 played_unix: record.played_unix.min(edit.now_unix).try_into().unwrap_or(0),
                 run,
-                starred_in: if record.starred { run } else { 0 },
+                starred_in: if is_starred { run } else { 0 },
                 owns_like,
             });
+
+            if is_first_in_run {
+                ratings.origins.remove(&subject);
+            }
+            if core.level >= FeatureLevel::IMPORTS {
+                ratings.add_origins(subject, &record.origins);
+            }
         }
         stars
+    }
+
+    fn has_unliked_recording(&self, core: &Core, user: &User, subject: Subject) -> bool {
+        let Subject::Song(id) = subject else { return false };
+        let library = &core.library;
+        let relatives = library.item(id).into_iter().flat_map(|item| library.relatives(item));
+        let mut files = library.encodings_of(id).chain([id]).chain(relatives.map(|item| item.id));
+        files.any(|file| self.has_unliked(user, file))
     }
 
     /// Adds a batch's likes. Each song goes where its date belongs among the existing likes. A
@@ -151,7 +184,7 @@ impl Playlists {
     fn like_stars(
         &mut self,
         cx: &mut dyn Context,
-        mut stars: Stars,
+        stars: Stars,
         edit: &Edit,
     ) -> Result<(), Rejection> {
         let marked = self.collections.get(&edit.user).map_or(0, |own| own.marks.len());
@@ -159,21 +192,7 @@ impl Playlists {
 
         if !stars.songs.is_empty() {
             let id = self.likes_with_space(stars.songs.len(), edit)?;
-            let existing = self.list_mut(id).entries.clone();
-            let mut older = existing.iter().peekable();
-            let mut dated = edit.clone();
-
-            // Both sequences have the newest first, so one pass merges them.
-            stars.songs.sort_by_key(|star| Reverse(star.added_unix));
-            for Star { liked: song, added_unix } in stars.songs {
-                while older.peek().is_some_and(|entry| entry.added_unix >= added_unix) {
-                    older.next();
-                }
-                let before = older.peek().map_or(0, |entry| entry.id);
-                dated.now_unix = added_unix;
-                self.insert_songs(cx, id, &[Song::Item(song)], before, &dated)?;
-            }
-            self.list_mut(id).changed_unix = edit.now_unix;
+            self.insert_by_date(cx, id, stars.songs, edit)?;
         }
 
         for Star { liked: group, added_unix } in stars.groups {
@@ -195,6 +214,7 @@ impl Playlists {
             let has_lost_star = record.is_starred() && record.starred_in != run;
             if record.run != run {
                 ratings.imported.remove(&subject);
+                ratings.origins.remove(&subject);
             } else if has_lost_star {
                 let unstarred = Imported { starred_in: 0, owns_like: false, ..*record };
                 ratings.imported.insert(subject, unstarred);

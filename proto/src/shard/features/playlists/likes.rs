@@ -1,16 +1,32 @@
 //! Likes of songs, and *marks*: saved albums, and followed artists, playlists and people.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::entries::{self, Song, expect_batch};
 use super::{Context, Edit, Holds, expect_at_most, invalid};
 use crate::answer::Count;
 use crate::command::Rejection;
 use crate::ids::TrackId;
+use crate::level::FeatureLevel;
 use crate::library::{ItemId, PlaylistId};
 use crate::playlists::{Entry, MARKS_MAX, Mark, Marked, Playlist, Playlists, Visibility};
 use crate::shard::features::View;
 use crate::wire::log::v1 as log;
+
+/// A like from another player, with the date that it has there.
+pub(super) struct Star<T> {
+    pub liked: T,
+    pub added_unix: i64,
+}
+
+impl<T> Star<T> {
+    /// A date that is unknown or in the future becomes that of the change.
+    pub fn new(liked: T, added_unix: i64, edit: &Edit) -> Self {
+        let is_valid = (1..edit.now_unix).contains(&added_unix);
+        Self { liked, added_unix: if is_valid { added_unix } else { edit.now_unix } }
+    }
+}
 
 impl Playlists {
     /// Adds or removes likes and marks, and returns how many of them have changed.
@@ -30,21 +46,25 @@ impl Playlists {
         if set.undo {
             Ok(self.unlike(cx, &songs, &marks, edit))
         } else {
-            self.like(cx, &songs, marks, edit)
+            let has_dates = cx.level >= FeatureLevel::IMPORTS;
+            let dates = if has_dates { &set.liked_unix[..] } else { &[] };
+            self.like(cx, &songs, dates, marks, edit)
         }
     }
 
-    /// Adds songs to the front of the person's likes, and sets their marks on albums and follows.
-    /// Returns how many were new.
+    /// Adds songs to the person's likes, at the front unless they have `dates`, and sets their
+    /// marks on albums and follows. Returns how many were new.
     fn like(
         &mut self,
         cx: &mut dyn Context,
         songs: &log::SongList,
+        dates: &[i64],
         mut marks: BTreeSet<Mark>,
         edit: &Edit,
     ) -> Result<Count, Rejection> {
         let user = &edit.user;
         let mut songs = entries::expect_songs(cx.view(self), Some(songs), edit)?;
+        let dates: BTreeMap<Song, i64> = songs.iter().copied().zip(dates.iter().copied()).collect();
 
         // Everything that is named becomes the person's own like, even if an import has added it
         // already.
@@ -70,8 +90,14 @@ impl Playlists {
 
         if !songs.is_empty() {
             let id = self.likes_with_space(songs.len(), edit)?;
-            let newest = self.lists[&id].entries.iter().next().map_or(0, |entry| entry.id);
-            self.insert_songs(cx, id, &songs, newest, edit)?;
+            if dates.is_empty() {
+                let newest = self.lists[&id].entries.iter().next().map_or(0, |entry| entry.id);
+                self.insert_songs(cx, id, &songs, newest, edit)?;
+            } else {
+                let star =
+                    |song: &Song| Star::new(*song, dates.get(song).copied().unwrap_or(0), edit);
+                self.insert_by_date(cx, id, songs.iter().map(star).collect(), edit)?;
+            }
         }
 
         let marked = Marked { revision: self.revision, added_unix: edit.now_unix };
@@ -80,6 +106,32 @@ impl Playlists {
         }
         self.release_likes(cx, user, &named_items, &named_marks);
         Ok(Count::of(songs.len() + marks.len()))
+    }
+
+    /// Inserts each song where its date belongs among the likes `id`.
+    pub(super) fn insert_by_date(
+        &mut self,
+        cx: &mut dyn Context,
+        id: PlaylistId,
+        mut stars: Vec<Star<Song>>,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
+        let existing = self.list_mut(id).entries.clone();
+        let mut older = existing.iter().peekable();
+        let mut dated = edit.clone();
+
+        // Both sequences have the newest first, so one pass merges them.
+        stars.sort_by_key(|star| Reverse(star.added_unix));
+        for Star { liked: song, added_unix } in stars {
+            while older.peek().is_some_and(|entry| entry.added_unix >= added_unix) {
+                older.next();
+            }
+            let before = older.peek().map_or(0, |entry| entry.id);
+            dated.now_unix = added_unix;
+            self.insert_songs(cx, id, &[song], before, &dated)?;
+        }
+        self.list_mut(id).changed_unix = edit.now_unix;
+        Ok(())
     }
 
     /// Checks that the sender's list of likes has space for `more` songs, and returns its id. The
@@ -119,7 +171,10 @@ impl Playlists {
         self.release_likes(cx, &edit.user, &entries, marks);
 
         let unliked = match self.likes_of(&edit.user).map(|likes| likes.id) {
-            Some(id) if !entries.is_empty() => self.take_entries(cx, id, &entries, edit.now_unix),
+            Some(id) if !entries.is_empty() => {
+                self.remember_removals(cx, id, &entries);
+                self.take_entries(cx, id, &entries, edit.now_unix)
+            }
             _ => 0,
         };
         let mut unmarked = 0;

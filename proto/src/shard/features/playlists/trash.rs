@@ -157,6 +157,10 @@ impl Playlists {
             cx.release_item(entry.item, list.owner.id());
         }
         self.trash.remove(list);
+        let is_restored = self.lists.contains_key(&list.id);
+        if !is_restored {
+            self.forget_removals(&list.owner, list.id);
+        }
 
         // `collection_mut` gives the owner's collection the new revision, so that an export that is
         // under way starts again.

@@ -3,9 +3,9 @@
 use jam_proto::error_code::ErrorCode::{Changed, Forbidden, Invalid, ItemUnknown, Limit};
 use jam_proto::level::{FeatureLevel, needed};
 use jam_proto::library::ItemId;
-use jam_proto::playlists::{IMPORT_BATCH_MAX, RATINGS_MAX, Subject};
+use jam_proto::playlists::{IMPORT_BATCH_MAX, ORIGINS_MAX, RATINGS_MAX, Subject};
 use jam_proto::wire::log::v1 as log;
-use jam_proto::wire::v1::{ImportRatingsRequest, ImportedRecord};
+use jam_proto::wire::v1::{ImportOrigin, ImportRatingsRequest, ImportedRecord};
 use log::library_change::Kind as Library;
 use log::log_entry::Op;
 use log::playlist_change::Kind;
@@ -137,4 +137,34 @@ fn ratings_follow_a_merged_song_and_a_renamed_album() {
     lists.done(CAT, rate("song-2", 4));
     lists.done(CAT, import((2, 0, true), &[]));
     assert_eq!((rating(&lists, "song-1"), lists.likes(CAT), marks(&lists)), (4, vec![5, 1], 0));
+}
+
+#[test]
+fn removals_and_origins_are_stored_from_their_level_and_deleted_with_their_person() {
+    let origin = ImportOrigin { source: 1, names: 2, starred: true, ..Default::default() };
+    let star = |run, id: &str| {
+        let origins = vec![origin; ORIGINS_MAX + 1];
+        let record = ImportedRecord { id: id.into(), starred: true, origins, ..Default::default() };
+        let records = vec![record];
+        Kind::ImportRatings(ImportRatingsRequest { run, last: true, records, ..Default::default() })
+    };
+    let origins = |lists: &Lists, id| {
+        lists.0.shard.ratings_of(&user(CAT)).origins(Subject::Song(ItemId(id))).len()
+    };
+
+    let mut lists = start();
+    for step in [like(&[5], true), star(1, "song-5")] {
+        lists.done(CAT, step);
+    }
+    assert_eq!((lists.likes(CAT), origins(&lists, 5)), (vec![5], 0));
+
+    lists.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::IMPORTS.0 }));
+    for step in [like(&[1], false), like(&[1], true), star(2, "song-1")] {
+        lists.done(CAT, step);
+    }
+    assert_eq!((lists.likes(CAT), origins(&lists, 1)), (vec![], ORIGINS_MAX));
+    lists.assert_restorable();
+
+    lists.0.grant(by(CAT), log::people_change::Kind::Forget(id(CAT)));
+    lists.assert_restorable();
 }

@@ -41,7 +41,7 @@ pub fn add(items: &[u32], before: u32) -> Kind {
 }
 
 pub fn remove(entries: &[u32]) -> Kind {
-    Kind::Remove(log::RemoveEntries { entries: entries.to_vec() })
+    Kind::Remove(log::RemoveEntries { entries: entries.to_vec(), is_import: false })
 }
 
 pub fn reorder(entries: &[u32], before: u32) -> Kind {
@@ -58,11 +58,11 @@ pub fn share(visibility: &str, editors: &[u8]) -> Kind {
 }
 
 pub fn like(items: &[u32], undo: bool) -> Kind {
-    Kind::Like(log::SetLikes { songs: songs(items), marks: Vec::new(), undo })
+    Kind::Like(log::SetLikes { songs: songs(items), undo, ..Default::default() })
 }
 
 pub fn follow(what: impl ToString) -> Kind {
-    Kind::Like(log::SetLikes { songs: None, marks: vec![what.to_string()], undo: false })
+    Kind::Like(log::SetLikes { marks: vec![what.to_string()], ..Default::default() })
 }
 
 impl Lists {

@@ -1,0 +1,198 @@
+//! A second import removes only what its source has dropped, and undoes no edit.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::calls::json_of;
+use crate::jam::Jam;
+use crate::mp3::write_song;
+use crate::stage::Stage;
+
+const HARBOUR: &str = "Zoë Ann/Côte/03 Harbour.mp3";
+const LIKED: &str = "Track Name,Artist Name(s),Added At\n\
+    Harbour,Zoë Ann,2019-01-01T00:00:00Z\nSap,Elm,2020-01-01T00:00:00Z\n\
+    Zebra,Kit,2021-01-01T00:00:00Z\nDéjà vu,Zoë Ann,2022-01-01T00:00:00Z\n";
+
+fn write(person: &Jam, name: &str, content: &str) {
+    fs::write(person.path(name), content).expect("a file");
+}
+
+/// An iTunes library in which each of these songs is loved, has four stars and was played.
+fn itunes(id: &str, songs: &[(&str, &str)]) -> String {
+    let track = |(number, (title, artist)): (usize, &(&str, &str))| {
+        format!(
+            "<key>{number}</key><dict><key>Name</key><string>{title}</string>\
+             <key>Artist</key><string>{artist}</string><key>Loved</key><true/>\
+             <key>Rating</key><integer>80</integer><key>Play Count</key><integer>40</integer></dict>"
+        )
+    };
+    let tracks: String = songs.iter().enumerate().map(track).collect();
+    format!(
+        "<plist><dict><key>Library Persistent ID</key><string>{id}</string>\
+         <key>Tracks</key><dict>{tracks}</dict></dict></plist>"
+    )
+}
+
+async fn titles(person: &Jam, command: &str) -> Vec<String> {
+    let mut titles = person.column("title", command).await;
+    titles.sort();
+    titles
+}
+
+/// Renames "Harbour" to "Seaport", and leaves its audio as it is.
+async fn retag(stage: &Stage, person: &Jam) {
+    let mut bytes = fs::read(stage.file(HARBOUR)).expect("a song");
+    let at = bytes.windows(7).position(|window| window == b"Harbour").expect("its title");
+    bytes[at..at + 7].copy_from_slice(b"Seaport");
+    fs::write(stage.file(HARBOUR), bytes).expect("a song");
+    person.all(&["library scan --wait"]).await;
+}
+
+async fn add_sap(stage: &Stage, person: &Jam) {
+    write_song(&stage.file("Elm/Sap.mp3"), &[("TIT2", "Sap"), ("TPE1", "Elm")], 10);
+    person.all(&["library scan --wait"]).await;
+}
+
+async fn preview(stage: &Stage, name: &str, content: &str) -> Value {
+    let header = format!("jam-file-name: {name}\r\n");
+    json_of(&stage.cluster.http(1, "POST /web/import?user=ann", &header, content).await)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_retagged_song_keeps_its_stars_while_a_dropped_one_loses_them() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    let songs = [("Harbour", "Zoë Ann"), ("Nowhere", "Nobody"), ("Zebra", "Kit")];
+    write(&ann, "Library.xml", &itunes("A", &songs));
+    ann.all(&["import ~/Library.xml"]).await;
+    retag(&stage, &ann).await;
+
+    let shorter = itunes("A", &songs[..2]);
+    let ratings = &preview(&stage, "Library.xml", &shorter).await["ratings"];
+    assert_eq!(ratings["missing"].as_array().map(Vec::len), Some(1));
+    assert_eq!(ratings["changes"]["dropped"][0]["title"], "Zebra");
+
+    let elsewhere = stage.person("ann");
+    write(&elsewhere, "copy.xml", &shorter);
+    let shown = elsewhere.text("import ~/copy.xml").await;
+    assert!(shown.contains("removed: song    Zebra"), "{shown}");
+    assert_eq!(titles(&ann, "likes").await, ["Seaport"]);
+    assert_eq!(titles(&ann, "rate").await, ["Seaport"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_import_keeps_hidden_songs_and_what_another_library_brought() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    write(&ann, "a.xml", &itunes("A", &[("Harbour", "Zoë Ann"), ("Zebra", "Kit")]));
+    write(&ann, "b.xml", &itunes("B", &[("Déjà vu", "Zoë Ann")]));
+    let zebra = &ann.column("id", "search zebra --type song").await[0];
+
+    ann.all(&["import ~/a.xml", &format!("library remove {zebra}")]).await;
+    ann.all(&["import ~/a.xml", "import ~/b.xml"]).await;
+    assert_eq!(titles(&ann, "likes").await, ["Déjà vu", "Harbour", "Zebra"]);
+
+    ann.all(&["import --undo"]).await;
+    assert!(ann.rows("likes").await.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn imported_likes_keep_their_dates_and_no_import_brings_back_an_unliked_song() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    write(&ann, "liked.csv", LIKED);
+    ann.all(&["playlist import ~/liked.csv --likes", "unlike Zebra"]).await;
+    add_sap(&stage, &ann).await;
+
+    let web = preview(&stage, "liked.csv", LIKED).await;
+    assert_eq!(web["lists"][0]["added_unix"][1], 1_577_836_800);
+    assert_eq!([1, 2].map(|song| web["songs"][song]["found"]["is_unliked"] == true), [false, true]);
+
+    let elsewhere = stage.person("ann");
+    write(&elsewhere, "other.csv", LIKED);
+    write(&elsewhere, "a.xml", &itunes("A", &[("Zebra", "Kit")]));
+    let summary = "liked 1 new song, and left out 1 that you had unliked";
+    elsewhere.expect_shown("playlist import ~/other.csv --likes", summary).await;
+    elsewhere.all(&["import ~/a.xml"]).await;
+
+    assert_eq!(ann.column("title", "likes").await, ["Déjà vu", "Sap", "Harbour"]);
+    assert_eq!(ann.rows("likes").await[1]["added_unix"], 1_577_836_800);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_song_that_was_removed_by_hand_stays_out_on_every_machine() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    write(&ann, "mix.csv", LIKED);
+    ann.all(&["playlist import ~/mix.csv", "playlist remove mix zebra"]).await;
+    add_sap(&stage, &ann).await;
+
+    let web = preview(&stage, "mix.csv", LIKED).await;
+    assert_eq!(web["lists"][0]["earlier"]["add"], json!([web["songs"][1]["found"]["id"]]));
+
+    let elsewhere = stage.person("ann");
+    write(&elsewhere, "mix.csv", LIKED);
+    let summary = "added 1 song, and left out 1 that you had removed";
+    elsewhere.expect_shown("playlist import ~/mix.csv", summary).await;
+    assert_eq!(ann.column("title", "playlist show mix").await, ["Harbour", "Déjà vu", "Sap"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_song_that_only_its_file_had_dropped_comes_back() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    let short = "Title,Artist\nHarbour,Zoë Ann\n";
+    let long = format!("{short}Zebra,Kit\n");
+    for content in [long.as_str(), short] {
+        write(&ann, "mix.csv", content);
+        ann.all(&["playlist import ~/mix.csv"]).await;
+    }
+
+    let web = preview(&stage, "mix.csv", &long).await;
+    assert_eq!(web["lists"][0]["earlier"]["add"], json!([web["songs"][1]["found"]["id"]]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_spotify_library_brings_likes_albums_and_artists() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    let library = json!({
+        "tracks": [{"artist": "Kit", "album": "Stripes", "track": "Zebra"}],
+        "albums": [{"artist": "The Owls", "album": "Night (Deluxe)"}, {"artist": "Elm", "album": "Long"}],
+        "artists": [{"name": "Zoë Ann"}],
+    });
+    write(&ann, "YourLibrary.json", &library.to_string());
+
+    let web = preview(&stage, "YourLibrary.json", &library.to_string()).await;
+    assert_eq!(web["lists"][0]["is_likes"], true);
+    assert_eq!(web["ratings"]["found"], 3);
+
+    ann.expect_shown("playlist import ~/YourLibrary.json", "use `jam import`").await;
+    assert_eq!(titles(&ann, "likes").await, ["Zebra"]);
+    ann.all(&["import ~/YourLibrary.json"]).await;
+    assert_eq!(titles(&ann, "likes --type album").await, ["Night"]);
+    assert_eq!(titles(&ann, "follow").await, ["Zoë Ann"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_data_export_moves_playlists_likes_and_ratings_to_another_account() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    write(&ann, "mix.csv", LIKED);
+    write(&ann, "a.xml", &itunes("A", &[("Zebra", "Kit")]));
+    ann.all(&["playlist import ~/mix.csv", "playlist import ~/mix.csv --likes"]).await;
+    ann.all(&["import ~/a.xml", "like --type album night"]).await;
+
+    let bob = stage.person("bob");
+    write(&bob, "me.json", &ann.text("me export").await);
+    bob.all(&["playlist import ~/me.json", "import ~/me.json"]).await;
+
+    assert_eq!(bob.rows("likes").await, ann.rows("likes").await);
+    for command in ["playlist show mix", "likes --type album"] {
+        assert_eq!(bob.column("id", command).await, ann.column("id", command).await, "{command}");
+    }
+    let rated = bob.rows("rate").await.into_iter().find(|row| row["title"] == "Zebra");
+    let rated = rated.expect("a rating");
+    assert_eq!([&rated["rating"], &rated["imported"]["plays"]], [4, 40]);
+}
