@@ -52,6 +52,7 @@ mod guest_copies;
 mod idle_disk;
 mod idle_rooms;
 mod joining;
+mod library_stories;
 mod live;
 mod long_lists;
 mod members;

@@ -1,0 +1,223 @@
+//! One node, as its users reach it. Calls are made directly, since `jam` takes longer to start
+//! than they do.
+
+use std::fs;
+use std::time::Duration;
+
+use jam_proto::wire::v1::catalog_client::CatalogClient;
+use jam_proto::wire::v1::library_client::LibraryClient;
+use jam_proto::wire::v1::offline_client::OfflineClient;
+use jam_proto::wire::v1::playlists_client::PlaylistsClient;
+use jam_proto::wire::v1::plays_client::PlaysClient;
+use jam_proto::wire::v1::ratings_client::RatingsClient;
+use jam_proto::wire::v1::sources_client::SourcesClient;
+use jam_proto::wire::v1::{self as wire, PlaylistEntry, RatedRow, Row};
+use tokio::time::sleep;
+use tonic::Status;
+use tonic::transport::Channel;
+
+use super::fault::{Fault, Rule};
+use super::world::World;
+use crate::calls::TIMEOUT;
+use crate::cluster::Cluster;
+use crate::jam::Jam;
+
+/// Who marks songs.
+pub const ANN: &str = "ann";
+const PAGE: u32 = 500;
+/// About as long as a scan takes.
+const POLL_FIRST: Duration = Duration::from_millis(20);
+
+pub struct Node {
+    cluster: Cluster,
+    channel: Channel,
+    jam: Jam,
+    playlist: String,
+}
+
+pub fn can_play(row: &Row) -> bool {
+    row.state == "indexed" || row.state == "copied"
+}
+
+pub fn describe(row: &Row) -> String {
+    let Row { id, artist, album, number, title, state, .. } = row;
+    format!("{id} {artist}|{album}|{number}|{title} ({state})")
+}
+
+impl Node {
+    /// It has an empty playlist, and copies no song.
+    pub async fn start(music_flags: &[String; 2]) -> Result<Self, Status> {
+        let flags = ["--renditions=none", &music_flags[0], &music_flags[1]];
+        let cluster = Cluster::start(1, &flags).await;
+        let channel = cluster.channel(1);
+        let jam = Jam::at(&cluster, &[1]).named(ANN);
+
+        let create = wire::CreatePlaylistRequest {
+            name: "Mine".into(),
+            user: ANN.into(),
+            ..Default::default()
+        };
+        let created = PlaylistsClient::new(channel.clone()).create(create).await?.into_inner();
+        let playlist = created.playlist.and_then(|it| it.row).expect("a playlist").id;
+
+        let node = Self { cluster, channel, jam, playlist };
+        node.set_copy_budget(0).await?;
+        Ok(node)
+    }
+
+    pub fn kill(&mut self) {
+        self.cluster.kill(1);
+    }
+
+    pub async fn run(&mut self) {
+        self.cluster.run(1);
+        self.cluster.leader().await;
+        self.channel = self.cluster.channel(1);
+    }
+
+    pub async fn back_up(&self) -> Result<(), Fault> {
+        let backup = self.jam.path("backup.jam");
+        if backup.exists() {
+            fs::remove_file(backup).expect("removed");
+        }
+        self.jam("cluster backup ~/backup.jam --songs").await
+    }
+
+    pub async fn restore(&mut self) -> Result<(), Fault> {
+        self.cluster.erase(1);
+        let data = self.cluster.data(1);
+        self.jam(&format!("cluster restore ~/backup.jam --data '{}'", data.display())).await?;
+        self.run().await;
+        Ok(())
+    }
+
+    pub async fn import(&self, itunes_library: &str) -> Result<(), Fault> {
+        fs::write(self.jam.path("Library.xml"), itunes_library).expect("a file");
+        self.jam("import ~/Library.xml").await
+    }
+
+    async fn jam(&self, command: &str) -> Result<(), Fault> {
+        let ran = self.jam.run(command).await;
+        Rule::CallSucceeds.demand(ran.code == 0, || format!("jam {command}: {ran:?}"))
+    }
+
+    /// Returns when the node has scanned everything, and knows which sources are online.
+    pub async fn scan(&self, world: &World) -> Result<(), Fault> {
+        let is_right = |source: &wire::SourceStatus| {
+            source.online != (source.name == "Attic" && world.is_attic_offline())
+        };
+        let mut sources = SourcesClient::new(self.channel.clone());
+        let mut status = sources.scan(wire::ScanRequest::default()).await?.into_inner();
+
+        let mut pause = POLL_FIRST;
+        while status.scanning || !status.sources.iter().all(is_right) {
+            Rule::CallSucceeds.demand(pause < TIMEOUT, || format!("no scan ends: {status:?}"))?;
+            sleep(pause).await;
+            pause *= 2;
+            status = sources.status(wire::LibraryStatusRequest {}).await?.into_inner();
+        }
+        Ok(())
+    }
+
+    pub async fn set_copy_budget(&self, bytes: u64) -> Result<(), Status> {
+        let request =
+            wire::ConfigureLibraryRequest { copy_budget_bytes: Some(bytes), ..Default::default() };
+        LibraryClient::new(self.channel.clone()).configure(request).await.map(drop)
+    }
+
+    pub async fn songs(&self) -> Result<Vec<Row>, Status> {
+        let request =
+            wire::ListRequest { r#type: "song".into(), limit: PAGE, ..Default::default() };
+        Ok(CatalogClient::new(self.channel.clone()).list(request).await?.into_inner().rows)
+    }
+
+    pub async fn hide(&self, id: &str) -> Result<(), Status> {
+        let request = wire::RemoveItemsRequest { ids: vec![id.into()], ..Default::default() };
+        LibraryClient::new(self.channel.clone()).remove(request).await.map(drop)
+    }
+
+    pub async fn unhide_all(&self, source: &str) -> Result<(), Status> {
+        let source = source.to_owned();
+        let request = wire::ConfigureLibraryRequest { source, restore: true, ..Default::default() };
+        LibraryClient::new(self.channel.clone()).configure(request).await.map(drop)
+    }
+
+    pub async fn add_entry(&self, id: &str) -> Result<(), Status> {
+        let request = wire::AddToPlaylistRequest {
+            playlist: self.playlist.clone(),
+            ids: vec![id.into()],
+            user: ANN.into(),
+            ..Default::default()
+        };
+        self.playlists().add(request).await.map(drop)
+    }
+
+    pub async fn remove_entry(&self, entry: u32) -> Result<(), Status> {
+        let request = wire::RemoveFromPlaylistRequest {
+            playlist: self.playlist.clone(),
+            entries: vec![entry],
+            user: ANN.into(),
+            ..Default::default()
+        };
+        self.playlists().remove(request).await.map(drop)
+    }
+
+    pub async fn entries(&self) -> Result<Vec<PlaylistEntry>, Status> {
+        let playlist = self.playlist.clone();
+        let request =
+            wire::ShowPlaylistRequest { playlist, offset: 0, limit: PAGE, user: ANN.into() };
+        Ok(self.playlists().show(request).await?.into_inner().entries)
+    }
+
+    pub async fn like(&self, user: &str, id: &str) -> Result<(), Status> {
+        let request =
+            wire::LikeRequest { ids: vec![id.into()], user: user.into(), ..Default::default() };
+        self.playlists().like(request).await.map(drop)
+    }
+
+    pub async fn unlike(&self, id: &str) -> Result<(), Status> {
+        let ids = vec![id.into()];
+        let request = wire::LikeRequest { ids, undo: true, user: ANN.into(), ..Default::default() };
+        self.playlists().like(request).await.map(drop)
+    }
+
+    pub async fn likes(&self, user: &str, kind: &str) -> Result<Vec<Row>, Status> {
+        let request =
+            wire::LikesRequest { r#type: kind.into(), offset: 0, limit: PAGE, user: user.into() };
+        Ok(self.playlists().likes(request).await?.into_inner().rows)
+    }
+
+    /// 0 removes a rating.
+    pub async fn rate(&self, user: &str, id: &str, rating: u32) -> Result<(), Status> {
+        let request =
+            wire::RateRequest { id: id.into(), rating, user: user.into(), ..Default::default() };
+        RatingsClient::new(self.channel.clone()).rate(request).await.map(drop)
+    }
+
+    pub async fn ratings(&self, user: &str) -> Result<Vec<RatedRow>, Status> {
+        let request =
+            wire::ListRatingsRequest { limit: PAGE, user: user.into(), ..Default::default() };
+        let listing = RatingsClient::new(self.channel.clone()).list(request).await?.into_inner();
+        Ok(listing.rows.into_iter().filter(|row| row.rating > 0).collect())
+    }
+
+    /// Plays are numbered from 1, in the order of their times.
+    pub async fn record_play(&self, id: &str, number: u64) -> Result<(), Status> {
+        let at_unix = self.cluster.date() - 24 * 3600 + 600 * number as i64;
+        let plays = vec![wire::ReportedPlay { id: id.into(), at_unix, heard_ms: 0 }];
+        let batch = wire::PlayBatch { sender: "phone".into(), number, plays, user: ANN.into() };
+        OfflineClient::new(self.channel.clone()).record(batch).await.map(drop)
+    }
+
+    /// Oldest first.
+    pub async fn plays(&self) -> Result<Vec<Row>, Status> {
+        let request =
+            wire::RecentPlaysRequest { limit: PAGE, user: ANN.into(), ..Default::default() };
+        let list = PlaysClient::new(self.channel.clone()).recent(request).await?.into_inner();
+        Ok(list.plays.into_iter().rev().filter_map(|play| play.song).collect())
+    }
+
+    fn playlists(&self) -> PlaylistsClient<Channel> {
+        PlaylistsClient::new(self.channel.clone())
+    }
+}

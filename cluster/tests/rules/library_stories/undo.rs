@@ -1,0 +1,141 @@
+//! Once the files are as they were, so is what people see.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jam_proto::wire::v1::{PlaylistEntry, Row};
+
+use super::discs::Audio;
+use super::evidence::Evidence;
+use super::fault::{Fault, Rule};
+use super::group_marks::GroupMark;
+use super::node::{can_play, describe};
+use super::song_marks::path_of;
+use super::world::World;
+
+/// What people see after a step.
+#[derive(Clone, Default)]
+pub struct View {
+    pub songs: Vec<Row>,
+    pub entries: Vec<PlaylistEntry>,
+}
+
+/// A moment that the story can return to.
+pub struct Checkpoint {
+    pub world: World,
+    /// The number of the step after which it was made.
+    pub step: usize,
+    songs: Vec<Row>,
+    /// The entries that played the audio that they were made on, by their numbers.
+    entries: BTreeMap<u32, EntryFile>,
+    /// The name of each mark on a group, unless its songs were divided.
+    group_names: Vec<Option<String>>,
+    /// The audio that has since been at other paths. If it is in several files, they may have
+    /// changed places.
+    strayed: BTreeSet<Audio>,
+}
+
+struct EntryFile {
+    audio: Audio,
+    path: String,
+}
+
+impl Checkpoint {
+    /// `made_on` has the audio of each entry.
+    pub fn new(
+        step: usize,
+        world: &World,
+        view: &View,
+        made_on: &[Audio],
+        groups: &[GroupMark],
+    ) -> Self {
+        let mut entries = BTreeMap::new();
+        for (entry, &audio) in view.entries.iter().zip(made_on) {
+            let path = path_of(entry);
+            let is_shown = entry.song.as_ref().and_then(Audio::of) == Some(audio);
+            if is_shown
+                && world.present().any(|(at, it)| it.audio == audio && at.to_string() == path)
+            {
+                entries.insert(entry.entry, EntryFile { audio, path });
+            }
+        }
+
+        let name = |mark: &GroupMark| {
+            (mark.is_available && mark.is_undivided(&world.files)).then(|| mark.name.clone())
+        };
+        Self {
+            world: world.clone(),
+            step,
+            songs: view.songs.clone(),
+            entries,
+            group_names: groups.iter().map(name).collect(),
+            strayed: BTreeSet::new(),
+        }
+    }
+
+    pub fn note_scan(&mut self, world: &World) {
+        let earlier = BTreeSet::from_iter(self.world.present().map(|(at, file)| (at, file.audio)));
+        let new = world.present().filter(|(at, file)| !earlier.contains(&(*at, file.audio)));
+        self.strayed.extend(new.map(|(_, file)| file.audio));
+    }
+
+    pub fn check(
+        &self,
+        view: &View,
+        groups: &[GroupMark],
+        evidence: &Evidence,
+    ) -> Result<(), Fault> {
+        self.check_entries(&view.entries, evidence)?;
+        // A hidden song that has several files may have become another of them.
+        if evidence.hidden.is_empty() {
+            self.check_songs(&view.songs, evidence)?;
+        }
+
+        for (name, mark) in self.group_names.iter().zip(groups) {
+            let Some(name) = name else { continue };
+            let is_back = mark.is_available && mark.name == *name;
+            let what = || {
+                let state = if mark.is_available { "available" } else { "unavailable" };
+                format!("the {:?} was on {name}, and is on {} ({state})", mark.kind, mark.name)
+            };
+            Rule::UndoRestoresLibrary.demand(is_back || mark.has_hidden_songs(evidence), what)?;
+        }
+        Ok(())
+    }
+
+    fn check_entries(&self, entries: &[PlaylistEntry], evidence: &Evidence) -> Result<(), Fault> {
+        for entry in entries {
+            let Some(EntryFile { audio, path }) = self.entries.get(&entry.entry) else { continue };
+            let may_have_swapped = evidence.was_duplicated(*audio) && self.strayed.contains(audio);
+            if may_have_swapped && evidence.hidden.contains(&audio.recording) {
+                continue;
+            }
+
+            let has_audio = entry.song.as_ref().and_then(Audio::of) == Some(*audio);
+            let is_back = has_audio && (may_have_swapped || path_of(entry) == *path);
+            let what = || format!("an entry was {path}, and is {}", path_of(entry));
+            Rule::UndoRestoresPaths.demand(is_back, what)?;
+        }
+        Ok(())
+    }
+
+    fn check_songs(&self, songs: &[Row], evidence: &Evidence) -> Result<(), Fault> {
+        // A song whose file is gone stays listed while it has a copy.
+        if evidence.keeps_copies {
+            return Ok(());
+        }
+
+        let list = |songs: &[Row]| {
+            let name = |row: &Row| {
+                let has_own_id = Audio::of(row).is_some_and(|it| !evidence.was_duplicated(it));
+                let id = if has_own_id { row.id.clone() } else { "song".to_owned() };
+                describe(&Row { id, ..row.clone() })
+            };
+            let mut names = Vec::from_iter(songs.iter().filter(|row| can_play(row)).map(name));
+            names.sort();
+            names
+        };
+        let before = list(&self.songs);
+        let now = list(songs);
+        Rule::UndoRestoresLibrary.demand(before == now, || format!("{before:#?} became {now:#?}"))
+    }
+}
