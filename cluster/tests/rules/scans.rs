@@ -151,10 +151,12 @@ async fn a_file_that_is_gone_is_looked_for_everywhere_and_keeps_its_id() {
     library.expect_scan(3, 1, |music| music.put("A/Live/1.wav", 1, "")).await;
     assert_eq!(ids().await, before);
 
-    // A move between disks is a copy, and later a removal.
+    // A move between disks is a copy, and later a removal. The copy then stands in.
     library.expect_scan(2, 1, |music| music.put("B/2.wav", 2, "")).await;
     library.expect_scan(FOLDERS, 0, |music| music.remove("A/Two/2.wav")).await;
-    assert_eq!(ids().await, before);
+    assert_eq!(ids().await, ["song-1", "song-3", "song-4", "song-5", "song-6"]);
+    jam.done("like song-2").await;
+    assert_eq!(jam.column("id", "likes").await, ["song-6"]);
     assert_eq!(library.status().await.missing, 0);
 }
 

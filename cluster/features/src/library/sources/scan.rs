@@ -375,6 +375,10 @@ impl<'a> Scan<'a> {
             return Ok(());
         }
         self.space -= new;
+
+        // The scan of every folder may take a missing item.
+        let mut items = songs.iter().filter_map(|song| self.library.item(song.item?));
+        self.has_arrivals |= items.any(|item| item.is_missing);
         self.batch.index(songs).await
     }
 

@@ -114,8 +114,13 @@ impl<'a> Song<'a> {
     pub fn is_same(&self, other: &Song) -> bool {
         let ours = &self.tags;
         let theirs = &other.tags;
+        if self.is_unknown_rip() || other.is_unknown_rip() {
+            let files = self.likeness().zip(other.likeness());
+            return files.is_some_and(|(ours, theirs)| ours.is_same_recording(&theirs));
+        }
+
         let is_recoded = self.is_encoded_unlike(other);
-        // The next CD that is ripped without a lookup has the same numbers and names.
+        // Tracks that are only numbered may be any songs.
         let is_numbered = ours.number > 0 && !Likeness::has_placeholder_names(ours);
 
         let same_title = fold(&ours.title) == fold(&theirs.title)
@@ -131,6 +136,15 @@ impl<'a> Song<'a> {
             || (ours.fingerprint() != 0 && ours.fingerprint() == theirs.fingerprint());
 
         same_title && same_length && is_distinctive && self.has_artist_of(other)
+    }
+
+    /// Every CD that is ripped without a lookup has the same album, numbers and titles.
+    fn is_unknown_rip(&self) -> bool {
+        Likeness::has_placeholder_names(&self.tags) && fold(&self.tags.album).starts_with("unknown")
+    }
+
+    fn likeness(&self) -> Option<Likeness> {
+        Some(Likeness::new(self.item.source?, &self.tags))
     }
 
     /// Whether both have the same first artist, or one credit begins with the words of the other.
