@@ -91,9 +91,12 @@ impl Node {
         Ok(())
     }
 
+    /// It may find no song. The checks of the marks then notice if it should have found one.
     pub async fn import(&self, itunes_library: &str) -> Result<(), Fault> {
         fs::write(self.jam.path("Library.xml"), itunes_library).expect("a file");
-        self.jam("import ~/Library.xml").await
+        let ran = self.jam.run("import ~/Library.xml").await;
+        let has_run = ran.code == 0 || ran.stderr.contains("none of these is in the library");
+        Rule::CallSucceeds.demand(has_run, || format!("jam import: {ran:?}"))
     }
 
     async fn jam(&self, command: &str) -> Result<(), Fault> {
