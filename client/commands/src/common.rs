@@ -6,6 +6,7 @@ pub(crate) mod decade;
 pub mod edit;
 pub(crate) mod file_failures;
 pub mod hosted;
+pub(crate) mod library_status;
 pub(crate) mod locations;
 pub mod look;
 pub(crate) mod once;

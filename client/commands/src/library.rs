@@ -7,7 +7,7 @@ pub mod lyrics;
 mod manage;
 pub mod regions;
 pub mod search;
-pub(crate) mod status;
+mod status;
 mod stop;
 
 use std::path::PathBuf;

@@ -12,7 +12,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 use serde_json::error::Category;
 
-use crate::lists::Lists;
+use crate::listing::Lists;
 use crate::ratings::Export;
 
 /// The most objects and arrays of a file. Each takes far more memory than its brackets do.

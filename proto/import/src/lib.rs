@@ -10,6 +10,7 @@
 #![allow(missing_docs, reason = "items are public only for the client and the node")]
 
 pub mod json;
+mod listing;
 pub mod lists;
 pub mod m3u;
 pub mod names;

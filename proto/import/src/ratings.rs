@@ -8,7 +8,7 @@ use jam_proto::playlists::IMPORT_BATCH_MAX;
 use jam_proto::wire::v1::{ImportedRecord, ListedSong};
 use prost::Message;
 
-use crate::lists::listed;
+use crate::listing::listed;
 
 /// At most this many of an album's songs are used to recognise it.
 const ALBUM_SONGS_MAX: usize = 30;

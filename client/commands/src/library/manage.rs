@@ -18,8 +18,8 @@ use serde_json::json;
 
 use super::status;
 use crate::common::catalog::{Catalog, is_id};
-use crate::common::once;
 use crate::common::prompt::confirm;
+use crate::common::{library_status, once};
 
 #[derive(Args, Debug)]
 pub(crate) struct SourceArgs {
@@ -102,7 +102,7 @@ pub(super) async fn source(
         return change_source(options, &mut cluster, args, output).await;
     }
 
-    let sources = status::read(options, &mut cluster).await?.sources;
+    let sources = library_status::read(options, &mut cluster).await?.sources;
     let Some(source) = sources.iter().find(|source| source.name == args.name) else {
         let name = text::clean(&args.name);
         let message = format!("there is no source '{name}'; `jam library status` lists them");
@@ -121,7 +121,7 @@ async fn change_source(
 ) -> Result<(), Failure> {
     let mut result = json!({"name": args.name});
     if args.forget {
-        let sources = status::read(options, cluster).await?.sources;
+        let sources = library_status::read(options, cluster).await?.sources;
         if let Some(source) =
             sources.iter().find(|source| source.name == args.name && !source.online)
         {
@@ -160,7 +160,7 @@ async fn change_source(
 
     // The change is done, whether or not the status for this hint can be read.
     if args.unrestrict
-        && let Ok(status) = status::read(options, cluster).await
+        && let Ok(status) = library_status::read(options, cluster).await
         && status.sources.iter().any(|source| source.name == args.name && !source.moved.is_empty())
     {
         output.remark("songs that came from a restricted source stay restricted; --unrestrict-moved opens them too");
@@ -224,7 +224,7 @@ pub(super) async fn budget(
         configure(options, &mut cluster, request).await?;
         (bytes, format!("copies may take {} on each node", text::bytes(bytes)))
     } else {
-        let status = status::read(options, &mut cluster).await?;
+        let status = library_status::read(options, &mut cluster).await?;
         (status.copy_budget_bytes, status::budget_text(&status))
     };
     output.show(|| json!({"copy_budget_bytes": bytes}), || line);

@@ -12,10 +12,9 @@ use jam_proto::wire::v1::regions_client::RegionsClient;
 use jam_screen::commands::JobKind;
 use serde_json::{Value, json};
 
-use super::status;
 use crate::common::catalog::{Catalog, is_id};
-use crate::common::once;
 use crate::common::run::{Context, Run};
+use crate::common::{library_status, once};
 
 /// The word that removes a rule.
 pub(crate) const NONE: &str = "none";
@@ -107,7 +106,7 @@ pub(crate) async fn run(
 /// Adds the account's region to `jam me export`.
 pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
     let mut cluster = options.find().await?;
-    match status::read(options, &mut cluster).await {
+    match library_status::read(options, &mut cluster).await {
         // A node of an earlier release stores none.
         Err(failure) if failure.code() == ErrorCode::Unimplemented => {}
         status => all["region"] = status?.region.into(),

@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use indicatif::ProgressBar;
 use jam_listener::error::Failure;
-use jam_listener::net::connection::ClusterConnection;
 use jam_listener::options::Options;
 use jam_listener::print::output::{Capture, Output};
 use jam_listener::print::text;
 use jam_proto::wire::v1::sources_client::SourcesClient;
-use jam_proto::wire::v1::{LibraryStatus, LibraryStatusRequest, ScanRequest, SourceStatus};
+use jam_proto::wire::v1::{LibraryStatus, ScanRequest, SourceStatus};
 use serde_json::json;
+
+use crate::common::library_status;
 
 /// The interval grows between these limits, so that the end of a short scan is noticed soon, and a
 /// long scan is not slowed by counting its songs.
@@ -19,7 +20,7 @@ const POLL_INTERVAL_MAX: Duration = Duration::from_millis(400);
 
 pub(super) async fn status(options: &Options, output: Output) -> Result<(), Failure> {
     let mut cluster = options.find_for_operator().await?;
-    let status = read(options, &mut cluster).await?;
+    let status = library_status::read(options, &mut cluster).await?;
     output.show(|| json!(status), || status_text(&status));
     Ok(())
 }
@@ -56,24 +57,12 @@ pub(super) async fn scan(
         tokio::time::sleep(interval).await;
         // Each pause is an eighth longer than the last.
         interval = POLL_INTERVAL_MAX.min(interval * 9 / 8);
-        status = read(options, &mut cluster).await?;
+        status = library_status::read(options, &mut cluster).await?;
     }
     bar.finish_and_clear();
 
     output.show(|| json!(status), || status_text(&status));
     Ok(())
-}
-
-pub(crate) async fn read(
-    options: &Options,
-    cluster: &mut ClusterConnection,
-) -> Result<LibraryStatus, Failure> {
-    cluster.allow_slow_answers();
-    cluster.extend(options.deadline);
-    let asking = cluster.ask("the library's status", async |node, _| {
-        node.service(SourcesClient::new).status(LibraryStatusRequest {}).await
-    });
-    asking.await
 }
 
 fn status_text(status: &LibraryStatus) -> String {

@@ -12,8 +12,8 @@ use super::args::{Page, Which};
 use super::service::{Service, row_of};
 use super::show::entry_json;
 use crate::common::hosted::folders::{MusicFolder, MusicFolders};
+use crate::common::library_status;
 use crate::common::locations::{self, Song};
-use crate::library::status;
 
 /// A warning names this many songs, and counts the rest.
 const NAMES_MAX: usize = 20;
@@ -70,7 +70,7 @@ impl Service<'_> {
             return Ok(folders);
         }
 
-        let library = status::read(self.options, &mut self.catalog.cluster).await?;
+        let library = library_status::read(self.options, &mut self.catalog.cluster).await?;
         let known = library.sources.into_iter().map(|source| source.name);
         let all: Vec<String> = known.chain(used.iter().cloned()).collect();
         let hosted = MusicFolders::find(self.options);

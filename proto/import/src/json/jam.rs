@@ -10,7 +10,7 @@ use jam_proto::wire::v1::{ImportedRecord, ListedSong};
 use serde::Deserialize;
 
 use super::{Collection, clean_text};
-use crate::lists::List;
+use crate::listing::List;
 use crate::ratings::{Export, Marked, is_marked};
 
 #[derive(Default, Deserialize)]

@@ -9,7 +9,7 @@ use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 
 use super::{Collection, clean_text};
-use crate::lists::List;
+use crate::listing::List;
 use crate::ratings::{Export, Marked};
 
 /// Either file. Other services use the same top-level names, so the fields below are required.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_files::{convert, cue, lists, names};
+use jam_files::{convert, cue, lists, names, own};
 use jam_media::{Header, Limits, MoreDetails, Refusal};
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::DETAILS_BYTES_MAX;
@@ -18,7 +18,7 @@ use prost::Message;
 use super::folder::{Folder, Unindexed};
 use super::root::{Root, unreadable};
 use super::walk::{Changed, Images, Siblings, name};
-use super::{Sources, own_files, stamp};
+use super::{Sources, stamp};
 use crate::library::details::{self, LIMITS, paths};
 
 const LEVEL_INTERVAL: Duration = Duration::from_millis(200);
@@ -89,7 +89,7 @@ pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries,
         });
     }
 
-    match own_files::has_own_contents(root, &file.path) {
+    match has_own_contents(root, &file.path) {
         Ok(true) => return Err(refused(None)),
         Ok(false) => {}
         Err(error) => return Err(failed(&file.path, unreadable(error).to_string())),
@@ -127,6 +127,18 @@ pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries,
     });
     songs.retain(|song| !is_too_long(song));
     if songs.is_empty() { Err(refused(left_out)) } else { Ok(Entries { songs, left_out }) }
+}
+
+/// Whether the bytes of a file show that it is Jam's. It opens none that is named like a song.
+/// Blocks.
+pub(super) fn has_own_contents(root: &Root, path: &Path) -> io::Result<bool> {
+    if !own::may_have_own_contents(name(path)) {
+        return Ok(false);
+    }
+
+    // Hashing a whole file may take longer than a guarded read is allowed to.
+    let (file, _) = root.guarded(path, || root.open(path))?;
+    own::has_own_contents(name(path), Cursor::new(file))
 }
 
 /// Reads a header without the limits of a song, since the file may be a cue image. Blocks.

@@ -5,7 +5,6 @@
 //! a look at the disk.
 
 use std::ffi::OsStr;
-use std::io;
 use std::path::Path;
 use std::time::Duration;
 
@@ -18,12 +17,12 @@ use jam_proto::library::Item;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::folder_change::Kind;
 use jam_proto::wire::log::v1::{WithdrawItems, WithdrawnItem};
-use jam_world::Cursor;
 use tokio::time::sleep;
 
 use super::Sources;
 use super::batch::folder_change;
 use super::folder::Folder;
+use super::headers::has_own_contents;
 use super::monitor::INTERVAL;
 use super::root::{Lane, Root};
 use super::walk::name;
@@ -98,18 +97,6 @@ impl Sources {
         let kind = Kind::WithdrawItems(WithdrawItems { items: items.to_vec() });
         self.changes.propose(folder_change(NO_CALLER, kind)).await.map(drop)
     }
-}
-
-/// Whether the bytes of a file show that it is Jam's. It opens none that is named like a song.
-/// Blocks.
-pub(super) fn has_own_contents(root: &Root, path: &Path) -> io::Result<bool> {
-    if !own::may_have_own_contents(name(path)) {
-        return Ok(false);
-    }
-
-    // Hashing a whole file may take longer than a guarded read is allowed to.
-    let (file, _) = root.guarded(path, || root.open(path))?;
-    own::has_own_contents(name(path), Cursor::new(file))
 }
 
 /// Blocks.
