@@ -76,7 +76,7 @@ async fn a_retagged_song_keeps_its_stars_while_a_dropped_one_loses_them() {
     let elsewhere = stage.person("ann");
     write(&elsewhere, "copy.xml", &shorter);
     let shown = elsewhere.text("import ~/copy.xml").await;
-    assert!(shown.contains("removed: song    Zebra"), "{shown}");
+    assert!(shown.contains("removed: song    Kit — Zebra"), "{shown}");
     assert_eq!(titles(&ann, "likes").await, ["Seaport"]);
     assert_eq!(titles(&ann, "rate").await, ["Seaport"]);
 }
@@ -133,7 +133,7 @@ async fn a_song_that_was_removed_by_hand_stays_out_on_every_machine() {
 
     let elsewhere = stage.person("ann");
     write(&elsewhere, "mix.csv", LIKED);
-    let summary = "added 1 song, and left out 1 that you had removed";
+    let summary = "added 1 song, and left out 1 song that you had removed";
     elsewhere.expect_shown("playlist import ~/mix.csv", summary).await;
     assert_eq!(ann.column("title", "playlist show mix").await, ["Harbour", "Déjà vu", "Sap"]);
 }
@@ -192,7 +192,8 @@ async fn a_data_export_moves_playlists_likes_and_ratings_to_another_account() {
     for command in ["playlist show mix", "likes --type album"] {
         assert_eq!(bob.column("id", command).await, ann.column("id", command).await, "{command}");
     }
-    let rated = bob.rows("rate").await.into_iter().find(|row| row["title"] == "Zebra");
-    let rated = rated.expect("a rating");
+    let export = bob.row("me export").await;
+    let ratings = export["ratings"].as_array().expect("a list");
+    let rated = ratings.iter().find(|row| row["title"] == "Zebra").expect("a rating");
     assert_eq!([&rated["rating"], &rated["imported"]["plays"]], [4, 40]);
 }
