@@ -55,7 +55,7 @@ async fn an_account_has_every_field_in_the_shape_of_its_listing() {
     assert_eq!(
         fields.join(" "),
         "app_passwords arrivals complete deleted_playlists devices episodes evenings follows guest_of invites kind likes mixes name \
-         person play_queue playlists plays positions privacy ratings region rooms schedules skips social speakers stations uploads wish_list wishes"
+         person play_queue playlists plays positions privacy ratings region removed_songs rooms schedules skips social speakers stations uploads wish_list wishes"
     );
     for (list, command) in [
         (&all["devices"], "devices"),
