@@ -9,6 +9,7 @@
 //! "can't import FILE:".
 #![allow(missing_docs, reason = "items are public only for the client and the node")]
 
+mod dates;
 pub mod json;
 mod listing;
 pub mod lists;

@@ -11,6 +11,7 @@ use jam_proto::playlists::{ENTRIES_MAX, NAME_BYTES_MAX};
 use jam_proto::wire::v1::ListedSong;
 use prost::Message;
 
+use crate::dates::DateColumn;
 use crate::json;
 use crate::listing::listed;
 pub use crate::listing::{List, Lists};
@@ -82,6 +83,7 @@ fn parse_table(content: &str, wanted: Wanted) -> Result<Lists, String> {
     check_table_size(content)?;
     let rows = table::parse(content).map_err(|error| error.to_string())?;
     let has_dates = rows.iter().any(|row| !row.added.is_empty());
+    let dates = DateColumn::of(rows.iter().map(|row| row.added.as_str()));
 
     let mut songs = Vec::new();
     let mut by_title = BTreeMap::<String, List>::new();
@@ -99,7 +101,7 @@ fn parse_table(content: &str, wanted: Wanted) -> Result<Lists, String> {
             length_ms: length_ms.into(),
         });
 
-        let added_unix = table::unix_secs(&added);
+        let added_unix = dates.unix_secs(&added);
         if has_dates {
             list.added_unix.push(added_unix.unwrap_or(0));
         }
