@@ -6,6 +6,19 @@ use jam_proto::wire::v1::Row;
 
 /// How much of a name is searched for.
 const SEARCH_CHARS_MAX: usize = 200;
+/// An addition to a title names an edition of the same album if it has one of these.
+const EDITIONS: [&str; 10] = [
+    "anniversary",
+    "bonus",
+    "deluxe",
+    "edition",
+    "expanded",
+    "explicit",
+    "original",
+    "reissue",
+    "remaster",
+    "soundtrack",
+];
 
 /// The id of the album with this title that has most of these songs. It is empty if there is none.
 pub fn album_of(title: &str, songs: &[Row]) -> String {
@@ -31,7 +44,7 @@ pub fn album_words(title: &str, artist: &str) -> String {
 pub fn album_named(title: &str, artist: &str, found: &[Row]) -> String {
     let lead = |credit: &str| artist_key(&without_guests(credit));
     let editions = found.iter().filter(|row| {
-        title_key(&row.title) == title_key(title) && lead(&row.artist) == lead(artist)
+        album_key(&row.title) == album_key(title) && lead(&row.artist) == lead(artist)
     });
     let best = editions.min_by_key(|row| name_key(&row.title) != name_key(title));
     best.map(|row| row.id.clone()).unwrap_or_default()
@@ -56,6 +69,16 @@ pub fn artist_named(credit: &str, found: &[Row]) -> String {
 
 fn title_key(title: &str) -> String {
     name_key(without_addition(title))
+}
+
+/// A key that the editions of an album share. Other additions, such as "(Live)" or "(Vol. 2)", make
+/// another album.
+fn album_key(title: &str) -> String {
+    let title = title.to_lowercase();
+    let mut parts = title.split(['(', ')', '[', ']']).filter(|part| !part.is_empty());
+    let name = parts.next();
+    let additions = parts.filter(|part| !EDITIONS.iter().any(|word| part.contains(word)));
+    name_key(&name.into_iter().chain(additions).collect::<String>())
 }
 
 /// A title without an addition in brackets.
@@ -91,6 +114,22 @@ fn without_guests(credit: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_album_stands_only_for_its_own_editions() {
+        for (saved, title, is_same) in [
+            ("Night (Deluxe Edition)", "Night", true),
+            ("Night", "Night [2011 Remaster]", true),
+            ("Night (Live) [Remastered]", "Night (live)", true),
+            ("Night (Live)", "Night", false),
+            ("Hits (Vol. 1)", "Hits (Vol. 2)", false),
+            ("Owls (Blue Album)", "Owls (Green Album)", false),
+        ] {
+            let id = "album-1".to_owned();
+            let row = Row { id, title: title.into(), artist: "Owls".into(), ..Row::default() };
+            assert_eq!(!album_named(saved, "Owls", &[row]).is_empty(), is_same, "{saved}");
+        }
+    }
 
     #[test]
     fn a_starred_credit_names_its_main_artist() {
