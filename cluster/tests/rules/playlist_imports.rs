@@ -154,6 +154,20 @@ async fn a_song_that_only_its_file_had_dropped_comes_back() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_deleted_playlist_stays_out_while_others_of_its_file_are_kept() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    write(&ann, "all.csv", "Title,Artist,Playlist\nHarbour,Zoë Ann,Sea\nZebra,Kit,Zoo\n");
+    ann.all(&["playlist import ~/all.csv", "playlist delete Zoo"]).await;
+
+    ann.expect_shown("playlist import ~/all.csv", "left out the playlist 'Zoo'").await;
+    assert_eq!(titles(&ann, "playlist list").await, ["Sea"]);
+
+    ann.all(&["playlist delete Sea", "playlist import ~/all.csv"]).await;
+    assert_eq!(titles(&ann, "playlist list").await, ["Sea", "Zoo"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_spotify_library_brings_likes_albums_and_artists() {
     let stage = Stage::start(&[]).await;
     let ann = stage.person("ann");

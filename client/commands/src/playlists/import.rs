@@ -39,8 +39,20 @@ impl Service<'_> {
         let song_ids = self.find_songs(&parsed.songs, folder).await?;
 
         let mut import = self.begin_import(&args.file).await?;
+        let playlists = parsed.lists.iter().filter(|list| !list.is_likes);
+        let names = playlists.map(|list| name_for(&list.title, &args.file)).collect();
+        let deleted = self.deleted_lists(&import, names).await?;
+
         let mut has_imported = false;
         for list in &parsed.lists {
+            let name = args.name.clone().unwrap_or_else(|| name_for(&list.title, &args.file));
+            if !list.is_likes && deleted.contains(&name) {
+                self.output.warn(&format!(
+                    "left out the playlist '{name}', which you have deleted; `jam playlist restore` brings it back"
+                ));
+                continue;
+            }
+
             for (position, index) in (1..).zip(&list.songs) {
                 if song_ids[*index].is_empty() {
                     self.show_not_found(position, &parsed.songs[*index]);
@@ -55,7 +67,6 @@ impl Service<'_> {
             let saved = if args.likes || (list.is_likes && args.name.is_none()) {
                 self.import_likes(&import, list, &song_ids).await?
             } else {
-                let name = args.name.clone().unwrap_or_else(|| name_for(&list.title, &args.file));
                 let is_complete = found == list.songs.len();
                 self.import_list(&mut import, name, ids, is_complete).await?
             };
@@ -78,7 +89,7 @@ impl Service<'_> {
             ));
         }
 
-        if !has_imported {
+        if !has_imported && deleted.is_empty() {
             let message = format!(
                 "no song of {path} is in the library, so nothing was imported; `jam library add PATH` uploads music"
             );

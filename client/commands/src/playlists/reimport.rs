@@ -10,6 +10,7 @@ use jam_import::lists::{List, found_ids};
 use jam_import::plan::{Candidate, Likeness, Plan, Record};
 use jam_listener::error::Failure;
 use jam_listener::print::{rows, text};
+use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::{self as wire, Playlist};
 use jam_world::system;
@@ -17,6 +18,7 @@ use jam_world::system;
 use self::record::Records;
 use super::args::{Page, Which};
 use super::service::{AT_END, Service, row_of};
+use super::trash::deleted_row;
 
 /// The import of one file.
 pub(super) struct Import {
@@ -98,6 +100,32 @@ impl Service<'_> {
         let file = system::real_path(file).unwrap_or_else(|_| file.to_owned());
         let file = file.to_string_lossy().into_owned();
         Ok(Import { file, records, owned, request_id: self.request_id.clone(), lists: 0 })
+    }
+
+    /// Those of a file's lists that the user has deleted while keeping others. If none is left, the
+    /// user is starting again, and gets them all.
+    pub(super) async fn deleted_lists(
+        &mut self,
+        import: &Import,
+        mut names: BTreeSet<String>,
+    ) -> Result<BTreeSet<String>, Failure> {
+        let listed = names.len();
+        for OwnedPlaylist { list, record } in &import.owned {
+            names.remove(&row_of(list).title);
+            if let Some(record) = record {
+                names.remove(&record.name);
+            }
+        }
+        if names.is_empty() || names.len() == listed {
+            return Ok(BTreeSet::new());
+        }
+
+        let deleted = match self.deleted(Page::default()).await {
+            Err(failure) if failure.code() == ErrorCode::Unimplemented => Vec::new(),
+            reply => reply?,
+        };
+        let titles = deleted.iter().map(|list| deleted_row(list).title);
+        Ok(titles.filter(|title| names.contains(title)).collect())
     }
 
     /// Stores one list of the file, in a new playlist or in that of an earlier import.

@@ -109,7 +109,7 @@ impl Service<'_> {
         Ok(deleted.playlist.unwrap_or_default())
     }
 
-    async fn deleted(&mut self, page: Page) -> Result<Vec<DeletedPlaylist>, Failure> {
+    pub(super) async fn deleted(&mut self, page: Page) -> Result<Vec<DeletedPlaylist>, Failure> {
         pages(page, async |offset, limit| {
             let request = wire::ListTrashRequest { offset, limit, user: self.user.clone() };
             let cluster = &mut self.catalog.cluster;
@@ -127,7 +127,7 @@ fn client(node: &NodeClient) -> TrashClient<Signed> {
     node.service(TrashClient::new).max_decoding_message_size(PAGE_BYTES_MAX)
 }
 
-fn deleted_row(deleted: &DeletedPlaylist) -> Row {
+pub(super) fn deleted_row(deleted: &DeletedPlaylist) -> Row {
     deleted.playlist.as_ref().map(row_of).unwrap_or_default()
 }
 
