@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jam_proto::wire::v1::Row;
+use unicode_normalization::UnicodeNormalization;
 
 /// How much of a name is searched for.
 const SEARCH_CHARS_MAX: usize = 200;
@@ -68,13 +69,13 @@ pub fn artist_named(credit: &str, found: &[Row]) -> String {
 }
 
 fn title_key(title: &str) -> String {
-    name_key(without_addition(title))
+    name_key(&without_accents(without_addition(title)))
 }
 
 /// A key that the editions of an album share. Other additions, such as "(Live)" or "(Vol. 2)", make
 /// another album.
 fn album_key(title: &str) -> String {
-    let title = title.to_lowercase();
+    let title = without_accents(title).to_lowercase();
     let mut parts = title.split(['(', ')', '[', ']']).filter(|part| !part.is_empty());
     let name = parts.next();
     let additions = parts.filter(|part| !EDITIONS.iter().any(|word| part.contains(word)));
@@ -89,15 +90,21 @@ fn without_addition(title: &str) -> &str {
 /// A name for comparisons: in lower case, without spaces and punctuation. A name that has only
 /// punctuation keeps it.
 fn name_key(name: &str) -> String {
-    let letters = name.to_lowercase().replace(|letter: char| !letter.is_alphanumeric(), "");
+    let letters: String =
+        name.to_lowercase().nfc().filter(|letter| letter.is_alphanumeric()).collect();
     if letters.is_empty() { name.trim().to_owned() } else { letters }
 }
 
 /// A looser [`name_key`] for artists. The library shows only one spelling of names that differ in
-/// "The" and "&".
+/// accents, "The" and "&".
 fn artist_key(name: &str) -> String {
-    let name = name.to_lowercase().replace('&', "and");
+    let name = without_accents(name).to_lowercase().replace('&', "and");
     name_key(name.strip_prefix("the ").or(name.strip_suffix(", the")).unwrap_or(&name))
+}
+
+/// Keeps the marks of scripts such as Japanese, in which they make other letters.
+fn without_accents(name: &str) -> String {
+    name.nfd().filter(|letter| !matches!(letter, '\u{300}'..='\u{36f}')).collect()
 }
 
 /// Cuts a credit off at "feat.". That word counts only between two names, so Little Feat stays
@@ -121,6 +128,8 @@ mod tests {
             ("Night (Deluxe Edition)", "Night", true),
             ("Night", "Night [2011 Remaster]", true),
             ("Night (Live) [Remastered]", "Night (live)", true),
+            ("Noël", "Noe\u{308}l", true),
+            ("Noël", "Noel", true),
             ("Night (Live)", "Night", false),
             ("Hits (Vol. 1)", "Hits (Vol. 2)", false),
             ("Owls (Blue Album)", "Owls (Green Album)", false),
@@ -137,6 +146,8 @@ mod tests {
             ("Night Ferry Feat. Kit & Elm", "Night Ferry"),
             ("Owls, The (ft. Kit)", "The Owls"),
             ("Elm and Oak", "Elm & Oak"),
+            ("Zoë", "Zoe\u{308}"),
+            ("Ötzi", "Otzi"),
             ("Little Feat", "Little Feat"),
             ("Little Feat feat. Kit", "Little Feat"),
             ("Little Feat & Kit", "Little Feat & Kit"),
