@@ -144,6 +144,7 @@ async fn an_export_places_each_source_and_names_the_missing_songs() {
     let both = "playlist export mix --prefix /sd/a --prefix usb=/sd/b";
     assert_eq!(ann.column("location", both).await, ["/sd/a/#1.mp3", "/sd/b/Sap.mp3"]);
     ann.expect_shown("playlist export mix --prefix ~/", "lacks 1 song").await;
+    assert!(!ann.typed("playlist export mix --prefix ..").await.contains("lacks"));
     ann.expect_shown("playlist export mix --prefix ubs=/sd", "no source 'ubs'").await;
 
     let playlist = ann.row("playlist list").await;

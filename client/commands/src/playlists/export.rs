@@ -121,8 +121,10 @@ impl Service<'_> {
     }
 
     /// Checks the paths whose folder exists on this machine. Any other may be on another device.
+    /// A relative one starts at the place of the exported list, which is unknown.
     fn warn_of_absent_files(&self, entries: &[PlaylistEntry], folders: &Folders) {
-        for (source, folder) in folders.0.iter().filter(|(_, folder)| folder.is_dir()) {
+        let local = folders.0.iter().filter(|(_, folder)| folder.is_absolute() && folder.is_dir());
+        for (source, folder) in local {
             let is_absent = |entry: &&PlaylistEntry| {
                 entry.song.as_ref().is_some_and(|song| song.source == *source)
                     && matches!(folders.place(entry), Place::File(path) if !Path::new(&path).is_file())
