@@ -154,6 +154,21 @@ async fn a_song_that_only_its_file_had_dropped_comes_back() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_retagged_song_keeps_its_entry_when_another_song_matches_its_row() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    write(&ann, "mix.csv", "Title,Artist\nHarbour,Zoë Ann\nZebra,Kit\n");
+    ann.all(&["playlist import ~/mix.csv"]).await;
+    retag(&stage, &ann).await;
+    ann.all(&["playlist import ~/mix.csv"]).await;
+
+    let tags = [("TIT2", "Harbour"), ("TPE1", "Zoë Ann"), ("TALB", "Live")];
+    write_song(&stage.file("Zoë Ann/Live/Harbour.mp3"), &tags, 10);
+    ann.all(&["library scan --wait", "playlist import ~/mix.csv"]).await;
+    assert_eq!(ann.column("title", "playlist show mix").await, ["Seaport", "Zebra"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_deleted_playlist_stays_out_while_others_of_its_file_are_kept() {
     let stage = Stage::start(&[]).await;
     let ann = stage.person("ann");

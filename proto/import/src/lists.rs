@@ -15,6 +15,7 @@ use crate::dates::DateColumn;
 use crate::json;
 use crate::listing::listed;
 pub use crate::listing::{List, Lists};
+use crate::ratings::hash;
 
 /// The bytes that a song's Protobuf tag and length take in a request.
 const FRAMING_BYTES: usize = 4;
@@ -219,6 +220,12 @@ pub fn with_plain_path(song: &ListedSong) -> ListedSong {
 /// for a song that was not.
 pub fn found_ids(songs: &[usize], ids: &[String]) -> Vec<String> {
     songs.iter().map(|index| ids[*index].clone()).filter(|id| !id.is_empty()).collect()
+}
+
+/// What recognizes a row in a later version of its file. It is stored, so it must not change.
+pub fn row_key(song: &ListedSong) -> u64 {
+    let ListedSong { path, isrc, artist, title, album, length_ms } = song;
+    hash(&[path, isrc, artist, title, album, &length_ms.to_string()])
 }
 
 /// As many of the first songs as fit into one request.

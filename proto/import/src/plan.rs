@@ -18,6 +18,9 @@ pub struct Record {
     pub name: String,
     /// The ids of the imported songs, in order.
     pub songs: Vec<String>,
+    /// The song that each row of the file went to, by [`crate::lists::row_key`].
+    #[serde(default)]
+    pub rows: BTreeMap<u64, String>,
 }
 
 /// A playlist of the user that has, or once had, the name of the list.
@@ -78,6 +81,28 @@ impl Candidate {
     /// the last import may match better, and is the same song all the same.
     pub fn as_shown(&self, ids: &[String]) -> Vec<String> {
         ids.iter().map(|id| self.compared.get(id).map_or(id, |song| &song.id).clone()).collect()
+    }
+
+    /// Keeps each row of the same file with the song that it went to, while the playlist can play
+    /// that. After a retag, the row may match another song although the file has dropped nothing.
+    /// `keys` has the row of each of the new songs.
+    pub fn keep_rows(&self, new: &mut Record, keys: &[u64]) {
+        if let Some(old) = self.record.as_ref().filter(|old| old.file == new.file) {
+            let available = self.entries.iter().filter(|entry| is_available(entry));
+            let available: BTreeSet<&str> = available.map(song_of).collect();
+            new.rows = old.rows.clone();
+            new.rows.retain(|_, id| available.contains(id.as_str()));
+        }
+
+        let shown = self.as_shown(&new.songs);
+        for (index, (key, id)) in keys.iter().zip(shown).enumerate() {
+            match new.rows.get(key) {
+                Some(earlier) => new.songs[index].clone_from(earlier),
+                None => {
+                    new.rows.insert(*key, id);
+                }
+            }
+        }
     }
 
     fn songs(&self) -> Vec<String> {
@@ -187,7 +212,7 @@ mod tests {
     /// Each letter is a song.
     fn record(file: &str, songs: &str) -> Record {
         let songs = songs.chars().map(String::from).collect();
-        Record { file: file.to_owned(), name: "mix".to_owned(), songs }
+        Record { file: file.to_owned(), name: "mix".to_owned(), songs, rows: BTreeMap::new() }
     }
 
     /// The song `?` has lost its file.

@@ -151,7 +151,7 @@ impl Keys {
     }
 }
 
-fn hash(parts: &[&str]) -> u64 {
+pub(crate) fn hash(parts: &[&str]) -> u64 {
     let hash = blake3::hash(parts.join("\0").as_bytes());
     hash.as_bytes()[..HASH_BYTES].iter().fold(0, |sum, byte| (sum << 8) | u64::from(*byte))
 }

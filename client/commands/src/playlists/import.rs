@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use jam_files::{lists, location};
 use jam_import::lists::{
-    Wanted, first_batch, fits_request, found_ids, has_lost_letters, name_for, parse,
+    Wanted, first_batch, fits_request, found_ids, has_lost_letters, name_for, parse, row_key,
     with_plain_path,
 };
 use jam_listener::error::{Failure, malformed};
@@ -68,7 +68,9 @@ impl Service<'_> {
                 self.import_likes(&import, list, &song_ids).await?
             } else {
                 let is_complete = found == list.songs.len();
-                self.import_list(&mut import, name, ids, is_complete).await?
+                let rows = list.songs.iter().filter(|index| !song_ids[**index].is_empty());
+                let keys: Vec<_> = rows.map(|index| row_key(&parsed.songs[*index])).collect();
+                self.import_list(&mut import, name, ids, &keys, is_complete).await?
             };
             self.show_imported(&saved, found, list.songs.len());
             has_imported = true;

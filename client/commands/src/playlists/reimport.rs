@@ -3,7 +3,7 @@
 
 mod record;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use jam_import::lists::{List, found_ids};
@@ -129,25 +129,29 @@ impl Service<'_> {
     }
 
     /// Stores one list of the file, in a new playlist or in that of an earlier import.
-    /// `is_complete` says that every song of the list was found.
+    /// `keys` has the row of each id, and `is_complete` says that every song was found.
     pub(super) async fn import_list(
         &mut self,
         import: &mut Import,
         name: String,
         ids: Vec<String>,
+        keys: &[u64],
         is_complete: bool,
     ) -> Result<Playlist, Failure> {
         import.lists += 1;
-        let mut record = Record { file: import.file.clone(), name, songs: ids };
+        let file = import.file.clone();
+        let mut record = Record { file, name, songs: ids, rows: BTreeMap::new() };
 
         let list = match self.take_earlier(import, &record).await? {
             Some(earlier) => {
                 let state = format!("{} {}", row_of(&earlier.list).id, earlier.list.revision);
                 self.begin_step(&import.request_id, &state);
+                earlier.keep_rows(&mut record, keys);
                 self.update_playlist(earlier, &mut record, is_complete).await?
             }
             None => {
                 self.begin_step(&import.request_id, &import.lists.to_string());
+                record.rows = keys.iter().copied().zip(record.songs.clone()).collect();
                 let name = record.name.clone();
                 let ids = record.songs.clone();
                 self.create(wire::CreatePlaylistRequest { name, ids, ..Default::default() }).await?

@@ -28,7 +28,8 @@ pub(super) fn lists(reader: &Reader, parsed: Lists, ids: &[String], file: &str) 
     for list in parsed.lists {
         let name = name_for(&list.title, Path::new(file));
         let songs = found_ids(&list.songs, ids);
-        let record = Record { file: String::new(), name: name.clone(), songs };
+        let record =
+            Record { file: String::new(), name: name.clone(), songs, rows: BTreeMap::new() };
 
         let namesakes =
             candidates.entry(name.clone()).or_insert_with(|| namesakes(reader, &owned, &name));
