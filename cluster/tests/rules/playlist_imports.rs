@@ -98,6 +98,23 @@ async fn an_import_keeps_hidden_songs_and_what_another_library_brought() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_import_joins_the_marks_on_another_file_of_a_song() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    ann.all(&["like harbour", "rate 2 harbour"]).await;
+    fs::copy(stage.file(HARBOUR), stage.file("Harbour.mp3")).expect("a copy");
+    ann.all(&["library scan --wait"]).await;
+    fs::remove_file(stage.file(HARBOUR)).expect("a song");
+    ann.all(&["library scan --wait"]).await;
+
+    write(&ann, "a.xml", &itunes("A", &[("Harbour", "Zoë Ann")]));
+    ann.all(&["import ~/a.xml", "import ~/a.xml"]).await;
+    assert_eq!(titles(&ann, "likes").await, ["Harbour"]);
+    assert_eq!(titles(&ann, "rate").await, ["Harbour"]);
+    assert_eq!(ann.row("rate").await["rating"], 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn imported_likes_keep_their_dates_and_no_import_brings_back_an_unliked_song() {
     let stage = Stage::start(&[]).await;
     let ann = stage.person("ann");

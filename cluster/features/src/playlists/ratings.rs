@@ -3,7 +3,7 @@
 use jam_engine::error::api_error::ApiError;
 use jam_proto::command::Rejection;
 use jam_proto::level::FeatureLevel;
-use jam_proto::library::{PlaylistId, Selection};
+use jam_proto::library::{ItemId, PlaylistId, Selection};
 use jam_proto::playlists::{Mark, Ratings, Subject};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::SetRating;
@@ -35,10 +35,32 @@ impl Change for wire::ImportRatingsRequest {
 
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
         expect_level(reader, "import")?;
-        let batch = Self { user: String::new(), ..*self };
+        let mut batch = Self { user: String::new(), ..*self };
+        let ratings = reader.state.playlists().ratings_of(reader.state.core(), &reader.user);
+        for record in &mut batch.records {
+            if let Some(file) = other_marked_file(reader, &ratings, &record.id) {
+                record.id = file.to_string();
+            }
+        }
+
         // The id is used only if this change creates the caller's list of likes.
         Ok((PlaylistId(rand::random()), Kind::ImportRatings(batch)))
     }
+}
+
+/// If the song `id` has no marks, another file of it that has some. An import goes there, since it
+/// would otherwise list the song twice, and bring back a rating that the caller has removed.
+fn other_marked_file(reader: &Reader, ratings: &Ratings, id: &str) -> Option<ItemId> {
+    let has_marks = |file: ItemId| {
+        ratings.imported(Subject::Song(file)).is_some()
+            || ratings.rating(Subject::Song(file)) != 0
+            || reader.state.playlists().likes(&reader.user, file)
+    };
+    let may_mark = |file: ItemId| reader.state.song_for(&reader.viewer, file).is_ok();
+
+    let id = ItemId::parse(id).filter(|id| may_mark(*id) && !has_marks(*id))?;
+    let files = encodings::sharing_marks(&reader.state, id);
+    files.into_iter().find(|file| has_marks(*file) && may_mark(*file))
 }
 
 /// A page of the caller's ratings: all of them, or those of the requested ids.
