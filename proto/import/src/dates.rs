@@ -1,5 +1,5 @@
-//! Reads a column of dates. A spreadsheet saves them in the order of its region, so one date such as
-//! 01/02/2024 is ambiguous, but others of its column may show which number is the month.
+//! Reads a column of dates. A spreadsheet saves them in the order of its region, so one date such
+//! as 01/02/2024 is ambiguous, but others of its column may show which number is the month.
 
 use jam_files::table::unix_secs;
 
