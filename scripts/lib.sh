@@ -1,5 +1,7 @@
 # What the scripts share. Source it; it changes into the top of the tree.
 set -euo pipefail
+# With this variable, `cd` prints its folder, and may choose another one.
+unset CDPATH
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 say() { printf '%s\n' "$*"; }
@@ -129,7 +131,7 @@ cargo_tool() {
     ! command -v "$1" >/dev/null || return 0
     note "installing $1 $2"
     if command -v micromamba >/dev/null && micromamba create -qy -p "$root" -c conda-forge "$1=$2" >&2; then return; fi
-    cargo install --locked --debug --root "$root" "$1@$2" >&2 || die "could not install $1"
+    env -u CARGO_BUILD_TARGET_DIR cargo install --locked --debug --root "$root" "$1@$2" >&2 || die "could not install $1"
 }
 
 need_nextest() { cargo_tool cargo-nextest 0.9.132; }
@@ -158,6 +160,8 @@ is_checked_rust() { [[ $(rustc --version) = "rustc $checked_rust."* ]]; }
 need_rust() {
     command -v cargo >/dev/null || PATH=$PATH:${CARGO_HOME:-$HOME/.cargo}/bin
     command -v cargo >/dev/null || die "Rust is missing; see https://rustup.rs"
+    # The scripts look for programs there, whatever `build.target-dir` the user has configured. CARGO_TARGET_DIR overrides both.
+    export CARGO_BUILD_TARGET_DIR=$PWD/target
     # `--version` names it. Only the programs themselves are built again when it changes, not their libraries.
     JAM_COMMIT=$(commit)
     export JAM_COMMIT

@@ -122,6 +122,7 @@ stage_processes() { tests --test-threads $((3 * $(nproc))) -E "$process_tests"; 
 
 stage_unit() {
     python3 -B scripts/test.d/test_witness.py --quiet
+    python3 -B scripts/test.d/test_party.py --quiet
     tests --test-threads $((2 * $(nproc))) -E "$unit_tests"
 }
 

@@ -1,0 +1,58 @@
+"""scripts/party starts what it has built, whatever the user's settings. A stand-in for Cargo compiles nothing."""
+
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+SCRIPTS = Path(__file__).resolve().parent.parent
+STAND_INS = {
+    # CONFIGURED_TARGET_DIR stands for `build.target-dir`. Cargo gives the three settings this precedence.
+    "cargo": """
+        debug=${CARGO_TARGET_DIR:-${CARGO_BUILD_TARGET_DIR:-${CONFIGURED_TARGET_DIR:-target}}}/debug
+        mkdir -p "$debug" && ln -s "$(command -v arguments)" "$debug/jam"
+    """,
+    "arguments": 'printf "%s\\n" "$@"',
+    "rustc": "echo rustc 1.0.0",
+    "dpkg-query": "echo installed",
+}
+
+
+class Party(unittest.TestCase):
+    def expect_party(self, variables):
+        with tempfile.TemporaryDirectory() as folder:
+            home = Path(folder).resolve()
+            clone = home / "my clone"
+            for name in ["party", "lib.sh", "test.d/dependency-cache.sh"]:
+                copy = clone / "scripts" / name
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy(SCRIPTS / name, copy)
+
+            (home / "My Music").mkdir()
+            (home / "bin").mkdir()
+            for name, body in STAND_INS.items():
+                (home / "bin" / name).write_text(f"#!/bin/sh\n{body}\n")
+                (home / "bin" / name).chmod(0o755)
+
+            env = {"HOME": str(home), "PATH": f"{home}/bin:{os.environ['PATH']}"} | variables
+            command = ["scripts/party", "../My Music"]
+            ran = subprocess.run(command, cwd=clone, env=env, capture_output=True, text=True, check=False)
+
+        fallback = f"--fallback-music=bundled-tunes={clone}/docs/tunes"
+        self.assertEqual(ran.stdout.splitlines(), ["host", fallback, "../My Music"], ran.stderr)
+        self.assertNotIn("does not exist", ran.stderr)
+
+    def test_cdpath_is_ignored(self):
+        self.expect_party({"CDPATH": "."})
+
+    def test_a_configured_target_folder_is_overridden(self):
+        self.expect_party({"CONFIGURED_TARGET_DIR": "shared"})
+
+    def test_the_target_folder_of_the_environment_is_used(self):
+        self.expect_party({"CARGO_TARGET_DIR": "out"})
+
+
+if __name__ == "__main__":
+    unittest.main()
