@@ -33,6 +33,9 @@ pub struct HostArgs {
     /// Play this folder if the party has no other music, and the named folders have no songs
     #[arg(long, hide_short_help = true, value_name = "[NAME=]DIR")]
     pub(crate) fallback_music: Option<PathBuf>,
+    /// Why the party plays that folder, if it does.
+    #[arg(skip)]
+    pub(crate) fallback_reason: Option<String>,
     /// Play the songs and playlists of a Subsonic server, such as Navidrome; asks for the password
     #[arg(long, value_name = "URL", hide_env_values = true)]
     pub(crate) subsonic: Option<String>,

@@ -38,12 +38,10 @@ pub(super) fn apply(options: &Options, args: &mut HostArgs, earlier: &State) {
         reasons.push("no music folder was named".to_owned());
     }
 
-    options.output().warn(&format!(
-        "{}, so Jam plays {}; for your own music, quit and start again with its folder",
-        reasons.join(" and "),
-        text::path(&fallback.path),
-    ));
+    let reason = reasons.join(" and ");
+    options.output().warn(&format!("{reason}, so Jam plays {}", text::path(&fallback.path)));
     args.folders = vec![word];
+    args.fallback_reason = Some(reason);
 }
 
 fn takes_music_from_elsewhere(args: &HostArgs) -> bool {

@@ -155,6 +155,11 @@ async fn report_scan(party: &Party<'_>, status: &wire::LibraryStatus, state: &St
         let flag = flag_for_this_party(party.folder, state.is_joined);
         text += &format!("\nIf that music is on this machine, quit and run `jam host{flag} DIR`.");
     }
+    // In a small terminal, the QR code has pushed the first warning out of sight.
+    if let Some(reason) = &party.args.fallback_reason {
+        text += &format!("\nThis is fallback music, because {reason}.");
+        text += " For your own music, quit and start again with its folder.";
+    }
     notice(&party.user, "library", &text).await;
 }
 

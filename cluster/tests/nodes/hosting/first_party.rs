@@ -17,6 +17,8 @@ async fn the_script_plays_the_tunes_until_there_is_music_and_jam_host_continues(
     playing(&ann).await;
     let errors = ann.read("errors");
     assert!(errors.contains("Songs does not exist, so Jam plays"), "{errors}");
+    let library = ann.notice("library").await;
+    assert!(library.contains("because Songs does not exist"), "{library}");
     ann.jam(&["like", "Slow Tide"]);
     assert!(host.end(Signal::INT).success());
 
