@@ -13,6 +13,8 @@ use super::args::HostArgs;
 use super::folder::State;
 use super::sources;
 
+const ONLY_LINKS: &str = "has no songs (Jam does not follow its links to other folders)";
+
 /// Puts the fallback in place of the named folders, if the party would otherwise be silent.
 ///
 /// It never replaces the music of an earlier run, whose drive may only be away.
@@ -28,6 +30,7 @@ pub(super) fn apply(options: &Options, args: &mut HostArgs, earlier: &State) {
         // `Sources::ask` reports a folder that is wrong in any other way.
         let Ok(folder) = sources::parse_folder(named) else { return };
         let problem = match has_song(&folder.path) {
+            Ok(false) if has_link_to_folder(&folder.path) => ONLY_LINKS,
             Ok(false) => "has no songs",
             Err(error) if error.kind() == ErrorKind::NotFound => "does not exist",
             Ok(true) | Err(_) => return,
@@ -76,6 +79,11 @@ fn has_song(folder: &Path) -> io::Result<bool> {
     Ok(false)
 }
 
+fn has_link_to_folder(folder: &Path) -> bool {
+    let Ok(entries) = fs::read_dir(folder) else { return false };
+    entries.flatten().map(|entry| entry.path()).any(|path| path.is_symlink() && path.is_dir())
+}
+
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;
@@ -89,6 +97,8 @@ mod tests {
             fs::write(music.path().join(name), "")?;
         }
         assert!(!has_song(music.path())?);
+        assert!(has_link_to_folder(music.path()));
+        assert!(!has_link_to_folder(&music.path().join("Owls")));
 
         fs::write(music.path().join("Owls/Night/01.FLAC"), "")?;
         assert!(has_song(music.path())?);
