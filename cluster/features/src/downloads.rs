@@ -22,7 +22,7 @@ use tonic::{Request, Response, Status};
 
 use crate::changes::{Changes, author, viewer};
 use crate::library::catalog::SmartLists;
-use crate::library::rows;
+use crate::library::{encodings, rows};
 use crate::plays::operation;
 
 const PAGE_SONGS: usize = 500;
@@ -240,7 +240,8 @@ fn group_contents<'a>(
 
 /// The songs of a playlist, without those that the viewer may not use.
 fn listed<'a>(state: &'a Shard, viewer: &Viewer, list: &Playlist) -> Contents<'a> {
-    let items = list.entries.iter().filter_map(|entry| state.song_for(viewer, entry.item).ok());
+    let entries = encodings::shown_entries(state, viewer, list);
+    let items = entries.filter_map(|entry| state.song_for(viewer, entry.item).ok());
     Contents { title: list.name.clone(), items: items.collect() }
 }
 

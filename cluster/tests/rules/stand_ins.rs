@@ -130,6 +130,27 @@ async fn a_copy_on_another_album_stands_in_for_a_removed_song() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_stand_in_that_has_marks_of_its_own_is_listed_once() {
+    let home = Home::with_marked_song().await;
+    home.music.put("Hits/7.wav", 1, "TIT2=Twilight|TPE1=Owls|TALB=Hits|TRCK=7");
+    home.scan().await;
+    let copy = home.id("songs", "Twilight").await;
+    for command in ["like", "rate 2"] {
+        home.jam.done(&format!("{command} {copy}")).await;
+    }
+
+    home.music.remove("Owls/1.wav");
+    home.scan().await;
+    home.expect_marked("Twilight", "Hits/7.wav").await;
+    assert_eq!(home.jam.column("title", "playlist show likes").await, ["Twilight"]);
+
+    home.music.put("Owls/1.wav", 1, DUSK);
+    home.scan().await;
+    assert_eq!(home.jam.column("title", "likes").await, ["Twilight", "Dusk"]);
+    assert_eq!(home.jam.column("title", "rate").await, ["Dusk", "Twilight"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn another_artists_song_of_the_same_names_and_length_never_stands_in() {
     let home = Home::with_marked_song().await;
     let namesake = DUSK.replace("Owls", "Owlsley");

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use jam_features::library::encodings::shown_entries;
 use jam_proto::library::{GroupKind, ItemId};
 use jam_subsonic::{Element, Error};
 
@@ -134,7 +135,7 @@ pub(super) fn starred(view: &View, style: Style) -> Answer {
     };
 
     let likes = view.state.playlists().likes_of(&view.user);
-    let entries = likes.iter().flat_map(|list| list.entries.iter());
+    let entries = likes.into_iter().flat_map(|list| shown_entries(&view.state, &view.viewer, list));
     let songs: Vec<_> = entries.filter_map(|entry| Some(view.marked(entry.item)?.id)).collect();
 
     Ok(Element::new()

@@ -1,11 +1,15 @@
 //! What the files of a song share. Likes, ratings and plays are stored by file, but lists show only
 //! the best file, or the one that stands in.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jam_proto::library::{Item, ItemId, Library, Source, Viewer};
-use jam_proto::playlists::{Ratings, Subject};
+use jam_proto::playlists::{Entry, Playlist, Ratings, Subject};
 use jam_proto::shard::Shard;
+
+/// Every page of the likes looks for repeats, so it finds the stand-ins of at most this many songs.
+const AWAY_LIKES_MAX: usize = 5_000;
 
 /// An item, and then the other encodings of its song.
 pub fn all(state: &Shard, id: ItemId) -> impl Iterator<Item = ItemId> {
@@ -18,12 +22,47 @@ pub fn sharing_marks(state: &Shard, id: ItemId) -> Vec<ItemId> {
     let library = state.library();
     let mut ids: Vec<_> = all(state, id).collect();
     for other in library.item(id).into_iter().flat_map(|item| library.relatives(item)) {
-        let is_away = library.is_gone(other) || !state.state_of(other).is_playable();
-        if is_away && !ids.contains(&other.id) {
+        if is_away(state, other) && !ids.contains(&other.id) {
             ids.push(other.id);
         }
     }
     ids
+}
+
+/// The entries of a list that a viewer is shown. The likes have a stand-in only once.
+pub fn shown_entries<'a>(
+    state: &Shard,
+    viewer: &Viewer,
+    list: &'a Playlist,
+) -> impl Iterator<Item = &'a Entry> + use<'a> {
+    let repeated = repeated_likes(state, viewer, list);
+    list.entries.iter().filter(move |entry| !repeated.contains(&entry.id))
+}
+
+/// The ids of the likes whose stand-in is liked too, or stands in for a later like. Any other
+/// playlist may have a song twice.
+pub(crate) fn repeated_likes(state: &Shard, viewer: &Viewer, list: &Playlist) -> BTreeSet<u32> {
+    let mut repeated = BTreeSet::new();
+    if !list.is_likes {
+        return repeated;
+    }
+
+    let items = list.entries.iter().filter_map(|entry| state.library().item(entry.item));
+    let mut stand_ins = BTreeSet::new();
+    for item in items.filter(|item| is_away(state, item)).take(AWAY_LIKES_MAX) {
+        let Some(stand_in) = state.stand_in(viewer, item) else { continue };
+        // In a list of likes, each entry has the number of its item.
+        let is_shown_itself =
+            list.entries.contains(stand_in.id.0) && state.stand_in(viewer, stand_in).is_none();
+        if is_shown_itself || !stand_ins.insert(stand_in.id) {
+            repeated.insert(item.id.0);
+        }
+    }
+    repeated
+}
+
+fn is_away(state: &Shard, item: &Item) -> bool {
+    state.library().is_gone(item) || !state.state_of(item).is_playable()
 }
 
 /// The current id of an item, or that of the item which has replaced it.

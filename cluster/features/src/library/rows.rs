@@ -99,13 +99,14 @@ pub fn playlist(state: &Shard, viewer: &Viewer, list: &Playlist) -> Row {
     let entries = list.entries.iter().take(COVER_CANDIDATES);
     let mut candidates = entries.filter_map(|entry| state.song_for(viewer, entry.item).ok());
     let with_cover = candidates.find(|item| item.details().has_cover);
+    let repeated = encodings::repeated_likes(state, viewer, list);
 
     Row {
         r#type: "playlist".to_owned(),
         id: if list.is_likes { LIKES.to_owned() } else { list.id.to_string() },
         title: list.name.clone(),
         artist: state.name_of(&list.owner).to_owned(),
-        songs: list.entries.len() as u32,
+        songs: (list.entries.len() - repeated.len()) as u32,
         length_ms: list.entries.length_ms(),
         cover: with_cover.map(|item| item.id.to_string()).unwrap_or_default(),
         added_unix: list.created_unix,

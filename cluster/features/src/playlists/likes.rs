@@ -14,6 +14,7 @@ use jam_proto::wire::v1::{self as wire, Row};
 use super::edits::{Change, ForLog, songs};
 use super::reader::{Reader, expect_one_page, not_an_id, page_size};
 use crate::library::catalog::group_row;
+use crate::library::encodings::shown_entries;
 
 /// A caller's marks by their current ids. Renames can make one album or artist out of several that
 /// were saved.
@@ -100,11 +101,12 @@ pub(super) fn list(reader: &Reader, asked: wire::LikesRequest) -> Result<wire::L
     match asked.r#type.as_str() {
         "" | "song" => {
             let likes = reader.playlist(LIKES)?;
-            let page = likes.entries.starting_at(offset).take(limit);
+            let shown: Vec<_> = shown_entries(&reader.state, &reader.viewer, &likes).collect();
+            let page = shown.iter().skip(offset).take(limit);
             let rows = page
                 .map(|entry| Row { added_unix: entry.added_unix, ..reader.song(entry.item) })
                 .collect();
-            Ok(wire::Listing { rows, total: likes.entries.len() as u32 })
+            Ok(wire::Listing { rows, total: shown.len() as u32 })
         }
         kind @ ("album" | "artist" | "playlist" | "person") => {
             let all = marks(reader).into_iter().filter(|(mark, _)| mark.kind() == kind);

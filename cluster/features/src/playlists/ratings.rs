@@ -71,7 +71,8 @@ pub(super) fn list(
     expect_one_page(asked.ids.len())?;
     let ratings = reader.state.playlists().ratings_of(reader.state.core(), &reader.user);
     let all: Vec<Subject> = if asked.ids.is_empty() {
-        ratings.subjects().into_iter().collect()
+        let subjects = ratings.subjects().into_iter();
+        subjects.filter(|subject| !is_overridden(reader, &ratings, *subject)).collect()
     } else {
         // An id that is unknown or malformed has no rating.
         let named = asked.ids.iter().filter_map(|id| rated(reader, &ratings, id).ok());
@@ -83,6 +84,18 @@ pub(super) fn list(
     let page = all.iter().skip(asked.offset as usize).take(page_size(asked.limit));
     let rows = page.map(|subject| row(reader, &ratings, *subject)).collect();
     Ok(wire::RatingListing { rows, total: all.len() as u32 })
+}
+
+/// Whether a song's stand-in has another file's rating, with which it is listed. An imported record
+/// is always listed, since it has the plays too.
+fn is_overridden(reader: &Reader, ratings: &Ratings, subject: Subject) -> bool {
+    let Subject::Song(id) = subject else { return false };
+    let Reader { state, viewer, .. } = reader;
+    let stand_in = state.library().item(id).and_then(|item| state.stand_in(viewer, item));
+    let Some(stand_in) = stand_in else { return false };
+
+    let holder = encodings::rated(state, viewer, ratings, stand_in.id);
+    holder != subject && ratings.rating(holder) != 0 && ratings.imported(subject).is_none()
 }
 
 /// All that the caller has imported.

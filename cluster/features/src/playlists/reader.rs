@@ -90,11 +90,17 @@ impl Reader {
         list: &Playlist,
         asked: &wire::ShowPlaylistRequest,
     ) -> wire::PlaylistPage {
-        let page = list.entries.starting_at(asked.offset as usize).take(page_size(asked.limit));
+        let offset = asked.offset as usize;
+        let repeated = encodings::repeated_likes(&self.state, &self.viewer, list);
+        // Seeking is faster than skipping, but counts the repeats too.
+        let start = if repeated.is_empty() { offset } else { 0 };
+        let shown = list.entries.starting_at(start).filter(|entry| !repeated.contains(&entry.id));
+
+        let page = shown.skip(offset - start).take(page_size(asked.limit));
         wire::PlaylistPage {
             entries: page.map(|entry| self.entry(list, entry)).collect(),
             playlist: Some(self.describe_filled(list)),
-            total: list.entries.len() as u32,
+            total: (list.entries.len() - repeated.len()) as u32,
         }
     }
 

@@ -11,6 +11,7 @@ use jam_proto::shard::Shard;
 use super::query::Contents;
 use crate::library::catalog::artists::{is_album_of, main_artists_of};
 use crate::library::catalog::groups::is_listed;
+use crate::library::encodings::repeated_likes;
 
 pub(super) struct Visible {
     pub slots: Vec<Slot>,
@@ -37,6 +38,10 @@ impl Visible {
         };
         // A playlist may have uploads that were never shared.
         members.retain(|member| playlist.is_some() || is_listed(member.item));
+        if let Some(list) = playlist {
+            let repeated = repeated_likes(state, viewer, list);
+            members.retain(|member| !repeated.contains(&(member.key as u32)));
+        }
 
         let items = members.iter().map(|member| &**member.item);
         let main = match (contents.is_main, contents.kind, contents.within) {
