@@ -9,6 +9,12 @@ pub fn mounts_around(_folder: &Path) -> io::Result<Vec<u8>> {
     Ok(Vec::new())
 }
 
+/// Always `None` on this system.
+#[doc(hidden)]
+pub fn relaying_file_system(_folder: &Path) -> Option<String> {
+    None
+}
+
 /// Always empty on this system.
 pub fn files_open_for_writing(_folder: &Path) -> BTreeSet<PathBuf> {
     BTreeSet::new()

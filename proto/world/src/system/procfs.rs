@@ -1,11 +1,16 @@
 //! What Linux's `/proc` says about mounts and open files. Reading it wakes no disk, and does not
 //! hang on a mount.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
+
+/// The position of the mount point among the fields of proc_pid_mountinfo(5).
+const MOUNT_POINT: usize = 4;
+/// Besides those of the form `fuse.NAME`. A local disk that is read through FUSE is `fuseblk`.
+const RELAYING_TYPES: [&str; 6] = ["9p", "afs", "ceph", "fuse", "vboxsf", "virtiofs"];
 
 /// Describes the mounts above, at and below a folder, whose path must have no links. Compare the
 /// result for equality only.
@@ -19,13 +24,7 @@ pub fn mounts_around(folder: &Path) -> io::Result<Vec<u8>> {
 /// `table` has the format of proc_pid_mountinfo(5). The options that follow the mount point change
 /// no file, and are left out.
 fn select_mounts(table: &[u8], folder: &Path) -> Vec<u8> {
-    const MOUNT_POINT: usize = 4;
-
-    let escape = |byte: &u8| match byte {
-        b' ' | b'\t' | b'\n' | b'\\' => format!("\\{byte:03o}").into_bytes(),
-        _ => vec![*byte],
-    };
-    let folder: Vec<u8> = folder.as_os_str().as_bytes().iter().flat_map(escape).collect();
+    let folder = escape_mount_point(folder);
     let folder = Path::new(OsStr::from_bytes(&folder));
 
     let mut selected = Vec::new();
@@ -41,6 +40,47 @@ fn select_mounts(table: &[u8], folder: &Path) -> Vec<u8> {
     selected
 }
 
+/// The type of a file system at or below a folder whose files can change without this kernel, as
+/// those of sshfs or of a virtual machine's host do. The folder's path must have no links. Mounts in
+/// hidden folders below it do not count.
+#[doc(hidden)]
+pub fn relaying_file_system(folder: &Path) -> Option<String> {
+    find_relaying(&fs::read("/proc/self/mountinfo").ok()?, folder)
+}
+
+fn find_relaying(table: &[u8], folder: &Path) -> Option<String> {
+    let folder = escape_mount_point(folder);
+    let folder = Path::new(OsStr::from_bytes(&folder));
+
+    // A later mount covers an earlier one at the same point.
+    let mut types: BTreeMap<&Path, &[u8]> = BTreeMap::new();
+    for line in table.split(|byte| *byte == b'\n') {
+        let mut fields = line.split(|byte| *byte == b' ');
+        let point = fields.nth(MOUNT_POINT);
+        let kind = fields.skip_while(|field| *field != b"-").nth(1);
+        if let Some((point, kind)) = point.zip(kind) {
+            types.insert(Path::new(OsStr::from_bytes(point)), kind);
+        }
+    }
+
+    let is_hidden = |path: &Path| path.iter().any(|name| name.as_bytes().starts_with(b"."));
+    let is_below = |point: &Path| point.strip_prefix(folder).is_ok_and(|path| !is_hidden(path));
+    let own = folder.ancestors().find_map(|point| types.get(point));
+    let below = types.iter().filter(|(point, _)| is_below(point)).map(|(_, kind)| kind);
+
+    let mut all =
+        own.into_iter().chain(below).map(|kind| String::from_utf8_lossy(kind).into_owned());
+    all.find(|kind| kind.starts_with("fuse.") || RELAYING_TYPES.contains(&kind.as_str()))
+}
+
+fn escape_mount_point(folder: &Path) -> Vec<u8> {
+    let escape = |byte: &u8| match byte {
+        b' ' | b'\t' | b'\n' | b'\\' => format!("\\{byte:03o}").into_bytes(),
+        _ => vec![*byte],
+    };
+    folder.as_os_str().as_bytes().iter().flat_map(escape).collect()
+}
+
 /// Checks what must hold for any table of mounts. The property test and the fuzz target share this.
 pub(crate) fn check_mount_parser(table: &[u8]) {
     let folder = Path::new("/a/b c");
@@ -54,6 +94,9 @@ pub(crate) fn check_mount_parser(table: &[u8]) {
     assert_eq!(select_mounts(&with_unrelated, folder), selected);
     let with_nested = [table, b"\n1 2 0:1 / /a/b\\040c/d rw\n".as_slice()].concat();
     assert_ne!(select_mounts(&with_nested, folder), selected);
+
+    let with_share = [table, b"\n1 2 0:1 / /a/b\\040c rw - 9p host rw\n".as_slice()].concat();
+    assert_eq!(find_relaying(&with_share, folder).as_deref(), Some("9p"));
 }
 
 /// The files below a folder that a process has open for writing, relative to it. The folder's path
@@ -119,6 +162,21 @@ mod tests {
         }
         for point in ["/media/usb", "/home/ann/My", r"/home/ann/My\040Musicals"] {
             assert!(select(point, "rw").is_empty(), "{point}");
+        }
+    }
+
+    #[test]
+    fn a_relaying_file_system_counts_if_it_has_files_of_the_folder() {
+        let table = "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n\
+                     2 1 0:2 / /mnt/nas rw shared:1 - fuse.sshfs nas: rw\n\
+                     3 2 8:2 / /mnt/nas/usb rw - fuseblk /dev/sdb1 rw\n\
+                     4 1 0:3 / /home/ann/.cache/doc rw - fuse.portal portal rw\n";
+        let find = |folder: &str| find_relaying(table.as_bytes(), Path::new(folder));
+        for folder in ["/mnt", "/mnt/nas", "/mnt/nas/Music"] {
+            assert_eq!(find(folder).as_deref(), Some("fuse.sshfs"), "{folder}");
+        }
+        for folder in ["/mnt/nas/usb/Music", "/mnt/nasal", "/home/ann"] {
+            assert_eq!(find(folder), None, "{folder}");
         }
     }
 

@@ -180,6 +180,13 @@ impl Notifications {
         if self.is_native && self.gap().is_none() && system::network_file_system(&path).is_some() {
             self.note(Gap::Share);
         }
+        if self.is_native && self.gap().is_none() && folder.as_os_str().is_empty() {
+            // The scan reports a root that can't be resolved.
+            let real = system::real_path(root).ok();
+            if let Some(kind) = real.and_then(|real| system::relaying_file_system(&real)) {
+                self.note(Gap::Failure(format!("{kind} reports only changes made through it")));
+            }
+        }
 
         let backend = lock(&self.watches).backend.clone();
         match backend {
