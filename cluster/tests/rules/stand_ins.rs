@@ -214,6 +214,38 @@ async fn marks_on_an_album_and_an_artist_go_with_most_of_their_songs_and_come_ba
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_copy_of_an_album_has_its_marks_while_the_album_is_removed() {
+    let home = Home::with(Music::new(), &[]).await;
+    let titles = ["Dusk", "Dawn"];
+    home.put_album("Owls", 0, "TPE1=Owls|TALB=Blue Huor", &titles);
+    home.put_album("Sorted", 0, "TPE1=Owls|TALB=Blue Hour", &titles);
+    home.scan().await;
+    let album = home.id("albums", "Blue Huor").await;
+    home.jam.done(&format!("like {album}")).await;
+
+    home.jam.done(&format!("library remove {album}")).await;
+    assert_eq!(home.saved("album").await, ["Blue Hour"]);
+
+    home.jam.done("library source Music --restore").await;
+    assert_eq!(home.saved("album").await, ["Blue Huor"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn removed_songs_do_not_hold_a_saved_album_back() {
+    let home = Home::with(Music::new(), &[]).await;
+    home.put_album("Owls", 0, "TPE1=Owls|TALB=Blue Huor", &["Dusk", "Skit", "Outro"]);
+    home.scan().await;
+    home.jam.done(&format!("like {}", home.id("albums", "Blue Huor").await)).await;
+    for title in ["Skit", "Outro"] {
+        home.jam.done(&format!("library remove {}", home.id("songs", title).await)).await;
+    }
+
+    home.put_album("Owls", 0, "TPE1=Owls|TALB=Blue Hour", &["Dusk"]);
+    home.scan().await;
+    assert_eq!(home.saved("album").await, ["Blue Hour"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_saved_album_does_not_jump_to_the_next_cd_of_its_former_name() {
     let home = Home::with(Music::new(), &[]).await;
     let unknown = "TPE1=Unknown Artist|TALB=Unknown Album";

@@ -1,7 +1,7 @@
 //! Keeps a saved album, its rating or a followed artist with the songs that it was made on.
 //!
 //! The id of an album or an artist comes from its names, which a retag changes and the next CD may
-//! use again. So before a scan changes the songs of a marked group, the mark gets the id of an
+//! use again. So before the songs of a marked group change, the mark gets the id of an
 //! *anchor*, which lists those songs. That id resolves to the group that has most of them now.
 
 use std::cmp::Reverse;
@@ -22,6 +22,7 @@ struct Tally {
     present: usize,
     /// With the files that have replaced theirs.
     replaced: usize,
+    /// Also those that were removed, or whose folder was dropped.
     missing: usize,
 }
 
@@ -71,7 +72,7 @@ impl Library {
         let mut tallies = BTreeMap::<Group, Tally>::new();
         for song in &anchor.songs {
             let Some(item) = self.item(ItemId(song.item)) else { continue };
-            let replacement = if item.is_missing { self.replacement(item) } else { None };
+            let replacement = self.replacement(item);
             let Some(now) = self.group_now(replacement.unwrap_or(item), song, origin) else {
                 continue;
             };
@@ -79,7 +80,7 @@ impl Library {
             let tally = tallies.entry(now).or_default();
             match replacement {
                 Some(_) => tally.replaced += 1,
-                None if item.is_missing => tally.missing += 1,
+                None if item.is_missing || self.is_gone(item) => tally.missing += 1,
                 None => tally.present += 1,
             }
             if 2 * tally.present > anchor.songs.len() {

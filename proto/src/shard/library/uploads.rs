@@ -8,6 +8,7 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, TrackId};
+use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId};
 use crate::people::Kind;
 use crate::shard::Core;
@@ -84,6 +85,9 @@ impl Catalog<'_> {
             }
         }
 
+        if self.core.level >= FeatureLevel::RECORDINGS {
+            self.anchor_marks_of(&remove.items);
+        }
         for id in &remove.items {
             self.core.edit_item(ItemId(*id), |item| {
                 item.is_hidden = true;

@@ -1,4 +1,4 @@
-//! Anchors the marks on albums and artists before a scan changes their songs.
+//! Anchors the marks on albums and artists before a scan or a removal changes their songs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,11 +11,21 @@ impl Catalog<'_> {
     pub(super) fn anchor_marks(&mut self, batch: &log::IndexFiles) {
         let marked = self.playlists.marked_groups();
         self.core.library.keep_anchors(&marked);
-        if marked.is_empty() {
-            return;
+        if !marked.is_empty() {
+            let changed = self.groups_changed_by(batch);
+            self.anchor_changed(marked, &changed);
         }
+    }
 
-        let changed = self.groups_changed_by(batch);
+    /// Gives an anchor to each marked group that is about to lose the files of these items.
+    pub(in crate::shard::library) fn anchor_marks_of(&mut self, items: &[u32]) {
+        let items = items.iter().filter_map(|id| self.item_with_source(ItemId(*id)));
+        let changed: BTreeSet<Group> = items.flat_map(|item| item.groups()).collect();
+        let marked = self.playlists.marked_groups();
+        self.anchor_changed(marked, &changed);
+    }
+
+    fn anchor_changed(&mut self, marked: BTreeSet<Group>, changed: &BTreeSet<Group>) {
         let mut anchors = BTreeMap::new();
         for group in marked {
             // The first test finds a name that a renamed group had, and that is now used again.
