@@ -261,3 +261,20 @@ async fn a_saved_album_does_not_jump_to_the_next_cd_of_its_former_name() {
     home.jam.done(&format!("like {}", home.id("albums", "Unknown Album").await)).await;
     assert_eq!(home.saved("album").await, ["Unknown Album", "Blue Hour"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_saved_unknown_cd_waits_for_its_songs_while_the_next_one_has_its_name() {
+    let home = Home::with(Music::new(), &[]).await;
+    let unknown = "TPE1=Unknown Artist|TALB=Unknown Album";
+    home.put_album("Unknown", 0, unknown, &["Track 01", "Track 02"]);
+    home.scan().await;
+    home.jam.done(&format!("like {}", home.id("albums", "Unknown Album").await)).await;
+
+    home.put_album("Unknown", 10, unknown, &["Track 01", "Track 02"]);
+    home.scan().await;
+    assert_eq!(home.saved("album").await, ["Unavailable album"]);
+
+    home.put_album("Owls", 0, "TPE1=Owls|TALB=Blue Hour", &["Dusk", "Dawn"]);
+    home.scan().await;
+    assert_eq!(home.saved("album").await, ["Blue Hour"]);
+}

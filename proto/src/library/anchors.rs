@@ -64,7 +64,8 @@ impl Library {
         }
     }
 
-    /// The group that has most of an anchor's songs. Any other id is returned as it is.
+    /// The group that has most of an anchor's songs. Any other id is returned as it is, and so is
+    /// an anchor that has no group.
     pub(super) fn anchored_group(&self, group: Group) -> Group {
         let Some(anchor) = self.anchors.get(&group.key) else { return group };
         let origin = Group { key: anchor.origin, ..group };
@@ -95,7 +96,18 @@ impl Library {
             let files = tally.present + tally.replaced;
             (files, tally.present, tally.missing, *now == origin, Reverse(now.key))
         });
-        best.map_or(origin, |(now, _)| now)
+        let Some((now, tally)) = best else { return origin };
+        let is_taken = tally.present + tally.replaced == 0 && self.is_next_rip(anchor, now);
+        if is_taken { group } else { now }
+    }
+
+    /// Whether another unknown CD has the names of one whose songs are all away.
+    fn is_next_rip(&self, anchor: &Anchor, group: Group) -> bool {
+        let mut anchored = anchor.songs.iter().filter_map(|song| self.item(ItemId(song.item)));
+        let mut members = self.ids_in(group).filter_map(|id| self.items.get(&id));
+        group.kind == GroupKind::Album
+            && anchored.all(|item| Likeness::has_placeholder_names(&item.details()))
+            && members.any(|item| !item.is_hidden && !self.is_gone(item))
     }
 
     /// Whether a group that has only replacements is another copy of the anchored one. A
