@@ -178,10 +178,10 @@ impl Copier {
     }
 }
 
-/// Refuses to begin plain copies beside encrypted ones, unless the user has asked for them.
+/// Refuses a plain copy beside encrypted ones, unless the user has asked for that. Another machine
+/// may begin to encrypt at any time.
 fn expect_no_downgrade(second: &SecondFolder, root: &Path) -> Result<(), Failure> {
-    let has_begun = second.copied_unix.is_some();
-    let is_decided = second.encrypt_to.is_some() || second.is_plain_chosen || has_begun;
+    let is_decided = second.encrypt_to.is_some() || second.is_plain_chosen;
     if is_decided || !has_encrypted_backups(root) {
         return Ok(());
     }
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn plain_copies_begin_beside_encrypted_ones_only_on_request() {
+    fn plain_copies_are_written_beside_encrypted_ones_only_on_request() {
         let home = tempfile::tempdir().expect("a folder");
         let earlier = machine(home.path(), "earlier", SecondFolder::default());
         earlier.copy().expect("copied");
@@ -262,7 +262,10 @@ mod tests {
 
         let chosen = SecondFolder { is_plain_chosen: true, ..SecondFolder::default() };
         machine(home.path(), "new", chosen).copy().expect("it was asked for");
-        earlier.copy().expect("it had begun");
+
+        let stopped = earlier.copy();
+        assert!(stopped.is_err_and(|it| it.to_string().contains("--encrypt-to KEY")));
+        assert!(SecondFolder::read(&earlier.data).expect("the settings").problem.is_some());
     }
 
     #[test]
