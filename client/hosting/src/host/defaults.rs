@@ -43,14 +43,18 @@ pub(super) fn path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failur
     std::path::absolute(&path).map_err(|error| unusable(&path, error))
 }
 
+/// Where the default data folders are.
+pub(super) fn base(options: &Options) -> Result<PathBuf, Failure> {
+    match &options.state_dir {
+        Some(state_dir) => Ok(state_dir.clone()),
+        None => home_folder("XDG_DATA_HOME", ".local/share", "--data"),
+    }
+}
+
 /// The data folder to use without `--data`. A recovery uses that of the running host, if there is
 /// exactly one.
 fn default_path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
-    let base = match &options.state_dir {
-        Some(state_dir) => state_dir.clone(),
-        None => home_folder("XDG_DATA_HOME", ".local/share", "--data")?,
-    };
-
+    let base = base(options)?;
     if args.join.is_some() {
         return choose(&base, Intent::Join);
     }
@@ -109,7 +113,12 @@ pub(super) fn recovered(base: &Path) -> impl Iterator<Item = PathBuf> {
 
 /// Whether there are several data folders, so that a command needs `--data` to select its party.
 pub(super) fn has_several(base: &Path) -> bool {
-    for_joining(base).chain([base.join(FOUNDED)]).filter(|folder| folder.exists()).count() > 1
+    all(base).count() > 1
+}
+
+/// The default data folders that exist in `base`.
+pub(super) fn all(base: &Path) -> impl Iterator<Item = PathBuf> {
+    for_joining(base).chain([base.join(FOUNDED)]).filter(|folder| folder.exists())
 }
 
 /// The candidate folders for a joined party, in order.

@@ -26,7 +26,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::args::HostArgs;
 use super::folder::Folder;
 use super::party::{Link, Party};
-use super::{banner, music, next_party, node, quorum, schedule, speakers, watch};
+use super::{banner, music, next_party, node, quorum, schedule, second_folder, speakers, watch};
 
 /// How long the player gets to close its device and restore the terminal.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -212,6 +212,9 @@ impl<'a> Player<'a> {
 
         let party =
             Party::open(self.local, admin, self.args, self.folder, !self.has_opened).await?;
+        if !self.has_opened {
+            second_folder::inherit(self.local, self.folder).await;
+        }
         if !self.has_opened && !self.folder.state().is_joined {
             music::clear_dropped(&party).await?;
             Box::pin(schedule::await_closing(&party)).await?;

@@ -1,6 +1,7 @@
 //! `--backup-folder`: copies of the automatic backups on another disk. A disk that is missing or
 //! hangs holds up nothing else.
 
+mod inheritance;
 mod mirror;
 mod settings;
 
@@ -25,6 +26,7 @@ use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
+pub(super) use self::inheritance::inherit;
 use self::mirror::Mirror;
 use self::settings::{SecondFolder, cannot_copy};
 pub(super) use self::settings::{check_key, configure, inherit_key};
@@ -181,8 +183,7 @@ impl Copier {
 /// Refuses a plain copy beside encrypted ones, unless the user has asked for that. Another machine
 /// may begin to encrypt at any time.
 fn expect_no_downgrade(second: &SecondFolder, root: &Path) -> Result<(), Failure> {
-    let is_decided = second.encrypt_to.is_some() || second.is_plain_chosen;
-    if is_decided || !has_encrypted_backups(root) {
+    if second.has_chosen_encryption() || !has_encrypted_backups(root) {
         return Ok(());
     }
     let why = format!(

@@ -12,7 +12,7 @@ use super::logind::Logind;
 use crate::cluster::wait;
 use crate::jam::{Ran, Running};
 
-fn invite(founder: &Home) -> String {
+pub fn invite(founder: &Home) -> String {
     format!("--join={}", text(&founder.jam(&["cluster", "invite"])["token"]))
 }
 

@@ -7,6 +7,7 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use super::host::{Home, text};
+use super::machines::invite;
 use super::playing;
 use crate::cluster::wait;
 use crate::jam::Ran;
@@ -67,6 +68,30 @@ async fn an_automatic_backup_brings_the_party_to_a_new_computer() {
             playing(&new).await;
         }
     }
+}
+
+#[tokio::test]
+async fn the_second_folder_follows_a_party_that_a_friend_has_recovered() {
+    let [ann, bob] = ["ann", "bob"].map(Home::new);
+    fs::create_dir(ann.path("disk")).expect("a folder");
+    let start = async |word: &str| {
+        let mut command = ann.host(&[word, "--output=none"]);
+        ann.start(command.env_remove("JAM_DATA")).await.0
+    };
+    let host = start("--backup-folder=disk").await;
+    let (mut friend, _) = bob.silent(&[&invite(&ann)]).await;
+    host.crash();
+    friend.end(Signal::TERM);
+
+    let _recovered = bob.silent(&["--recover", "--yes"]).await;
+    let mut joined = start(&invite(&bob)).await;
+    assert!(ann.notice("backup_folder").await.contains("disk"));
+    ann.jam(&["playlist", "create", "Afterwards"]);
+    joined.end(Signal::TERM);
+
+    let new = Home::new("ann");
+    let _restored = new.silent(&["--restore", &ann.path("disk").display().to_string()]).await;
+    assert!(new.playlists().contains("Afterwards"));
 }
 
 /// Runs a program of Debian's package `age` in a home, and returns its output.

@@ -24,6 +24,8 @@ const FILE: &str = "second-folder.json";
 #[serde(default)]
 pub(super) struct SecondFolder {
     pub folder: Option<PathBuf>,
+    /// The last `--backup-folder` was `none`.
+    pub is_declined: bool,
     pub encrypt_to: Option<String>,
     /// The last `--encrypt-to` was `none`.
     pub is_plain_chosen: bool,
@@ -60,6 +62,7 @@ pub(in crate::host) async fn configure(
         Some(given) if given.as_os_str() == "none" => None,
         Some(given) => Some(std::path::absolute(given).map_err(|error| cannot_copy(given, error))?),
     };
+    let is_declined = args.backup_folder.as_ref().map_or(saved.is_declined, |_| folder.is_none());
     let encrypt_to =
         args.encrypt_to.clone().or_else(|| saved.encrypt_to.clone()).filter(|key| key != "none");
     let is_plain_chosen =
@@ -71,13 +74,14 @@ pub(in crate::host) async fn configure(
     }
 
     if folder == saved.folder && encrypt_to == saved.encrypt_to {
-        return SecondFolder { is_plain_chosen, ..saved }.write(data);
+        return SecondFolder { is_declined, is_plain_chosen, ..saved }.write(data);
     }
 
     if encrypt_to.is_some() {
         warn_of_plain_copies(local, &saved).await;
     }
-    SecondFolder { folder, encrypt_to, is_plain_chosen, ..SecondFolder::default() }.write(data)
+    SecondFolder { folder, is_declined, encrypt_to, is_plain_chosen, ..SecondFolder::default() }
+        .write(data)
 }
 
 /// Goes on encrypting to the key of a restored backup, unless this data folder has its own choice.
@@ -87,13 +91,11 @@ pub(in crate::host) async fn inherit_key(
     key: &str,
 ) -> Result<(), Failure> {
     let saved = SecondFolder::read(data)?;
-    if saved.encrypt_to.is_some() || saved.is_plain_chosen {
+    if saved.has_chosen_encryption() {
         return Ok(());
     }
 
-    let folder = saved.folder.clone();
-    let encrypt_to = Some(key.to_owned());
-    SecondFolder { folder, encrypt_to, ..SecondFolder::default() }.write(data)?;
+    SecondFolder { encrypt_to: Some(key.to_owned()), ..saved.choices() }.write(data)?;
 
     let text = "Copies in --backup-folder will be encrypted to the same key as this backup. \
                 `--encrypt-to KEY` changes the key, and `--encrypt-to none` stops encrypting.";
@@ -121,6 +123,21 @@ pub(super) fn cannot_copy(folder: &Path, error: io::Error) -> Failure {
 }
 
 impl SecondFolder {
+    /// Whether the user has named a folder, or `none`.
+    pub fn has_chosen_folder(&self) -> bool {
+        self.folder.is_some() || self.is_declined
+    }
+
+    /// Whether the user has named a key, or `none`.
+    pub fn has_chosen_encryption(&self) -> bool {
+        self.encrypt_to.is_some() || self.is_plain_chosen
+    }
+
+    /// The settings, without the outcome of any copy.
+    pub fn choices(&self) -> Self {
+        Self { copied_unix: None, problem: None, has_warned_of_password: false, ..self.clone() }
+    }
+
     pub fn read(data: &Path) -> Result<Self, Failure> {
         let file = data.join(FILE);
         match fs::read(&file) {
