@@ -21,9 +21,7 @@ impl Subscriptions {
     pub fn of(options: &Options, shard: &Shard) -> Result<Self, Failure> {
         let mut all = BTreeMap::new();
         for name in Store::names(options)? {
-            // A name that is not hex matches no account.
-            let id = hex::decode(&name).unwrap_or_default();
-            if !shard.people().iter().any(|person| person.id.to_wire() == id) {
+            if !has_account(shard, &name) {
                 continue;
             }
 
@@ -41,6 +39,18 @@ impl Subscriptions {
             }
         }
         Ok(Self(all))
+    }
+
+    /// Adds the subscriptions of another backup that belong to accounts of this cluster. Of two to
+    /// one feed, [`Self::restore`] takes the one that was there first.
+    pub fn complete(&mut self, other: Self, shard: &Shard) {
+        for (name, shows) in other.0.into_iter().filter(|(name, _)| has_account(shard, name)) {
+            self.0.entry(name).or_default().extend(shows);
+        }
+    }
+
+    pub fn leave_out_accounts_of(&mut self, other: &Self) {
+        self.0.retain(|name, _| !other.0.contains_key(name));
     }
 
     /// Returns `None` if there are no subscriptions.
@@ -88,6 +98,12 @@ impl Subscriptions {
         }
         Ok(added)
     }
+}
+
+fn has_account(shard: &Shard, hex_id: &str) -> bool {
+    // An id that is not hex matches no account.
+    let id = hex::decode(hex_id).unwrap_or_default();
+    shard.people().iter().any(|person| person.id.to_wire() == id)
 }
 
 #[cfg(test)]

@@ -188,6 +188,13 @@ fn unpack_path(path: &Path, data: &Path, keys: &SecretKeys) -> Result<Contents, 
         let _ = std::fs::remove_file(data.join(jam_backup::SEED));
         return Err(failure);
     }
+
+    // Another machine's files must not fail the restore, which counts the songs that it lacks.
+    for other in choice::of_other_machines(path, keys) {
+        if let Err(failure) = attachments::restore_songs(&other.file, data, keys, &mut contents) {
+            tracing::warn!(%failure, "could not take songs from another machine's backup");
+        }
+    }
     Ok(contents)
 }
 

@@ -21,7 +21,7 @@ use super::args::HostArgs;
 use super::folder::{BACKUPS, Folder, PASSWORD, SONGS, State, unusable};
 use super::{account, backups, banner, founder, party, prompt, second_folder, swap};
 use crate::cluster::backup::args::BackupPlace;
-use crate::cluster::backup::choice::{Choice, choose, warn_of_newer_in};
+use crate::cluster::backup::choice::{Choice, choose, of_other_machines, warn_of_newer_in};
 use crate::cluster::backup::encryption::SecretKeys;
 use crate::cluster::backup::{self, attachments};
 
@@ -98,7 +98,7 @@ async fn stage(
     }
 
     let subscriptions = match from {
-        BackupPlace::Path(file) => read_subscriptions(typed, file, keys).await,
+        BackupPlace::Path(file) => gather_subscriptions(typed, file, keys, &state.shard).await,
         BackupPlace::Store(..) => Subscriptions::default(),
     };
 
@@ -117,6 +117,25 @@ async fn stage(
         0 => what,
         added => format!("{what}, and {}", text::count(added, "podcast subscription")),
     })
+}
+
+/// Each machine backs up only the subscriptions that were made on it.
+async fn gather_subscriptions(
+    typed: &Options,
+    backup: &Path,
+    keys: &SecretKeys,
+    shard: &Shard,
+) -> Subscriptions {
+    let mut subscriptions = read_subscriptions(typed, backup, keys).await;
+    for other in of_other_machines(backup, keys) {
+        let mut more = read_subscriptions(typed, &other.file, keys).await;
+        if !other.is_of_same_cluster {
+            // These people may have unsubscribed since.
+            more.leave_out_accounts_of(&subscriptions);
+        }
+        subscriptions.complete(more, shard);
+    }
+    subscriptions
 }
 
 /// Reads the podcast subscriptions beside a backup. A failure only gives a notice, because the

@@ -71,6 +71,26 @@ async fn an_automatic_backup_brings_the_party_to_a_new_computer() {
 }
 
 #[tokio::test]
+async fn a_restore_from_a_shared_folder_has_the_subscriptions_of_every_machine() {
+    let [ann, bob, new] = ["ann", "bob", "ann"].map(Home::new);
+    fs::create_dir(ann.path("disk")).expect("a folder");
+    let disk = ann.path("disk").display().to_string();
+    let (mut host, _) = ann.silent(&["--backup-folder", &disk]).await;
+    let subscription = subscribe(&ann, text(&ann.jam(&["whoami"])["person"]));
+    host.end(Signal::TERM);
+
+    let (host, _) = ann.silent(&[]).await;
+    ann.notice("backup_copied").await;
+    let (mut friend, _) = bob.silent(&["--backup-folder", &disk, &invite(&ann)]).await;
+    friend.end(Signal::TERM);
+    host.crash();
+
+    let _restored = new.silent(&["--restore", &disk]).await;
+    assert!(new.jam(&["people"]).to_string().contains("bob"), "Bob's backup is the newest");
+    assert!(new.read(&subscription).contains(FEED));
+}
+
+#[tokio::test]
 async fn the_second_folder_follows_a_party_that_a_friend_has_recovered() {
     let [ann, bob] = ["ann", "bob"].map(Home::new);
     fs::create_dir(ann.path("disk")).expect("a folder");

@@ -116,7 +116,7 @@ fn is_readable_at(source: &Source, node: u64) -> bool {
     source.node == node && source.is_online && !is_gone
 }
 
-/// Adds the songs that are stored beside `backup` to the data folder that was restored from it, and
+/// Adds the songs that are stored beside `backup` to a restored data folder that lacks them, and
 /// updates the counts in `contents`.
 pub(super) fn restore_songs(
     backup: &Path,

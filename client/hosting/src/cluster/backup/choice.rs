@@ -4,7 +4,8 @@
 //! orders the backups of one cluster. Different clusters can only be ordered by date, so the user
 //! is also told about the second newest.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
@@ -25,6 +26,14 @@ pub(crate) struct Choice {
     pub place: BackupPlace,
     /// Reasons why the user may want another one.
     pub warnings: Vec<String>,
+}
+
+/// A backup that another machine has written.
+#[derive(Debug, PartialEq)]
+pub(crate) struct OtherBackup {
+    pub file: PathBuf,
+    /// If not, it may be this machine's own, from before a restore or a recovery.
+    pub is_of_same_cluster: bool,
 }
 
 struct Candidate {
@@ -138,13 +147,10 @@ fn warn_of_locked(locked: &Locked, chosen: &Candidate) -> Result<String, Failure
 /// any problem with `file` itself.
 fn warn_if_older(file: &Path, keys: &SecretKeys) -> Option<Vec<String>> {
     let absolute = std::path::absolute(file).ok()?;
-    let mut folder = absolute.parent()?;
-    if folder.join(SHARED_SONGS).is_dir() {
-        folder = folder.parent()?;
-    }
+    let folder = folder_of(file)?;
 
-    let mut warnings = Vec::from_iter(warn_of_newer_in(folder, file, keys));
-    warnings.extend(Candidate::read(&absolute, keys).ok()?.warn_of_unfinished_in(folder));
+    let mut warnings = Vec::from_iter(warn_of_newer_in(&folder, file, keys));
+    warnings.extend(Candidate::read(&absolute, keys).ok()?.warn_of_unfinished_in(&folder));
     Some(warnings)
 }
 
@@ -168,6 +174,38 @@ pub(crate) fn warn_of_newer_in(folder: &Path, file: &Path, keys: &SecretKeys) ->
             newest.describe()
         )
     })
+}
+
+/// The newest backup of each other machine that shares a second folder with `file`, the newest
+/// first. Those of earlier clusters count too, since a machine may have been lost before a recovery.
+///
+/// Backups that can't be read are left out. [`choose`] warns of them.
+pub(crate) fn of_other_machines(file: &Path, keys: &SecretKeys) -> Vec<OtherBackup> {
+    let Some(folder) = folder_of(file) else { return Vec::new() };
+    let Ok(given) = Candidate::read(file, keys) else { return Vec::new() };
+    let files = backups_in(&folder).into_iter();
+    let mut others = Vec::from_iter(files.filter_map(|other| Candidate::read(&other, keys).ok()));
+    others.sort_by_key(|other| Reverse((other.head.taken_unix, other.head.index)));
+
+    let machine = |backup: &Candidate| (backup.head.cluster_id.clone(), backup.head.place);
+    let mut seen = BTreeSet::from([machine(&given)]);
+    others.retain(|other| seen.insert(machine(other)));
+
+    let describe = |Candidate { file, head }| OtherBackup {
+        file,
+        is_of_same_cluster: head.cluster_id == given.head.cluster_id,
+    };
+    others.into_iter().map(describe).collect()
+}
+
+/// The folder that has `file`, or the second folder if `file` is in a machine's part of one.
+fn folder_of(file: &Path) -> Option<PathBuf> {
+    let absolute = std::path::absolute(file).ok()?;
+    let mut folder = absolute.parent()?;
+    if folder.join(SHARED_SONGS).is_dir() {
+        folder = folder.parent()?;
+    }
+    Some(folder.to_owned())
 }
 
 /// The newest backup of each cluster, ordered from oldest to newest.
@@ -250,6 +288,31 @@ mod tests {
         let opened = File::options().write(true).open(&file).expect("a file");
         opened.set_modified(UNIX_EPOCH + Duration::from_secs(unix.into())).expect("a time");
         file
+    }
+
+    #[test]
+    fn each_other_machine_contributes_its_newest_backup() {
+        let disk = tempfile::tempdir().expect("a folder");
+        let back_up = |name: &str, cluster: u8, place: u64, unix: u32| {
+            let file = disk.path().join(name);
+            fs::create_dir_all(file.with_file_name(SHARED_SONGS)).expect("a folder");
+            let head = BackupHead { place, ..head(cluster, unix.into(), unix.into()) };
+            let writer = Writer::open(&file).expect("a writer");
+            writer.finish(State::of(head, Shard::default())).expect("a backup");
+            file
+        };
+
+        let before_recovery = back_up("cat/latest.jam", 1, 2, 10);
+        back_up("ann/monday.jam", 2, 1, 20);
+        let ann = back_up("ann/latest.jam", 2, 1, 30);
+        back_up("bob/monday.jam", 2, 2, 40);
+        let bob = back_up("bob/latest.jam", 2, 2, 50);
+
+        let expected = [
+            OtherBackup { file: ann, is_of_same_cluster: true },
+            OtherBackup { file: before_recovery, is_of_same_cluster: false },
+        ];
+        assert_eq!(of_other_machines(&bob, &SecretKeys::default()), expected);
     }
 
     fn chosen(given: &Path) -> (PathBuf, String) {
