@@ -17,28 +17,24 @@ const SETTLE_POLLS: u8 = 5;
 /// Somebody waits for the exit, and the next start finishes the work.
 const END_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Follows the number of running nodes.
+/// Follows the number of running nodes, and that of this machine's music folders.
 #[derive(Default)]
 pub(super) struct Presence {
     nodes: usize,
+    folders: usize,
     polls_left: u8,
 }
 
 impl Presence {
-    /// Starts or ends copying in the polls after the number of running `nodes` has changed. A poll
-    /// that fails is not counted.
+    /// Starts or ends copying in the polls after the number of running `nodes` has changed, or a
+    /// folder was added. A poll that fails is not counted.
     pub async fn poll(
         &mut self,
         admin: &Options,
         folder: &Folder,
         nodes: usize,
     ) -> Result<(), Failure> {
-        let is_left_alone = nodes == 1 && self.nodes > 1;
-        if nodes > self.nodes || is_left_alone {
-            self.polls_left = SETTLE_POLLS;
-        }
-        self.nodes = nodes;
-
+        self.note(nodes, folder.state().music.len());
         match self.polls_left {
             0 => return Ok(()),
             _ if nodes > 1 => copying::begin(admin, folder).await?,
@@ -48,6 +44,17 @@ impl Presence {
         }
         self.polls_left -= 1;
         Ok(())
+    }
+
+    fn note(&mut self, nodes: usize, folders: usize) {
+        let is_left_alone = nodes == 1 && self.nodes > 1;
+        let has_more_to_copy = nodes > 1 && folders > self.folders;
+        if nodes > self.nodes || is_left_alone || has_more_to_copy {
+            self.polls_left = SETTLE_POLLS;
+        }
+
+        self.nodes = nodes;
+        self.folders = folders;
     }
 }
 
@@ -140,6 +147,15 @@ mod tests {
             ..Default::default()
         });
         ShowFailoverReply { machines: machines.collect(), answered_by: 1, ..Default::default() }
+    }
+
+    #[test]
+    fn a_new_folder_is_looked_at_long_after_a_friend_has_come() {
+        let mut settled = Presence { nodes: 2, folders: 1, polls_left: 0 };
+        settled.note(2, 1);
+        assert_eq!(settled.polls_left, 0);
+        settled.note(2, 2);
+        assert_eq!(settled.polls_left, SETTLE_POLLS);
     }
 
     #[test]

@@ -6,6 +6,7 @@ use std::os::unix::fs::chown;
 use rustix::process::{Signal, geteuid};
 
 use super::host::Home;
+use super::machines::invite;
 use crate::cluster::wait;
 use crate::jam::Ran;
 use crate::volume::not_run;
@@ -46,6 +47,24 @@ async fn a_folder_is_added_to_the_running_party_and_stays_after_a_kill() {
     host.end(Signal::KILL);
     let _host = ann.silent(&[]).await;
     expect_online_with_one_song(&ann, "usb-Music").await;
+}
+
+#[tokio::test]
+async fn a_folder_that_is_added_while_a_friend_takes_part_is_copied() {
+    let [ann, bob] = ["ann", "bob"].map(Home::new);
+    fs::create_dir(ann.path("More")).expect("a folder");
+    fs::rename(ann.path("Music/slow-tide.opus"), ann.path("More/a.opus")).expect("moved");
+    let _host = ann.silent(&["Music"]).await;
+    let _friend = bob.silent(&[&invite(&ann)]).await;
+    assert!(ann.notice("copying").await.contains("Music"));
+
+    assert_eq!(Ran::of(&mut ann.host(&["--add", "More"])).code, 0);
+
+    wait("the copies", async || {
+        let status = ann.jam(&["library", "status"]);
+        (status["items"] == 2 && status["copied"] == 2).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
