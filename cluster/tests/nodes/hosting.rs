@@ -3,6 +3,7 @@
 mod adding;
 mod addresses;
 mod first_party;
+mod guest_link;
 pub mod host;
 mod lan;
 mod logind;

@@ -1,5 +1,6 @@
 //! The room of `jam host`, and the link to it.
 
+use std::cell::Cell;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -48,6 +49,8 @@ pub(super) struct Party<'a> {
     /// With the host's login.
     pub user: Options,
     pub room: RoomCode,
+    /// The node has refused to make the saved link the standing one.
+    is_adoption_refused: Cell<bool>,
 }
 
 /// The invite link for guests.
@@ -81,14 +84,13 @@ impl<'a> Party<'a> {
         let user = account::log_in(local, &admin, folder, may_register).await?;
         folder.announce_party()?;
 
-        let mut party = Self { args, folder, admin, user, room: RoomCode::parse(&state.room)? };
+        let room = RoomCode::parse(&state.room)?;
+        let is_adoption_refused = Cell::new(false);
+        let mut party = Self { args, folder, admin, user, room, is_adoption_refused };
         party.ensure_room(is_starting).await?;
         party.set_up_room().await?;
         if state.is_joined {
             party.repeat_link().await?;
-        }
-        if !folder.state().is_visiting {
-            party.adopt_link().await?;
         }
         Ok(party)
     }
@@ -104,6 +106,21 @@ impl<'a> Party<'a> {
         let open = invites::list_open(&self.admin).await?;
         let listed = open.iter().find(|invite| invite.id == secret.id().to_wire());
         let mut uses_left = listed.map(|invite| invite.uses_left);
+
+        // A room has one guest link, which the page shows and replaces. A link from before an
+        // upgrade becomes that, unless the page has made one already.
+        let is_standing = |invite: &wire::Invite| {
+            invite.kind() == wire::LinkKind::Standing && invite.purpose == Some(purpose.to_wire())
+        };
+        if listed.is_some_and(|own| !is_standing(own)) && !self.folder.state().is_visiting {
+            if open.iter().any(is_standing) {
+                Box::pin(self.withdraw_link()).await?;
+                uses_left = None;
+            } else {
+                Box::pin(self.adopt_link(secret, &purpose)).await?;
+            }
+        }
+
         if uses_left.is_none() {
             (secret, uses_left) = Box::pin(self.new_link(&purpose)).await?;
             self.folder.update(|state| state.invite = secret.0)?;
@@ -289,18 +306,16 @@ impl<'a> Party<'a> {
         Ok(())
     }
 
-    /// Makes a link from before an upgrade the room's standing one, so that the page shows it too.
-    async fn adopt_link(&self) -> Result<(), Failure> {
-        let secret = InviteSecret(self.folder.state().invite);
-        let open = invites::list_open(&self.admin).await?;
-        let own = open.iter().find(|invite| invite.id == secret.id().to_wire());
-        if own.is_none_or(|invite| invite.kind() == wire::LinkKind::Standing) {
+    /// Makes the saved link the room's standing one, once the feature level allows that.
+    async fn adopt_link(&self, secret: InviteSecret, purpose: &Purpose) -> Result<(), Failure> {
+        let level = self.admin.find_for_operator().await?.status().level;
+        if level < FeatureLevel::PARTY.0 || self.is_adoption_refused.get() {
             return Ok(());
         }
 
         let request = wire::InviteRequest {
             secret: secret.0.to_vec(),
-            purpose: Some(Purpose::Room(self.room.clone(), Role::Guest).to_wire()),
+            purpose: Some(purpose.to_wire()),
             lifetime_secs: LINK_LIFETIME.as_secs() as u32,
             uses: LINK_USES,
             name: String::new(),
@@ -311,12 +326,15 @@ impl<'a> Party<'a> {
         });
         match adopted.await {
             // Somebody else has made it, after a ban. It stays an ordinary link.
-            Err(failure) if failure.code() == ErrorCode::InviteVoid => Ok(()),
+            Err(failure) if failure.code() == ErrorCode::InviteVoid => {
+                self.is_adoption_refused.set(true);
+                Ok(())
+            }
             adopted => adopted.map(drop),
         }
     }
 
-    /// A machine that is out of the room admits no more guests to it.
+    /// Ends the saved link, if only this machine shows it.
     async fn withdraw_link(&self) -> Result<(), Failure> {
         let invite = InviteSecret(self.folder.state().invite).id().to_wire();
         let open = invites::list_open(&self.admin).await?;

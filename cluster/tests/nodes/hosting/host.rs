@@ -1,8 +1,9 @@
 //! A user with a music folder, and their `jam host`.
 
-use std::fs::{self, File};
+use std::fs::{self, File, Permissions};
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 
@@ -101,6 +102,23 @@ impl Home {
         jam
     }
 
+    /// `jam host`, with a node that stands in for a release of an earlier feature level.
+    pub fn host_at_level(&self, level: u32, words: &[&str]) -> Command {
+        let jamd = env!("CARGO_BIN_EXE_jamd");
+        let wrapper = self.path("earlier/jamd");
+        fs::create_dir(self.path("earlier")).expect("a folder");
+        fs::write(&wrapper, format!("#!/bin/sh\nexec '{jamd}' --level-max={level} \"$@\"\n"))
+            .expect("a script");
+        fs::set_permissions(&wrapper, Permissions::from_mode(0o755)).expect("executable");
+
+        // It starts the `jamd` beside it.
+        let jam = self.path("earlier/jam");
+        fs::copy(Path::new(jamd).with_file_name("jam"), &jam).expect("a copy");
+        let mut command = self.program(&jam);
+        command.arg("host").args(words).envs(self.host_variables());
+        command
+    }
+
     /// `scripts/party`, with the programs of this build.
     pub fn party_script(&self, words: &[&str]) -> Command {
         let mut script = self.program(Path::new(PARTY_SCRIPT));
@@ -155,10 +173,16 @@ impl Home {
 
     /// The HTTP response of `/web/session`.
     pub fn session(&self, request: &Value) -> String {
+        self.post("/web/session", "", request)
+    }
+
+    /// The HTTP response to a call of the page. Each of the further `headers` ends its line.
+    pub fn post(&self, path: &str, headers: &str, request: &Value) -> String {
         let (body, mut response) = (request.to_string(), String::new());
         let mut stream = TcpStream::connect(&self.listen).expect("a node");
-        let head =
-            "POST /web/session HTTP/1.0\r\nHost: localhost\r\nContent-Type: application/json";
+        let head = format!(
+            "POST {path} HTTP/1.0\r\n{headers}Host: localhost\r\nContent-Type: application/json"
+        );
         write!(stream, "{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).expect("sent");
         stream.read_to_string(&mut response).expect("a response");
         response

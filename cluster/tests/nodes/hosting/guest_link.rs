@@ -1,0 +1,73 @@
+//! The terminal and the page show one guest link, also after an upgrade.
+
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+use super::host::{Home, text};
+use crate::cluster::wait;
+
+/// The last one whose log has no standing links.
+const EARLIER_LEVEL: u32 = 19;
+
+/// The host in the web app.
+struct Page<'a> {
+    home: &'a Home,
+    headers: String,
+}
+
+impl<'a> Page<'a> {
+    fn log_in(home: &'a Home) -> Self {
+        let password = home.read("data/password");
+        let request = json!({
+            "action": "log_in",
+            "name": "ann",
+            "password": password.trim(),
+            "attempt": "a".repeat(64),
+        });
+        let session = body_of(&home.session(&request));
+        let headers =
+            format!("Authorization: Bearer {}\r\n", text(&session["login"]["access_token"]));
+        Self { home, headers }
+    }
+
+    fn guest_link(&self, room: &Value) -> Value {
+        let request = json!({"room": room, "role": "guest", "secret": "", "uses": 1000, "lifetime_secs": 3600});
+        body_of(&self.home.post("/web/invites", &self.headers, &request))
+    }
+
+    fn withdraw(&self, link: &Value) {
+        let request = json!({"action": "withdraw", "invite": link["id"]});
+        body_of(&self.home.post("/web/account", &self.headers, &request));
+    }
+}
+
+fn body_of(response: &str) -> Value {
+    let (head, body) = response.split_once("\r\n\r\n").expect("a response");
+    assert!(head.starts_with("HTTP/1.0 2"), "{response}");
+    serde_json::from_str(body).unwrap_or_default()
+}
+
+#[tokio::test]
+async fn replacing_the_link_ends_the_one_that_was_printed_before_an_upgrade() {
+    let ann = Home::new("ann");
+    let (mut earlier, first) =
+        ann.start(&mut ann.host_at_level(EARLIER_LEVEL, &["--output=none"])).await;
+    ann.jam(&["cluster", "feature-level", "hold"]);
+    earlier.end(Signal::TERM);
+    let (_host, upgraded) = ann.silent(&[]).await;
+    assert_eq!(upgraded["link"], first["link"]);
+    let printed = ann.jam(&["invites"]).to_string();
+    ann.jam(&["cluster", "feature-level", "raise"]);
+
+    let page = Page::log_in(&ann);
+    page.withdraw(&page.guest_link(&first["room"]));
+    let replacement = page.guest_link(&first["room"]);
+
+    let secret = text(&replacement["secret"]);
+    ann.line(|line| line["link"].as_str().is_some_and(|link| link.contains(secret))).await;
+    wait("one open link", async || {
+        let open = ann.jam(&["invites"]).to_string();
+        (open.matches(r#""as":"guest""#).count() == 1 && open != printed).then_some(())
+    })
+    .await;
+}
