@@ -15,7 +15,7 @@ pub mod order;
 pub(crate) mod order_editor;
 pub mod preparation;
 pub(crate) mod progress;
-pub(crate) mod prompt;
+pub mod prompt;
 pub(crate) mod remarks;
 pub mod room_hint;
 pub(crate) mod room_library;

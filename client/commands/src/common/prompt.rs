@@ -7,7 +7,7 @@ use jam_listener::surroundings::is_stdin_terminal;
 
 /// Asks for confirmation before a change that can't be undone. It does not ask with `is_sure`, or
 /// without a terminal.
-pub(crate) fn confirm(question: &str, is_sure: bool) -> Result<(), Failure> {
+pub fn confirm(question: &str, is_sure: bool) -> Result<(), Failure> {
     if is_sure || !is_stdin_terminal() {
         return Ok(());
     }

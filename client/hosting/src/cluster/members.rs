@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use jam_commands::common::prompt::confirm;
 use jam_link::Address;
 use jam_listener::error::Failure;
 use jam_listener::net::connection::ClusterConnection;
@@ -20,6 +21,9 @@ use super::survey::{FOUNDER, NO_LEADER, Survey};
 /// waits this long for the copy.
 const COPY_WAIT: Duration = Duration::from_secs(15);
 const COPY_POLL: Duration = Duration::from_millis(250);
+const FOUNDER_WARNING: &str = "this machine founded the cluster. Without it, no machine can join, and \
+    the others stop within a year, when their certificates expire. To replace it, restore a backup, \
+    as with `jam host --restore`, and let the others join again";
 
 /// Reserves a node id for a new voter or edge, and prints how to start that node.
 pub(super) async fn add(
@@ -113,7 +117,21 @@ pub(crate) async fn remove_machine(
 ) -> Result<(), Failure> {
     let mut cluster = options.find_for_operator().await?;
     let node = resolve(&mut cluster, machine).await?;
+    if is_founder(&mut cluster, node).await {
+        output.warn(FOUNDER_WARNING);
+        let is_sure = false;
+        confirm("Remove the founder?", is_sure)?;
+        cluster.extend(options.deadline);
+    }
     remove(&mut cluster, RemoveRequest { node, force }, output).await
+}
+
+/// Whether the node is the one that admits the others. A cluster that was set up with `--peers` has
+/// none.
+async fn is_founder(cluster: &mut ClusterConnection, node: u64) -> bool {
+    // The removal itself reports a cluster that does not answer.
+    node == FOUNDER
+        && Survey::take(cluster).await.is_ok_and(|survey| survey.managed.contains(&FOUNDER))
 }
 
 /// The node id of the machine with this id or name.
