@@ -283,10 +283,11 @@ impl Library {
             }
         }
 
-        let has_same_file = old
-            .as_ref()
-            .zip(new.as_ref())
-            .is_some_and(|(old, new)| old.source == new.source && old.has_details_of(new));
+        let has_same_file = old.as_ref().zip(new.as_ref()).is_some_and(|(old, new)| {
+            old.source == new.source
+                && old.former_sound == new.former_sound
+                && old.has_details_of(new)
+        });
         if !has_same_file {
             self.reindex_details(id, old.as_deref(), new.as_deref());
         }

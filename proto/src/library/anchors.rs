@@ -24,6 +24,21 @@ struct Tally {
     replaced: usize,
     /// Also those that were removed, or whose folder was dropped.
     missing: usize,
+    /// A replacement in it has the album title of the song that it replaces.
+    has_same_title: bool,
+}
+
+impl Tally {
+    fn files(&self) -> usize {
+        self.present + self.replaced
+    }
+
+    /// Whether the group is the anchored one, or an edition of it. Any other album with
+    /// replacements may be a compilation.
+    fn is_certain(&self, group: Group, origin: Group) -> bool {
+        let is_alike = self.has_same_title || group == origin || group.kind != GroupKind::Album;
+        self.present > 0 || (self.replaced > 0 && is_alike)
+    }
 }
 
 impl Library {
@@ -73,32 +88,49 @@ impl Library {
         let mut tallies = BTreeMap::<Group, Tally>::new();
         for song in &anchor.songs {
             let Some(item) = self.item(ItemId(song.item)) else { continue };
-            let replacement = self.replacement(item);
-            let Some(now) = self.group_now(replacement.unwrap_or(item), song, origin) else {
-                continue;
-            };
+            let Some(now) = self.group_now(item, song, origin) else { continue };
 
             let tally = tallies.entry(now).or_default();
-            match replacement {
-                Some(_) => tally.replaced += 1,
-                None if item.is_missing || self.is_gone(item) => tally.missing += 1,
-                None => tally.present += 1,
+            if item.is_missing || self.is_gone(item) {
+                tally.missing += 1;
+                self.count_replacements(item, song, origin, &mut tallies);
+                continue;
             }
+            tally.present += 1;
             if 2 * tally.present > anchor.songs.len() {
                 return now;
             }
         }
 
         let counted = tallies.into_iter().filter(|(now, tally)| {
-            *now == origin || tally.present + tally.missing > 0 || self.is_copy(anchor, *now, tally)
+            tally.is_certain(*now, origin) || tally.missing > 0 || self.is_copy(anchor, *now, tally)
         });
         let best = counted.max_by_key(|(now, tally)| {
-            let files = tally.present + tally.replaced;
-            (files, tally.present, tally.missing, *now == origin, Reverse(now.key))
+            let counts = [tally.files(), tally.present, tally.missing];
+            (tally.is_certain(*now, origin), counts, *now == origin, Reverse(now.key))
         });
         let Some((now, tally)) = best else { return origin };
-        let is_taken = tally.present + tally.replaced == 0 && self.is_next_rip(anchor, now);
+        let is_taken = tally.files() == 0 && self.is_next_rip(anchor, now);
         if is_taken { group } else { now }
+    }
+
+    /// Counts a song that is gone for each group that has another file of its recording.
+    fn count_replacements(
+        &self,
+        item: &Item,
+        song: &AnchoredSong,
+        origin: Group,
+        tallies: &mut BTreeMap<Group, Tally>,
+    ) {
+        let mut counted = BTreeSet::new();
+        for other in self.relatives(item).into_iter().filter(|other| !self.is_gone(other)) {
+            let Some(now) = self.group_now(other, song, origin) else { continue };
+            if counted.insert(now) {
+                let tally = tallies.entry(now).or_default();
+                tally.replaced += 1;
+                tally.has_same_title |= other.details().album == item.details().album;
+            }
+        }
     }
 
     /// Whether another unknown CD has the names of one whose songs are all away.
@@ -113,9 +145,10 @@ impl Library {
     /// Whether a group that has only replacements is another copy of the anchored one. A
     /// compilation with some of its songs is not.
     fn is_copy(&self, anchor: &Anchor, group: Group, tally: &Tally) -> bool {
-        let size = self.ids_in(group).take(SONGS_MAX).count();
-        let fills_it = group.kind != GroupKind::Album || 2 * tally.replaced > size;
-        fills_it && 2 * tally.replaced > anchor.songs.len()
+        let members = self.ids_in(group).filter_map(|id| self.items.get(&id));
+        let listed = members.filter(|item| !self.is_gone(item)).take(SONGS_MAX);
+        let songs: BTreeSet<_> = listed.map(|item| item.details().title).collect();
+        2 * tally.replaced > songs.len().max(anchor.songs.len())
     }
 
     /// What has become of `origin` in the tags of one song.

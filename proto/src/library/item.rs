@@ -39,6 +39,8 @@ pub struct Item {
     pub(crate) edition: u64,
     /// The places that it has left to follow its audio, the oldest first.
     pub(crate) former_places: Box<[u64]>,
+    /// The sound that its file had before it was last overwritten.
+    pub(crate) former_sound: Option<u64>,
     /// Copied from its details, so that the access check need not decode them.
     pub(crate) is_explicit: bool,
     /// Who shared an upload: an id without a name, or the name of somebody without a login.
@@ -84,6 +86,7 @@ impl Item {
             copy_state: CopyState::Unchecked,
             edition: 0,
             former_places: Box::default(),
+            former_sound: None,
             is_explicit,
             uploader: None,
             details,

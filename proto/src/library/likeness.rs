@@ -32,6 +32,8 @@ const PLACEHOLDER_TITLES: [&str; 11] = [
 #[non_exhaustive]
 pub struct Likeness {
     sound: Option<u64>,
+    /// The `sound` that its item had before its file was overwritten.
+    former_sound: Option<u64>,
     /// Files with this `sound` have the same audio throughout, and not only at their start.
     is_sound_conclusive: bool,
     /// The artist, the album, the position on it and the title.
@@ -47,6 +49,8 @@ pub struct Likeness {
     may_be_untitled: bool,
     /// The key of the first artist, if a tag names one.
     artist: Option<u64>,
+    /// The first word of that artist's name, apart from "The".
+    artist_word: Option<u64>,
     disc: u32,
     number: u32,
     length_ms: u32,
@@ -66,7 +70,7 @@ enum Naming {
 
 impl Likeness {
     /// The number of [`Self::keys`].
-    pub const KEYS: usize = 4;
+    pub const KEYS: usize = 5;
 
     /// Describes a song of this source.
     pub fn new(source: SourceId, song: &ItemDetails) -> Self {
@@ -89,6 +93,7 @@ impl Likeness {
 
         Self {
             sound: (file.fingerprint != 0).then_some(sound),
+            former_sound: None,
             // The fingerprint of a FLAC file includes the checksum of all its samples.
             is_sound_conclusive: song.codec == "flac" || file.bytes <= FINGERPRINTED_BYTES,
             names: hash(&[b"names", &artist, &album, &position, &title]),
@@ -99,11 +104,16 @@ impl Likeness {
             title: hash(&[&title]),
             may_be_untitled: contains(&fold(file_name), &title),
             artist: if has_unknown_artist(song) { None } else { credited },
+            artist_word: (!has_unknown_artist(song)).then(|| hash(&[&first_word(&song.artist)])),
             disc,
             number: song.number,
             length_ms: song.length_ms,
             bytes: file.bytes,
         }
+    }
+
+    pub(super) fn with_former_sound(self, former_sound: Option<u64>) -> Self {
+        Self { former_sound, ..self }
     }
 
     /// Whether a song has only the names that a ripper gives to a CD that it does not know.
@@ -116,7 +126,12 @@ impl Likeness {
     /// Two files of one recording share one of these, which are in the order of their strength.
     pub fn keys(&self) -> [Option<u64>; Self::KEYS] {
         let names = (self.naming == Naming::Distinct).then_some(self.names);
-        [self.sound, self.release_track, names, self.stem]
+        [self.sound, self.former_sound, self.release_track, names, self.stem]
+    }
+
+    /// Identifies the file's audio.
+    pub fn sound(&self) -> Option<u64> {
+        self.sound
     }
 
     /// Identifies the file's source and path.
@@ -131,6 +146,10 @@ impl Likeness {
             return self.is_sound_conclusive
                 || self.title == other.title
                 || !self.has_other_artist(other);
+        }
+        let had_one_sound = self.has_or_had_sound_of(other) || other.has_or_had_sound_of(self);
+        if had_one_sound && !self.has_unrelated_artist(other) {
+            return true;
         }
         if self.has_other_artist(other) || !self.has_length_of(other) {
             return false;
@@ -160,12 +179,17 @@ impl Likeness {
     pub(super) fn may_still_be(&self, other: &Self) -> bool {
         let same_position = self.disc == other.disc && self.number == other.number;
         let is_either_untagged = [self, other].iter().any(|file| file.is_untagged());
-        self.title == other.title
+        (self.title == other.title && !self.has_unrelated_artist(other))
             || (same_position && !self.has_other_artist(other))
             || is_either_untagged
     }
 
-    pub(crate) fn has_sound_of(&self, other: &Self) -> bool {
+    /// Whether `other` has this file's audio, or the audio that this file has overwritten.
+    pub(crate) fn has_or_had_sound_of(&self, other: &Self) -> bool {
+        other.sound.is_some() && [self.sound, self.former_sound].contains(&other.sound)
+    }
+
+    fn has_sound_of(&self, other: &Self) -> bool {
         self.sound.is_some() && self.sound == other.sound
     }
 
@@ -175,6 +199,11 @@ impl Likeness {
 
     fn has_other_artist(&self, other: &Self) -> bool {
         self.artist.zip(other.artist).is_some_and(|(ours, theirs)| ours != theirs)
+    }
+
+    /// "Owls", "The Owls" and "Owls Trio" may be spellings of one artist.
+    fn has_unrelated_artist(&self, other: &Self) -> bool {
+        self.has_other_artist(other) && self.artist_word != other.artist_word
     }
 
     /// Whether one file seems to be converted from the other, as `a.flac` from `a.wav`.
@@ -209,6 +238,11 @@ impl Naming {
 fn has_unknown_artist(song: &ItemDetails) -> bool {
     let artist = fold(song.artist.as_bytes());
     song.lacks_artist_tag || matches!(&artist[..], b"" | b"unknown" | b"unknownartist")
+}
+
+fn first_word(name: &str) -> Vec<u8> {
+    let mut words = name.split_ascii_whitespace().map(|word| fold(word.as_bytes()));
+    words.find(|word| word != b"the").unwrap_or_default()
 }
 
 fn without_extension(path: &[u8]) -> &[u8] {
@@ -270,6 +304,13 @@ mod tests {
 
         let overwritten = file("Owls/01 Intro.flac", 2, ["Elm", "Intro"]);
         assert!(!intro.is_rewritten_as(&Likeness { bytes: 2 << 20, ..overwritten }));
+    }
+
+    #[test]
+    fn a_file_that_turns_out_to_be_by_another_artist_stands_in_no_more() {
+        let intro = file("Owls/01 Intro.flac", 1, ["Owls", "Intro"]);
+        assert!(intro.may_still_be(&file("phone/1.mp3", 2, ["The Owls", "Intro"])));
+        assert!(!intro.may_still_be(&file("phone/1.mp3", 2, ["Elm", "Intro"])));
     }
 
     #[test]

@@ -105,7 +105,13 @@ impl Item {
     }
 
     pub(super) fn likeness_with(&self, details: &ItemDetails) -> Option<Likeness> {
-        Some(Likeness::new(self.source?, details))
+        Some(Likeness::new(self.source?, details).with_former_sound(self.former_sound))
+    }
+
+    /// The [sound](Likeness::sound) that its file had before it was last overwritten.
+    #[doc(hidden)]
+    pub fn former_sound(&self) -> Option<u64> {
+        self.former_sound
     }
 
     /// Its former places after a move. Returning to one of them undoes the moves since.
@@ -124,7 +130,7 @@ impl Item {
     /// Whether `other` has this item's audio, at a path that this item has left.
     pub(crate) fn was_at_file_of(&self, other: &Self) -> bool {
         let Some((ours, theirs)) = self.likeness().zip(other.likeness()) else { return false };
-        ours.has_sound_of(&theirs) && self.former_places.contains(&theirs.place())
+        ours.has_or_had_sound_of(&theirs) && self.former_places.contains(&theirs.place())
     }
 }
 
@@ -183,10 +189,17 @@ impl Library {
     /// The item whose audio was at this item's path, and has followed another file since.
     #[doc(hidden)]
     pub fn former_owner(&self, item: &Item) -> Option<&Arc<Item>> {
-        let [sound, ..] = item.likeness()?.keys();
-        let same_sound = paired(&self.recordings.by_key, sound? as u32).take(RELATIVES_MAX);
-        let others = same_sound.filter(|id| *id != item.id).filter_map(|id| self.items.get(&id));
-        others.filter(|other| !other.is_set_aside() && other.was_at_file_of(item)).last()
+        let others = self.sounding_like(&item.likeness()?).filter(|other| other.id != item.id);
+        others.filter(|other| other.was_at_file_of(item)).last()
+    }
+
+    /// The items that may have, or have had, the audio of a file. The newest comes first.
+    #[doc(hidden)]
+    pub fn sounding_like(&self, file: &Likeness) -> impl Iterator<Item = &Arc<Item>> + use<'_> {
+        let sound = file.sound().into_iter();
+        let ids = sound.flat_map(|sound| paired(&self.recordings.by_key, sound as u32));
+        let items = ids.take(RELATIVES_MAX).filter_map(|id| self.items.get(&id));
+        items.filter(|item| !item.is_set_aside())
     }
 
     /// The relatives that the rule itself names, by the present tags and paths.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::level::FeatureLevel;
-use jam_proto::library::{Item, ItemId, Library, SourceId};
+use jam_proto::library::{Item, ItemId, Library, Likeness, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
 use tokio::time::timeout;
@@ -30,6 +30,10 @@ pub(super) struct Arrivals {
     restricted_names: BTreeSet<String>,
     /// By fingerprint, the restrictions that songs of other sources have kept from a move.
     kept: BTreeMap<u64, BTreeSet<SourceId>>,
+    /// The other sources that this node reads from local folders.
+    neighbors: BTreeSet<SourceId>,
+    /// Their items that have been made candidates, which must not happen twice.
+    considered: BTreeSet<ItemId>,
 }
 
 impl Arrivals {
@@ -101,7 +105,24 @@ impl Arrivals {
             }
         }
 
-        Self { candidates: Candidates::new(keys), ..found }
+        let neighbors = nearby.iter().copied().filter(|id| *id != to).collect();
+        let considered = keys.keys().copied().collect();
+        Self { candidates: Candidates::new(keys), neighbors, considered, ..found }
+    }
+
+    /// Adds the items of this node's other folders that have the sound of a new song in `to`. It
+    /// may have been moved from there, before that folder was scanned.
+    pub fn consider(&mut self, library: &Library, to: SourceId, song: &ItemDetails) {
+        if self.neighbors.is_empty() {
+            return;
+        }
+
+        for item in library.sounding_like(&Likeness::new(to, song)) {
+            let is_nearby = item.source.is_some_and(|from| self.neighbors.contains(&from));
+            if is_nearby && !item.is_missing && self.considered.insert(item.id) {
+                self.candidates.add(item.id, Keys::new(to, &item.details()).by_sound());
+            }
+        }
     }
 
     /// Whether a new song must wait until it is known which songs have moved into its folder.

@@ -4,6 +4,7 @@
 //! successor, which only takes over its date and its restrictions. Rules are tried from the
 //! strongest down, and a rule that leaves a choice decides nothing.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -15,15 +16,19 @@ use super::stamp;
 use super::walk::name;
 use crate::library::details::hash;
 
-const RULES: usize = 8;
+const RULES: usize = 10;
 /// The first rules compare so much that their candidates are interchangeable, and are paired in
 /// order.
-const EXACT_RULES: usize = 2;
+const EXACT_RULES: usize = 3;
+/// The rules for the audio that an item had before its file was overwritten: at its path, and
+/// anywhere.
+const RESTORED_RULES: [usize; 2] = [1, 6];
 /// The rules that need the same sound, at any path.
-const SOUND_RULES: Range<usize> = 1..4;
-/// The rule for a file that was edited, or was indexed while it was still being written. The rules
-/// after it are for other files of the same recording.
-const REWRITTEN_RULE: usize = 4;
+const SOUND_RULES: Range<usize> = 2..5;
+/// The rule for a file that was edited, or was indexed while it was still being written.
+const REWRITTEN_RULE: usize = 5;
+/// The rules for other files of the same recording.
+const SUCCESSOR_RULES: Range<usize> = 7..RULES;
 /// Bounds the comparisons among files that share a key, such as tracks of silence.
 const COMPARED_MAX: usize = 64;
 
@@ -53,13 +58,16 @@ impl Keys {
         );
 
         let likeness = Likeness::new(source, song);
-        let [_, release_track, names, stem] = likeness.keys().map(Option::unwrap_or_default);
+        let [.., release_track, names, stem] = likeness.keys().map(Option::unwrap_or_default);
+        let [restored_here, restored] = restored_keys(likeness.sound(), &likeness);
         let by_rule = [
             hash(&[b"path", &sound, &likeness.place().to_le_bytes()]),
+            restored_here,
             hash(&[b"tags", &sound, tags.as_bytes()]),
             hash(&[b"name", &sound, name(stamp::path(&file.path)).as_encoded_bytes()]),
             hash(&[b"sound", &sound]),
             likeness.place(),
+            restored,
             release_track,
             names,
             stem,
@@ -75,8 +83,21 @@ impl Keys {
     }
 
     fn of(item: &Item) -> Option<Self> {
-        Some(Self { is_missing: item.is_missing, ..Self::new(item.source?, &item.details()) })
+        let mut keys = Self::new(item.source?, &item.details());
+        keys.is_missing = item.is_missing;
+
+        let restored = restored_keys(item.former_sound(), &keys.likeness);
+        for (rule, key) in RESTORED_RULES.into_iter().zip(restored) {
+            keys.by_rule[rule] = key;
+        }
+        Some(keys)
     }
+}
+
+/// The hashes for [`RESTORED_RULES`].
+fn restored_keys(sound: Option<u64>, file: &Likeness) -> [u64; 2] {
+    let Some(sound) = sound.map(u64::to_le_bytes) else { return [0; 2] };
+    [hash(&[b"restored", &sound, &file.place().to_le_bytes()]), hash(&[b"restored", &sound])]
 }
 
 /// Items that may have lost their file.
@@ -95,6 +116,14 @@ impl Candidates {
     pub fn new(items: BTreeMap<ItemId, Keys>) -> Self {
         let keys = items.iter().flat_map(|(id, keys)| keys.by_rule.map(|key| (key, *id)));
         Self { by_key: keys.filter(|(key, _)| *key != 0).collect(), items }
+    }
+
+    /// Does nothing if the item is a candidate already.
+    pub fn add(&mut self, id: ItemId, keys: Keys) {
+        if let Entry::Vacant(entry) = self.items.entry(id) {
+            entry.insert(keys);
+            self.by_key.extend(keys.by_rule.iter().filter(|key| **key != 0).map(|key| (*key, id)));
+        }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -169,9 +198,9 @@ impl Candidates {
         ids.filter(move |id| {
             let item = &self.items[id].likeness;
             match rule {
-                0..REWRITTEN_RULE => true,
                 REWRITTEN_RULE => item.is_rewritten_as(&file.likeness),
-                _ => item.is_same_recording(&file.likeness),
+                _ if SUCCESSOR_RULES.contains(&rule) => item.is_same_recording(&file.likeness),
+                _ => true,
             }
         })
     }

@@ -133,8 +133,10 @@ async fn scan(
     scan.match_deferred().await?;
     scan.mark_missing().await?;
     sources.unmark_others(folder, source, &scan.walk.unreachable).await?;
+    scan.hand_back_files().await?;
     if scan.has_arrivals {
-        // Another folder may have a duplicate, and have matched it to the same item.
+        // Another folder may have a duplicate, and have matched it to the same item. After a swap,
+        // it may have an item whose file is gone.
         for other in sources.folders.iter() {
             if other.server.is_none() && other.location != folder.location {
                 other.request_scan();
@@ -142,7 +144,6 @@ async fn scan(
         }
     }
 
-    scan.hand_back_files().await?;
     sources.retire_vacated().await?;
     sources.regrouper.after_scan(scan.library.clone()).await?;
     let layout = scan.take_layout();
@@ -343,6 +344,10 @@ impl<'a> Scan<'a> {
     /// Indexes the songs of one file now, or defers them if they may belong to a known item or be
     /// restricted.
     async fn identify(&mut self, songs: Vec<ItemDetails>) -> Result<(), ApiError> {
+        for song in &songs {
+            self.arrivals.consider(&self.library, self.source, song);
+        }
+
         let mut item = None;
         let must_wait = songs.iter().any(|song| self.arrivals.may_be_restricted(song));
         if must_wait || self.has_candidates() {

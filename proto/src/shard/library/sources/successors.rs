@@ -21,17 +21,19 @@ impl Catalog<'_> {
         let related = self.core.library.evident_relatives(&old);
         self.follow_file(old.id, found);
         self.remember_move(&old);
+        self.remember_sound(&old);
         self.keep_relatives(old.id, &related);
         if old.is_missing {
             self.take_restrictions_back(&old);
         }
     }
 
-    /// Whether `found` has the sound of an item, or is its file after an edit.
+    /// Whether `found` has the sound of an item, or is its file before or after an edit.
     pub(super) fn is_same_file(&self, item: &Item, found: &Item) -> bool {
         let old_details = item.details();
         let new_details = found.details();
-        if old_details.sound() == new_details.sound() {
+        let is_original = || item.former_sound.is_some() && item.former_sound == sound_of(found);
+        if old_details.sound() == new_details.sound() || is_original() {
             return true;
         }
 
@@ -88,11 +90,13 @@ impl Catalog<'_> {
             }
             self.core.library.set_unreachable(new.id, false);
             self.core.put_item(new);
+            self.remember_sound(item);
         }
         self.remember_move(&owner);
     }
 
-    /// The successor has the date and the restrictions of the old item, and is hidden if that is.
+    /// The successor has the date of the old item, and is hidden if that is. It has its restrictions
+    /// until the old file returns.
     fn succeed(&mut self, old: &Item, found: &Item) {
         let has_moved = true;
         let successor = Item {
@@ -100,8 +104,14 @@ impl Catalog<'_> {
             copy_state: CopyState::Unchecked,
             edition: 0,
             former_places: Box::default(),
+            former_sound: None,
             ..self.with_file(old, found, has_moved)
         };
+        let lent = self.restrictions_of(old);
+        if !lent.is_empty() && lent.is_disjoint(&self.restrictions_of(found)) {
+            self.core.library.recordings.add_loan(old.id, successor.id);
+        }
+
         self.core.put_item(successor);
         self.core.edit_item(old.id, |item| item.is_missing = true);
     }
@@ -113,6 +123,14 @@ impl Catalog<'_> {
         if let Some((from, to)) = place(old).zip(to).filter(|(from, to)| from != to) {
             let places = old.places_after_move(from, to);
             self.core.edit_item(old.id, |item| item.former_places = places);
+        }
+    }
+
+    /// Records the audio that an item's file has just lost. `old` is the item before that.
+    fn remember_sound(&mut self, old: &Item) {
+        let before = sound_of(old);
+        if self.core.library.item(old.id).is_some_and(|new| sound_of(new) != before) {
+            self.core.edit_item(old.id, |item| item.former_sound = before);
         }
     }
 
@@ -143,4 +161,8 @@ impl Catalog<'_> {
         let own = if is_limited { item.source } else { None };
         item.restricted_by().iter().copied().chain(own).collect()
     }
+}
+
+fn sound_of(item: &Item) -> Option<u64> {
+    item.likeness()?.sound()
 }

@@ -20,6 +20,7 @@ impl Scan<'_> {
 
         let earlier = self.library.clone();
         for swap in self.changes.compute(move || swaps(state.library(), &earlier)).await? {
+            self.has_arrivals = true;
             self.batch.swap_files(swap).await?;
         }
         self.batch.commit().await
