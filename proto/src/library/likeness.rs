@@ -49,8 +49,8 @@ pub struct Likeness {
     may_be_untitled: bool,
     /// The key of the first artist, if a tag names one.
     artist: Option<u64>,
-    /// The first word of that artist's name, apart from "The".
-    artist_word: Option<u64>,
+    /// The first and the last word of that artist's name, apart from "The".
+    artist_words: [u64; 2],
     disc: u32,
     number: u32,
     length_ms: u32,
@@ -104,7 +104,7 @@ impl Likeness {
             title: hash(&[&title]),
             may_be_untitled: contains(&fold(file_name), &title),
             artist: if has_unknown_artist(song) { None } else { credited },
-            artist_word: (!has_unknown_artist(song)).then(|| hash(&[&first_word(&song.artist)])),
+            artist_words: outer_words(&song.artist),
             disc,
             number: song.number,
             length_ms: song.length_ms,
@@ -201,9 +201,11 @@ impl Likeness {
         self.artist.zip(other.artist).is_some_and(|(ours, theirs)| ours != theirs)
     }
 
-    /// "Owls", "The Owls" and "Owls Trio" may be spellings of one artist.
+    /// "Owls" may be a spelling of "The Owls", "Owls Trio" or "Night Owls".
     fn has_unrelated_artist(&self, other: &Self) -> bool {
-        self.has_other_artist(other) && self.artist_word != other.artist_word
+        let shares_word =
+            |one: &Self, other: &Self| other.artist_words.contains(&one.artist_words[0]);
+        self.has_other_artist(other) && !shares_word(self, other) && !shares_word(other, self)
     }
 
     /// Whether one file seems to be converted from the other, as `a.flac` from `a.wav`.
@@ -240,9 +242,10 @@ fn has_unknown_artist(song: &ItemDetails) -> bool {
     song.lacks_artist_tag || matches!(&artist[..], b"" | b"unknown" | b"unknownartist")
 }
 
-fn first_word(name: &str) -> Vec<u8> {
-    let mut words = name.split_ascii_whitespace().map(|word| fold(word.as_bytes()));
-    words.find(|word| word != b"the").unwrap_or_default()
+fn outer_words(name: &str) -> [u64; 2] {
+    let words = name.split_ascii_whitespace().map(|word| fold(word.as_bytes()));
+    let words: Vec<_> = words.filter(|word| word != b"the").collect();
+    [words.first(), words.last()].map(|word| word.map_or(0, |word| hash(&[word])))
 }
 
 fn without_extension(path: &[u8]) -> &[u8] {
