@@ -134,7 +134,7 @@ async fn scan(
     scan.mark_missing().await?;
     sources.unmark_others(folder, source, &scan.walk.unreachable).await?;
     scan.hand_back_files().await?;
-    if scan.has_arrivals {
+    if scan.has_arrivals || (scan.has_moves && scan.has_overlapped()) {
         // Another folder may have a duplicate, and have matched it to the same item. After a swap,
         // it may have an item whose file is gone.
         for other in sources.folders.iter() {
@@ -163,6 +163,8 @@ struct Scan<'a> {
     candidates: Candidates,
     arrivals: Arrivals,
     has_arrivals: bool,
+    /// An item has followed its file to another path.
+    has_moves: bool,
     /// The songs of each file that may belong to a candidate. They are matched when all files are
     /// known.
     deferred: Vec<Vec<Deferred>>,
@@ -227,6 +229,7 @@ impl<'a> Scan<'a> {
             candidates: Candidates::default(),
             arrivals: Arrivals::default(),
             has_arrivals: false,
+            has_moves: false,
             sources,
             deferred: Vec::new(),
             entries_per_step: STEP_MIN,
@@ -335,6 +338,15 @@ impl<'a> Scan<'a> {
             }
             self.batch.commit_if_due().await?;
         }
+    }
+
+    /// Whether the scan of another source has committed something since this one began.
+    fn has_overlapped(&self) -> bool {
+        let batches_before = |id| self.library.source(id).map_or(0, |source| source.batches);
+        self.changes.group.read(|state| {
+            let mut others = state.library().sources().filter(|(id, _)| *id != self.source);
+            others.any(|(id, source)| source.batches != batches_before(id))
+        })
     }
 
     fn has_candidates(&self) -> bool {

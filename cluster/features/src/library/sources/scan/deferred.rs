@@ -39,6 +39,7 @@ impl Scan<'_> {
         let files = keys.clone();
         let (items, own) = self.changes.compute(move || (own.assign(&files), own)).await?;
         self.candidates = own;
+        self.has_moves |= items.iter().any(Option::is_some);
 
         let unmatched = keys.into_iter().zip(&items).filter(|(_, item)| item.is_none());
         let files: Vec<_> = unmatched.map(|(keys, _)| keys).collect();
