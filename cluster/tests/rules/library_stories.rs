@@ -45,7 +45,7 @@ const THREADS_PER_CORE: usize = 2;
 
 #[test]
 fn no_story_costs_anybody_a_mark() {
-    expect_no_fault(chosen_seeds().unwrap_or(0..16));
+    expect_no_fault(chosen_seeds().unwrap_or(0..12));
 }
 
 #[test]

@@ -97,6 +97,13 @@ impl Recording {
         (10 * self.disc + self.track + 1) as u32
     }
 
+    /// Whether its artist has another recording of its title.
+    pub fn has_namesake(self) -> bool {
+        let Tags { artist, album, title, .. } = self.true_tags();
+        let others = DISCS.iter().filter(|disc| disc.artist == artist && disc.album != album);
+        others.flat_map(|disc| disc.titles).any(|other| *other == title)
+    }
+
     pub fn true_tags(self) -> Tags {
         let disc = &DISCS[self.disc];
         Tags {
@@ -126,6 +133,10 @@ impl Recording {
 }
 
 impl Tags {
+    pub fn has_placeholder_names(&self) -> bool {
+        self.artist == UNKNOWN_ARTIST && self.title.starts_with("Track ")
+    }
+
     pub fn has_real_names(&self) -> bool {
         self.artist != UNKNOWN_ARTIST
             && self.album != UNKNOWN_ALBUM

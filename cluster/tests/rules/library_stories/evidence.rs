@@ -1,12 +1,10 @@
 //! What the library has seen, and so what it can be expected to recognize.
 //!
-//! Jam does not compare sound. Two encodings of a recording are *linked* once it has seen both with
-//! the same real names, or at the same path apart from the extension. Links form chains. They count
-//! while the two files still have the same title, or the same artist and number.
+//! Jam does not compare sound. Two encodings of a recording are *linked* once it has known both at
+//! the same time with the same real names, or at the same path apart from the extension. Links form
+//! chains. They count while the recording's files keep their title, or their artist and number.
 
-use std::collections::BTreeSet;
-
-use jam_proto::wire::v1::Row;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::discs::{Audio, ENCODINGS, Recording, Tags, UNKNOWN_ARTIST};
 use super::world::{Disk, File, Files, Location, World};
@@ -15,10 +13,18 @@ use super::world::{Disk, File, Files, Location, World};
 pub struct Evidence {
     /// The files of the last scan, including those of an offline source.
     pub files: Files,
+    /// The songs of its files may have followed copies, which look like moves.
+    pub has_offline_source: bool,
     sightings: BTreeSet<Sighting>,
+    /// For each audio, its files at the last scan that had any. Overwritten ones are left out.
+    latest: BTreeMap<Audio, Vec<Sighting>>,
+    /// In both orders.
+    links: BTreeSet<[Audio; 2]>,
     /// The audio that has been in several files at once. Nobody can say which of them is which.
     duplicated: BTreeSet<Audio>,
-    /// Once for each song that is hidden.
+    /// The recordings that have been in several files at once, of any encodings.
+    multiplied: BTreeSet<Recording>,
+    /// Once for each song that may be hidden. A transcode that replaces one is hidden too.
     pub hidden: Vec<Recording>,
     pub keeps_copies: bool,
 }
@@ -32,20 +38,59 @@ struct Sighting {
 
 impl Evidence {
     pub fn note_scan(&mut self, world: &World) {
+        let before = self.files.clone();
+        self.has_offline_source = world.is_attic_offline();
         self.files.retain(|at, _| at.folder.disk == Disk::Attic && world.is_attic_offline());
         self.files.extend(world.present().map(|(at, file)| (at.clone(), file.clone())));
 
-        let mut seen = BTreeSet::new();
+        let mut seen = BTreeMap::<Audio, Vec<Sighting>>::new();
+        let mut recordings = BTreeSet::new();
         for (at, File { audio, tags, .. }) in &self.files {
-            self.sightings.insert(Sighting { audio: *audio, at: at.clone(), tags: tags.clone() });
-            if !seen.insert(*audio) {
+            let sighting = Sighting { audio: *audio, at: at.clone(), tags: tags.clone() };
+            self.sightings.insert(sighting.clone());
+            if seen.contains_key(audio) {
                 self.duplicated.insert(*audio);
             }
+            if !recordings.insert(audio.recording) {
+                self.multiplied.insert(audio.recording);
+            }
+            seen.entry(*audio).or_default().push(sighting);
         }
+
+        self.latest.extend(seen);
+        self.note_links();
+        self.note_hidden(&before);
+        for files in self.latest.values_mut() {
+            files.retain(|old| self.files.get(&old.at).is_none_or(|new| new.audio == old.audio));
+        }
+    }
+
+    fn note_links(&mut self) {
+        let known = Vec::from_iter(self.latest.values().flatten());
+        for one in &known {
+            let linked = known.iter().filter(|other| one.is_linked_with(other));
+            self.links.extend(linked.map(|other| [one.audio, other.audio]));
+        }
+    }
+
+    fn note_hidden(&mut self, before: &Files) {
+        let is_new = |at, file: &File| before.get(at).is_none_or(|old| old.audio != file.audio);
+        let new = self.files.iter().filter(|(at, file)| is_new(*at, file));
+        let mut new = Vec::from_iter(new.map(|(_, file)| file.audio.recording));
+        new.retain(|song| self.hidden.contains(song) && self.was_transcoded(*song));
+        self.hidden.extend(new);
     }
 
     pub fn was_duplicated(&self, audio: Audio) -> bool {
         self.duplicated.contains(&audio)
+    }
+
+    pub fn has_had_several_files(&self, recording: Recording) -> bool {
+        self.multiplied.contains(&recording)
+    }
+
+    pub fn was_transcoded(&self, recording: Recording) -> bool {
+        self.latest.keys().filter(|audio| audio.recording == recording).count() > 1
     }
 
     /// All tags that files of a recording have had.
@@ -54,29 +99,28 @@ impl Evidence {
         own.map(|seen| &seen.tags)
     }
 
-    /// The files that could play for a row. Empty if all of them may be hidden.
-    pub fn stand_ins<'a>(&self, world: &'a World, row: &Row, audio: Audio) -> Vec<&'a Location> {
+    /// The files that could play for a song of this audio. Empty if all of them may be hidden.
+    pub fn stand_ins<'a>(&self, world: &'a World, audio: Audio) -> Vec<&'a Location> {
         let linked = self.linked_with(audio);
-        let is_recognizable = |file: &File| {
-            let has_same_position =
-                file.tags.artist == row.artist && file.tags.number == row.number;
-            let is_alike = file.tags.title == row.title || has_same_position;
-            file.audio == audio || linked.contains(&file.audio) && is_alike
-        };
-        let files = world.present().filter(|(_, file)| is_recognizable(file));
+        let files = world.present().filter(|(_, file)| linked.contains(&file.audio));
         let files = Vec::from_iter(files.map(|(at, _)| at));
 
         let hidden = self.hidden.iter().filter(|hidden| **hidden == audio.recording).count();
         if files.len() > hidden { files } else { Vec::new() }
     }
 
+    /// It includes `audio` itself.
     fn linked_with(&self, audio: Audio) -> BTreeSet<Audio> {
-        let all = ENCODINGS.map(|encoding| Audio { encoding, ..audio });
         let mut linked = BTreeSet::from([audio]);
+        if !self.has_stayed_alike(audio.recording) {
+            return linked;
+        }
+
         // Each round makes the chains one link longer.
+        let all = ENCODINGS.map(|encoding| Audio { encoding, ..audio });
         for _ in 1..all.len() {
             for other in all {
-                if linked.iter().any(|known| self.has_link(*known, other)) {
+                if linked.iter().any(|known| self.links.contains(&[*known, other])) {
                     linked.insert(other);
                 }
             }
@@ -84,22 +128,31 @@ impl Evidence {
         linked
     }
 
-    fn has_link(&self, one: Audio, other: Audio) -> bool {
-        let of = |audio| self.sightings.iter().filter(move |seen| seen.audio == audio);
-        of(one).any(|one| of(other).any(|other| one.has_names_of(other) || one.has_path_of(other)))
+    fn has_stayed_alike(&self, recording: Recording) -> bool {
+        let named = || self.tags_of(recording).filter(|tags| !tags.has_placeholder_names());
+        let titles = BTreeSet::from_iter(named().map(|tags| &tags.title));
+        let positions = BTreeSet::from_iter(named().map(|tags| (&tags.artist, tags.number)));
+        titles.len() <= 1 || positions.len() == 1
     }
 }
 
 impl Sighting {
-    fn has_names_of(&self, other: &Self) -> bool {
-        self.tags.has_real_names() && self.tags == other.tags
+    fn is_linked_with(&self, other: &Self) -> bool {
+        let has_names = self.tags.has_real_names() && self.tags == other.tags;
+        self.audio.recording == other.audio.recording && (has_names || self.has_path_of(other))
     }
 
-    /// Other audio by another artist is another song, wherever it is.
+    /// Other audio with another artist or title is another song, wherever it is. A rip without
+    /// names that overwrites another one may be of the next CD.
     fn has_path_of(&self, other: &Self) -> bool {
+        let has_stem = self.at.folder == other.at.folder && self.at.stem == other.at.stem;
+        if self.tags.has_placeholder_names() || other.tags.has_placeholder_names() {
+            return has_stem && self.at != other.at;
+        }
+
         let artists = [&self.tags.artist, &other.tags.artist];
         let may_be_one_artist =
             artists[0] == artists[1] || artists.iter().any(|artist| *artist == UNKNOWN_ARTIST);
-        self.at.folder == other.at.folder && self.at.stem == other.at.stem && may_be_one_artist
+        has_stem && may_be_one_artist && self.tags.title == other.tags.title
     }
 }

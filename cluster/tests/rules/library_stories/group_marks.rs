@@ -1,8 +1,8 @@
 //! Saved albums, album ratings and follows, and where they must be.
 //!
-//! A mark goes where most of its present songs go. The test knows albums and artists only by name,
-//! and there are several fair ways to count songs. So it demands a name only if all of them agree,
-//! and otherwise accepts any name that one of the songs has had.
+//! The test knows albums and artists only by name, and there are several fair ways to count songs
+//! that have several files. So it demands a name only where the count is clear, and otherwise
+//! accepts any name that one of the songs has had.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use super::discs::{Audio, Recording, Tags};
 use super::evidence::Evidence;
 use super::fault::{Fault, Rule};
 use super::node::Node;
-use super::world::{File, FileId, Files, Folder};
+use super::world::Files;
 
 const STARS: u32 = 4;
 
@@ -34,13 +34,10 @@ pub struct GroupMark {
     /// The name that it last showed.
     pub name: Name,
     pub is_available: bool,
-    /// The files that had this name at the last check. Albums of one name may be separate, so
-    /// these may be too many.
-    members: Files,
-    /// All files that have been members.
-    former_members: BTreeMap<FileId, Recording>,
-    /// The recordings that the library has listed under the mark.
-    songs: BTreeSet<Recording>,
+    /// The songs that the library listed under the mark when it was made.
+    made_on: BTreeSet<Audio>,
+    /// The recordings that the library has listed under the mark at any time.
+    pub songs: BTreeSet<Recording>,
 }
 
 impl GroupMarkKind {
@@ -58,6 +55,10 @@ impl GroupMarkKind {
         }
     }
 
+    fn songs_in(self, group: &str, songs: &[Row]) -> BTreeSet<Audio> {
+        songs.iter().filter(|song| self.id_in(song) == group).filter_map(Audio::of).collect()
+    }
+
     fn id_in(self, song: &Row) -> &str {
         match self {
             Self::Follow => song.artists.first().map_or("", |artist| &artist.id),
@@ -67,34 +68,27 @@ impl GroupMarkKind {
 }
 
 impl GroupMark {
-    /// Marks the album or the artist of `song`.
+    /// Marks the album or the artist of `song`. `songs` are the rows of the library.
     pub async fn make(
         node: &Node,
         kind: GroupMarkKind,
         user: String,
         song: &Row,
-        evidence: &Evidence,
+        songs: &[Row],
     ) -> Result<Self, Fault> {
+        let id = kind.id_in(song);
         match kind {
-            GroupMarkKind::AlbumRating => node.rate(&user, kind.id_in(song), STARS).await?,
-            _ => node.like(&user, kind.id_in(song)).await?,
+            GroupMarkKind::AlbumRating => node.rate(&user, id, STARS).await?,
+            _ => node.like(&user, id).await?,
         }
 
         let name = match kind {
             GroupMarkKind::Follow => song.artist.clone(),
             _ => format!("{} by {}", song.album, song.album_artist),
         };
-        let mut mark = Self {
-            kind,
-            user,
-            name,
-            is_available: true,
-            members: Files::new(),
-            former_members: BTreeMap::new(),
-            songs: Audio::of(song).map(|audio| audio.recording).into_iter().collect(),
-        };
-        mark.note_members(&evidence.files);
-        Ok(mark)
+        let made_on = kind.songs_in(id, songs);
+        let songs = made_on.iter().map(|audio| audio.recording).collect();
+        Ok(Self { kind, user, name, is_available: true, made_on, songs })
     }
 
     /// `songs` are the rows of the library.
@@ -106,19 +100,19 @@ impl GroupMark {
     ) -> Result<(), Fault> {
         let row = self.row(node).await?;
         let shown = self.kind.name_of_group(&row);
-        let listed = songs.iter().filter(|song| self.kind.id_in(song) == row.id);
-        let listed = BTreeSet::from_iter(listed.filter_map(Audio::of).map(|it| it.recording));
+        let listed = self.kind.songs_in(&row.id, songs);
+        let listed = BTreeSet::from_iter(listed.iter().map(|audio| audio.recording));
         let about = format!("the {:?} of {}", self.kind, self.name);
 
         self.is_available = row.state != "missing";
         if self.is_available && shown != self.name {
-            let tags = self.former_members.values().flat_map(|it| evidence.tags_of(*it));
-            let is_related = tags.into_iter().any(|tags| self.kind.name_in(tags) == shown);
+            let mut tags = self.songs.iter().flat_map(|song| evidence.tags_of(*song));
+            let is_related = tags.any(|tags| self.kind.name_in(tags) == shown);
             Rule::MarkKeepsItsRecording.demand(is_related, || format!("{about} shows {shown}"))?;
         }
 
         if let Some(expected) = self.expected_name(evidence) {
-            let has_songs = self.former_members.values().any(|it| listed.contains(it));
+            let has_songs = !self.songs.is_disjoint(&listed);
             let what = || format!("{about} should be on {expected}, but shows {shown} {listed:?}");
             Rule::GroupMarkFollowsItsSongs.demand(shown == expected && has_songs, what)?;
         }
@@ -127,18 +121,18 @@ impl GroupMark {
             self.name = shown;
         }
         self.songs.extend(listed);
-        self.note_members(&evidence.files);
         Ok(())
     }
 
-    /// Whether all files that have ever belonged to the mark are gone, or have its name.
-    pub fn is_undivided(&self, files: &Files) -> bool {
-        let mut former = files.values().filter(|file| self.former_members.contains_key(&file.id));
-        !self.members.is_empty() && former.all(|file| self.kind.name_in(&file.tags) == self.name)
+    /// The name of all files of the mark's recordings, if they have the same.
+    pub fn only_name(&self, files: &Files) -> Option<Name> {
+        let own = files.values().filter(|file| self.songs.contains(&file.audio.recording));
+        let mut names = BTreeSet::from_iter(own.map(|file| self.kind.name_in(&file.tags)));
+        names.pop_first().filter(|_| names.is_empty())
     }
 
     pub fn has_hidden_songs(&self, evidence: &Evidence) -> bool {
-        self.former_members.values().any(|recording| evidence.hidden.contains(recording))
+        self.songs.iter().any(|recording| evidence.hidden.contains(recording))
     }
 
     async fn row(&self, node: &Node) -> Result<Row, Fault> {
@@ -155,69 +149,45 @@ impl GroupMark {
         Ok(rows.remove(0))
     }
 
-    fn note_members(&mut self, files: &Files) {
-        self.members = files.clone();
-        self.members.retain(|_, file| self.kind.name_in(&file.tags) == self.name);
-        self.former_members.extend(self.members.values().map(|it| (it.id, it.audio.recording)));
-    }
-
     /// `None` if the test can't be sure.
     fn expected_name(&self, evidence: &Evidence) -> Option<Name> {
-        if self.has_hidden_songs(evidence) {
+        let is_recognizable = |audio: &Audio| has_recognizable_file(*audio, evidence);
+        let is_unclear = self.has_hidden_songs(evidence) || evidence.has_offline_source;
+        if is_unclear || !self.made_on.iter().any(is_recognizable) {
+            return None;
+        }
+        self.only_name(&evidence.files).or_else(|| self.name_of_most(evidence))
+    }
+
+    /// The name of more than half of the present songs, if those are in one folder. Each song must
+    /// have had one file, and the group no other songs.
+    fn name_of_most(&self, evidence: &Evidence) -> Option<Name> {
+        let is_plain = |song: &Recording| {
+            self.made_on.iter().any(|audio| audio.recording == *song)
+                && !evidence.has_had_several_files(*song)
+                && !evidence.was_transcoded(*song)
+        };
+        if !self.songs.iter().all(is_plain) {
             return None;
         }
 
-        let now = BTreeMap::from_iter(evidence.files.values().map(|file| (file.id, file)));
-        let former = self.former_members.keys().filter_map(|id| now.get(id).copied());
-        let former = Vec::from_iter(former);
-        let remaining = self.members.values().filter_map(|file| now.get(&file.id).copied());
-        let remaining = Vec::from_iter(remaining);
-        if remaining.is_empty() {
-            return self.name_if_songs_are_back(&former, &evidence.files);
+        let mut counts = BTreeMap::<_, usize>::new();
+        for (at, file) in evidence.files.iter().filter(|(_, it)| self.made_on.contains(&it.audio)) {
+            *counts.entry((self.kind.name_in(&file.tags), &at.folder)).or_default() += 1;
         }
-
-        // Each folder may be an edition of its own, and the mark may be on any of them.
-        let mut folders = BTreeMap::<&Folder, Vec<&File>>::new();
-        if self.kind != GroupMarkKind::Follow {
-            for (at, file) in &self.members {
-                folders.entry(&at.folder).or_default().extend(now.get(&file.id).copied());
-            }
-        }
-
-        let name = self.majority(&remaining)?;
-        let mut counts = folders.values().filter(|files| !files.is_empty()).chain([&former]);
-        let all_agree = counts.all(|files| self.majority(files).as_ref() == Some(&name));
-        let has_own_song = remaining.iter().any(|it| self.songs.contains(&it.audio.recording));
-        (all_agree && has_own_song).then_some(name)
+        let all: usize = counts.values().sum();
+        counts.into_iter().find(|(_, count)| 2 * count > all).map(|((name, _), _)| name)
     }
+}
 
-    /// All members are gone. The mark stays if files of its songs have its name, and no former
-    /// member has another.
-    fn name_if_songs_are_back(&self, former: &[&File], files: &Files) -> Option<Name> {
-        let has_name = |file: &File| self.kind.name_in(&file.tags) == self.name;
-        let is_back = |file: &File| {
-            has_name(file)
-                && file.tags.has_real_names()
-                && self.songs.contains(&file.audio.recording)
-        };
-        let stays = files.values().any(is_back) && former.iter().all(|file| has_name(file));
-        stays.then(|| self.name.clone())
-    }
+/// Whether a song's only file is present, or any file of a song whose names have never changed.
+fn has_recognizable_file(song: Audio, evidence: &Evidence) -> bool {
+    let tags = BTreeSet::from_iter(evidence.tags_of(song.recording));
+    let has_kept_names = tags.len() == 1 && tags.iter().all(|tags| tags.has_real_names());
+    let has_one_file = !evidence.has_had_several_files(song.recording);
 
-    /// The name of more than half of the files, of the songs and of the recordings.
-    fn majority(&self, files: &[&File]) -> Option<Name> {
-        let name = self.majority_by(files, |file| file.id)?;
-        let others = [
-            self.majority_by(files, |file| file.tags.clone())?,
-            self.majority_by(files, |file| file.audio.recording)?,
-        ];
-        others.iter().all(|other| *other == name).then_some(name)
-    }
-
-    fn majority_by<K: Ord>(&self, files: &[&File], key: impl Fn(&File) -> K) -> Option<Name> {
-        let votes =
-            BTreeSet::from_iter(files.iter().map(|it| (self.kind.name_in(&it.tags), key(it))));
-        let count = |name: &Name| votes.iter().filter(|(vote, _)| vote == name).count();
-        votes.iter().map(|(name, _)| name).find(|name| 2 * count(name) > votes.len()).cloned()
-    }
+    let mut present = evidence.files.values().map(|file| file.audio);
+    present.any(|audio| {
+        (has_one_file && audio == song) || (has_kept_names && audio.recording == song.recording)
+    })
 }

@@ -252,7 +252,7 @@ impl Truth<'_> {
     fn check_state(&self, mark: &str, row: &Row) -> Result<(), Fault> {
         let audio = identify(mark, row)?;
         if !can_play(row) {
-            let files = self.evidence.stand_ins(self.world, row, audio);
+            let files = self.evidence.stand_ins(self.world, audio);
             let what = || format!("the {mark} {} does not play {}", describe(row), files[0]);
             return Rule::MarkPlays.demand(files.is_empty(), what);
         }

@@ -102,6 +102,8 @@ impl Story<'_> {
                 if has_removed { self.check_songs().await } else { Ok(()) }
             }
             Step::MarkGroup(kind, song) => self.mark_group(kind, song).await,
+            // An import takes a song from another album if it finds no better one.
+            Step::Import(recording) if recording.has_namesake() => Ok(()),
             Step::Import(recording) => {
                 self.tell(format!("love and rate {recording} in iTunes, and import its library"));
                 self.model.songs.import(&self.node, recording, &self.view.songs).await?;
@@ -178,7 +180,8 @@ impl Story<'_> {
         self.tell(format!("make a {kind:?} from {}", describe(&row)));
         let Model { evidence, groups, .. } = &mut self.model;
         let mut mark =
-            GroupMark::make(&self.node, kind, format!("fan{count}"), &row, evidence).await?;
+            GroupMark::make(&self.node, kind, format!("fan{count}"), &row, &self.view.songs)
+                .await?;
         mark.check(&self.node, &self.view.songs, evidence).await?;
         groups.push(mark);
         Ok(())

@@ -27,8 +27,8 @@ pub struct Checkpoint {
     songs: Vec<Row>,
     /// The entries that played the audio that they were made on, by their numbers.
     entries: BTreeMap<u32, EntryFile>,
-    /// The name of each mark on a group, unless its songs were divided.
-    group_names: Vec<Option<String>>,
+    /// Each mark on a group, unless it was unavailable or its songs were divided.
+    groups: Vec<Option<GroupMark>>,
     /// The audio that has since been at other paths. If it is in several files, they may have
     /// changed places.
     strayed: BTreeSet<Audio>,
@@ -59,15 +59,16 @@ impl Checkpoint {
             }
         }
 
-        let name = |mark: &GroupMark| {
-            (mark.is_available && mark.is_undivided(&world.files)).then(|| mark.name.clone())
+        let if_settled = |mark: &GroupMark| {
+            let is_undivided = mark.only_name(&world.files).is_some_and(|name| name == mark.name);
+            (mark.is_available && is_undivided).then(|| mark.clone())
         };
         Self {
             world: world.clone(),
             step,
             songs: view.songs.clone(),
             entries,
-            group_names: groups.iter().map(name).collect(),
+            groups: groups.iter().map(if_settled).collect(),
             strayed: BTreeSet::new(),
         }
     }
@@ -90,8 +91,12 @@ impl Checkpoint {
             self.check_songs(&view.songs, evidence)?;
         }
 
-        for (name, mark) in self.group_names.iter().zip(groups) {
-            let Some(name) = name else { continue };
+        for (before, mark) in self.groups.iter().zip(groups) {
+            // Songs that have joined its group since count for a mark too.
+            let Some(before) = before.as_ref().filter(|it| it.songs == mark.songs) else {
+                continue;
+            };
+            let name = &before.name;
             let is_back = mark.is_available && mark.name == *name;
             let what = || {
                 let state = if mark.is_available { "available" } else { "unavailable" };
@@ -106,7 +111,10 @@ impl Checkpoint {
         for entry in entries {
             let Some(EntryFile { audio, path }) = self.entries.get(&entry.entry) else { continue };
             let may_have_swapped = evidence.was_duplicated(*audio) && self.strayed.contains(audio);
-            if may_have_swapped && evidence.hidden.contains(&audio.recording) {
+            // The file that it went to may have been hidden, or overwritten by a transcode.
+            let may_have_lost_audio = evidence.hidden.contains(&audio.recording)
+                || evidence.was_transcoded(audio.recording);
+            if may_have_swapped && may_have_lost_audio {
                 continue;
             }
 
@@ -118,6 +126,14 @@ impl Checkpoint {
         Ok(())
     }
 
+    /// A song goes back to a path that it has left if its audio appears there. Its other file then
+    /// gets a new id.
+    fn keeps_id(&self, audio: Audio, evidence: &Evidence) -> bool {
+        let may_have_gone_back = evidence.has_had_several_files(audio.recording)
+            && self.strayed.iter().any(|other| other.recording == audio.recording);
+        !evidence.was_duplicated(audio) && !may_have_gone_back
+    }
+
     fn check_songs(&self, songs: &[Row], evidence: &Evidence) -> Result<(), Fault> {
         // A song whose file is gone stays listed while it has a copy.
         if evidence.keeps_copies {
@@ -126,13 +142,12 @@ impl Checkpoint {
 
         let list = |songs: &[Row]| {
             let name = |row: &Row| {
-                let has_own_id = Audio::of(row).is_some_and(|it| !evidence.was_duplicated(it));
+                let has_own_id = Audio::of(row).is_some_and(|it| self.keeps_id(it, evidence));
                 let id = if has_own_id { row.id.clone() } else { "song".to_owned() };
                 describe(&Row { id, ..row.clone() })
             };
-            let mut names = Vec::from_iter(songs.iter().filter(|row| can_play(row)).map(name));
-            names.sort();
-            names
+            // Copies of one file may be listed once, or as editions of their album.
+            BTreeSet::from_iter(songs.iter().filter(|row| can_play(row)).map(name))
         };
         let before = list(&self.songs);
         let now = list(songs);
