@@ -28,3 +28,15 @@ bench_paused() {
     programs
     run_python paused "$@"
 }
+
+benchmark party "gaps of jam host and ten pages while 5,000 real-sized songs are scanned (28 GB; --keep DIR), in the profile dev" --songs 40 --song-secs 30 --pages 2 --secs 1
+bench_party() {
+    install chromium ffmpeg iproute2 planetblupi-music-ogg python3
+    need_puppeteer
+    if [ -z "${JAM_BIN:-}" ]; then
+        build
+        JAM_BIN=$bin
+    fi
+    programs
+    JAM_BIN=$bin scripts/test.d/isolate --online node chaos/tests/app/party-bench.js --dir "$out" "$@"
+}

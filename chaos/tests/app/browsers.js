@@ -14,7 +14,7 @@ const CHROMIUM_FLAGS = [
   // Each window would start renderers for its own toolbar.
   '--disable-features=InitialWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,WebUIReloadButton,PreloadTopChromeWebUI',
   '--disable-component-update',
-  '--host-resolver-rules=MAP jam.example 127.0.0.1,MAP * ~NOTFOUND,EXCLUDE 127.0.0.?',
+  '--host-resolver-rules=MAP jam.example 127.0.0.1,MAP * ~NOTFOUND,EXCLUDE 127.0.0.?,EXCLUDE 192.0.2.1',
 ];
 
 /** Spare processes and software rendering at full rate starve a small machine. */
