@@ -115,12 +115,12 @@ impl Document {
         for row in self.likes.iter().chain(&self.follows) {
             let starred_unix = row.added_unix;
             let record = ImportedRecord { starred: true, starred_unix, ..Default::default() };
-            index_by_id.insert(&row.id, all.len());
+            index_by_id.insert([&row.r#type, &row.id], all.len());
             all.push(Opinion { row, record });
         }
 
         for row in &self.ratings {
-            let index = *index_by_id.entry(&row.id).or_insert_with(|| {
+            let index = *index_by_id.entry([&row.r#type, &row.id]).or_insert_with(|| {
                 all.push(Opinion { row, record: ImportedRecord::default() });
                 all.len() - 1
             });
