@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jam_proto::wire::v1::{PlaylistEntry, Row};
 
-use super::discs::Audio;
+use super::discs::{Audio, Recording};
 use super::evidence::Evidence;
 use super::fault::{Fault, Rule};
 use super::group_marks::GroupMark;
@@ -110,7 +110,8 @@ impl Checkpoint {
     fn check_entries(&self, entries: &[PlaylistEntry], evidence: &Evidence) -> Result<(), Fault> {
         for entry in entries {
             let Some(EntryFile { audio, path }) = self.entries.get(&entry.entry) else { continue };
-            let may_have_swapped = evidence.was_duplicated(*audio) && self.strayed.contains(audio);
+            let may_have_swapped =
+                evidence.was_duplicated(*audio) && self.has_strayed(audio.recording);
             // The file that it went to may have been hidden, or overwritten by a transcode.
             let may_have_lost_audio = evidence.hidden.contains(&audio.recording)
                 || evidence.was_transcoded(audio.recording);
@@ -129,9 +130,13 @@ impl Checkpoint {
     /// A song goes back to a path that it has left if its audio appears there. Its other file then
     /// gets a new id.
     fn keeps_id(&self, audio: Audio, evidence: &Evidence) -> bool {
-        let may_have_gone_back = evidence.has_had_several_files(audio.recording)
-            && self.strayed.iter().any(|other| other.recording == audio.recording);
+        let may_have_gone_back =
+            evidence.has_had_several_files(audio.recording) && self.has_strayed(audio.recording);
         !evidence.was_duplicated(audio) && !may_have_gone_back
+    }
+
+    fn has_strayed(&self, recording: Recording) -> bool {
+        self.strayed.iter().any(|audio| audio.recording == recording)
     }
 
     fn check_songs(&self, songs: &[Row], evidence: &Evidence) -> Result<(), Fault> {
