@@ -49,8 +49,8 @@ pub(super) struct Party<'a> {
     /// With the host's login.
     pub user: Options,
     pub room: RoomCode,
-    /// The node has refused to make the saved link the standing one.
-    is_adoption_refused: Cell<bool>,
+    /// The node has been asked to make the saved link the standing one.
+    has_tried_adoption: Cell<bool>,
 }
 
 /// The invite link for guests.
@@ -85,8 +85,8 @@ impl<'a> Party<'a> {
         folder.announce_party()?;
 
         let room = RoomCode::parse(&state.room)?;
-        let is_adoption_refused = Cell::new(false);
-        let mut party = Self { args, folder, admin, user, room, is_adoption_refused };
+        let has_tried_adoption = Cell::new(false);
+        let mut party = Self { args, folder, admin, user, room, has_tried_adoption };
         party.ensure_room(is_starting).await?;
         party.set_up_room().await?;
         if state.is_joined {
@@ -107,18 +107,9 @@ impl<'a> Party<'a> {
         let listed = open.iter().find(|invite| invite.id == secret.id().to_wire());
         let mut uses_left = listed.map(|invite| invite.uses_left);
 
-        // A room has one guest link, which the page shows and replaces. A link from before an
-        // upgrade becomes that, unless the page has made one already.
-        let is_standing = |invite: &wire::Invite| {
-            invite.kind() == wire::LinkKind::Standing && invite.purpose == Some(purpose.to_wire())
-        };
-        if listed.is_some_and(|own| !is_standing(own)) && !self.folder.state().is_visiting {
-            if open.iter().any(is_standing) {
-                Box::pin(self.withdraw_link()).await?;
-                uses_left = None;
-            } else {
-                Box::pin(self.adopt_link(secret, &purpose)).await?;
-            }
+        let is_unlabelled = listed.is_some_and(|own| own.kind() != wire::LinkKind::Standing);
+        if is_unlabelled && !self.has_tried_adoption.get() && !self.folder.state().is_visiting {
+            Box::pin(self.adopt_link(secret, &purpose)).await?;
         }
 
         if uses_left.is_none() {
@@ -306,10 +297,11 @@ impl<'a> Party<'a> {
         Ok(())
     }
 
-    /// Makes the saved link the room's standing one, once the feature level allows that.
+    /// Makes a link from before an upgrade the room's standing one, so that the page shows and
+    /// replaces it too. The feature level may allow that only while the party runs.
     async fn adopt_link(&self, secret: InviteSecret, purpose: &Purpose) -> Result<(), Failure> {
         let level = self.admin.find_for_operator().await?.status().level;
-        if level < FeatureLevel::PARTY.0 || self.is_adoption_refused.get() {
+        if level < FeatureLevel::PARTY.0 {
             return Ok(());
         }
 
@@ -326,15 +318,14 @@ impl<'a> Party<'a> {
         });
         match adopted.await {
             // Somebody else has made it, after a ban. It stays an ordinary link.
-            Err(failure) if failure.code() == ErrorCode::InviteVoid => {
-                self.is_adoption_refused.set(true);
-                Ok(())
-            }
-            adopted => adopted.map(drop),
+            Err(failure) if failure.code() == ErrorCode::InviteVoid => {}
+            adopted => drop(adopted?),
         }
+        self.has_tried_adoption.set(true);
+        Ok(())
     }
 
-    /// Ends the saved link, if only this machine shows it.
+    /// A machine that is out of the room admits no more guests to it.
     async fn withdraw_link(&self) -> Result<(), Failure> {
         let invite = InviteSecret(self.folder.state().invite).id().to_wire();
         let open = invites::list_open(&self.admin).await?;

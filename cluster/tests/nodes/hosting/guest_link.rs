@@ -56,18 +56,18 @@ async fn replacing_the_link_ends_the_one_that_was_printed_before_an_upgrade() {
     earlier.end(Signal::TERM);
     let (_host, upgraded) = ann.silent(&[]).await;
     assert_eq!(upgraded["link"], first["link"]);
-    let printed = ann.jam(&["invites"]).to_string();
     ann.jam(&["cluster", "feature-level", "raise"]);
 
     let page = Page::log_in(&ann);
-    page.withdraw(&page.guest_link(&first["room"]));
-    let replacement = page.guest_link(&first["room"]);
-
-    let secret = text(&replacement["secret"]);
-    ann.line(|line| line["link"].as_str().is_some_and(|link| link.contains(secret))).await;
-    wait("one open link", async || {
-        let open = ann.jam(&["invites"]).to_string();
-        (open.matches(r#""as":"guest""#).count() == 1 && open != printed).then_some(())
+    let printed = wait("the printed link in the page", async || {
+        let shown = page.guest_link(&first["room"]);
+        text(&first["link"]).ends_with(text(&shown["secret"])).then_some(shown)
     })
     .await;
+    page.withdraw(&printed);
+
+    let replacement = page.guest_link(&first["room"]);
+    assert_ne!(replacement["secret"], printed["secret"]);
+    let secret = text(&replacement["secret"]);
+    ann.line(|line| line["link"].as_str().is_some_and(|link| link.ends_with(secret))).await;
 }
