@@ -69,14 +69,14 @@ fn edits_playlists(olga: &App, bob: &App) {
 fn stars_and_scrobbles(olga: &App, bob: &App) {
     let song = olga.ok("getSong?id={A}");
     let ids =
-        format!("id={{C}}&albumId={}&artistId={}", text(&song["albumId"]), text(&song["artistId"]));
+        format!("id={{B}}&albumId={}&artistId={}", text(&song["albumId"]), text(&song["artistId"]));
     let starred =
         |app: &App| ["song", "album", "artist"].map(|kind| names(&app.ok("getStarred2")[kind]));
     olga.ok(&format!("star?{ids}"));
-    assert_eq!(starred(olga), ["C", "Côte", "Zoë"]);
+    assert_eq!(starred(olga), ["B", "Côte", "Zoë"]);
     assert_eq!(starred(bob), ["", "", ""]);
-    assert!(olga.ok("getSong?id={C}")["starred"].is_string());
-    assert_eq!(names(&olga.native("Playlists/Likes", json!({}))["rows"]), "C");
+    assert!(olga.ok("getSong?id={B}")["starred"].is_string());
+    assert_eq!(names(&olga.native("Playlists/Likes", json!({}))["rows"]), "B");
     olga.ok(&format!("unstar?{ids}"));
     assert_eq!(starred(olga), ["", "", ""]);
 
