@@ -180,6 +180,8 @@ struct Diff {
     source: u32,
     /// By remote id.
     unseen: BTreeMap<String, Vec<Arc<Item>>>,
+    /// The remote ids that songs had at the start, by their fingerprints.
+    earlier_ids: BTreeMap<u64, Vec<String>>,
     seen: BTreeSet<String>,
     unindexed: BTreeMap<PathBuf, Unindexed>,
     /// How many more items the library may get.
@@ -196,8 +198,12 @@ impl Diff {
         let mut diff = Self { source: source.0, space, ..Self::default() };
         // The newest first, since an older one with the same id has gone missing.
         for item in library.items().rev().filter(|item| item.source == Some(source)) {
-            let id = item.details().file.unwrap_or_default().remote_id;
-            diff.unseen.entry(id).or_default().push(item.clone());
+            let file = item.details().file.unwrap_or_default();
+            // Without a path, other songs of the same size and length have its fingerprint.
+            if !file.path.is_empty() {
+                diff.earlier_ids.entry(file.fingerprint).or_default().push(file.remote_id.clone());
+            }
+            diff.unseen.entry(file.remote_id).or_default().push(item.clone());
         }
         diff
     }
@@ -223,13 +229,22 @@ impl Diff {
             return None;
         }
 
-        if let Some(item) = item {
+        if let Some(item) = item.or_else(|| self.take_renumbered(details.fingerprint())) {
             let has_changed = item.is_missing || !albums::is_current(item.details(), &details);
             return has_changed.then_some(ScannedSong { item: Some(item.id), details });
         }
         self.is_full |= self.space == 0;
         self.space = self.space.checked_sub(1)?;
         Some(ScannedSong { item: None, details })
+    }
+
+    /// Takes the item of a file that has another id since the server rebuilt its database.
+    fn take_renumbered(&mut self, fingerprint: u64) -> Option<Arc<Item>> {
+        self.earlier_ids.get(&fingerprint)?.iter().find_map(|id| {
+            let items = self.unseen.get_mut(id)?;
+            let at = items.iter().position(|item| item.details().fingerprint() == fingerprint)?;
+            Some(items.remove(at))
+        })
     }
 
     fn gone(&self) -> Vec<ItemId> {
