@@ -30,14 +30,27 @@ impl<'a> Page<'a> {
         Self { home, headers }
     }
 
-    fn guest_link(&self, room: &Value) -> Value {
-        let request = json!({"room": room, "role": "guest", "secret": "", "uses": 1000, "lifetime_secs": 3600});
-        body_of(&self.home.post("/web/invites", &self.headers, &request))
+    /// Repeats a call that the node has refused as too fast.
+    async fn call(&self, path: &str, request: &Value) -> Value {
+        let admitted = wait(path, async || {
+            let response = self.home.post(path, &self.headers, request);
+            (!response.contains("jam-error: too_fast")).then_some(response)
+        });
+        body_of(&admitted.await)
     }
 
-    fn withdraw(&self, link: &Value) {
-        let request = json!({"action": "withdraw", "invite": link["id"]});
-        body_of(&self.home.post("/web/account", &self.headers, &request));
+    async fn has_standing_link(&self) -> bool {
+        let reply = self.call("/web/account", &json!({"action": "invites"})).await;
+        reply["invites"].as_array().expect("invites").iter().any(|it| it["kind"] == "standing")
+    }
+
+    async fn guest_link(&self, room: &Value) -> Value {
+        let request = json!({"room": room, "role": "guest", "secret": "", "uses": 1000, "lifetime_secs": 3600});
+        self.call("/web/invites", &request).await
+    }
+
+    async fn withdraw(&self, link: &Value) {
+        self.call("/web/account", &json!({"action": "withdraw", "invite": link["id"]})).await;
     }
 }
 
@@ -59,14 +72,12 @@ async fn replacing_the_link_ends_the_one_that_was_printed_before_an_upgrade() {
     ann.jam(&["cluster", "feature-level", "raise"]);
 
     let page = Page::log_in(&ann);
-    let printed = wait("the printed link in the page", async || {
-        let shown = page.guest_link(&first["room"]);
-        text(&first["link"]).ends_with(text(&shown["secret"])).then_some(shown)
-    })
-    .await;
-    page.withdraw(&printed);
+    wait("a standing link", async || page.has_standing_link().await.then_some(())).await;
+    let printed = page.guest_link(&first["room"]).await;
+    assert!(text(&first["link"]).ends_with(text(&printed["secret"])));
 
-    let replacement = page.guest_link(&first["room"]);
+    page.withdraw(&printed).await;
+    let replacement = page.guest_link(&first["room"]).await;
     assert_ne!(replacement["secret"], printed["secret"]);
     let secret = text(&replacement["secret"]);
     ann.line(|line| line["link"].as_str().is_some_and(|link| link.ends_with(secret))).await;
