@@ -9,10 +9,10 @@
 //! | A data folder, a backup's songs, a store | `songs/ab/HASH` | [`is_own_name`] |
 //! | A data folder | `packs/HASH.24`, `uploads/HASH.pull`, `uploads/1.made` | [`is_own_name`] |
 //! | A client's cache and downloads | `songs/HASH`, `songs/ID.audio` | [`is_own_name`] |
-//! | The backups of `jam host` | `latest-CLUSTER.jam`, `latest-CLUSTER.podcasts` | [`is_own_name`] |
+//! | Backups of `jam host` | `latest-CLUSTER.jam`, `latest-CLUSTER.podcasts` | [`is_own_name`] |
 //! | A temporary folder | `jam-convert-XXXXXX`, `jam-episode-XXXXXX/Episode` | [`is_own_name`] |
 //! | A data folder | The log, the secrets and the settings | [`is_data_folder`], [`is_state`] |
-//! | A place that somebody chose | A backup, or a song that is named by its hash | [`has_own_contents`] |
+//! | Any other place | A backup, or a song that is named by its hash | [`has_own_contents`] |
 
 use std::ffi::OsStr;
 use std::io::{self, Read};
@@ -37,7 +37,11 @@ const STATE_FOLDERS: [&str; 4] = ["acme", "cluster", "incoming-snapshots", "raft
 
 /// Whether a file has a name that Jam gives to the files in such a folder.
 pub fn is_own_name(folder: &Path, name: &OsStr) -> bool {
-    let Some(name) = name.to_str().filter(|_| !has_audio_extension(name)) else { return false };
+    if has_audio_extension(name) {
+        return false;
+    }
+
+    let Some(name) = name.to_str() else { return false };
     let (stem, extensions) = name.split_once('.').unwrap_or((name, ""));
     // A store appends `#1` while it writes.
     let stem = stem.split('#').next().unwrap_or(stem);
@@ -102,7 +106,11 @@ pub fn has_own_contents(name: &OsStr, mut file: impl Read) -> io::Result<bool> {
 
 /// The hash that a file is named by.
 pub fn hash_in(name: &OsStr) -> Option<[u8; 32]> {
-    let stem = name.to_str().filter(|_| !has_audio_extension(name))?.split('.').next()?;
+    if has_audio_extension(name) {
+        return None;
+    }
+
+    let stem = name.to_str()?.split('.').next()?;
     blake3::Hash::from_hex(stem).ok().map(Into::into)
 }
 

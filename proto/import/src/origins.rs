@@ -3,7 +3,8 @@
 //! `Ratings.Import` replaces all imported records, so what is to stay must be sent again. Each
 //! record has its *origins*: the rows of other players that it was made from. A row stays with the
 //! song that it was first imported to, whatever it matches today. It goes only when its own source
-//! drops it. A record without origins is from an earlier release, and stays until a row replaces it.
+//! drops it. A record without origins is from an earlier release, and stays until a row replaces
+//! it.
 
 #[cfg(test)]
 mod tests;

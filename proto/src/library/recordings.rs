@@ -218,7 +218,11 @@ impl Library {
         start: ItemId,
         found: &mut Vec<&'a Arc<Item>>,
     ) {
-        let Some(ours) = item.likeness().filter(|_| !item.is_set_aside()) else { return };
+        if item.is_set_aside() {
+            return;
+        }
+
+        let Some(ours) = item.likeness() else { return };
         let mut add_if = |id: ItemId, is_related: &dyn Fn(&Item) -> bool| {
             let is_known = id == start || found.iter().any(|known| known.id == id);
             let other = self.items.get(&id).filter(|other| !is_known && !other.is_set_aside());

@@ -37,8 +37,8 @@ const PAGE_RATINGS: u32 = 200;
     after_help = "Examples:\n  jam import https://ann@music.example.net\n  jam import Library.xml --dry-run\n  jam import YourLibrary.json\n\nAnother import removes only what its source has dropped. `jam playlist import` reads playlists."
 )]
 pub struct MoveInArgs {
-    /// A Subsonic server's URL, the XML of iTunes or Apple Music, Spotify's YourLibrary.json, or the
-    /// file of `jam me export`
+    /// A Subsonic server's URL, the XML of iTunes or Apple Music, Spotify's YourLibrary.json, or
+    /// the file of `jam me export`
     #[arg(value_name = "URL|FILE", required_unless_present = "undo")]
     pub(crate) source: Option<PathBuf>,
     /// Your name at that server [default: the one in the URL]
@@ -164,7 +164,7 @@ impl Service<'_> {
         }
     }
 
-    /// The id that each marked song, album or artist matches. It is empty if the library lacks that.
+    /// The id that each marked song, album or artist matches, or an empty one.
     async fn match_marks(&mut self, export: &Export) -> Result<Vec<String>, Failure> {
         // A room's rules, such as that on explicit songs, must not hide anything.
         self.catalog.room.clear();

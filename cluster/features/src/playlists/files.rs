@@ -94,7 +94,9 @@ impl PlaylistFiles {
 
         let reader = self.reader(&request.user).await;
         let mut draft = changes.compute(move || export::Draft::new(&reader, &request)).await??;
-        if let Some(token) = token.filter(|_| person.is_some()) {
+        if let Some(token) = token
+            && person.is_some()
+        {
             draft.add_tickets(changes, token).await?;
         }
         Ok(draft.finish())
@@ -137,7 +139,7 @@ impl PlaylistFiles {
         Ok(ids)
     }
 
-    /// The id that each marked song, album or artist matches. It is empty if the library lacks that.
+    /// The id that each marked song, album or artist matches, or an empty one.
     async fn match_marks(&self, export: &Export) -> Result<Vec<String>, Status> {
         let song_ids = self.find_songs(&export.songs, "").await?;
         let mut ids = Vec::new();

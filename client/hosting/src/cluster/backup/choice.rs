@@ -177,7 +177,7 @@ pub(crate) fn warn_of_newer_in(folder: &Path, file: &Path, keys: &SecretKeys) ->
 }
 
 /// The newest backup of each other machine that shares a second folder with `file`, the newest
-/// first. Those of earlier clusters count too, since a machine may have been lost before a recovery.
+/// first. Earlier clusters count too, since a machine may have been lost before a recovery.
 ///
 /// Backups that can't be read are left out. [`choose`] warns of them.
 pub(crate) fn of_other_machines(file: &Path, keys: &SecretKeys) -> Vec<OtherBackup> {

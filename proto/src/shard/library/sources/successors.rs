@@ -95,8 +95,8 @@ impl Catalog<'_> {
         self.remember_move(&owner);
     }
 
-    /// The successor has the date of the old item, and is hidden if that is. It has its restrictions
-    /// until the old file returns.
+    /// The successor has the date of the old item, and is hidden if that is. It has its
+    /// restrictions until the old file returns.
     fn succeed(&mut self, old: &Item, found: &Item) {
         let has_moved = true;
         let successor = Item {
@@ -136,7 +136,11 @@ impl Catalog<'_> {
 
     /// Links an item with those of its earlier relatives that its new tags or path do not show.
     fn keep_relatives(&mut self, id: ItemId, earlier: &[ItemId]) {
-        let Some(item) = self.item_with_source(id).filter(|_| !earlier.is_empty()) else { return };
+        if earlier.is_empty() {
+            return;
+        }
+
+        let Some(item) = self.item_with_source(id) else { return };
         let evident = self.core.library.evident_relatives(&item);
         for other in earlier.iter().filter(|other| !evident.contains(other)) {
             self.core.library.recordings.link(id, *other);
