@@ -144,7 +144,7 @@ impl Likeness {
         if self.has_sound_of(other) {
             // Songs of one length that begin with silence can share a fingerprint.
             return self.is_sound_conclusive
-                || self.title == other.title
+                || (self.title == other.title && !self.has_unrelated_artist(other))
                 || !self.has_other_artist(other);
         }
         let had_one_sound = self.has_or_had_sound_of(other) || other.has_or_had_sound_of(self);
@@ -317,11 +317,12 @@ mod tests {
     }
 
     #[test]
-    fn a_shared_start_is_not_enough_if_both_names_differ() {
+    fn a_shared_start_is_not_enough_for_another_artist() {
         let quiet = file("a.mp3", 1, ["Owls", "Dusk"]);
         assert!(quiet.is_same_recording(&file("b.mp3", 1, ["Night Owls", "Dusk"])));
         assert!(quiet.is_same_recording(&file("c.mp3", 1, ["", "c"])));
         assert!(!quiet.is_same_recording(&file("d.mp3", 1, ["Elm", "Sap"])));
+        assert!(!quiet.is_same_recording(&file("e.mp3", 1, ["Elm", "Dusk"])));
     }
 
     #[test]
