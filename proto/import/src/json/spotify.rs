@@ -86,8 +86,9 @@ struct Artist {
 impl Document {
     pub fn into_collection(self) -> Collection {
         let star = || ImportedRecord { starred: true, ..ImportedRecord::default() };
-        // The files do not name their account.
         let mut all = Collection { marks: Export::of("spotify"), ..Collection::default() };
+        // The files do not name their account, so an earlier import may be of another one.
+        all.marks.is_partial = true;
 
         for Playlist { name, items } in self.playlists {
             let songs = items.into_iter().filter_map(Item::into_song);

@@ -45,6 +45,7 @@ fn a_spotify_library_has_likes_albums_and_artists() {
     assert_eq!(describe(&lists), ["Liked songs: Elm/Ebb/0, /Memo/5000"]);
     assert!(lists.lists[0].is_likes);
     assert_eq!(marked(&marks), ["song Ebb", "song Memo", "album Tide", "artist Kit"]);
+    assert!(marks.is_partial, "another account's file must remove nothing");
 }
 
 #[test]
