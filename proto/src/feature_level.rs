@@ -104,8 +104,11 @@ impl FeatureLevel {
     /// Playlists and likes remember the songs that were removed from them, imported records keep
     /// their origins, and a like can have an earlier date.
     pub const IMPORTS: Self = Self(22);
+    /// Each machine has an authority of its own, and the log records the party and the account of
+    /// each machine.
+    pub const MACHINES: Self = Self(23);
     /// The highest level that this build knows.
-    pub const CURRENT: Self = Self(22);
+    pub const CURRENT: Self = Self(23);
 }
 
 impl fmt::Display for FeatureLevel {
