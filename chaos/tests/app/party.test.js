@@ -155,6 +155,9 @@ test('the wall fits, controls nothing, shows votes, and gets a new link by one t
   assert.notEqual(await ann.takeLink(), first);
   const differs = (old) => ![undefined, old].includes(document.querySelector('#wall .qr')?.dataset.link);
   await wall.waitFor('a new QR code', differs, first);
+  // The Party tab asks for the link once it hears of the ban, and would make another one after the withdrawal.
+  const isShown = (link) => document.querySelector('#guest-link .qr')?.dataset.link === link;
+  await ann.waitFor('the new link on the Party tab', isShown, await shown());
   server.jam('invites', 'withdraw', await shown());
   await wall.says('#wall-invite', 'has ended');
   await ann.run(async () => (await import('/web/app/views/room/invite.js')).checkWall());
