@@ -30,6 +30,8 @@ pub fn name(op: &Op) -> &'static str {
         Op::RaiseLevel(_) => "raise level",
         Op::SetSetting(_) => "change setting",
         Op::SetMachine(_) => "set machine",
+        Op::SetMachineKey(_) => "set machine key",
+        Op::SetHosting(_) => "set hosting",
         Op::HoldLevel(_) => "hold level",
         Op::TimeMark(_) => "time mark",
         Op::EndOutage(_) => "end of an outage",
@@ -56,6 +58,8 @@ pub fn leader_only_name(op: &Op) -> Option<&'static str> {
         | Op::Plays(_)
         | Op::SetSetting(_)
         | Op::SetMachine(_)
+        | Op::SetMachineKey(_)
+        | Op::SetHosting(_)
         | Op::People(_) => None,
         Op::ForgetTrack(_) => Some("ForgetTrack"),
         Op::ClockEpoch(_) => Some("ClockEpoch"),

@@ -14,6 +14,7 @@ mod eviction;
 mod features;
 mod gains;
 mod hooks;
+mod hostings;
 mod level_rules;
 pub(crate) mod levels;
 mod library;
@@ -62,6 +63,7 @@ use answers::Answers;
 pub use answers::{Answer, Edited};
 use contexts::CoreEditor;
 use features::Features;
+use hostings::Hostings;
 use lifetimes::Lifetimes;
 use log::log_entry::Op;
 pub use nodes::VACANT;
@@ -88,6 +90,9 @@ pub struct Shard {
     next_node: u64,
     /// The record of each machine, by node id.
     machines: OrdMap<u64, log::Machine>,
+    /// The public key of each machine's authority, by node id.
+    machine_keys: OrdMap<u64, Vec<u8>>,
+    hostings: Hostings,
     /// The cluster's ancestry, or `None` unless a recovery or a restore founded it.
     lineage: Option<log::Lineage>,
 }
@@ -186,8 +191,12 @@ impl Shard {
             // Every node ignores a malformed entry in the same way.
             Err(_) => Applied::only(Outcome::Nothing),
         };
-        if let Some(Op::RemoveNode(remove)) = &entry.op {
-            self.end_rights_of_node(remove.place, times, &mut applied);
+        match &entry.op {
+            Some(Op::RemoveNode(remove)) => {
+                self.end_rights_of_node(remove.place, times, &mut applied);
+            }
+            Some(Op::People(_)) => self.hostings.forget_deleted(&self.core.people),
+            _ => {}
         }
 
         let has_source_changed =
@@ -235,6 +244,8 @@ impl Shard {
             Some(Op::AddNode(add)) => self.add_node(add).map(Applied::only),
             Some(Op::RemoveNode(remove)) => Ok(Applied::only(self.remove_node(remove))),
             Some(Op::SetMachine(machine)) => self.set_machine(machine).map(Applied::only),
+            Some(Op::SetMachineKey(key)) => self.set_machine_key(key).map(Applied::only),
+            Some(Op::SetHosting(hosting)) => self.set_hosting(hosting).map(Applied::only),
             Some(Op::MarkLost(mark)) => self.mark_lost(mark, times),
 
             Some(Op::People(change)) => self.change_people(change, times),

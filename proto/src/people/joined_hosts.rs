@@ -8,7 +8,7 @@ use super::People;
 use super::change::{Change, Purpose};
 use super::invites::Terms;
 use super::person::{Kind, Person};
-use crate::ids::{InviteId, PersonId};
+use crate::ids::{DeviceId, InviteId, PersonId};
 use crate::time::SharedTime;
 use crate::wire::v1::LinkKind;
 
@@ -79,6 +79,20 @@ impl People {
                     person.password = password;
                 }
             });
+        }
+    }
+
+    /// Lets an account keep its rights whatever happens to its machine. A locked one stays locked.
+    pub(crate) fn untie(&mut self, id: PersonId) {
+        if self.joined_hosts.get(&id).is_some_and(|host| !host.is_removed()) {
+            self.joined_hosts.remove(&id);
+        }
+    }
+
+    /// Logs out one device of an account.
+    pub(crate) fn remove_device(&mut self, id: PersonId, device: DeviceId) {
+        if self.of_device(device).is_some_and(|person| person.id == id) {
+            self.edit(id, |person| person.devices.remove(&device));
         }
     }
 

@@ -28,22 +28,27 @@ impl People {
     }
 
     /// Labels a link. A room has one standing link, so an earlier one becomes an ordinary link.
-    pub(crate) fn set_label(&mut self, id: InviteId, label: &InviteLabel) {
-        let Some(invite) = self.invite(id) else { return };
-        let Purpose::Room(room, _) = &invite.purpose else { return };
+    /// Returns the links that this has displaced.
+    pub(crate) fn set_label(&mut self, id: InviteId, label: &InviteLabel) -> Vec<InviteId> {
+        let Some(invite) = self.invite(id) else { return Vec::new() };
+        let Purpose::Room(room, _) = &invite.purpose else { return Vec::new() };
 
         // A late repeat must not displace the link that has replaced this one.
         let is_repeat = self.invite_label(id).is_some_and(|known| known.secret == label.secret);
         if is_repeat || invite.uses_left == 0 {
-            return;
+            return Vec::new();
         }
 
-        if label.kind() == LinkKind::Standing {
-            for earlier in self.links_of_kind(room, LinkKind::Standing) {
-                self.labels[&earlier].set_kind(LinkKind::Ordinary);
-            }
+        let mut displaced = match label.kind() {
+            LinkKind::Standing => self.links_of_kind(room, LinkKind::Standing),
+            _ => Vec::new(),
+        };
+        displaced.retain(|earlier| *earlier != id);
+        for earlier in &displaced {
+            self.labels[earlier].set_kind(LinkKind::Ordinary);
         }
         self.labels.insert(id, label.clone());
+        displaced
     }
 
     /// The keys that are needed to show the links that have not ended.

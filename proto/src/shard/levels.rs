@@ -22,6 +22,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::Plays(change) => plays::level(change),
 
         // For each operation, the arms are in descending order of their levels.
+        Op::SetMachineKey(_) | Op::SetHosting(_) => FeatureLevel::MACHINES,
         Op::EndOutage(_) => FeatureLevel::RESUME,
         Op::ClockEpoch(epoch) if epoch.stopped_at.is_some() => FeatureLevel::RESUME,
         Op::SetMachine(_) => FeatureLevel::HOUSEHOLD,

@@ -1,11 +1,15 @@
 //! The records that machines publish about themselves, in a cluster that grows by join tokens.
 
-use super::{Outcome, Shard};
+use super::{Outcome, Shard, VACANT};
 use crate::convert::Malformed;
-use crate::wire::log::v1::Machine;
+use crate::wire::log::v1::{Machine, MachineKey};
 use crate::{limits, place};
 
+/// The node id of the machine that founds a cluster.
+pub(crate) const FOUNDER: u64 = 1;
 const NAME_CHARS_MAX: usize = 64;
+/// The length of an uncompressed point of P-256.
+const KEY_BYTES: usize = 65;
 
 impl Machine {
     /// Whether a machine may have this name: at most 64 characters, none of which is a control
@@ -31,6 +35,39 @@ impl Shard {
         Ok(Outcome::Node(machine.node))
     }
 
+    /// Keeps the first key of a node id, so that two machines can't both be admitted under it. The
+    /// founder's key is in the certificate that every machine has.
+    pub(super) fn set_machine_key(&mut self, set: &MachineKey) -> Result<Outcome, Malformed> {
+        if !(FOUNDER + 1..=limits::PLACE_MAX).contains(&set.node) || set.key.len() != KEY_BYTES {
+            return Err(Malformed::Contradiction("a machine's id or key"));
+        }
+
+        self.machine_keys.entry(set.node).or_insert_with(|| set.key.to_vec());
+        Ok(Outcome::Node(set.node))
+    }
+
+    /// The public key of each machine's authority, with its node id.
+    #[doc(hidden)]
+    pub fn machine_keys(&self) -> impl Iterator<Item = (u64, &[u8])> {
+        self.machine_keys.iter().map(|(node, key)| (*node, key.as_slice()))
+    }
+
+    /// The public key of the authority of the machine with this node id.
+    #[doc(hidden)]
+    pub fn machine_key(&self, node: u64) -> Option<&[u8]> {
+        self.machine_keys.get(&node).map(Vec::as_slice)
+    }
+
+    pub(super) fn machine_keys_to_wire(&self) -> Vec<MachineKey> {
+        self.machine_keys().map(|(node, key)| MachineKey { node, key: key.to_vec() }).collect()
+    }
+
+    /// Whether an operator has removed the machine with this node id.
+    #[doc(hidden)]
+    pub fn is_removed(&self, node: u64) -> bool {
+        self.replacement(node) == Some(VACANT)
+    }
+
     /// The record of the node with this Raft id.
     pub fn machine(&self, node: u64) -> Option<&Machine> {
         self.machines.get(&place::of(node)).filter(|machine| machine.node == node)
@@ -42,7 +79,7 @@ impl Shard {
     }
 
     /// Whether this node should have no vote now: it is a personal machine that has quit, or whose
-    /// party the founder has ended.
+    /// party the host has ended.
     pub fn is_off_duty(&self, node: u64) -> bool {
         let Some(machine) = self.machine(node) else { return false };
         let has_ended_party = |other: &Machine| {

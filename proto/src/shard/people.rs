@@ -146,12 +146,20 @@ impl Shard {
             if let (Some(hosting), Change::Invite { id, .. }) = (hosting, &request.change) {
                 // Without a valid id of a host, only the machine is recorded.
                 let host = PersonId::from_wire(&hosting.host).ok();
+                // The rights of the party's host do not depend on a machine.
+                let host = host.filter(|host| !self.hostings.is_host(*host));
                 self.core.people.record_invite_of(hosting.node, *id, host);
             }
             if let Some(log::people_change::Kind::Invite(invite)) = &change.kind
                 && let Some(label) = &invite.label
             {
-                self.core.people.set_label(InviteId::from_wire(&invite.id)?, label);
+                let displaced = self.core.people.set_label(InviteId::from_wire(&invite.id)?, label);
+                if self.core.level >= FeatureLevel::MACHINES {
+                    // Nothing shows an earlier link any more, so nobody could replace it.
+                    for earlier in displaced {
+                        self.core.people.end_invite(earlier, times.aged);
+                    }
+                }
             }
             self.core.people.record_registration(&request.change);
             if change.now_unix != 0 {
@@ -366,6 +374,7 @@ impl Shard {
             return;
         }
 
+        self.end_hosting(node);
         let locked = self.core.people.end_rights_of(node, times.aged);
         self.end_roles_of(&locked, times, applied);
     }

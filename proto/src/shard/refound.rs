@@ -50,6 +50,10 @@ impl Shard {
         wire.replacements.clear();
         wire.next_node = 0;
         wire.machines.clear();
+        wire.machine_keys.clear();
+        for hosting in &mut wire.hostings {
+            hosting.node = super::hostings::NO_MACHINE;
+        }
 
         // Raft terms restart, and a leader would mistake an old epoch with its term number for its
         // own.

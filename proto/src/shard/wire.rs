@@ -47,6 +47,8 @@ impl Shard {
             next_node: self.next_node,
             lineage: self.lineage.clone(),
             machines: self.machines.values().cloned().collect(),
+            machine_keys: self.machine_keys_to_wire(),
+            hostings: self.hostings.to_wire(),
 
             rooms: rooms.collect(),
             rooms_used: core.lifetimes.used.values().map(|used| used.0).collect(),
@@ -111,6 +113,12 @@ impl Shard {
             for machine in &snapshot.machines {
                 shard.set_machine(machine)?;
             }
+        }
+        if shard.core.level >= FeatureLevel::MACHINES {
+            for key in &snapshot.machine_keys {
+                shard.set_machine_key(key)?;
+            }
+            shard.hostings.read(&snapshot.hostings)?;
         }
 
         shard.read_features(snapshot)?;

@@ -201,3 +201,59 @@ fn an_undone_list_takes_no_guest_to_a_song_from_before_their_arrival() {
     assert_eq!(catalog.0.send(SAM, SAM, back.clone()), Some(Rejection::NoHistory));
     catalog.0.does(BOB, back);
 }
+
+impl Catalog {
+    /// The operator hosts on the founder, and Sam and Tom have joined.
+    fn with_hostings() -> Self {
+        let mut catalog = Self::with_machines();
+        catalog.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::MACHINES.0 }));
+        for (node, who) in [(1, OPERATOR), (2, SAM)] {
+            catalog.host_at(node, who);
+        }
+        catalog
+    }
+
+    fn host_at(&mut self, node: u64, who: u8) {
+        let room = room().to_string();
+        let hosting = log::Hosting { node, person: id(who), device: id(who), room, is_host: true };
+        self.0.apply(Op::SetHosting(hosting));
+    }
+
+    fn remove_machine(&mut self, node: u64) {
+        self.0.apply(Op::RemoveNode(log::RemoveNode {
+            place: node,
+            holder: node,
+            staying: vec![],
+        }));
+    }
+}
+
+#[test]
+fn the_host_keeps_the_account_through_the_loss_of_each_machine_but_not_its_login() {
+    let mut catalog = Catalog::with_hostings();
+    catalog.remove_machine(1);
+    assert_eq!(catalog.0.shard.host_machine(), None, "a friend can't claim the party");
+    assert!(catalog.0.shard.party_host().expect("a host").devices.is_empty());
+
+    catalog.invite_at(4, OPERATOR, 40, &Purpose::Room(room(), Role::Dj));
+    catalog.host_at(4, OPERATOR);
+    assert_eq!(catalog.0.shard.host_machine(), Some(4));
+    catalog.remove_machine(4);
+    assert_eq!(operators(&catalog.0.shard), [OPERATOR, SAM, TOM]);
+}
+
+#[test]
+fn a_restored_state_has_the_party_but_none_of_its_machines() {
+    let mut catalog = Catalog::with_hostings();
+    for key in [1, 2] {
+        catalog.0.apply(Op::SetMachineKey(log::MachineKey { node: 2, key: vec![key; 65] }));
+    }
+    let old = catalog.0.shard;
+    assert_eq!(old.machine_key(2), Some(&[1; 65][..]), "the first key stays");
+    assert_eq!(Shard::from_wire(&old.to_wire()).expect("its own snapshot"), old);
+
+    let new = refounded(&old, None);
+    assert_eq!(new.party_host().map(|host| host.id), Some(person(OPERATOR)));
+    assert_eq!(new.hosted_room(person(SAM)), Some(&room()));
+    assert_eq!((new.machine_of(person(SAM)), new.machine_key(2)), (None, None));
+}

@@ -1,0 +1,162 @@
+//! The record of the party: who runs `jam host` on which machine, in which room, and which of them
+//! is the host. It outlasts a restore, so that nothing about the party has to be guessed.
+
+use imbl::OrdMap;
+
+use super::machines::FOUNDER;
+use super::{Outcome, Shard};
+use crate::convert::Malformed;
+use crate::ids::{DeviceId, PersonId, RoomCode};
+use crate::limits;
+use crate::people::{Kind, People, Person};
+use crate::wire::log::v1 as log;
+
+/// Stands for a machine of the cluster that this one was restored or recovered from.
+pub(super) const NO_MACHINE: u64 = 0;
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Hostings {
+    by_person: OrdMap<PersonId, Hosting>,
+    host: Option<PersonId>,
+}
+
+/// The machine on which a person last ran `jam host`.
+#[derive(Clone, Debug, PartialEq)]
+struct Hosting {
+    /// Its node id, or [`NO_MACHINE`].
+    node: u64,
+    /// Its own login.
+    device: DeviceId,
+    room: RoomCode,
+}
+
+impl Hosting {
+    fn from_wire(wire: &log::Hosting) -> Result<Self, Malformed> {
+        let device = DeviceId::from_wire(&wire.device)?;
+        Ok(Self { node: wire.node, device, room: RoomCode::parse(&wire.room)? })
+    }
+}
+
+impl Hostings {
+    pub fn to_wire(&self) -> Vec<log::Hosting> {
+        let to_wire = |(person, hosting): (&PersonId, &Hosting)| log::Hosting {
+            node: hosting.node,
+            person: person.to_wire(),
+            device: hosting.device.to_wire(),
+            room: hosting.room.to_string(),
+            is_host: self.is_host(*person),
+        };
+        self.by_person.iter().map(to_wire).collect()
+    }
+
+    pub fn read(&mut self, stored: &[log::Hosting]) -> Result<(), Malformed> {
+        for wire in stored {
+            let person = PersonId::from_wire(&wire.person)?;
+            self.by_person.insert(person, Hosting::from_wire(wire)?);
+            if wire.is_host {
+                self.host = Some(person);
+            }
+        }
+        Ok(())
+    }
+
+    pub fn is_host(&self, person: PersonId) -> bool {
+        self.host == Some(person)
+    }
+
+    /// Drops what names an account that was deleted.
+    pub fn forget_deleted(&mut self, people: &People) {
+        for person in self.by_person.clone().keys() {
+            if people.get(*person).is_none() {
+                self.by_person.remove(person);
+                self.host.take_if(|host| host == person);
+            }
+        }
+    }
+}
+
+impl Shard {
+    /// Records who runs `jam host` on a machine. The founder's user is the host. Where the founder
+    /// was lost before it could say so, the host is whoever takes over the room's owner's account.
+    pub(super) fn set_hosting(&mut self, wire: &log::Hosting) -> Result<Outcome, Malformed> {
+        let id = PersonId::from_wire(&wire.person)?;
+        let hosting = Hosting::from_wire(wire)?;
+        let account = self.core.people.get(id).filter(|person| person.kind != Kind::Guest);
+        let is_member = (1..=limits::PLACE_MAX).contains(&wire.node) && !self.is_removed(wire.node);
+        let (Some(account), true) = (account, is_member) else { return Ok(Outcome::Nothing) };
+
+        let owner = self.room(&hosting.room).and_then(|room| room.owner());
+        let is_heir = wire.is_host
+            && self.hostings.host.is_none()
+            && self.is_removed(FOUNDER)
+            && owner == Some(&account.author);
+        if is_heir {
+            self.core.people.untie(id);
+        }
+        if is_heir || wire.node == FOUNDER {
+            self.hostings.host = Some(id);
+        }
+
+        // A machine has one account.
+        for (other, earlier) in self.hostings.by_person.clone() {
+            if earlier.node == wire.node {
+                self.hostings.by_person.insert(other, Hosting { node: NO_MACHINE, ..earlier });
+            }
+        }
+        self.hostings.by_person.insert(id, hosting);
+        Ok(Outcome::Node(wire.node))
+    }
+
+    /// Logs out the own login of a machine that was removed. The host keeps all else, because the
+    /// host's rights never came from a machine.
+    pub(super) fn end_hosting(&mut self, node: u64) {
+        for (person, hosting) in self.hostings.by_person.clone() {
+            if hosting.node != node {
+                continue;
+            }
+
+            self.core.people.remove_device(person, hosting.device);
+            if self.hostings.is_host(person) {
+                self.core.people.untie(person);
+            }
+        }
+    }
+
+    /// The party's host, if that is recorded.
+    #[doc(hidden)]
+    pub fn party_host(&self) -> Option<&Person> {
+        self.core.people.get(self.hostings.host?)
+    }
+
+    /// The room that `jam host` last played for this person. It may have been closed since.
+    #[doc(hidden)]
+    pub fn hosted_room(&self, person: PersonId) -> Option<&RoomCode> {
+        self.hostings.by_person.get(&person).map(|hosting| &hosting.room)
+    }
+
+    /// Whether the log has this record already.
+    #[doc(hidden)]
+    pub fn has_hosting(&self, wire: &log::Hosting) -> bool {
+        let Ok(person) = PersonId::from_wire(&wire.person) else { return false };
+        let may_become_host = wire.is_host && self.hostings.host.is_none();
+        let recorded = self.hostings.by_person.get(&person);
+        !may_become_host && Hosting::from_wire(wire).is_ok_and(|new| recorded == Some(&new))
+    }
+
+    /// The node id of the machine that keeps its vote and may end the party: the founder, and after
+    /// its removal the machine that has the host's account.
+    #[doc(hidden)]
+    pub fn host_machine(&self) -> Option<u64> {
+        if !self.is_removed(FOUNDER) {
+            return Some(FOUNDER);
+        }
+        self.machine_of(self.hostings.host?)
+    }
+
+    /// The node id of the machine on which a person runs `jam host`, while that is a member.
+    #[doc(hidden)]
+    pub fn machine_of(&self, person: PersonId) -> Option<u64> {
+        let node = self.hostings.by_person.get(&person)?.node;
+        (node != NO_MACHINE && !self.is_removed(node)).then_some(node)
+    }
+}
