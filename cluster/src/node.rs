@@ -5,7 +5,6 @@
 
 mod acme;
 mod applied;
-mod enroll;
 mod features;
 mod folder;
 #[doc(hidden)]
@@ -28,6 +27,7 @@ use anyhow::anyhow;
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
 use jam_api::config::certificates::Certificates;
 use jam_api::config::{Config, Startup};
+use jam_api::services::enrollment::Setup;
 use jam_engine::disk::space;
 use jam_engine::group::formation::GroupConfig;
 use jam_engine::group::shard::Group;
@@ -100,9 +100,10 @@ async fn set_up(
     if let Some(domain) = &startup.domain {
         acme::ensure_certificate(world, domain)?;
     }
-    let certificates = Certificates::open(world, &startup.config)?;
+    let trust = managed.as_ref().map(|node| node.keys.issuer.trust.clone());
+    let certificates = Certificates::open(world, &startup.config, trust)?;
     if let Some(node) = &managed {
-        node.accept_enrollments(&certificates)?;
+        node.keys.accept_enrollments(&certificates)?;
     }
 
     Ok((managed, Arc::new(certificates)))
@@ -171,9 +172,10 @@ async fn run_until(
 
     let mut tasks = JoinSet::new();
     if let Some(node) = managed {
-        parts.setup = node.setup.clone();
+        parts.setup = Setup::Managed(node.keys.issuer.clone());
         parts.machine = Some(node.machine());
         tasks.spawn(node.probe_for_split(group.clone()));
+        tasks.spawn(node.keys.follow_roster(group.clone()));
         tasks.spawn(node.run(group.clone(), parts.certificates.clone(), advertised));
     }
 
@@ -229,7 +231,8 @@ fn apply_startup(parts: &mut Parts, startup: &Startup, managed: Option<&ManagedN
 /// Reads the credential and the certificates as a start would, and changes nothing.
 pub fn check(config: &Config, world: &World) -> anyhow::Result<()> {
     credential(config)?;
-    Certificates::open(world, config).map(drop)
+    let trust = None;
+    Certificates::open(world, config, trust).map(drop)
 }
 
 fn log_start(config: &Config) {

@@ -1,12 +1,14 @@
 //! A node started with `--found` or `--join`: it gets its id and certificate before it opens its
 //! ports, and then keeps its certificate and its addresses current.
 
+mod enroll;
+mod keys;
 mod neighbors;
 mod rejoin;
 mod split_probe;
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,40 +16,40 @@ use anyhow::{Context, bail};
 use jam_api::config::Config;
 use jam_api::config::certificates::Certificates;
 use jam_api::config::managed::{Managed, loopback};
-use jam_api::config::node_file::{CA, FOUNDER, IDENTITY, NODE, NodeFile, load, save};
-use jam_api::services::enrollment::Setup;
-use jam_api::services::enrollment::issuer::{Issuer, LIFETIME};
-use jam_certs::Pair;
+use jam_api::config::node_file::{FOUNDER, NODE, NodeFile, load};
+use jam_api::services::enrollment::issuer::Issuer;
 use jam_engine::disk::identity::{FolderError, LOCK};
 use jam_engine::group::shard::Group;
 use jam_engine::group::split;
 use jam_engine::group::unique::evidence::Unfit;
 use jam_engine::raft::addresses::Addresses;
 use jam_engine::task::poll;
+use jam_proto::level::FeatureLevel;
 use jam_proto::limits::PLACE_MAX;
+use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::Machine;
 use jam_world::{World, make_lasting_folder};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use self::enroll::{Inviter, request};
+use self::keys::{Files, Keys};
 use self::neighbors::Neighbors;
-use super::enroll::enroll;
 
-/// Renewing early leaves a cluster eleven months after it last saw its founder.
-const RENEW_AFTER: Duration = Duration::from_secs(30 * 24 * 3600);
-const CHECK_CERTIFICATE_EVERY: Duration = Duration::from_secs(300);
+/// The pause after a renewal that has failed.
+const RETRY_RENEWAL_AFTER: Duration = Duration::from_secs(300);
 const CHECK_ADDRESSES_EVERY: Duration = Duration::from_secs(1);
 const PORTS_TRIED: usize = 50;
 
 pub(super) struct ManagedNode {
-    /// This world does not apply the TLS between nodes.
-    world: World,
-    data: PathBuf,
+    files: Files,
     settings: Managed,
     file: NodeFile,
     listen: SocketAddr,
     peer_listen: SocketAddr,
-    pub setup: Setup,
+    pub keys: Keys,
+    /// After a renewal has failed, when to ask the founder again.
+    retry_at: Option<Instant>,
 }
 
 impl ManagedNode {
@@ -75,24 +77,28 @@ impl ManagedNode {
 
         let saved: Option<NodeFile> = load(disk, &data.join(NODE))?;
         let saved = rejoin::unless_removed(world, &data, &settings, saved).await?;
-        let (mut file, setup) = identify(world, &data, &settings, saved.clone())?;
+        let mut file = identify(world, &data, &settings, saved.clone())?;
         file.peer_port = Some(peer_listen.port());
-        let mut node =
-            Self { world: world.clone(), data, settings, file, listen, peer_listen, setup };
-        if saved.as_ref() != Some(&node.file) {
-            node.save_file().await?;
+        let files = Files { world: world.clone(), data };
+        if saved.as_ref() != Some(&file) {
+            save_file(&files, &file).await?;
         }
 
-        if node.file.id.is_none() {
-            node.certify().await.context("can't join")?;
-        } else if node.certificate_left().await.is_none() {
-            node.certify().await.context("this node needs a new certificate")?;
+        let id = match file.id {
+            Some(id) => id,
+            None => join(&files, &settings, &mut file).await.context("can't join")?,
+        };
+        let mut keys = Keys::open(files.clone(), id).await?;
+        if !keys.has_certificate() {
+            keys.renew(&file, &settings).await.context("this node needs a new certificate")?;
         }
+
+        let node = Self { files, settings, file, listen, peer_listen, keys, retry_at: None };
         if node.settings.assumes_plaintext {
             tracing::warn!(%listen, "clients connect without encryption; use this only on a network that you trust");
         }
 
-        config.place = node.file.id.context("the founder assigned no node id")?;
+        config.place = id;
         config.peer_listen = Some(peer_listen);
         config.peer_advertise =
             node.settings.peer_address(peer_listen).unwrap_or_else(|| loopback(peer_listen));
@@ -107,17 +113,9 @@ impl ManagedNode {
         Machine { name, is_personal, ..Machine::default() }
     }
 
-    /// Makes the founder's peer port accept nodes that have no certificate yet.
-    pub fn accept_enrollments(&self, certificates: &Certificates) -> anyhow::Result<()> {
-        if let (Setup::Founder(issuer), Some(acceptor)) = (&self.setup, certificates.for_nodes()) {
-            acceptor.set_alternative(Some(issuer.server_config()?));
-        }
-        Ok(())
-    }
-
     /// Looks for a recovered or restored copy of this cluster, for as long as the node runs.
     pub fn probe_for_split(&self, group: Group) -> impl Future<Output = ()> + use<> {
-        split_probe::run(self.world.clone(), group)
+        split_probe::run(self.files.world.clone(), group)
     }
 
     /// Keeps the addresses and the certificate current, for as long as the node runs.
@@ -127,7 +125,6 @@ impl ManagedNode {
         certificates: Arc<Certificates>,
         advertised: watch::Sender<Addresses>,
     ) {
-        let mut next_check = Instant::now();
         let mut neighbors = Neighbors::default();
         loop {
             // A machine that is offline for a moment keeps its last addresses.
@@ -141,14 +138,12 @@ impl ManagedNode {
             self.collect_hints(&group, &mut neighbors);
             self.remember_peers(&group).await;
 
-            if Instant::now() >= next_check {
-                if let Err(error) = self.renew(&certificates).await {
-                    tracing::warn!(
-                        reason = format!("{error:#}"),
-                        "can't renew this node's certificate yet"
-                    );
+            if let Err(error) = self.keep_certificate(&group, &certificates).await {
+                let reason = format!("{error:#}");
+                if self.retry_at.is_none_or(|at| at <= Instant::now()) {
+                    tracing::warn!(reason, "can't renew this node's certificate yet");
+                    self.retry_at = Some(Instant::now() + RETRY_RENEWAL_AFTER);
                 }
-                next_check = Instant::now() + CHECK_CERTIFICATE_EVERY;
             }
             poll::pause(CHECK_ADDRESSES_EVERY).await;
         }
@@ -162,8 +157,8 @@ impl ManagedNode {
         let own = self.settings.lan_address(self.peer_listen);
         let claim = split::own_claim(group);
 
-        // Only a founder takes calls from other clusters.
-        let is_announced = claim.founded_unix > 0 && matches!(self.setup, Setup::Founder(_));
+        // Only a machine with an authority takes calls from other clusters.
+        let is_announced = claim.founded_unix > 0 && self.keys.has_authority();
         let family = is_announced.then_some(claim.family.as_str());
         let found = match own {
             Some(own) => neighbors.poll(ca, family, own, has_leader),
@@ -171,8 +166,8 @@ impl ManagedNode {
         };
 
         group.address_hints().lock().copies = neighbors.of_family(&claim.family);
-        let founder = self.settings.token.iter().map(|token| token.founder.to_string());
-        group.address_hints().lock().hints = founder.chain(found).collect();
+        let inviter = self.settings.token.iter().map(|token| token.founder.to_string());
+        group.address_hints().lock().hints = inviter.chain(found).collect();
     }
 
     async fn remember_peers(&mut self, group: &Group) {
@@ -184,70 +179,49 @@ impl ManagedNode {
 
         if self.file.peers != peers && group.contact().is_live() && group.has_caught_up() {
             self.file.peers = peers;
-            if let Err(error) = self.save_file().await {
+            if let Err(error) = save_file(&self.files, &self.file).await {
                 tracing::warn!(%error, "can't save the addresses of the other nodes");
             }
         }
     }
 
-    async fn renew(&mut self, certificates: &Arc<Certificates>) -> anyhow::Result<()> {
-        if self.certificate_left().await.is_none_or(|left| left + RENEW_AFTER < LIFETIME) {
-            self.certify().await?;
-            certificates.reload(&self.world).await;
-            self.accept_enrollments(certificates)?;
+    /// Gives this machine an authority once the cluster allows it, and renews its certificate.
+    async fn keep_certificate(
+        &mut self,
+        group: &Group,
+        certificates: &Arc<Certificates>,
+    ) -> anyhow::Result<()> {
+        let may_have_authority = group.read(Shard::level) >= FeatureLevel::MACHINES;
+        let may_ask_founder = self.retry_at.is_none_or(|at| at <= Instant::now());
+
+        if may_have_authority && !self.keys.has_authority() {
+            self.keys.make_authority(certificates).await?;
+        } else if self.keys.is_due() && (self.keys.has_authority() || may_ask_founder) {
+            self.keys.renew(&self.file, &self.settings).await?;
+            certificates.reload(&self.files.world).await;
+        } else {
+            return Ok(());
         }
-        Ok(())
+        self.keys.accept_enrollments(certificates)
     }
+}
 
-    /// The certificate's remaining lifetime, or `None` if it is missing, damaged or not valid now.
-    async fn certificate_left(&self) -> Option<Duration> {
-        let disk = self.world.disk.clone();
-        let path = self.data.join(IDENTITY);
-        let pem = self.world.try_blocking(move || disk.read(&path)).await.ok()?;
+/// Exchanges the join token for a node id, and returns that.
+async fn join(files: &Files, settings: &Managed, file: &mut NodeFile) -> anyhow::Result<u64> {
+    let token = settings.token.as_ref().context("it has no join token")?;
+    let reply = files.enroll(&Inviter::of(token), request(file, settings)).await?;
+    files.keep(&reply).await?;
 
-        let contents = Pair::parse(&pem, &pem, self.world.clock.wall()).ok()?.contents;
-        let left_secs = contents.expires_unix - self.world.clock.unix_secs();
-        Some(Duration::from_secs(left_secs.try_into().ok()?))
+    for peer in reply.peers {
+        file.peers.entry(peer.node).or_insert(peer.address);
     }
+    file.id = Some(reply.node);
+    save_file(files, file).await?;
+    Ok(reply.node)
+}
 
-    /// Obtains and saves a certificate. The founder issues its own, and other nodes enroll with it.
-    async fn certify(&mut self) -> anyhow::Result<()> {
-        if let Setup::Founder(issuer) = &self.setup {
-            return self.save(IDENTITY, issuer.issue(FOUNDER, LIFETIME)?).await;
-        }
-
-        let reply = enroll(&self.world, &self.file, &self.settings).await?;
-        let pem = reply.identity_pem.as_bytes();
-        let expires_unix = Pair::parse(pem, pem, self.world.clock.wall())?.contents.expires_unix;
-        let offered_secs = expires_unix - self.world.clock.unix_secs();
-
-        // A founder without a quorum issues short certificates, which must not replace a longer
-        // one.
-        if self.file.id.is_some()
-            && let Some(left) = self.certificate_left().await
-            && left.as_secs() > offered_secs.unsigned_abs()
-        {
-            bail!("the founder can't confirm that this node is a member");
-        }
-
-        self.save(CA, reply.ca_pem).await?;
-        self.save(IDENTITY, reply.identity_pem).await?;
-        for peer in reply.peers {
-            self.file.peers.entry(peer.node).or_insert(peer.address);
-        }
-        self.file.id = Some(reply.node);
-        self.save_file().await
-    }
-
-    async fn save_file(&self) -> anyhow::Result<()> {
-        self.save(NODE, serde_json::to_string_pretty(&self.file)?).await
-    }
-
-    async fn save(&self, name: &str, text: String) -> anyhow::Result<()> {
-        let disk = self.world.disk.clone();
-        let path = self.data.join(name);
-        Ok(self.world.try_blocking(move || save(disk.as_ref(), &path, text.as_bytes())).await?)
-    }
+async fn save_file(files: &Files, file: &NodeFile) -> anyhow::Result<()> {
+    files.save(NODE, serde_json::to_string_pretty(file)?).await
 }
 
 /// Replaces the advice to a removed node, which is meant for clusters with `--peers`.
@@ -266,14 +240,14 @@ pub(super) fn advise(error: anyhow::Error) -> anyhow::Error {
     )
 }
 
-/// Decides whether this node founds or joins, and creates the CA of a new cluster. The flags were
+/// Decides whether this node founds or joins, and creates the authority of a founder. The flags were
 /// validated against `saved`. Blocks.
 fn identify(
     world: &World,
     data: &Path,
     settings: &Managed,
     saved: Option<NodeFile>,
-) -> anyhow::Result<(NodeFile, Setup)> {
+) -> anyhow::Result<NodeFile> {
     let new = |id, ca_fingerprint| NodeFile {
         id,
         ca_fingerprint,
@@ -294,23 +268,17 @@ fn identify(
             // The token's address replaces the saved one only if it differs from that of the
             // previous token.
             let previous = file.invited_at.replace(founder.clone());
-            if previous.as_ref() != Some(&founder) {
+            if token.is_from_founder() && previous.as_ref() != Some(&founder) {
                 file.peers.insert(FOUNDER, founder);
             }
 
             if file.id.is_none() {
                 file.joined_with = Some(rejoin::token_hash(token));
             }
-            (file, Setup::Joined)
+            file
         }
-        (Some(file), None) if file.id == Some(FOUNDER) => {
-            (file, Setup::Founder(Arc::new(Issuer::open(world, data)?)))
-        }
-        (Some(file), None) if file.id.is_some() => (file, Setup::Joined),
-        (_, None) => {
-            let issuer = Issuer::create(world, data)?;
-            (new(Some(FOUNDER), issuer.fingerprint.to_string()), Setup::Founder(Arc::new(issuer)))
-        }
+        (Some(file), None) if file.id.is_some() => file,
+        (_, None) => new(Some(FOUNDER), Issuer::found(world, data)?.to_string()),
     })
 }
 

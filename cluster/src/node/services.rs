@@ -89,6 +89,7 @@ impl Parts {
         self.schedule_backups(&cluster, tasks)?;
 
         let machines = self.enrollment(&cluster);
+        tasks.spawn(machines.clone().record_own_key());
         let enrollment = EnrollmentServer::new(machines.clone());
 
         let changes = self.changes(joined);

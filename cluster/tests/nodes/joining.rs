@@ -83,12 +83,12 @@ async fn two_machines_vote_together_and_outlive_the_first() {
     first.kill();
     third.done("login ann --password-file password").await;
     third.done("create Afterparty").await;
-    let refusal = third.jam("cluster invite");
-    assert!(refusal.to_string().contains("only the founder"), "{refusal}");
+    let invite = third.done("cluster invite").await;
+    assert!(invite["token"].to_string().contains("jam2_"), "{invite}");
     let refusal = third.jam("cluster replace 1");
     assert!(refusal.to_string().contains("can't be replaced"), "{refusal}");
     let check = third.run_jam("cluster check");
-    assert!(check.stdout.contains("no machine can join without this one"), "{check:?}");
+    assert!(check.stdout.contains("jam cluster remove 1"), "{check:?}");
     let origin = format!("Origin: http://{}\r\n", first.address());
     let renewed = json_of(&renew(&third, &origin, &login["renewal"]).await)["login"].take();
     let rooms = post(&second, "/web/rooms", &bearer(&renewed["access_token"]), &json!({})).await;
@@ -280,7 +280,11 @@ async fn a_new_token_reunites_machines_that_have_all_moved() {
 fn tokens_round_trip_and_no_part_of_one_is_a_token() {
     let mut random = StdRng::seed_from_u64(1);
     for address in ["192.0.2.1:7801", "[fd00::1]:1", "my_laptop.local:65535"].repeat(50) {
-        let text = format!("jam1_{address}_{}", hex::encode(random.random::<[u8; 48]>()));
+        let text = if random.random() {
+            format!("jam1_{address}_{}", hex::encode(random.random::<[u8; 48]>()))
+        } else {
+            format!("jam2_{address}_{}", hex::encode(random.random::<[u8; 80]>()))
+        };
         assert_eq!(format!(" {text}\r\n").parse::<JoinToken>().expect(&text).reveal(), text);
         assert!((0..text.len()).all(|end| text[..end].parse::<JoinToken>().is_err()));
         let mut damaged = text.clone();

@@ -261,16 +261,3 @@ async fn an_invitation_says_to_repeat_the_flag_for_private_hosts() {
     let invite = "cluster invite --token-file ~/data/admin-token";
     ann.jam.expect_shown(invite, "If you use --allow-fetch, add it there too").await;
 }
-
-#[tokio::test(start_paused = true)]
-async fn the_removal_of_the_founder_is_warned_of_and_that_of_another_machine_is_not() {
-    let [_ann, bob, _cat] = party(BOB).await;
-    let remove = async |name: &str| {
-        bob.jam.run(&format!("cluster remove {name} --token-file ~/data/admin-token")).await
-    };
-
-    let founder = remove("ann").await;
-    assert!(founder.code == 0 && founder.stderr.contains("no machine can join"), "{founder:?}");
-    let friend = remove("cat").await;
-    assert!(friend.code == 0 && !friend.stderr.contains("founded"), "{friend:?}");
-}

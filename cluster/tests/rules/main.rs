@@ -48,6 +48,7 @@ mod edges;
 mod erasure;
 mod failover;
 mod following;
+mod founder;
 mod guest_copies;
 mod idle_disk;
 mod idle_rooms;

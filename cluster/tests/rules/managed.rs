@@ -3,7 +3,10 @@
 use std::fs;
 use std::path::PathBuf;
 use std::rc::Rc;
+use std::sync::Arc;
 
+use jam_link::tls::Connector;
+use jam_link::{Address, Options};
 use serde_json::{Value, json};
 use tonic::transport::Channel;
 
@@ -101,6 +104,21 @@ impl Machine {
     /// Disturbs the machine's network. `None` restores it.
     pub fn set_fault(&self, fault: Option<Fault>) {
         self.testbed.network.set_fault(self.host.number, fault);
+    }
+
+    pub fn shift_date(&self, days: i32) {
+        self.host.clock.shift_date(days);
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.node.as_ref().is_some_and(|node| node.exit().is_none())
+    }
+
+    /// Calls this machine's peer port, with the TLS of `connector`.
+    pub fn peer_channel(&self, connector: Arc<Connector>) -> Channel {
+        let address = format!("127.0.0.1:{}", self.host.port + PEER_PORT_OFFSET);
+        let world = connector.apply_to(self.testbed.client.clone());
+        jam_link::channel(&world, &Address::parse(&address).expect(&address), Options::default())
     }
 
     /// Gives the node other ports, from its next start on.

@@ -16,6 +16,7 @@ use jam_api::calls::json::{call, respond};
 use jam_api::calls::paths;
 use jam_api::calls::routes::HttpRoutes;
 use jam_api::config::BackupSchedule;
+use jam_api::config::node_file::FOUNDER;
 use jam_api::services::enrollment::{EnrollmentService, Setup};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
@@ -61,8 +62,8 @@ pub fn router(
     });
     let setup = match machines.setup {
         Setup::Manual => "manual",
-        Setup::Founder(_) => "founder",
-        Setup::Joined => "joined",
+        Setup::Managed(_) if machines.cluster.group.place() == FOUNDER => "founder",
+        Setup::Managed(_) => "joined",
     };
     let settings = json!({
         "node": machines.cluster.group.place(),
@@ -118,8 +119,16 @@ async fn join_token(
     let names_room = !reply.room.is_empty()
         && machines.cluster.group.read(Shard::level) >= FeatureLevel::HOUSEHOLD;
     let token = if names_room { format!("{}.{}", reply.token, reply.room) } else { reply.token };
+    let accounts = reply.accounts.iter().map(|account| {
+        json!({
+            "id": hex::encode(&account.id),
+            "name": account.name,
+            "has_lost_machine": account.has_lost_machine,
+        })
+    });
     Ok(respond(&json!({
         "token": token,
+        "accounts": Value::from_iter(accounts),
         "lifetime_secs": lifetime_secs,
         "address": reply.address,
         "is_https": machines.is_https,

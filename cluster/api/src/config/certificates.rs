@@ -6,12 +6,13 @@
 mod files;
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context, anyhow};
 use jam_certs::{Contents, NodeName, Pair, certificates};
 use jam_engine::metrics::Page;
 use jam_link::tls::{Acceptor, Connector, NodeConfigs, NodeIdentity, server_config};
+use jam_trust::{Trust, peer_configs};
 use jam_world::World;
 use jam_world::system::Signal;
 use prometheus::{GaugeVec, Opts};
@@ -41,10 +42,17 @@ struct ClientPort {
 /// The TLS state of the port for other nodes, and of the connections to them.
 struct PeerPort {
     files: Files,
-    flags: NodeTlsFiles,
-    node_id: u64,
+    rule: PeerRule,
     acceptor: Arc<Acceptor>,
     connector: Arc<Connector>,
+}
+
+/// How a node checks its own certificate and those of its peers.
+struct PeerRule {
+    flags: NodeTlsFiles,
+    node_id: u64,
+    /// Of a node that was set up by `--found` or `--join`. Any other one trusts the CAs of its flag.
+    trust: Option<Arc<Trust>>,
 }
 
 impl Certificates {
@@ -52,10 +60,11 @@ impl Certificates {
     ///
     /// # Errors
     /// One of the files can't be used.
-    pub fn open(world: &World, config: &Config) -> anyhow::Result<Self> {
+    pub fn open(world: &World, config: &Config, trust: Option<Arc<Trust>>) -> anyhow::Result<Self> {
         let tls = &config.access.tls;
         let clients = tls.clients.as_ref().map(|pair| ClientPort::open(world, pair));
-        let nodes = tls.nodes.as_ref().map(|flags| PeerPort::open(world, flags, config.place));
+        let rule = tls.nodes.clone().map(|flags| PeerRule { flags, node_id: config.place, trust });
+        let nodes = rule.map(|rule| PeerPort::open(world, rule));
         Ok(Self { clients: clients.transpose()?, nodes: nodes.transpose()? })
     }
 
@@ -179,31 +188,38 @@ impl ClientPort {
 }
 
 impl PeerPort {
-    fn open(world: &World, flags: &NodeTlsFiles, node_id: u64) -> anyhow::Result<Self> {
+    fn open(world: &World, rule: PeerRule) -> anyhow::Result<Self> {
+        let flags = &rule.flags;
         let paths = [&flags.pair.certificate, &flags.pair.key, &flags.authorities];
         let files = Files::open(world, "nodes", paths)?;
-        let parsed = parse_peer_files(world, flags, node_id, &files.texts());
+        let parsed = parse_peer_files(world, &rule, &files.texts());
         let (NodeConfigs { server, client }, loaded) = files.name_in_error(parsed)?;
         files.set_loaded(loaded);
 
         Ok(Self {
             files,
-            flags: flags.clone(),
-            node_id,
             acceptor: Arc::new(Acceptor::new(server, flags.allows_plaintext)),
             connector: Connector::new(client, flags.allows_plaintext),
+            rule,
         })
     }
 
     fn reload(&self, world: &World) {
         self.files.reload(world, |texts| {
             let (NodeConfigs { server, client }, loaded) =
-                parse_peer_files(world, &self.flags, self.node_id, texts)?;
+                parse_peer_files(world, &self.rule, texts)?;
             self.acceptor.replace(server);
             self.connector.replace(client);
             Ok(loaded)
         });
     }
+}
+
+/// Parses a certificate and its key, whether or not the certificate is valid today.
+pub fn parse_at_any_date(certificate: &[u8], key: &[u8]) -> anyhow::Result<Pair> {
+    let contents = Contents::parse(&certificates(certificate)?[0]);
+    let last_secs = contents.map_or(0, |contents| contents.expires_unix.unsigned_abs());
+    Ok(Pair::parse(certificate, key, UNIX_EPOCH + Duration::from_secs(last_secs))?)
 }
 
 /// Builds the TLS configuration of the client port. `texts` are the certificate and its key.
@@ -220,19 +236,26 @@ fn parse_client_files(
 /// key and the CAs.
 fn parse_peer_files(
     world: &World,
-    flags: &NodeTlsFiles,
-    node_id: u64,
+    rule: &PeerRule,
     texts: &[Vec<u8>],
 ) -> anyhow::Result<(NodeConfigs, Vec<LoadedCertificate>)> {
-    let pair = Pair::parse(&texts[0], &texts[1], world.clock.wall())?;
+    let PeerRule { flags, node_id, trust } = rule;
+    let pair = match trust {
+        Some(_) => parse_at_any_date(&texts[0], &texts[1])?,
+        None => Pair::parse(&texts[0], &texts[1], world.clock.wall())?,
+    };
     let name = NodeName::judge(&flags.cluster, &pair.contents.uris)?;
-    if name.place != node_id {
+    if name.place != *node_id {
         return Err(anyhow!("the certificate is for {name}, and this node is --id {node_id}"));
     }
-    let authorities = certificates(&texts[2]).context("the file with the CA")?;
+
+    let mut loaded = vec![LoadedCertificate { kind: "node", contents: pair.contents.clone() }];
+    if let Some(trust) = trust {
+        return Ok((peer_configs(&pair, trust.clone())?, loaded));
+    }
 
     // Of several CAs, only the one that expires first is monitored.
-    let mut loaded = vec![LoadedCertificate { kind: "node", contents: pair.contents.clone() }];
+    let authorities = certificates(&texts[2]).context("the file with the CA")?;
     let parsed_authorities = authorities.iter().filter_map(|authority| Contents::parse(authority));
     if let Some(contents) = parsed_authorities.min_by_key(|authority| authority.expires_unix) {
         loaded.push(LoadedCertificate { kind: "node_ca", contents });

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 
 use clap::ArgMatches;
 use clap::parser::ValueSource;
-use jam_certs::ClusterName;
 use jam_engine::disk::identity;
 use jam_lan::Scope;
 use jam_link::Address;
 use jam_proto::wire::log::v1::Machine;
+use jam_trust::cluster_name;
 use jam_world::{Disk, exists, system};
 
 use super::join_token::JoinToken;
@@ -169,11 +169,6 @@ fn has_given_address(given: &ArgMatches) -> bool {
     values.any(|value| !value.to_string_lossy().contains('['))
 }
 
-/// Each managed cluster has its own CA, so all can have the same name.
-pub(crate) fn cluster_name() -> ClusterName {
-    "jam".parse().expect("the name is valid")
-}
-
 impl ManagedFlags {
     /// Validates the flags against the data folder, and fills in those that they imply. Returns
     /// `None` if the node is not managed.
@@ -263,9 +258,11 @@ impl ManagedFlags {
             (Some(saved), Some(token)) if saved.ca_fingerprint != token.ca.to_string() => {
                 Some(OTHER_CLUSTER)
             }
-            (Some(saved), Some(_)) if saved.id == Some(FOUNDER) => Some(
-                "is that of the machine that made this token; use the token on another machine, or with another --data",
-            ),
+            (Some(saved), Some(token)) if saved.id == Some(FOUNDER) && token.is_from_founder() => {
+                Some(
+                    "is that of the machine that made this token; use the token on another machine, or with another --data",
+                )
+            }
             (Some(saved), None) if self.found && saved.id != Some(FOUNDER) => Some(
                 "has joined a cluster; leave out --found to resume, or give a new cluster another --data",
             ),
@@ -347,10 +344,12 @@ impl Managed {
     }
 }
 
-/// Whether the founder's address is an IPv6 address. The saved address overrides the token's.
+/// Whether the founder's address is an IPv6 address, or else that of the machine which made the
+/// token. The saved address overrides the token's.
 fn has_ipv6_founder(saved: Option<&NodeFile>, token: Option<&JoinToken>) -> bool {
     let saved_address = saved.and_then(|saved| saved.peers.get(&FOUNDER).cloned());
     let address = saved_address.or_else(|| Some(token?.founder.to_string()));
+    let address = address.or_else(|| saved?.invited_at.clone());
     address.is_some_and(|address| address.starts_with('['))
 }
 

@@ -9,24 +9,28 @@ use jam_world::{Disk, make_lasting_folder, replace_secret};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// The founder's node id.
-pub const FOUNDER: u64 = 1;
+pub use jam_trust::FOUNDER;
+
 /// The path of the [`NodeFile`] within the data folder.
 pub const NODE: &str = "cluster/node.json";
 /// The node's certificate chain and key. One file, so that a renewal replaces both at once.
 pub const IDENTITY: &str = "cluster/identity.pem";
-/// The certificate of the cluster's CA.
+/// The certificate of this machine's authority, once it has one, and then the others up to the
+/// founder's.
 pub const CA: &str = "cluster/ca.pem";
-/// The CA's private key, which only the founder has.
+/// The private key of this machine's authority. It never leaves the machine.
 pub const CA_KEY: &str = "cluster/ca-key.pem";
+/// What this machine has learned about the others, for the time before its log is open.
+pub const ROSTER: &str = "cluster/roster.json";
 
 /// The saved state of a managed node, which replaces `--id` and `--peers`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeFile {
-    /// `None` until the founder has answered.
+    /// `None` until the node is admitted.
     pub id: Option<u64>,
+    /// Of the founder's authority. It identifies the cluster, also after the founder's removal.
     pub ca_fingerprint: String,
-    /// Identifies this node to the founder, also after its certificate has expired.
+    /// Identifies this node to the machine that has admitted it.
     #[serde(with = "hex")]
     pub credential: [u8; 32],
     /// The address in the last join token. A token with another address overrides the one in
@@ -43,6 +47,17 @@ pub struct NodeFile {
 pub fn load<T: DeserializeOwned>(disk: &dyn Disk, path: &Path) -> io::Result<Option<T>> {
     match disk.read(path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
         Ok(value) => Ok(Some(value)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => {
+            Err(io::Error::new(error.kind(), format!("can't read {}: {error}", path.display())))
+        }
+    }
+}
+
+/// Reads a text file, if it exists. Blocks.
+pub fn load_text(disk: &dyn Disk, path: &Path) -> io::Result<Option<String>> {
+    match disk.read(path) {
+        Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => {
             Err(io::Error::new(error.kind(), format!("can't read {}: {error}", path.display())))

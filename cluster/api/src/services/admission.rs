@@ -27,7 +27,7 @@ use jam_link::TOKEN_TAKEN_HEADER;
 use jam_people::Directory;
 use jam_proto::people::Denial;
 use jam_proto::people::rights::Principal;
-use jam_proto::shard::VACANT;
+use jam_proto::shard::{Shard, VACANT};
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
@@ -195,7 +195,7 @@ impl Admission {
             && !path.ends_with("/Readdress");
         self.exceptions.refuses_removed
             && !is_raft_message
-            && people.group.read(|shard| shard.replacement(node.place)) == Some(VACANT)
+            && people.group.read(|shard| is_outsider(shard, node.place))
     }
 
     /// An open node trusts the programs on its machine, but not the clients of a proxy there.
@@ -235,6 +235,16 @@ impl Admission {
         // Comparing two blake3 hashes takes constant time, and all of them are compared.
         let known = self.peer_tokens.iter().fold(false, |known, token| known | (*token == given));
         if known { PeerToken::Known } else { PeerToken::Unknown }
+    }
+}
+
+/// Whether a node was removed, or has an id that a removed machine may have made up while it could
+/// still vouch for others.
+fn is_outsider(shard: &Shard, node: u64) -> bool {
+    let has_removals = || shard.replacements().any(|(_, holder)| holder == VACANT);
+    match shard.replacement(node) {
+        Some(holder) => holder == VACANT,
+        None => node != jam_trust::FOUNDER && has_removals(),
     }
 }
 

@@ -25,7 +25,6 @@ use tokio::time::{Instant, sleep, timeout_at};
 use tonic::{Request, Response, Status};
 
 pub(crate) use self::rebalance::Rebalancer;
-use crate::config::node_file::FOUNDER;
 
 const CHECK_EVERY: Duration = Duration::from_millis(500);
 const RETRY_EVERY: Duration = Duration::from_millis(100);
@@ -59,10 +58,8 @@ impl Failover for FailoverService {
         request: Request<LeaveClusterRequest>,
     ) -> Result<Response<LeaveClusterReply>, Status> {
         let ends_party = request.get_ref().ends_party;
-        let is_founder =
-            self.rebalancer.group.place() == FOUNDER && self.own_record.borrow().is_some();
-        if ends_party && !is_founder {
-            let message = "only the machine that started the party can end it";
+        if ends_party && !(self.is_host_machine() && self.own_record.borrow().is_some()) {
+            let message = "only the host's machine can end the party";
             return Err(ApiError::Invalid(message.to_owned()).into());
         }
 
@@ -132,9 +129,14 @@ impl FailoverService {
         }
     }
 
-    /// Whether this is a personal machine other than the founder.
+    fn is_host_machine(&self) -> bool {
+        let group = &self.rebalancer.group;
+        group.read(Shard::host_machine) == Some(group.place())
+    }
+
+    /// Whether this is a personal machine other than the host's.
     fn is_friends_machine(&self) -> bool {
-        self.rebalancer.group.place() != FOUNDER
+        !self.is_host_machine()
             && self.own_record.borrow().as_ref().is_some_and(|own| own.is_personal)
     }
 
@@ -178,8 +180,7 @@ impl FailoverService {
         }
     }
 
-    /// Takes the votes from all other personal machines, so that the founder can start without
-    /// them.
+    /// Takes the votes from all other personal machines, so that the host can start without them.
     async fn end_party(&self) -> LeaveClusterReply {
         let alone = || done("This machine is the only voter, so it can start alone.".to_owned());
 

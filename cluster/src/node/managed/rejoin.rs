@@ -6,12 +6,12 @@ use std::path::Path;
 use anyhow::Context;
 use jam_api::config::JoinToken;
 use jam_api::config::managed::Managed;
-use jam_api::config::node_file::{FOUNDER, NodeFile};
+use jam_api::config::node_file::NodeFile;
 use jam_engine::disk::identity::{FILE, RAFT};
 use jam_songs::blobs::SONGS;
 use jam_world::{Disk, World, exists, make_lasting_folder};
 
-use crate::node::enroll::enroll;
+use super::enroll::{Inviter, request};
 
 /// The files and folders that belong to one node id. `cluster` moves last, so that the same command
 /// continues after a crash.
@@ -22,24 +22,23 @@ pub(super) fn token_hash(token: &JoinToken) -> String {
     blake3::hash(&token.secret).to_string()
 }
 
-/// Returns `saved`, unless the founder says that this node was removed.
+/// Returns `saved`, unless the token's machine says that this node was removed.
 pub(super) async fn unless_removed(
     world: &World,
     data: &Path,
     settings: &Managed,
     saved: Option<NodeFile>,
 ) -> anyhow::Result<Option<NodeFile>> {
-    let Some(mut file) = saved.clone() else { return Ok(saved) };
+    let Some(file) = saved.clone() else { return Ok(saved) };
     let Some(token) = &settings.token else { return Ok(saved) };
     let Some(id) = file.id else { return Ok(saved) };
     if file.joined_with == Some(token_hash(token)) {
         return Ok(saved);
     }
 
-    file.peers.insert(FOUNDER, token.founder.to_string());
-    // Founders of all releases use these words.
+    // All releases use these words.
     let refusal = format!("node {id} was removed");
-    let enrolled = enroll(world, &file, settings).await;
+    let enrolled = Inviter::of(token).ask(world, request(&file, settings)).await;
     let is_removed = enrolled.is_err_and(|error| error.to_string().contains(&refusal));
     if !is_removed {
         return Ok(saved);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jam_api::services::enrollment::REQUEST_BYTES_MAX;
-use jam_api::services::enrollment::issuer::{FOUNDER_NAME, PROTOCOL};
+use jam_api::services::enrollment::issuer::{INVITER_NAME, PROTOCOL};
 use jam_engine::group::shard::Group;
 use jam_engine::group::split;
 use jam_engine::task::poll;
@@ -61,7 +61,7 @@ fn targets(group: &Group, is_cut_off: bool) -> BTreeMap<String, Option<String>> 
 
 async fn probe(world: &World, group: &Group, address: String, name: Option<String>) {
     if let Ok(Err(error)) = timeout(PROBE_TIMEOUT, compare(world, group, &address, name)).await {
-        tracing::trace!(address, %error, "no founder of another cluster answers");
+        tracing::trace!(address, %error, "no node of another cluster answers");
     }
 }
 
@@ -76,11 +76,11 @@ async fn compare(
     let address = Address::parse(address)?;
     let mut tls = Trust::unverified_config(world.clock.clone())?;
     tls.alpn_protocols = vec![PROTOCOL.to_vec()];
-    let world = Connector::expecting(tls, FOUNDER_NAME).apply_to(world.clone());
+    let world = Connector::expecting(tls, INVITER_NAME).apply_to(world.clone());
     let channel = connect(&world, &address, Options::default()).await?;
 
-    let mut founder = EnrollmentClient::new(channel).max_decoding_message_size(REQUEST_BYTES_MAX);
-    let reply = founder.compare_lineage(split::own_claim(group)).await?;
+    let mut other = EnrollmentClient::new(channel).max_decoding_message_size(REQUEST_BYTES_MAX);
+    let reply = other.compare_lineage(split::own_claim(group)).await?;
     split::note(group, reply.get_ref(), address.host(), name);
     Ok(())
 }

@@ -1,26 +1,29 @@
-//! The founder's CA, and its record of join tokens and enrolled nodes. Neither is in the log or in
-//! backups.
+//! This machine's authority, and its record of join tokens and of the nodes that it has admitted.
+//! Neither is in the log or in backups.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 
 use anyhow::Context;
-use jam_certs::{Authority, Fingerprint, NotMade, Pair, PemPair, certificates};
+use arc_swap::ArcSwapOption;
+use jam_certs::{Fingerprint, Pair, certificates};
 use jam_engine::error::api_error::ApiError;
 use jam_link::tls::server_config;
 use jam_people::hosted::Hosted;
+use jam_trust::{Authority, NotSigned, Trust, cluster_name};
 use jam_world::World;
 use rustls::ServerConfig;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
 
 use super::maker::Maker;
-use crate::config::managed::cluster_name;
-use crate::config::node_file::{CA, CA_KEY, FOUNDER, load, save, save_json};
+use crate::config::node_file::{CA, CA_KEY, ROSTER, load, load_text, save, save_json};
 
-/// Only the founder's certificates have this name, so no other node can collect join tokens.
-pub const FOUNDER_NAME: &str = "founder.jam.invalid";
+/// An authority gives this name only to its own machine, so no other node can collect that
+/// machine's join tokens.
+pub const INVITER_NAME: &str = "founder.jam.invalid";
 /// A connection to the peer port with this ALPN protocol needs no certificate, and reaches only
 /// `Enrollment`. It carries HTTP/2.
 pub const PROTOCOL: &[u8] = b"jam-enroll/1";
@@ -31,13 +34,15 @@ const LEDGER: &str = "cluster/enrolled.json";
 /// wrong.
 const TOKENS_KEPT: usize = 256;
 
-/// Issues the certificates of a managed cluster.
+/// Issues a managed node's own certificates, and admits other nodes.
 pub struct Issuer {
     world: World,
     data: PathBuf,
-    authority: Authority,
-    pub ca_pem: String,
-    pub fingerprint: Fingerprint,
+    /// A machine that joined below feature level 23 has none until that level is reached.
+    authority: ArcSwapOption<Authority>,
+    /// The fingerprint of the founder's authority.
+    pub cluster: Fingerprint,
+    pub trust: Arc<Trust>,
     /// Locked for a whole enrollment, so that a token admits one node.
     pub(super) ledger: Mutex<Ledger>,
 }
@@ -65,58 +70,80 @@ pub(super) struct Enrolled {
 }
 
 impl Issuer {
-    /// Creates a CA in a data folder. Blocks.
-    pub fn create(world: &World, data: &Path) -> anyhow::Result<Self> {
-        let (_, ca) = Authority::make(cluster_name(), world.clock.wall())?;
+    /// Creates the authority of a new cluster's founder, and returns its fingerprint. Blocks.
+    pub fn found(world: &World, data: &Path) -> anyhow::Result<Fingerprint> {
+        let (_, ca) = jam_certs::Authority::make(cluster_name(), world.clock.wall())?;
         save(world.disk.as_ref(), &data.join(CA_KEY), ca.key.as_bytes())?;
         save(world.disk.as_ref(), &data.join(CA), ca.certificate.as_bytes())?;
-        Self::open(world, data)
+        Ok(Fingerprint::of(&certificates(ca.certificate.as_bytes())?[0]))
     }
 
-    /// Opens the CA of a data folder. Blocks.
+    /// Reads the authority and the roster of a data folder. Blocks.
     pub fn open(world: &World, data: &Path) -> anyhow::Result<Self> {
-        let text = |name| {
-            let path = data.join(name);
-            let bytes =
-                world.disk.read(&path).with_context(|| format!("can't read {}", path.display()))?;
-            anyhow::Ok(String::from_utf8(bytes)?)
+        let disk = world.disk.as_ref();
+        let unusable = || format!("can't use {}", data.join(CA).display());
+        let chain_pem = load_text(disk, &data.join(CA))?.with_context(unusable)?;
+        let chain = certificates(chain_pem.as_bytes()).with_context(unusable)?;
+        let founder = chain.last().with_context(unusable)?;
+
+        let key_path = data.join(CA_KEY);
+        let authority = match load_text(disk, &key_path)? {
+            Some(key) => Authority::load(&chain_pem, &key)
+                .with_context(|| format!("can't use {}", key_path.display()))?,
+            None => None,
         };
-        let ca = PemPair { certificate: text(CA)?, key: text(CA_KEY)? };
+
+        // The log has all that the roster had.
+        let roster = load(disk, &data.join(ROSTER)).unwrap_or_else(|error| {
+            tracing::warn!(%error, "the list of machines is read from the log again");
+            None
+        });
 
         Ok(Self {
             world: world.clone(),
             data: data.to_owned(),
-            authority: Authority::load(&ca)
-                .with_context(|| format!("can't use the CA in {}", data.display()))?,
-            fingerprint: Fingerprint::of(&certificates(ca.certificate.as_bytes())?[0]),
-            ca_pem: ca.certificate,
-            ledger: Mutex::new(load(world.disk.as_ref(), &data.join(LEDGER))?.unwrap_or_default()),
+            authority: ArcSwapOption::from_pointee(authority),
+            cluster: Fingerprint::of(founder),
+            trust: Arc::new(Trust::new(founder, roster.unwrap_or_default())?),
+            ledger: Mutex::new(load(disk, &data.join(LEDGER))?.unwrap_or_default()),
         })
     }
 
-    /// A new certificate chain and key for a node, in PEM.
-    pub fn issue(&self, id: u64, lifetime: Duration) -> Result<String, NotMade> {
-        let names = if id == FOUNDER { vec![FOUNDER_NAME.to_owned()] } else { Vec::new() };
-        let pair = self.authority.issue(id, &names, lifetime, self.world.clock.wall())?.pair;
-        Ok(pair.certificate + &pair.key)
+    pub fn authority(&self) -> Option<Arc<Authority>> {
+        self.authority.load_full()
     }
 
-    /// The TLS configuration for [`PROTOCOL`], with a new certificate.
-    pub fn server_config(&self) -> anyhow::Result<ServerConfig> {
-        let pem = self.issue(FOUNDER, LIFETIME)?.into_bytes();
+    /// Starts to use an authority whose files are saved.
+    pub fn set_authority(&self, authority: Authority) {
+        self.authority.store(Some(Arc::new(authority)));
+    }
+
+    /// A new certificate chain and key for this machine itself, in PEM.
+    pub fn issue_own(&self, authority: &Authority, node: u64) -> Result<String, NotSigned> {
+        authority.issue(node, &[INVITER_NAME.to_owned()], LIFETIME, self.world.clock.wall())
+    }
+
+    /// The TLS configuration for [`PROTOCOL`], with a new certificate. `None` without an authority.
+    pub fn server_config(&self, node: u64) -> anyhow::Result<Option<ServerConfig>> {
+        let Some(authority) = self.authority() else { return Ok(None) };
+        let pem = self.issue_own(&authority, node)?.into_bytes();
         let pair = Pair::parse(&pem, &pem, self.world.clock.wall())?;
+
         let mut config = server_config(&pair, self.world.clock.clone())?;
         config.alpn_protocols = vec![PROTOCOL.to_vec()];
-        Ok(config)
+        Ok(Some(config))
     }
 
-    /// The code of the room that `jam host` plays on this machine; empty for a plain `jamd`.
-    pub(super) async fn hosted_room(&self) -> Result<String, ApiError> {
+    /// The account and the room of `jam host` on this machine; `None` for a plain `jamd`.
+    pub(super) async fn hosted(&self) -> Result<Option<Hosted>, ApiError> {
         let disk = self.world.disk.clone();
         let data = self.data.clone();
         let hosted = self.world.try_blocking(move || Hosted::read(disk.as_ref(), &data)).await;
-        let hosted = hosted.map_err(|error| ApiError::Unavailable(error.to_string()))?;
-        Ok(hosted.map(|hosted| hosted.room).unwrap_or_default())
+        hosted.map_err(|error| ApiError::Unavailable(error.to_string()))
+    }
+
+    pub(super) fn now(&self) -> SystemTime {
+        self.world.clock.wall()
     }
 
     pub(super) fn now_unix(&self) -> i64 {

@@ -11,7 +11,7 @@ use tonic::Request;
 /// The metadata in which a joined node names the maker when it forwards a request to the founder.
 const METADATA_KEY: &str = "jam-token-maker";
 
-/// Who asked for a join token. The default is the founder's own admin token.
+/// Who asked for a join token. The default is the admin token of the node that made it.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(super) struct Maker {
     /// The operator's login.

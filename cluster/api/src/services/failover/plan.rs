@@ -4,11 +4,6 @@ use std::collections::BTreeSet;
 
 use jam_proto::wire::peer::v1::ReadinessReply;
 
-use crate::config::node_file::FOUNDER;
-
-/// The smallest set of voters that does not include the founder.
-const VOTERS_WITHOUT_FOUNDER_MIN: usize = 3;
-
 /// The members that may vote, as one of them sees them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Survey {
@@ -28,7 +23,11 @@ pub(super) struct Candidate {
     pub name: String,
     pub is_voter: bool,
     pub is_personal: bool,
-    /// It has quit, or the founder has ended the party.
+    /// It is the founder, or has replaced it.
+    pub is_hosts: bool,
+    /// It has no authority of its own yet.
+    pub needs_founder: bool,
+    /// It has quit, or the host has ended the party.
     pub is_off_duty: bool,
     pub ends_party: bool,
     /// It has a music folder of the library.
@@ -63,9 +62,9 @@ impl Candidate {
         format!("{} {step}", self.name)
     }
 
-    /// Whether it is a voter that never loses its vote: the founder, or a jamd service.
+    /// Whether it is a voter that never loses its vote: the host's, or a jamd service.
     fn keeps_vote(&self) -> bool {
-        self.is_voter && (!self.is_personal || self.node == FOUNDER)
+        self.is_voter && (!self.is_personal || self.is_hosts)
     }
 }
 
@@ -90,7 +89,9 @@ pub(super) fn relevant(machines: &[Candidate]) -> BTreeSet<u64> {
     // This is the choice if every machine were ready. If there is none even then, all eligible
     // machines are asked.
     let at_best = choose_among(machines, |_| true).unwrap_or_default();
-    if let [alone] = at_best.as_slice() {
+    if let [alone] = at_best.as_slice()
+        && alone.keeps_vote()
+    {
         return BTreeSet::from([alone.raft_id]);
     }
 
@@ -123,10 +124,10 @@ fn choose_among(
     let (mut chosen, mut others): (Vec<_>, Vec<_>) =
         machines.iter().partition(|machine| machine.keeps_vote());
 
-    // The remaining votes go to ready machines: first to current voters, and among equals to
-    // services.
+    // The remaining votes go to ready machines: first to the host's, then to current voters, and
+    // among equals to services.
     others.retain(|machine| !machine.is_off_duty && is_ready(machine));
-    others.sort_by_key(|machine| (!machine.is_voter, machine.is_personal));
+    others.sort_by_key(|machine| (!machine.is_hosts, !machine.is_voter, machine.is_personal));
     let voters = machines.iter().filter(|machine| machine.is_voter).count();
     let odd_voters = if voters.is_multiple_of(2) { voters + 1 } else { voters };
     others.truncate(odd_voters - chosen.len());
@@ -134,7 +135,7 @@ fn choose_among(
     if (chosen.len() + others.len()).is_multiple_of(2) {
         let left_out = others.pop();
         if left_out.is_none()
-            && let Some(service) = chosen.iter().find(|machine| machine.node != FOUNDER)
+            && let Some(service) = chosen.iter().find(|machine| !machine.is_hosts)
         {
             return Err(format!(
                 "the number of voters would be even, and {} is a jamd service, which keeps its vote",
@@ -144,10 +145,8 @@ fn choose_among(
     }
     chosen.append(&mut others);
 
-    if chosen.len() < VOTERS_WITHOUT_FOUNDER_MIN
-        && chosen.iter().all(|machine| machine.node != FOUNDER)
-    {
-        return Err("only the founder may vote alone, and it was removed".to_owned());
+    if chosen.is_empty() {
+        return Err("no other machine is ready to take over".to_owned());
     }
 
     let absent = chosen.iter().filter(|machine| !is_ready(machine));
@@ -163,12 +162,13 @@ pub(super) mod tests {
     use super::*;
 
     /// Builds machines from one word for each node id, starting at 1. Its letters mean `v`oter or
-    /// `l`earner, `s`ervice, `q`uit, `d`own and `c`opying. The word `-` is a removed node.
+    /// `l`earner, `s`ervice, `q`uit, `d`own, `c`opying and `h`ost's. The word `-` is a removed node.
     pub fn machines(words: &str) -> Vec<Candidate> {
         let machine = |(node, word): (u64, &str)| Candidate {
             raft_id: node,
             node,
             name: format!("m{node}"),
+            is_hosts: node == 1 || word.contains('h'),
             is_voter: word.contains('v'),
             is_personal: !word.contains('s'),
             is_off_duty: word.contains('q'),
@@ -193,6 +193,11 @@ pub(super) mod tests {
             ("vd v vq l", &[1, 2, 4]),
             ("v vs - l", &[1, 2, 4]),
             ("v v v vs vq", &[1, 4, 2]),
+            ("- v v", &[2]),
+            ("- vq l", &[3]),
+            ("- v v l", &[2, 3, 4]),
+            ("- vq l lh", &[4]),
+            ("- vq vq vh", &[4]),
         ] {
             let machines = machines(words);
             assert!(is_due(&machines), "{words}");
@@ -222,8 +227,8 @@ pub(super) mod tests {
             ("vc v vq", "m1 to copy 1 song", true),
             ("v vs vq", "m2 is a jamd service", false),
             ("v vs vq lc", "m4 to copy 1 song", true),
-            ("- v v", "only the founder", false),
-            ("- vq vq vq", "only the founder", false),
+            ("- vq vq vq", "no other machine is ready", false),
+            ("- vs vs", "m2 is a jamd service", false),
         ] {
             let kept = choose(&machines(words), 0).expect_err(words);
             assert!(kept.because.contains(because), "{words}: {kept:?}");

@@ -23,6 +23,7 @@ use tonic::{Code, Request, Response, Status};
 
 use super::plan::{self, Candidate, Kept, Survey};
 use super::survival;
+use crate::config::node_file::FOUNDER;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -189,6 +190,8 @@ impl Rebalancer {
                 name,
                 is_voter: member.voter,
                 is_personal: record.is_personal,
+                is_hosts: shard.host_machine() == Some(member.place),
+                needs_founder: member.place != FOUNDER && shard.machine_key(member.place).is_none(),
                 is_off_duty: shard.is_off_duty(member.id) || shard.is_superseded(member.id),
                 ends_party: record.ends_party,
                 has_music: shard.library().sources().any(|(_, source)| source.node == member.place),

@@ -45,6 +45,7 @@ fn machine_status(survey: &Survey, machine: &Candidate) -> MachineStatus {
         is_personal: machine.is_personal,
         survives_loss: awaited.is_none(),
         waits_for: awaited.unwrap_or_default(),
+        needs_founder: machine.needs_founder,
     }
 }
 
@@ -138,7 +139,7 @@ fn without_quorum(survey: &Survey) -> String {
     let missing =
         || survey.machines.iter().filter(|machine| machine.is_voter && !machine.is_working());
     match missing().find(|machine| machine.ends_party) {
-        Some(founder) => format!("The party was ended, and waits for {}.", founder.next_step()),
+        Some(hosts) => format!("The party was ended, and waits for {}.", hosts.next_step()),
         None if missing().count() == 0 => {
             "This machine has not heard from the others yet.".to_owned()
         }

@@ -1,0 +1,77 @@
+//! The record of who runs `jam host` on which machine, and what a new machine may take over.
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::ids::{PersonId, RoomCode};
+use jam_proto::level::FeatureLevel;
+use jam_proto::people::{Kind, Person};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::Hosting;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::v1::{FreeAccount, RecordHostingReply, RecordHostingRequest};
+use jam_trust::FOUNDER;
+use tonic::Status;
+
+use super::{EnrollmentService, LOG_TIMEOUT, invalid};
+
+impl EnrollmentService {
+    /// Commits what `jam host` has told this node, unless the log has it.
+    pub(super) async fn commit_hosting(
+        &self,
+        request: RecordHostingRequest,
+    ) -> Result<RecordHostingReply, Status> {
+        let group = &self.cluster.group;
+        let needed = FeatureLevel::MACHINES;
+        let in_force = group.read(Shard::level);
+        if in_force < needed {
+            return Err(ApiError::LevelNeeded { command: "host", needed, in_force }.into());
+        }
+
+        let hosted = self.issuer()?.hosted().await?;
+        let hosted = hosted.ok_or_else(|| invalid("`jam host` does not run this node"))?;
+        let hosting = Hosting {
+            node: group.place(),
+            person: hosted.person,
+            device: request.device,
+            room: hosted.room,
+            is_host: request.has_taken_over,
+        };
+
+        let forwarder = &self.cluster.forwarder;
+        forwarder.catch_up(LOG_TIMEOUT).await?;
+        if !group.read(|shard| shard.has_hosting(&hosting)) {
+            forwarder.propose(Op::SetHosting(hosting), LOG_TIMEOUT).await?;
+            forwarder.catch_up(LOG_TIMEOUT).await?;
+        }
+        Ok(RecordHostingReply { is_host: group.read(Shard::host_machine) == Some(group.place()) })
+    }
+}
+
+/// The room of the party's host, if that is recorded.
+pub(super) fn party_room(shard: &Shard) -> Option<&RoomCode> {
+    shard.hosted_room(shard.party_host()?.id)
+}
+
+/// The accounts that a new machine may take over: locked ones, and operators without a machine.
+pub(super) fn free_accounts(shard: &Shard) -> Vec<FreeAccount> {
+    let people = shard.people();
+    let has_machine = |id: PersonId| {
+        shard.machine_of(id).is_some()
+            || people.machine_accounts().any(|(person, _)| person.id == id)
+    };
+    let describe = |person: &Person, has_lost_machine: bool| FreeAccount {
+        id: person.id.to_wire(),
+        name: person.name.shown.clone(),
+        has_lost_machine,
+    };
+
+    // An earlier release has not recorded the founder's account.
+    let is_host_unknown = shard.party_host().is_none() && shard.is_removed(FOUNDER);
+    let has_hosted = |person: &Person| is_host_unknown || shard.hosted_room(person.id).is_some();
+
+    let locked = people.locked_accounts().map(|person| describe(person, true));
+    let operators = people
+        .iter()
+        .filter(|person| person.kind == Kind::Operator && !has_machine(person.id))
+        .map(|person| describe(person, has_hosted(person)));
+    locked.chain(operators).collect()
+}

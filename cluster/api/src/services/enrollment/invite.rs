@@ -1,0 +1,154 @@
+//! Makes join tokens.
+//!
+//! A token is redeemed where it was made. The founder makes it whenever it answers, because it is
+//! the machine that stays, and because earlier releases read only its tokens.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::net::peers::{self, is_forwarded};
+use jam_proto::level::FeatureLevel;
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::machines_client::MachinesClient;
+use jam_proto::wire::v1::{InviteMachineReply, InviteMachineRequest};
+use jam_trust::{Authority, FOUNDER};
+use tokio::time::{Instant, sleep, timeout};
+use tonic::{Request, Status};
+
+use super::hosting::{free_accounts, party_room};
+use super::issuer::{Issuer, Ledger};
+use super::maker::Maker;
+use super::{EnrollmentService, hash, invalid, unavailable, uncancelled};
+use crate::config::JoinToken;
+
+const TOKEN_SECS_MAX: u32 = 24 * 3600;
+/// How long a machine that could make the token itself waits for the founder.
+const FOUNDER_TIMEOUT: Duration = Duration::from_secs(2);
+/// A dead founder holds the feature level, which rises within this time after its removal.
+const AUTHORITY_TIMEOUT: Duration = Duration::from_secs(4);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+impl EnrollmentService {
+    pub(super) async fn make_invitation(
+        &self,
+        request: Request<InviteMachineRequest>,
+    ) -> Result<InviteMachineReply, Status> {
+        let message = *request.get_ref();
+        if !(1..=TOKEN_SECS_MAX).contains(&message.lifetime_secs) {
+            return Err(invalid("a join token lasts from 1 second to 24 hours"));
+        }
+
+        let issuer = self.issuer()?;
+        let maker = Maker::of(&request);
+        let founder = if is_forwarded(&request) { None } else { self.other_founder() };
+        let forwarded = match founder {
+            Some(address) if issuer.authority().is_some() => {
+                let asked = timeout(FOUNDER_TIMEOUT, self.ask_founder(&address, maker, message));
+                asked.await.ok().and_then(Result::ok)
+            }
+            Some(address) => Some(self.ask_founder(&address, maker, message).await?),
+            None => None,
+        };
+
+        let reply = match forwarded {
+            Some(reply) => reply,
+            None => uncancelled(self.clone().new_token(message.lifetime_secs, maker)).await?,
+        };
+        Ok(InviteMachineReply { accounts: self.cluster.group.read(free_accounts), ..reply })
+    }
+
+    /// The founder's peer address, unless it is this node or was removed.
+    fn other_founder(&self) -> Option<String> {
+        let group = &self.cluster.group;
+        if group.place() == FOUNDER || group.read(|shard| shard.is_removed(FOUNDER)) {
+            return None;
+        }
+        self.address_of(FOUNDER)
+    }
+
+    fn address_of(&self, node: u64) -> Option<String> {
+        let group = &self.cluster.group;
+        let member = group.status().members.into_iter().find(|member| member.place == node)?;
+        Some(group.peer_address(&member))
+    }
+
+    async fn ask_founder(
+        &self,
+        address: &str,
+        maker: Maker,
+        message: InviteMachineRequest,
+    ) -> Result<InviteMachineReply, Status> {
+        let links = self.cluster.forwarder.links();
+        let mut founder = MachinesClient::new(links.to(address)?);
+        let request = maker.pass_on(self.cluster.group.status().id, links.request(message));
+
+        let reply = founder.invite(request).await.map_err(|status| {
+            ApiError::NodeSilent(format!(
+                "below feature level {}, only the founder, node {FOUNDER}, can create a join token ({}); start it, or if it is lost, \
+                 upgrade the other machines and run `jam cluster remove {FOUNDER}`",
+                FeatureLevel::MACHINES,
+                status.message()
+            ))
+        });
+        Ok(reply?.into_inner())
+    }
+
+    /// Creates a join token for this machine, and records it in the ledger.
+    async fn new_token(
+        self,
+        lifetime_secs: u32,
+        maker: Maker,
+    ) -> Result<InviteMachineReply, Status> {
+        let group = &self.cluster.group;
+        let issuer = self.issuer()?;
+        let authority = await_authority(issuer).await?;
+        let address = self.address_of(group.place());
+        let address = address.ok_or_else(|| unavailable("this node is still joining"))?;
+        let token = JoinToken {
+            founder: peers::parse(&address)?,
+            ca: issuer.cluster,
+            secret: rand::random(),
+            inviter: authority.fingerprint(),
+        };
+
+        let mut ledger = issuer.ledger.lock().await;
+        let expires_unix = issuer.now_unix() + i64::from(lifetime_secs);
+        let add = |ledger: &mut Ledger| {
+            ledger.invites.insert(hash(&token.secret), expires_unix);
+            ledger.makers.insert(hash(&token.secret), maker);
+        };
+        issuer.record(&mut ledger, add).await?;
+
+        let own_room = issuer.hosted().await?.map(|hosted| hosted.room);
+        let recorded = |shard: &Shard| party_room(shard).map(ToString::to_string);
+        let room = match group.place() {
+            FOUNDER => own_room,
+            _ => group.read(recorded).or(own_room),
+        };
+        Ok(InviteMachineReply {
+            token: token.reveal(),
+            expires_unix,
+            address,
+            room: room.unwrap_or_default(),
+            accounts: Vec::new(),
+        })
+    }
+}
+
+async fn await_authority(issuer: &Issuer) -> Result<Arc<Authority>, Status> {
+    let deadline = Instant::now() + AUTHORITY_TIMEOUT;
+    loop {
+        match issuer.authority() {
+            Some(authority) => return Ok(authority),
+            None if Instant::now() < deadline => sleep(POLL_INTERVAL).await,
+            None => {
+                return Err(invalid(&format!(
+                    "without the founder, join tokens need feature level {}; upgrade all machines, and run \
+                     `jam cluster feature-level raise`",
+                    FeatureLevel::MACHINES
+                )));
+            }
+        }
+    }
+}
