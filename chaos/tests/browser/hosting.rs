@@ -38,31 +38,56 @@ fn a_guest_hears_no_gap_when_the_first_of_three_laptops_dies() -> Result<()> {
     phone.come_in("Sam")?;
     let (stalls, began_ns) = (StallDetector::start(), monotonic_ns() + SETTLING_NS);
 
-    let join = |number| -> Result<Laptop> {
-        let invite = first.jam(&["cluster", "invite"])?;
-        let token = invite["token"].as_str().context("a token")?;
-        let laptop = Laptop::boot(dir.path(), number, &["--join", token])?;
-        laptop.link().map(|_| laptop)
-    };
-    let (second, _third) = (join(2)?, join(3)?);
-    wait_until("three voters with all songs", || {
-        let nodes = first.jam(&["cluster", "status"])?["nodes"].clone();
-        let is_ready =
-            |at: usize| nodes[at]["role"] != "learner" && nodes[at]["songs_missing"] == 0;
-        let is_copied = first.jam(&["library", "status"])?["copied"] == SONGS;
-        Ok((is_copied && (0..3).all(is_ready)).then_some(()))
-    })?;
+    let second = first.invite(dir.path(), 2, &[])?;
+    let _third = first.invite(dir.path(), 3, &[])?;
+    first.wait_for_three_voters()?;
     first.lose_power()?;
 
-    // The phone can only learn of this song, and fetch it, from the other laptops.
-    let added =
-        wait_until("a new leader", || Ok(second.jam(&["add", "--next", "../Encore.wav"]).ok()))?;
-    phone.wait_for_text("title", "Encore")?;
-    wait_until("the encore to play on", || {
-        let status = second.jam(&["status"])?;
-        let is_late = status["frame"].as_u64() > Some(8 * u64::from(RATE));
-        Ok((status["entry"] == added["entry"] && is_late).then_some(()))
-    })?;
+    second.play_encore(&phone)?;
+    expect_no_gap(phone, stalls, began_ns, &songs)
+}
+
+#[test]
+#[ignore = "plays for two minutes in real time"]
+fn a_guest_hears_no_gap_while_each_of_three_laptops_is_replaced() -> Result<()> {
+    if std::env::var_os(INSIDE).is_none() {
+        return run_in_namespace();
+    }
+    let dir = tempfile::tempdir()?;
+    let (library, songs) = (build_card(dir.path())?, compose(dir.path())?);
+    let first = Laptop::boot(dir.path(), 1, &["../Music"])?;
+    let card = Card::Alsa { library, ppm: 80 };
+    let phone = Chromium::open(dir.path(), "phone", card, &first.link()?)?;
+    phone.come_in("Sam")?;
+    let (stalls, began_ns) = (StallDetector::start(), monotonic_ns() + SETTLING_NS);
+
+    let second = first.invite(dir.path(), 2, &[])?;
+    let third = first.invite(dir.path(), 3, &[])?;
+    let mut laptops = vec![first, second, third];
+    // Every laptop has the same user name.
+    for (lost, account) in (1..).zip(["ann", "ann 2", "ann 3"]) {
+        laptops[1].wait_for_three_voters()?;
+        laptops.remove(0).lose_power()?;
+
+        let removal = ["cluster", "remove", &lost.to_string()];
+        wait_until("the removal", || Ok(laptops[0].jam(&removal).ok()))?;
+        let newcomer = laptops[0].invite(dir.path(), lost + 3, &["--account", account])?;
+        ensure!(newcomer.jam(&["whoami"])?["name"] == account, "it is not {account}");
+        laptops.push(newcomer);
+    }
+
+    laptops[0].wait_for_three_voters()?;
+    laptops[2].play_encore(&phone)?;
+    expect_no_gap(phone, stalls, began_ns, &songs)
+}
+
+/// Checks the phone's recording, which must end in the last of the `songs`.
+fn expect_no_gap(
+    phone: Chromium,
+    stalls: StallDetector,
+    began_ns: i64,
+    songs: &[PathBuf],
+) -> Result<()> {
     let ended_ns = monotonic_ns() - 1_000_000_000;
 
     let ((recording, underruns), stalls) = (phone.close()?, stalls.stop());
@@ -155,6 +180,36 @@ impl Laptop {
         let printed = String::from_utf8(ran.stdout)?;
         ensure!(ran.status.success(), "jam {words:?}: {printed}");
         Ok(serde_json::from_str(printed.lines().last().context("a line")?)?)
+    }
+
+    /// Boots a laptop that joins by this one's token.
+    fn invite(&self, dir: &Path, number: u8, flags: &[&str]) -> Result<Self> {
+        let invite = self.jam(&[&["cluster", "invite"], flags].concat())?;
+        let token = invite["token"].as_str().context("a token")?;
+        let laptop = Self::boot(dir, number, &["--join", token])?;
+        laptop.link().map(|_| laptop)
+    }
+
+    fn wait_for_three_voters(&self) -> Result<()> {
+        wait_until("three voters with all songs", || {
+            let nodes = self.jam(&["cluster", "status"])?["nodes"].clone();
+            let is_ready =
+                |at: usize| nodes[at]["role"] != "learner" && nodes[at]["songs_missing"] == 0;
+            let is_copied = self.jam(&["library", "status"])?["copied"] == SONGS;
+            Ok((is_copied && (0..3).all(is_ready)).then_some(()))
+        })
+    }
+
+    /// The phone can only learn of this song, and fetch it, from the laptops that run now.
+    fn play_encore(&self, phone: &Chromium) -> Result<()> {
+        let add = ["add", "--next", "../Encore.wav"];
+        let added = wait_until("a new leader", || Ok(self.jam(&add).ok()))?;
+        phone.wait_for_text("title", "Encore")?;
+        wait_until("the encore to play on", || {
+            let status = self.jam(&["status"])?;
+            let is_late = status["frame"].as_u64() > Some(8 * u64::from(RATE));
+            Ok((status["entry"] == added["entry"] && is_late).then_some(()))
+        })
     }
 
     /// The network goes first, so that no connection is closed.

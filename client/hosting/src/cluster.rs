@@ -5,6 +5,7 @@ pub mod backup;
 pub mod certs;
 mod check;
 pub(crate) mod download;
+mod founder;
 mod invite;
 mod level;
 pub(crate) mod members;
@@ -90,7 +91,9 @@ impl Run for ClusterArgs {
             }
 
             ClusterVerb::Certs(args) => certs::run(&args, output),
-            ClusterVerb::Invite { lifetime } => invite::run(options, lifetime, output).await,
+            ClusterVerb::Invite { lifetime, account } => {
+                invite::run(options, lifetime, account.as_deref(), output).await
+            }
             ClusterVerb::Settings { name, value } => {
                 settings::run(options, name, value, output).await
             }

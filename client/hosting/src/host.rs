@@ -28,9 +28,11 @@ mod player;
 mod prompt;
 mod quit;
 mod quorum;
+mod record;
 mod recover;
 mod rejoin;
 mod restore;
+mod restored_party;
 mod schedule;
 mod second_folder;
 mod sources;
@@ -170,6 +172,7 @@ async fn host(
         state.last_run = Some(run);
     })?;
     rejoin::note_membership(folder, args.join.as_deref())?;
+    rejoin::take_over_account(local, folder, args.join.as_deref()).await?;
 
     // This updates the saved login to the node's current address.
     account::saved_login(local, folder)?;

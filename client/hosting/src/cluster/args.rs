@@ -188,11 +188,16 @@ pub enum ClusterVerb {
     )]
     Certs(CertsArgs),
     /// Print a token with which one more machine joins and gains full control
-    #[command(after_help = "Examples:\n  jam cluster invite\n  jam cluster invite --for 2h")]
+    #[command(
+        after_help = "Examples:\n  jam cluster invite\n  jam cluster invite --for 2h\n  jam cluster invite --account bob"
+    )]
     Invite {
         /// How long the token is valid, 24h at most
         #[arg(long = "for", value_name = "TIME", default_value = "15m", value_parser = values::lifetime)]
         lifetime: Duration,
+        /// Give the new machine this account, whose own machine was removed
+        #[arg(long, value_name = "NAME")]
+        account: Option<String>,
     },
     /// Show or change the cluster's settings, such as its caps on guests and members
     #[command(

@@ -12,7 +12,7 @@ use jam_proto::wire::v1::{LibraryStatusRequest, NodeReport, SourceStatus};
 use serde_json::json;
 
 use super::status::roughly;
-use super::survey::{FOUNDER, LevelHold, Member, Survey, VoterCount};
+use super::survey::{LevelHold, Member, Survey, VoterCount};
 
 /// Room for a few albums more.
 const DISK_LOW_BYTES: u64 = 1_000_000_000;
@@ -370,7 +370,6 @@ fn lost_disk_advice(survey: &Survey, member: &Member) -> String {
         id if !survey.managed.contains(&member.node.id) => {
             format!("run `jam cluster replace {id}` first")
         }
-        FOUNDER => "restore a backup, since no machine can join without this one".to_owned(),
         id => format!(
             "run `jam cluster remove {id}`, and join again with a token from `jam cluster invite`"
         ),
@@ -416,7 +415,11 @@ fn check_storage(report: &NodeReport, found: &mut Findings) {
 /// Reports an expiring certificate, poor clock sync, and a time of day that differs from that of
 /// the answering node.
 fn check_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
-    let renew = "Renew it (`jam cluster certs --renew`) and copy the files there. The node needs no restart.";
+    let renew = if survey.managed.contains(&report.id) {
+        "Check its date. It renews its own certificate once all machines are upgraded; renew that of --cert where you got it."
+    } else {
+        "Renew it (`jam cluster certs --renew`) and copy the files there. The node needs no restart."
+    };
     match report.certificate_expires_secs {
         Some(..=0) => found.add(Kind::CertificateExpired, "has an expired certificate.", renew),
         Some(left @ ..=CERTIFICATE_SOON_SECS) if !report.certificates_are_fresh => {

@@ -8,9 +8,10 @@ use jam_listener::options::Options;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
-use jam_proto::wire::v1::InviteMachineRequest;
+use jam_proto::wire::v1::{FreeAccount, InviteMachineRequest};
 use serde_json::json;
 
 use super::party;
@@ -20,11 +21,12 @@ const WARNING: &str = "the machine that uses this token gains full control of th
 /// Each node obeys only its own flag, and whichever node leads fetches the stations.
 const FETCH_ADVICE: &str = "If you use --allow-fetch, add it there too, or those stations go silent when that machine leads.";
 
-/// Creates a join token for one machine, appends the party's room if that is known, and prints the
-/// command that uses it.
+/// Creates a join token for one machine, appends the party's room if that is known and the
+/// `account` that the machine takes over, and prints the command that uses it.
 pub(crate) async fn run(
     options: &Options,
     lifetime: Duration,
+    account: Option<&str>,
     output: Output,
 ) -> Result<(), Failure> {
     let request =
@@ -45,14 +47,18 @@ pub(crate) async fn run(
     let room = typed_room.or(founder_room);
     let mut token = text::clean(&reply.token);
     if let Some(room) = &room {
-        token = party::append(&token, room);
+        token = party::append(&token, room.as_str());
+    }
+    let account = account.map(|name| find_account(&reply.accounts, name)).transpose()?;
+    if let Some(account) = account {
+        token = party::append(&token, &hex::encode(&account.id));
     }
 
     // A shell would read the brackets of an IPv6 address as a pattern.
     let word = shlex::try_quote(&token).unwrap_or_default();
     let lasts = humantime::format_duration(lifetime);
     output.show(
-        || json!({"token": token, "expires_unix": reply.expires_unix, "address": reply.address, "room": room.as_ref().map(RoomCode::as_str), "warning": WARNING}),
+        || json!({"token": token, "expires_unix": reply.expires_unix, "address": reply.address, "room": room.as_ref().map(RoomCode::as_str), "account": account.map(|account| &account.name), "warning": WARNING}),
         || format!("Run this on one other machine within {lasts}:\n\n  jam host --join {word}\n\nOn a server without speakers, write `jamd` instead of `jam host`.\nFor an edge, which serves listeners and never votes, write `jamd --edge`.\n{FETCH_ADVICE}"),
     );
 
@@ -61,10 +67,32 @@ pub(crate) async fn run(
             "this token names no room, so `jam host` would open its own; --room ROOM names one",
         );
     }
+    if account.is_none() {
+        for waiting in reply.accounts.iter().filter(|account| account.has_lost_machine) {
+            let name = text::clean(&waiting.name);
+            let command = party::invite_command(waiting);
+            output
+                .remark(&format!("if it replaces the machine of {name}, run `{command}` instead"));
+        }
+    }
     let output = output.quiet(false);
     output.remark(&format!("warning: {WARNING}"));
     if reply.address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback()) {
-        output.remark("warning: the founder has only a loopback address, so other machines can't use this token; check its network and its --listen");
+        output.remark("warning: the machine that made this token has only a loopback address, so other machines can't use this token; check its network and its --listen");
     }
     Ok(())
+}
+
+fn find_account<'a>(free: &'a [FreeAccount], name: &str) -> Result<&'a FreeAccount, Failure> {
+    let named = free.iter().find(|account| account.name.to_lowercase() == name.to_lowercase());
+    named.ok_or_else(|| {
+        let mut why = format!(
+            "no account called \"{name}\" is without a machine; remove its machine first, with `jam cluster remove`"
+        );
+        if !free.is_empty() {
+            let names = Vec::from_iter(free.iter().map(|account| account.name.as_str()));
+            why += &format!(", or name one of: {}", names.join(", "));
+        }
+        Failure::refused(ErrorCode::PersonUnknown, text::clean(&why))
+    })
 }

@@ -15,15 +15,13 @@ use jam_proto::wire::v1::{AddRequest, DrainRequest, MoveRequest, PromoteRequest,
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use super::founder;
 use super::survey::{FOUNDER, NO_LEADER, Survey};
 
 /// While a library is being copied, some voter often lacks the newest song for a moment. A removal
 /// waits this long for the copy.
 const COPY_WAIT: Duration = Duration::from_secs(15);
 const COPY_POLL: Duration = Duration::from_millis(250);
-const FOUNDER_WARNING: &str = "this machine founded the cluster. Without it, no machine can join, and \
-    the others stop within a year, when their certificates expire. To replace it, restore a backup, \
-    as with `jam host --restore`, and let the others join again";
 
 /// Reserves a node id for a new voter or edge, and prints how to start that node.
 pub(super) async fn add(
@@ -117,21 +115,16 @@ pub(crate) async fn remove_machine(
 ) -> Result<(), Failure> {
     let mut cluster = options.find_for_operator().await?;
     let node = resolve(&mut cluster, machine).await?;
-    if is_founder(&mut cluster, node).await {
-        output.warn(FOUNDER_WARNING);
+    if node == FOUNDER
+        && let Some(warning) = founder::removal_warning(&mut cluster).await
+    {
+        output.warn(&warning);
         let is_sure = false;
         confirm("Remove the founder?", is_sure)?;
-        cluster.extend(options.deadline);
     }
-    remove(&mut cluster, RemoveRequest { node, force }, output).await
-}
 
-/// Whether the node is the one that admits the others. A cluster that was set up with `--peers` has
-/// none.
-async fn is_founder(cluster: &mut ClusterConnection, node: u64) -> bool {
-    // The removal itself reports a cluster that does not answer.
-    node == FOUNDER
-        && Survey::take(cluster).await.is_ok_and(|survey| survey.managed.contains(&FOUNDER))
+    cluster.extend(options.deadline);
+    remove(&mut cluster, RemoveRequest { node, force }, output).await
 }
 
 /// The node id of the machine with this id or name.
@@ -189,7 +182,12 @@ async fn remove(
         message += ". An even number of voters tolerates no more failures than one voter fewer";
     }
     if node != FOUNDER && cluster.status().level >= jam_proto::level::FeatureLevel::HOUSEHOLD.0 {
-        message += ". If it came by `jam host --join`, its links end and its account is locked";
+        message += ". If it came by `jam host --join`, its links end and its account is locked, \
+                    until a machine joins by `jam cluster invite --account NAME`";
+    }
+    if node == FOUNDER && cluster.status().level >= jam_proto::level::FeatureLevel::MACHINES.0 {
+        message += ". If `jam host` ran there, `jam cluster invite --account NAME` makes another machine the host's; \
+                    if somebody else has the old one, change the host's password";
     }
     if reply.lacking > 0 {
         message +=

@@ -61,7 +61,7 @@ impl Survey {
             .iter()
             .any(|machine| machine.node == source.node && machine.is_personal);
         let is_left_to_founder =
-            self.state.is_joined && !self.is_own(source) && is_on_personal_machine;
+            self.state.is_friend() && !self.is_own(source) && is_on_personal_machine;
         (!is_left_to_founder).then_some(Step::Enable)
     }
 
@@ -69,7 +69,7 @@ impl Survey {
     /// that friends have brought.
     fn to_suspend(&self) -> BTreeSet<String> {
         let is_brought = |source: &SourceStatus| {
-            !self.state.is_joined && !self.is_own(source) && !source.dropped
+            !self.state.is_friend() && !self.is_own(source) && !source.dropped
         };
         let copied = self.sources.iter().filter(|source| source.copy_all);
         copied

@@ -85,6 +85,12 @@ fn choose(base: &Path, intent: Intent) -> Result<PathBuf, Failure> {
     let has_founded = founded.join(NODE).exists() || is_own(&founded);
     let refused = |why: &str| Failure::refused(ErrorCode::Local, why);
 
+    if matches!(intent, Intent::Host | Intent::Resume)
+        && let Some(successor) = in_place_of_founder(base, has_founded)
+    {
+        return Ok(successor);
+    }
+
     match intent {
         Intent::Join => {
             let folder = joined(base).or_else(|| for_joining(base).find(|folder| !is_own(folder)));
@@ -98,6 +104,16 @@ fn choose(base: &Path, intent: Intent) -> Result<PathBuf, Failure> {
         Intent::Host => Ok(recovered(base).next().unwrap_or(founded)),
         Intent::Resume => Ok(recovered(base).next().or_else(|| joined(base)).unwrap_or(founded)),
     }
+}
+
+/// The folder in which this machine has replaced its party's founder, unless it has founded a
+/// different party itself.
+fn in_place_of_founder(base: &Path, has_founded: bool) -> Option<PathBuf> {
+    let folder = joined(base)?;
+    let successor = state(&folder).filter(|state| state.replaces_founder)?;
+    let is_same_party =
+        state(&base.join(FOUNDED)).is_some_and(|own| own.person == successor.person);
+    (!has_founded || is_same_party).then_some(folder)
 }
 
 /// The folder in which this machine is a member of another machine's party.

@@ -46,6 +46,10 @@ pub(super) struct State {
     pub name: String,
     /// The node joined another machine's cluster.
     pub is_joined: bool,
+    /// A join token has given this machine the account of one that was removed.
+    pub has_taken_over: bool,
+    /// The node has joined in place of the founder, with the account of the party's host.
+    pub replaces_founder: bool,
     /// The id of a joined node, and the room that its last token named.
     pub node: Option<u64>,
     pub token_room: String,
@@ -75,6 +79,9 @@ pub(super) struct State {
     /// The secret of the guests' link.
     #[serde(with = "hex")]
     pub invite: [u8; 16],
+    /// The id of the room's standing link, if that is another one. The two end together.
+    #[serde(with = "hex")]
+    pub twin_invite: Vec<u8>,
     /// Sources that were set to copy everything. An operator may have turned that off since.
     pub copied_sources: Vec<String>,
     pub copying: Record,
@@ -139,6 +146,11 @@ pub(super) struct Server {
 }
 
 impl State {
+    /// Whether somebody else hosts the party.
+    pub fn is_friend(&self) -> bool {
+        self.is_joined && !self.replaces_founder
+    }
+
     /// The host's ids in this machine's own parties. The last one is empty if `former_person` is
     /// not set, and then matches no account.
     pub fn former_persons(&self) -> impl Iterator<Item = Vec<u8>> {
@@ -150,6 +162,7 @@ impl State {
     pub fn reset_room(&mut self) {
         self.room = RoomCode::from_random(rand::random()).to_string();
         self.invite = rand::random();
+        self.twin_invite.clear();
         self.is_room_ready = false;
         self.is_visiting = false;
     }
@@ -234,6 +247,13 @@ impl Folder {
     /// Removes a file, if it exists.
     pub fn remove(&self, name: &str) -> Result<(), Failure> {
         match fs::remove_file(self.path.join(name)) {
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(unusable(&self.path, error)),
+            _ => Ok(()),
+        }
+    }
+
+    pub fn remove_login(&self) -> Result<(), Failure> {
+        match fs::remove_file(self.login()) {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(unusable(&self.path, error)),
             _ => Ok(()),
         }

@@ -37,7 +37,7 @@ pub(super) async fn appoint(
     if !names.is_empty() {
         let text = format!(
             "These accounts were operators because of their machines, and are locked until those join again: {}. \
-             `jam people reset NAME` makes one an ordinary account instead.",
+             For a new machine, use `jam cluster invite --account NAME`. `jam people reset NAME` makes one an ordinary account instead.",
             names.join(", ")
         );
         banner::notice(typed, "locked_accounts", &text).await;

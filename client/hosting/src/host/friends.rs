@@ -60,7 +60,7 @@ impl Presence {
 
 async fn end_if_alone(admin: &Options, folder: &Folder) -> Result<(), Failure> {
     let state = folder.state();
-    if state.copying.is_active && !state.is_joined {
+    if state.copying.is_active && !state.is_friend() {
         let now = quorum::show(admin).await?;
         if others(&now).all(|machine| !machine.is_running) {
             end_party(admin, folder, &now).await;
@@ -72,8 +72,8 @@ async fn end_if_alone(admin: &Options, folder: &Folder) -> Result<(), Failure> {
 /// Ends copying and lists the machines that still hold data, when this machine quits or is left
 /// alone. `now` says which machines there are.
 pub(super) async fn end_party(admin: &Options, folder: &Folder, now: &ShowFailoverReply) {
-    let is_joined = folder.state().is_joined;
-    if now.has_quorum && ends_copying(now, is_joined) {
+    let is_friend = folder.state().is_friend();
+    if now.has_quorum && ends_copying(now, is_friend) {
         match timeout(END_TIMEOUT, copying::end(admin, folder)).await {
             Ok(Ok(())) => {}
             Ok(Err(failure)) => tracing::warn!(%failure, "could not turn copying off"),
@@ -81,7 +81,7 @@ pub(super) async fn end_party(admin: &Options, folder: &Folder, now: &ShowFailov
         }
     }
 
-    if !is_joined && let Some(text) = reminder(now) {
+    if !is_friend && let Some(text) = reminder(now) {
         let machines =
             friends(now).map(|machine| json!({"node": machine.node, "name": machine.name}));
         let fields = json!({"machines": Vec::from_iter(machines)});
@@ -91,9 +91,9 @@ pub(super) async fn end_party(admin: &Options, folder: &Folder, now: &ShowFailov
 
 /// Whether this machine should turn copying off. Machines that stay need the copies. A server has
 /// no `jam host`, so the last friend to leave it ends the copying.
-fn ends_copying(now: &ShowFailoverReply, is_joined: bool) -> bool {
+fn ends_copying(now: &ShowFailoverReply, is_friend: bool) -> bool {
     let services = others(now).filter(|machine| !machine.is_personal).count();
-    if is_joined {
+    if is_friend {
         services == 1 && friends(now).all(|machine| !machine.is_running)
     } else {
         services == 0

@@ -96,8 +96,8 @@ pub(super) struct Reported {
 pub(super) async fn start(party: &Party<'_>) -> Reported {
     let state = party.folder.state();
     let mut reported = Reported::default();
-    // A machine that joins leaves the queue as it finds it.
-    let mut is_started = state.is_joined;
+    // A machine that joins leaves the queue as it finds it, unless it has ended the party itself.
+    let mut is_started = state.is_joined && !state.resumes;
     let mut is_reported = false;
     let request = hex::encode(rand::random::<[u8; 16]>());
     let mut last_failure = None;

@@ -27,6 +27,7 @@ use tokio::time::{Instant, sleep};
 use super::account::{self, OWN_INVITE_LIFETIME};
 use super::args::HostArgs;
 use super::folder::Folder;
+use super::record;
 use crate::cluster;
 
 const LINK_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -51,6 +52,8 @@ pub(super) struct Party<'a> {
     pub room: RoomCode,
     /// The node has been asked to make the saved link the standing one.
     has_tried_adoption: Cell<bool>,
+    /// The log has this machine's account and room.
+    is_recorded: Cell<bool>,
 }
 
 /// The invite link for guests.
@@ -85,8 +88,15 @@ impl<'a> Party<'a> {
         folder.announce_party()?;
 
         let room = RoomCode::parse(&state.room)?;
-        let has_tried_adoption = Cell::new(false);
-        let mut party = Self { args, folder, admin, user, room, has_tried_adoption };
+        let mut party = Self {
+            args,
+            folder,
+            admin,
+            user,
+            room,
+            has_tried_adoption: Cell::new(false),
+            is_recorded: Cell::new(false),
+        };
         party.ensure_room(is_starting).await?;
         party.set_up_room().await?;
         if state.is_joined {
@@ -101,6 +111,10 @@ impl<'a> Party<'a> {
 
     /// The current link. It stays the same until its invite ends, by time or by a ban.
     pub async fn link(&self) -> Result<Link, Failure> {
+        if !self.is_recorded.get() {
+            self.is_recorded.set(Box::pin(record::commit(&self.admin, self.folder)).await?);
+        }
+
         let purpose = Purpose::Room(self.room.clone(), Role::Guest);
         let mut secret = InviteSecret(self.folder.state().invite);
         let open = invites::list_open(&self.admin).await?;
@@ -108,13 +122,22 @@ impl<'a> Party<'a> {
         let mut uses_left = listed.map(|invite| invite.uses_left);
 
         let is_unlabelled = listed.is_some_and(|own| own.kind() != wire::LinkKind::Standing);
-        if is_unlabelled && !self.has_tried_adoption.get() && !self.folder.state().is_visiting {
-            Box::pin(self.adopt_link(secret, &purpose)).await?;
+        if is_unlabelled && !self.folder.state().is_visiting {
+            let twin = self.folder.state().twin_invite;
+            if !twin.is_empty() && open.iter().all(|invite| invite.id != twin) {
+                Box::pin(self.withdraw_link()).await?;
+                uses_left = None;
+            } else if !self.has_tried_adoption.get() {
+                Box::pin(self.adopt_link(secret, &purpose)).await?;
+            }
         }
 
         if uses_left.is_none() {
             (secret, uses_left) = Box::pin(self.new_link(&purpose)).await?;
-            self.folder.update(|state| state.invite = secret.0)?;
+            self.folder.update(|state| {
+                state.invite = secret.0;
+                state.twin_invite.clear();
+            })?;
         }
 
         Ok(Link {
@@ -202,7 +225,7 @@ impl<'a> Party<'a> {
         Ok(server)
     }
 
-    /// Makes sure that the host is in a room: the saved one, the founder's party on a joined
+    /// Makes sure that the host is in a room: the saved one, the host's party on a friend's
     /// machine, or else a new one.
     async fn ensure_room(&mut self, is_starting: bool) -> Result<(), Failure> {
         use ErrorCode::{NotMember, RoomClosed, RoomUnknown};
@@ -223,13 +246,13 @@ impl<'a> Party<'a> {
             found => return found.map(drop),
         };
 
-        if state.is_joined {
+        if state.is_friend() {
             if state.is_room_ready && failure.code() == NotMember {
                 return self.withdraw_link().await.and(Err(failure));
             }
             let token = if state.is_room_ready { None } else { self.args.join.as_deref() };
             let party = match cluster::party::find(&self.admin, token).await {
-                // The founder is away, so there is no new party yet.
+                // The host is away, so there is no new party yet.
                 Err(_) if state.is_visiting => None,
                 found => found?,
             };
@@ -319,13 +342,19 @@ impl<'a> Party<'a> {
         match adopted.await {
             // Somebody else has made it, after a ban. It stays an ordinary link.
             Err(failure) if failure.code() == ErrorCode::InviteVoid => {}
-            adopted => drop(adopted?),
+            adopted => {
+                // An earlier release has let the page make a second link, which guests may have too.
+                let standing = invites::shared_secret(&adopted?)?;
+                if standing.id() != secret.id() {
+                    self.folder.update(|state| state.twin_invite = standing.id().to_wire())?;
+                }
+            }
         }
         self.has_tried_adoption.set(true);
         Ok(())
     }
 
-    /// A machine that is out of the room admits no more guests to it.
+    /// Ends the link that only this machine shows.
     async fn withdraw_link(&self) -> Result<(), Failure> {
         let invite = InviteSecret(self.folder.state().invite).id().to_wire();
         let open = invites::list_open(&self.admin).await?;

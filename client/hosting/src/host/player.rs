@@ -175,9 +175,9 @@ impl<'a> Player<'a> {
             never = start_music => match never {},
         }
 
-        let is_joined = self.folder.state().is_joined;
+        let is_friend = self.folder.state().is_friend();
         self.reported = Some(ErrorCode::RoomClosed);
-        if is_joined {
+        if is_friend {
             let closed = Failure::refused(ErrorCode::RoomClosed, Denial::RoomClosed.to_string());
             self.report(&closed).await;
         } else {
@@ -186,7 +186,7 @@ impl<'a> Player<'a> {
         }
 
         loop {
-            let opened = if is_joined {
+            let opened = if is_friend {
                 self.open(REFUSED_PAUSE).await
             } else {
                 match next_party::adopt(party, speaker).await {
@@ -215,7 +215,7 @@ impl<'a> Player<'a> {
         if !self.has_opened {
             second_folder::inherit(self.local, self.folder).await;
         }
-        if !self.has_opened && !self.folder.state().is_joined {
+        if !self.has_opened && !self.folder.state().is_friend() {
             music::clear_dropped(&party).await?;
             Box::pin(schedule::await_closing(&party)).await?;
         }
@@ -248,7 +248,7 @@ impl<'a> Player<'a> {
             ErrorCode::PersonUnknown => ("account_deleted", "Your account was deleted.".to_owned()),
             _ => ("error", format!("This machine can't play: {failure}.")),
         };
-        let next = match (reason, self.folder.state().is_joined) {
+        let next = match (reason, self.folder.state().is_friend()) {
             ("error", _) => "Jam keeps trying.",
             (_, false) => "For a new party, quit and run `jam host` again.",
             ("not_member", true) => "This machine plays again if the owner lets you back in.",

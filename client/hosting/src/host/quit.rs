@@ -61,7 +61,7 @@ async fn settle_party(
     now: &ShowFailoverReply,
 ) {
     let admin = &node::admin(local, &folder.path);
-    if folder.state().is_joined {
+    if folder.state().is_friend() {
         let ends_party = false;
         leave(admin, ends_party, is_by_hand).await;
         return friends::end_party(admin, folder, now).await;

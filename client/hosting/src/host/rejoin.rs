@@ -7,16 +7,16 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::ids::RoomCode;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::time::sleep;
 
 use super::args::HostArgs;
-use super::folder::{Folder, NODE, SUBSONIC_PASSWORD, State, read_state};
+use super::folder::{Folder, NODE, PASSWORD, SUBSONIC_PASSWORD, State, read_state};
 use super::node::Node;
 use super::sources::Sources;
 use super::{banner, defaults, swap};
+use crate::cluster::party;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -40,13 +40,13 @@ pub(super) fn is_other_cluster(folder: &Folder, args: &HostArgs) -> bool {
     }
 }
 
-/// A host whose party a friend has recovered keeps their account when they join it. No other
-/// cluster has that account's id.
+/// A host keeps their account when they join a party that was their own: a friend has recovered it,
+/// or has removed this machine from it. No other cluster has that account's id.
 pub(super) fn inherit_account(folder: &Folder, args: &HostArgs) -> Result<(), Failure> {
     let (Some(token), None) = (&args.join, &args.data) else { return Ok(()) };
     let person_in = |own: &Path| {
         let enrolled = enrollment(&own.join(NODE))?;
-        if token.contains(&enrolled.ca_fingerprint) {
+        if token.contains(&enrolled.ca_fingerprint) && party::is_from_founder(token) {
             return None;
         }
         // A damaged state is reported when its own folder is opened.
@@ -94,10 +94,7 @@ pub(super) fn note_membership(folder: &Folder, token: Option<&str>) -> Result<()
     let Some(node) = enrollment(&folder.node()).and_then(|enrolled| enrolled.id) else {
         return Ok(());
     };
-    let room = token.and_then(|token| {
-        let (_, code) = token.trim().rsplit_once('.')?;
-        RoomCode::parse(code).ok()
-    });
+    let room = token.and_then(party::room_in);
     if !folder.state().is_joined {
         return Ok(());
     }
@@ -105,6 +102,7 @@ pub(super) fn note_membership(folder: &Folder, token: Option<&str>) -> Result<()
     folder.update(|state| {
         let is_new_node = state.node.is_some_and(|before| before != node);
         state.node = Some(node);
+        state.replaces_founder &= !is_new_node;
 
         let room = room.map(|code| code.to_string()).filter(|code| *code != state.token_room);
         if is_new_node || room.as_ref().is_some_and(|code| *code != state.room) {
@@ -116,9 +114,37 @@ pub(super) fn note_membership(folder: &Folder, token: Option<&str>) -> Result<()
     })
 }
 
+/// Switches to the account that an operator has named in the join token.
+pub(super) async fn take_over_account(
+    typed: &Options,
+    folder: &Folder,
+    token: Option<&str>,
+) -> Result<(), Failure> {
+    let Some(account) = token.and_then(party::account_in) else { return Ok(()) };
+    if folder.state().person == account.to_wire() {
+        return folder.update(|state| state.has_taken_over = true);
+    }
+
+    // The saved login and password are those of another account.
+    folder.remove_login()?;
+    folder.remove(PASSWORD)?;
+    folder.update(|state| {
+        state.person = account.to_wire();
+        state.has_taken_over = true;
+        state.replaces_founder = false;
+        state.reset_room();
+    })?;
+
+    let text = "This machine takes over the account of the one that it replaces. The password stays the same; \
+                if you don't have it, an operator runs `jam people reset NAME`.";
+    banner::notice(typed, "account", text).await;
+    Ok(())
+}
+
 /// Replaces the advice of a removed node, which is meant for people who run `jamd` directly.
 pub(super) fn explain_removal(failure: Failure) -> Failure {
-    let advice = "this machine was removed from the party; to join again, ask the host for a new token from `jam cluster invite`";
+    let advice = "this machine was removed from the party; to join again, ask the host for a new token from `jam cluster invite`. \
+                  If it has joined again, run `jam host --rejoin`";
     if failure.to_string().contains("was removed from its cluster") {
         Failure::refused(ErrorCode::Local, advice)
     } else {
@@ -147,6 +173,8 @@ pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Re
     let had_sources = !before.music.is_empty() || before.subsonic.is_some();
     let mut state = State {
         is_joined: true,
+        has_taken_over: false,
+        replaces_founder: false,
         music: Vec::new(),
         subsonic: None,
         copied_sources: Vec::new(),

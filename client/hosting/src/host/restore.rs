@@ -1,5 +1,4 @@
-//! `jam host --restore`, and folders made by `jam cluster restore`. The host's account and room are
-//! looked up in the backup.
+//! `jam host --restore`, and folders made by `jam cluster restore`.
 
 use std::fs::File;
 use std::io::{BufReader, ErrorKind};
@@ -10,16 +9,14 @@ use jam_commands::podcasts::Subscriptions;
 use jam_listener::error::Failure;
 use jam_listener::options::{Options, hosts};
 use jam_listener::print::text;
-use jam_proto::people::{Actor, Kind, Person, Purpose};
-use jam_proto::room::Room;
-use jam_proto::rules::Role;
 use jam_proto::shard::Shard;
 use jam_world::system;
 use serde_json::json;
 
 use super::args::HostArgs;
-use super::folder::{BACKUPS, Folder, PASSWORD, SONGS, State, unusable};
-use super::{account, backups, banner, founder, party, prompt, second_folder, swap};
+use super::folder::{BACKUPS, Folder, PASSWORD, SONGS, unusable};
+use super::restored_party::RestoredParty;
+use super::{backups, banner, founder, prompt, second_folder, swap};
 use crate::cluster::backup::args::BackupPlace;
 use crate::cluster::backup::choice::{Choice, choose, of_other_machines, warn_of_newer_in};
 use crate::cluster::backup::encryption::SecretKeys;
@@ -84,7 +81,7 @@ async fn stage(
 ) -> Result<String, Failure> {
     let new = swap::begin(folder)?;
     let state = backup::unpack(from, &new, keys).await?.state;
-    find_host(typed, &folder.state(), &state.shard)?;
+    RestoredParty::find(typed, &folder.state(), &state.shard)?;
     jam_backup::link_songs(&folder.node(), &new, state.songs().into_keys())?;
 
     let missing = attachments::count_missing(&state, &new);
@@ -176,11 +173,13 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
     let file = BufReader::new(File::open(&seed).map_err(failed)?);
     let jam_backup::State { head, shard, .. } = jam_backup::read_state(file, &seed)?;
     let before = folder.state();
-    let host = find_host(typed, &before, &shard)?;
-    let room = host.and_then(|host| find_room(&before, &shard, host));
+    let RestoredParty { host, room, assumptions } = RestoredParty::find(typed, &before, &shard)?;
+    for assumption in &assumptions {
+        banner::notice(typed, "assumed", assumption).await;
+    }
     founder::appoint(typed, folder, head.clone(), shard.clone(), host.map(|host| host.id)).await?;
 
-    swap::unless_missing(std::fs::remove_file(folder.login())).map_err(failed)?;
+    folder.remove_login()?;
     if let Some(host) = host.filter(|host| host.id.to_wire() != before.person) {
         // The saved password is that of another account.
         folder.remove(PASSWORD)?;
@@ -195,6 +194,8 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
 
     folder.update(|state| {
         state.is_joined = false;
+        state.has_taken_over = false;
+        state.replaces_founder = false;
         state.copying.mark_uncertain();
         state.person = host.map(|host| host.id.to_wire()).unwrap_or_default();
         state.reset_room();
@@ -206,55 +207,4 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
             state.invite = before.invite;
         }
     })
-}
-
-/// Finds the host's account in a backup: the operator that this folder had, or else the one with
-/// the user's name, or else the owner of the party.
-fn find_host<'a>(
-    typed: &Options,
-    state: &State,
-    shard: &'a Shard,
-) -> Result<Option<&'a Person>, Failure> {
-    let operators = || shard.people().iter().filter(|person| person.kind == Kind::Operator);
-    let user = typed.user()?.to_lowercase();
-    let known = operators().find(|person| person.id.to_wire() == state.person);
-    let known =
-        known.or_else(|| operators().find(|person| person.name.shown.to_lowercase() == user));
-
-    if known.is_none() && typed.user.is_some() && operators().next().is_some() {
-        let names: Vec<_> = operators().map(|person| text::clean(&person.name.shown)).collect();
-        return Err(Failure::Usage(format!(
-            "the backup has no operator of that name; give --user one of: {}",
-            names.join(", ")
-        )));
-    }
-
-    let likelihood = |person: &&Person| {
-        let room = find_room(state, shard, person);
-        let has_hosted = person.devices.values().any(|device| device.name == account::DEVICE);
-        let owns_party = room.is_some_and(|room| room.owner() == Some(&person.author));
-        (owns_party, has_hosted)
-    };
-    Ok(known.or_else(|| operators().max_by_key(likelihood)))
-}
-
-/// Finds the party's room in a backup. The room gets a new link, so it must be one that `jam host`
-/// had opened to guests. `jam host` makes its links without a login.
-fn find_room<'a>(state: &State, shard: &'a Shard, host: &Person) -> Option<&'a Room> {
-    let evidence = |room: &Room| {
-        let purpose = Purpose::Room(room.code().clone(), Role::Guest);
-        let mut invites = shard.people().invites_of(Actor::Admin);
-        let is_saved_room = room.code().as_str() == state.room;
-        let has_guest_link =
-            invites.any(|(_, invite)| invite.by.is_none() && invite.purpose == purpose);
-        let has_party_name =
-            room.owner() == Some(&host.author) && room.name() == party::name(&host.name.shown);
-        // The strongest evidence comes first.
-        [is_saved_room, has_guest_link, has_party_name]
-    };
-
-    let rooms = shard.rooms().map(|(_, room)| room);
-    rooms
-        .filter(|room| room.member_role(&host.author).is_some() && evidence(room).contains(&true))
-        .max_by_key(|room| (evidence(room), room.last_effective()))
 }

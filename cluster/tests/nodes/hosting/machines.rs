@@ -257,3 +257,43 @@ async fn a_host_who_ends_the_party_at_a_terminal_starts_alone() {
     let _host = ann.silent(&[]).await;
     wait("music", async || (ann.jam(&["status"])["playing"] == true).then_some(())).await;
 }
+
+#[tokio::test]
+async fn new_machines_take_over_the_accounts_of_lost_ones_only_on_an_operators_word() {
+    let [ann, bob, cat] = ["ann", "bob", "cat"].map(Home::new);
+    let (founder, first) = ann.silent(&["Music"]).await;
+    let [_bobs, cats] = join(&ann, [&bob, &cat]).await;
+    ann.line(|line| line["survives"] == true).await;
+    cat.jam(&["playlist", "create", "Favourites"]);
+    let invite_as = |name: &str| {
+        let invite = bob.jam(&["cluster", "invite", "--account", name]);
+        format!("--join={}", text(&invite["token"]))
+    };
+
+    // The host's new machine has another user name, and is the host's all the same.
+    founder.crash();
+    bob.jam(&["cluster", "remove", "1"]);
+    let anns_new = Home::new("pi");
+    let (_host, link) = anns_new.silent(&[&invite_as("ann")]).await;
+    assert_eq!(anns_new.jam(&["whoami"])["name"], "ann");
+    assert_eq!(link["link"].as_str().map(path_of), first["link"].as_str().map(path_of));
+    voters(&bob, 3).await;
+
+    cats.crash();
+    bob.jam(&["cluster", "remove", "3"]);
+    let cats_new = Home::new("cat");
+    let (namesake, _) = cats_new.silent(&[&invite(&bob)]).await;
+    let told = cats_new.line(|line| line["kind"] == "locked_account").await;
+    assert!(told.to_string().contains("--account cat"), "{told}");
+    assert_eq!(cats_new.jam(&["whoami"])["name"], "cat 2");
+
+    namesake.crash();
+    let _again = cats_new.silent(&[&invite_as("cat")]).await;
+    assert_eq!(cats_new.jam(&["whoami"])["kind"], "operator");
+    assert!(cats_new.playlists().contains("Favourites"));
+}
+
+/// A link without its address.
+fn path_of(link: &str) -> &str {
+    link.split_once("/j/").expect("a link to a room").1
+}
