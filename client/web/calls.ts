@@ -23,12 +23,19 @@ type Matching<Given, Variant> = Variant extends unknown ? (Given extends Variant
 
 type NodeStatus = { id: number; address: string; role: string; alive: boolean; is_drained: boolean; is_edge: boolean };
 type MachineStatus = { node: number; name: string; is_away: boolean; survives_loss: boolean; waits_for: string };
+export type OverdueBackup = {
+  kind: 'daily' | 'second_folder' | 'scheduled' | 'unknown';
+  last_unix: number | null;
+  problem: string | null;
+};
 export type NodeReport = {
   node: number;
   version: string;
   songs_missing: number;
   stall: string | null;
   store_problem: string | null;
+  /** An older node leaves this out. */
+  overdue_backups?: OverdueBackup[];
   disk: {
     free_bytes: number;
     is_full: boolean;

@@ -3,7 +3,14 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { lastBackups, quote, secondFolderProblem, size, withFolder } from '../../../client/web/state/server.js';
+import {
+  lastBackups,
+  overdueBackups,
+  quote,
+  secondFolderProblem,
+  size,
+  withFolder,
+} from '../../../client/web/state/server.js';
 
 test('a size never has four digits before its unit', () => {
   assert.deepEqual([0, 999_900, 999_990, 1.25e10, 4e12].map(size), ['0 kB', '999.9 kB', '1 MB', '12.5 GB', '4 TB']);
@@ -45,4 +52,15 @@ test('the second folder shows its last success, and a failure since', () => {
   assert.match(secondFolderProblem(hosting(5, 'no disk')), /failed: no disk$/);
   assert.match(secondFolderProblem(hosting(null, null)), /^No backup has been copied/);
   assert.equal(secondFolderProblem(hosting(5, null)), null);
+});
+
+test('an overdue backup names its node, its cause and what to do', () => {
+  const unplugged = { kind: 'second_folder', last_unix: 86_400 * 400, problem: 'no disk' };
+  const hanging = { kind: 'scheduled', last_unix: null, problem: null };
+  const reports = [{ node: 1 }, { node: 2, overdue_backups: [unplugged, hanging] }, { node: 3, overdue_backups: [] }];
+
+  const [copy, scheduled, ...rest] = overdueBackups(reports);
+  assert.match(copy, /second folder of node 2 is overdue.*1971.*\(no disk\)\. Connect that disk/);
+  assert.match(scheduled, /^The scheduled backup is overdue\. Check that node 2/);
+  assert.deepEqual(rest, []);
 });

@@ -9,6 +9,7 @@ mod founder;
 mod invite;
 mod level;
 pub(crate) mod members;
+pub(crate) mod overdue;
 pub(crate) mod party;
 pub(crate) mod recover;
 mod settings;

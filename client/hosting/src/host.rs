@@ -23,6 +23,7 @@ mod music;
 mod next_party;
 mod node;
 mod offer;
+mod overdue_backups;
 mod party;
 mod player;
 mod prompt;

@@ -20,6 +20,8 @@ import { activity, notices, syncLabel } from './room/status.js';
 
 /** Polls are rare, because each status request makes a node ask all the others. */
 const SPLIT_POLL_MS = 30_000;
+/** Each of these makes every node look through all its songs. */
+const BACKUP_POLL_MS = 600_000;
 /** The paths at which the header has a Back button. */
 const DETAIL_PATHS = /^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode|people)\/|^\/lyrics/;
 
@@ -104,7 +106,7 @@ function header() {
     ],
   );
 
-  notices.append(connectionNotice(), splitWarning(), listenNotice(), liveNotice());
+  notices.append(connectionNotice(), splitWarning(), backupWarning(), listenNotice(), liveNotice());
 
   const back = iconButton('left', t('Back'), () => history.back());
   watch(undefined, () => {
@@ -167,6 +169,29 @@ function splitWarning() {
     // The connection notice reports nodes that do not answer.
     const status = await rpc('Cluster/Status').catch(() => null);
     if (status) write(warning, status.split_warning ?? '');
+  });
+  return warning;
+}
+
+/** Tells operators that a backup is overdue, and leads them to the page that says what to do. */
+function backupWarning() {
+  const warning = h('p', { id: 'backup-overdue', className: 'notice problem', role: 'status' });
+  let dueMs = 0;
+  watch(undefined, async () => {
+    if (nodes.person?.kind !== 'operator' || offline.isOn) {
+      dueMs = 0;
+      return write(warning, '');
+    }
+    if (!isFramed() || performance.now() < dueMs) return;
+
+    dueMs = performance.now() + BACKUP_POLL_MS;
+    // A node with a separate port for administration refuses this call.
+    const inspected = await rpc('Cluster/Inspect').catch(() => null);
+    if (!inspected) return;
+
+    const isOverdue = inspected.reports.some((report) => report.overdue_backups?.length);
+    if (!isOverdue) write(warning, '');
+    else if (!warning.hasChildNodes()) warning.append(link('/server', '', t('A backup is overdue. See what to do')));
   });
   return warning;
 }

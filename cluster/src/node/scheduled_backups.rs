@@ -11,15 +11,20 @@ use futures_util::StreamExt;
 use jam_api::config::BackupSchedule;
 use jam_api::services::cluster::ClusterService;
 use jam_backup::{BackupStore, Maker, State, Upload};
+use jam_engine::metrics::last_backup;
 use jam_engine::task::on_runtime;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_people::hosted::Attempts;
+use jam_proto::wire::v1::BackupKind;
 use jam_world::Apart;
 use tokio::runtime::Handle;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a failure doubles from [`POLL_INTERVAL`] up to this.
 const PAUSE_MAX: Duration = Duration::from_secs(300);
+/// How often a wait looks at the date. Timers stand still while the machine sleeps.
+const DATE_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The backups of one node.
 pub struct ScheduledBackups {
@@ -58,14 +63,22 @@ impl Job for MakeBackups {
 impl ScheduledBackups {
     /// Makes each backup when it is due. After a failure it retries with a pause that doubles.
     async fn lead(self: Arc<Self>) {
+        self.source.reporter.backups.forget(BackupKind::Scheduled);
+        let mut attempts = Attempts { last_unix: self.last_own_unix().await, problem: None };
+
         let mut pause = POLL_INTERVAL;
         loop {
-            match self.back_up_if_due().await {
+            self.note(&attempts);
+            match self.back_up_if_due(&mut attempts).await {
                 Ok(until_next) => {
+                    attempts.problem = None;
+                    self.note(&attempts);
                     pause = POLL_INTERVAL;
-                    sleep(until_next).await;
+                    self.wait(until_next).await;
                 }
                 Err(error) => {
+                    attempts.problem = Some(error.to_string());
+                    self.note(&attempts);
                     self.failed("the scheduled backup failed; it will be retried", &error);
                     sleep(pause).await;
                     pause = PAUSE_MAX.min(pause * 2);
@@ -74,23 +87,61 @@ impl ScheduledBackups {
         }
     }
 
-    /// Makes a backup if one is due. Returns the time until the next one.
-    async fn back_up_if_due(&self) -> anyhow::Result<Duration> {
+    /// The time of the last backup from this node, which stands in until the store has answered.
+    async fn last_own_unix(&self) -> Option<i64> {
+        let reporter = &self.source.reporter;
+        let disk = reporter.world.disk.clone();
+        let data = reporter.data.clone();
+        reporter.world.blocking(move || last_backup::read(disk.as_ref(), &data)).await.ok()?
+    }
+
+    /// Passes the attempts on to the node's report.
+    fn note(&self, attempts: &Attempts) {
+        let watch = &self.source.reporter.backups;
+        watch.note(BackupKind::Scheduled, self.schedule.every, attempts.clone(), self.now_unix());
+    }
+
+    /// Returns once this time has passed, by the timer or by the date.
+    async fn wait(&self, time: Duration) {
+        let began = Instant::now();
+        let began_unix = self.now_unix();
+        loop {
+            sleep(time.saturating_sub(began.elapsed()).min(DATE_CHECK_INTERVAL)).await;
+            let by_date = Duration::from_secs(self.now_unix().abs_diff(began_unix));
+            if began.elapsed().max(by_date) >= time {
+                return;
+            }
+        }
+    }
+
+    fn now_unix(&self) -> i64 {
+        self.source.reporter.world.clock.unix_secs()
+    }
+
+    /// Makes a backup if one is due, and keeps the time of the last one in `attempts`. Returns the
+    /// time until the next one.
+    async fn back_up_if_due(&self, attempts: &mut Attempts) -> anyhow::Result<Duration> {
         let BackupSchedule { store, every, keep } = &self.schedule;
         let store = BackupStore::open(store)?;
         let cluster = &self.source.cluster_id;
 
         let names = store.names().await?;
         let last = names.into_iter().rfind(|name| name.is_scheduled_by(cluster));
-        let now_unix = || self.source.reporter.world.clock.unix_secs();
+        let last_unix = last.map(|last| last.taken_unix);
+        attempts.last_unix = last_unix;
+        self.note(attempts);
+
         // A time in the future comes from a wrong clock, and must not postpone backups for ever.
-        let age = last.map(|last| Duration::from_secs(now_unix().abs_diff(last.taken_unix)));
+        let age = last_unix.map(|unix| Duration::from_secs(self.now_unix().abs_diff(unix)));
         if let Some(age) = age.filter(|age| age < every) {
             return Ok(*every - age);
         }
 
         self.back_up(&store).await?;
-        match store.prune(cluster, *keep, now_unix()).await {
+        attempts.last_unix = Some(self.now_unix());
+        self.note(attempts);
+
+        match store.prune(cluster, *keep, self.now_unix()).await {
             Ok(pruned) => tracing::debug!(pruned.backups, pruned.files, "removed old backups"),
             Err(error) => self.failed("old backups could not be removed", &error.into()),
         }

@@ -231,6 +231,8 @@ impl Parts {
             certificates: self.certificates.clone(),
             metrics: self.metrics.clone(),
             disk_check: Arc::default(),
+            backups: Arc::default(),
+            cluster_id: joined.cluster_id.clone(),
             is_legacy: self.is_legacy,
         }
     }

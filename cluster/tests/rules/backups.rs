@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use jam_proto::command::Command;
+use serde_json::Value;
 use tonic::Code;
 
 use crate::calls::{Session, create};
@@ -35,6 +36,29 @@ async fn expect_metric(cluster: &Cluster, sample: &str) {
         None
     })
     .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_scheduled_backup_is_overdue_for_as_long_as_its_store_fails() {
+    let home = tempfile::tempdir().expect("a folder");
+    let folder = home.path().join("backups");
+    let url = format!("file://{}", folder.display());
+    let cluster = Cluster::start(1, &["--backup-store", &url, "--renditions=none"]).await;
+    let jam = Jam::at(&cluster, &[1]);
+    let overdue = async || jam.done("cluster status").await["overdue_backups"][0].clone();
+    let finding = async || {
+        let findings = jam.lines("cluster check").await;
+        findings.into_iter().find(|finding| finding["kind"] == "backup_old")
+    };
+
+    let backup = wait("a warning", async || Some(overdue().await).filter(Value::is_object)).await;
+    assert_eq!(backup["backup"], "scheduled");
+    assert!(jam.text("cluster status").await.contains("--backup-store"));
+    assert!(text(&finding().await.expect("a finding"), "what").contains("The last attempt failed"));
+
+    fs::create_dir(&folder).expect("the store is there now");
+    wait("a backup", async || overdue().await.is_null().then_some(())).await;
+    assert_eq!(finding().await, None);
 }
 
 #[tokio::test(start_paused = true)]

@@ -14,7 +14,9 @@ use jam_engine::error::http_error::HttpError;
 use jam_engine::error::phrase::{Kind, Phrase};
 use jam_proto::place;
 use jam_proto::wire::v1::cluster_server::Cluster;
-use jam_proto::wire::v1::{ClusterStatusRequest, InspectRequest, RemoveRequest};
+use jam_proto::wire::v1::{
+    AutomaticBackup, BackupKind, ClusterStatusRequest, InspectRequest, RemoveRequest,
+};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -92,6 +94,7 @@ async fn inspect(
                 "last_download_unix": disk.last_download_unix,
             })
         });
+        let overdue = report.backups.iter().filter(|backup| backup.is_overdue);
         json!({
             "node": place::of(report.id),
             "version": report.version,
@@ -99,9 +102,20 @@ async fn inspect(
             "stall": report.stall,
             "store_problem": report.store_problem,
             "disk": disk,
+            "overdue_backups": Value::from_iter(overdue.map(backup_json)),
         })
     });
     Ok(respond(&json!({"reports": Value::from_iter(reports)})))
+}
+
+fn backup_json(backup: &AutomaticBackup) -> Value {
+    let kind = match backup.kind() {
+        BackupKind::Daily => "daily",
+        BackupKind::SecondFolder => "second_folder",
+        BackupKind::Scheduled => "scheduled",
+        BackupKind::Unknown => "unknown",
+    };
+    json!({"kind": kind, "last_unix": backup.last_unix, "problem": backup.problem})
 }
 
 /// Never forces a removal, since that can lose songs.

@@ -8,9 +8,12 @@ use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::rights::LEEWAY_SECS;
 use jam_proto::wire::v1::sources_client::SourcesClient;
-use jam_proto::wire::v1::{LibraryStatusRequest, NodeReport, SourceStatus};
+use jam_proto::wire::v1::{
+    AutomaticBackup, BackupKind, LibraryStatusRequest, NodeReport, SourceStatus,
+};
 use serde_json::json;
 
+use super::overdue::Overdue;
 use super::status::roughly;
 use super::survey::{LevelHold, Member, Survey, VoterCount};
 
@@ -151,6 +154,9 @@ fn diagnose(survey: &Survey) -> Vec<Finding> {
             check_storage(report, &mut found);
             check_legacy_mode(report, &mut found);
             check_time(survey, report, &mut found);
+            for Overdue { what, advice, .. } in Overdue::in_report(report) {
+                found.add(Kind::BackupOld, what, advice);
+            }
         }
     }
 
@@ -258,8 +264,16 @@ fn check_cluster(survey: &Survey, found: &mut Findings) {
     }
 }
 
-/// Reports that no node knows of a recent backup.
+/// Reports that no node knows of a recent backup, in a cluster that relies on manual ones. Nodes
+/// say themselves whether an automatic one is overdue.
 fn check_backups(survey: &Survey, found: &mut Findings) {
+    let is_kept_elsewhere = |backup: &AutomaticBackup| {
+        backup.kind() != BackupKind::Daily && (backup.last_unix.is_some() || backup.is_overdue)
+    };
+    if survey.reports.iter().flat_map(|report| &report.backups).any(is_kept_elsewhere) {
+        return;
+    }
+
     let ages = survey
         .reports
         .iter()

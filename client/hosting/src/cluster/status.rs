@@ -8,6 +8,7 @@ use jam_listener::print::text;
 use jam_proto::wire::v1::{NodeReport, NodeStatus};
 use serde_json::{Value, json};
 
+use super::overdue::Overdue;
 use super::survey::{Member, Survey, VoterCount};
 
 const UNKNOWN: &str = "-";
@@ -52,6 +53,7 @@ pub(super) async fn status(cluster: &mut ClusterConnection, output: Output) -> R
     if !survey.status.split_warning.is_empty() {
         lines.push(text::clean(&survey.status.split_warning));
     }
+    lines.extend(overdue_backups(&survey).iter().map(Overdue::message));
 
     output.show(|| status_json(&survey), || lines.join("\n"));
     Ok(())
@@ -73,6 +75,10 @@ pub(super) fn roughly(secs: u64) -> String {
     let units = [(86_400, "days"), (3600, "h"), (60, "min")];
     let (unit, name) = units.into_iter().find(|(unit, _)| secs >= 2 * unit).unwrap_or((1, "s"));
     format!("{} {name}", secs / unit)
+}
+
+fn overdue_backups(survey: &Survey) -> Vec<Overdue> {
+    survey.reports.iter().flat_map(Overdue::in_report).collect()
 }
 
 /// Names the leader, or else says how many voters answer.
@@ -146,6 +152,10 @@ fn status_json(survey: &Survey) -> Value {
     });
     if !status.split_warning.is_empty() {
         object["split"] = json!({"message": status.split_warning, "replaced": status.is_replaced});
+    }
+    let overdue = overdue_backups(survey);
+    if !overdue.is_empty() {
+        object["overdue_backups"] = overdue.iter().map(Overdue::json).collect();
     }
     object
 }

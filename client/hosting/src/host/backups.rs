@@ -28,7 +28,7 @@ use tokio::time::{Instant, sleep};
 use super::backup_thread::{cannot_run, on_thread};
 use super::folder::{BACKUPS, BACKUPS_KEPT, NODE, unusable};
 use super::second_folder::{self, Copier};
-use super::{banner, quorum, swap};
+use super::{banner, overdue_backups, quorum, swap};
 use crate::cluster::backup::attachments::{irreplaceable, songs_of, subscriptions_of};
 use crate::cluster::download;
 
@@ -43,6 +43,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// More than one, so that the backups of short runs are deleted in time.
 const DELETED_PER_BACKUP: usize = 2;
+/// In the data folder. It tells the node why no backup is written.
+const PROBLEM_FILE: &str = "backup-problem";
 
 /// The backup at the exit may begin while the thread of an earlier one still writes the same file.
 static WRITING: Mutex<()> = Mutex::new(());
@@ -67,16 +69,25 @@ pub(super) async fn run(admin: &Options, copier: &Arc<Copier>) -> Infallible {
     let backups = Backups::new(&copier.data, &quorum::ready(admin).await.cluster_id);
     copier.cluster.get_or_init(|| backups.cluster.clone());
     let changed = Notify::new();
+    let outcome_changed = Notify::new();
     tokio::select! {
-        never = keep_writing(admin, &backups, &changed) => never,
-        never = second_folder::run(admin, copier, &changed) => never,
+        never = keep_writing(admin, &backups, &changed, &outcome_changed) => never,
+        never = second_folder::run(admin, copier, &changed, &outcome_changed) => never,
+        never = overdue_backups::run(admin, &outcome_changed) => never,
     }
 }
 
 /// Writes the daily backup when it is due, and otherwise keeps the latest backup up to date. It
-/// notifies `changed` of new contents, and deletes old daily backups.
-async fn keep_writing(admin: &Options, backups: &Backups, changed: &Notify) -> Infallible {
+/// notifies `changed` of new contents, and `outcome_changed` when writing begins or ceases to fail.
+/// It also deletes old daily backups.
+async fn keep_writing(
+    admin: &Options,
+    backups: &Backups,
+    changed: &Notify,
+    outcome_changed: &Notify,
+) -> Infallible {
     let data = &backups.data;
+    backups.record_problem(None);
     sleep(START_DELAY).await;
 
     let mut last_daily = Instant::now();
@@ -104,12 +115,18 @@ async fn keep_writing(admin: &Options, backups: &Backups, changed: &Notify) -> I
             // A lost quorum has its own notice.
             if failure.code().kind() == ErrorKind::Refused && !has_warned {
                 has_warned = true;
+                backups.record_problem(Some(&failure));
+                outcome_changed.notify_one();
                 banner::notice(admin, "no_backup", &format!("Can't back up: {failure}")).await;
             }
             sleep(RETRY_PAUSE).await;
             continue;
         }
-        has_warned = false;
+        if has_warned {
+            has_warned = false;
+            backups.record_problem(None);
+            outcome_changed.notify_one();
+        }
 
         if daily.is_some() {
             last_daily = Instant::now();
@@ -166,6 +183,21 @@ impl Backups {
 
     fn latest(&self) -> PathBuf {
         self.path("latest")
+    }
+
+    /// Tells the node why backups fail, or that they do not. If even this write fails, the node
+    /// finds out later, by the age of the backups.
+    fn record_problem(&self, problem: Option<&Failure>) {
+        let file = self.data.join(PROBLEM_FILE);
+        let recorded = match problem {
+            Some(problem) => {
+                replace_secret(World::real().disk.as_ref(), &file, problem.to_string().as_bytes())
+            }
+            None => swap::unless_missing(fs::remove_file(&file)),
+        };
+        if let Err(error) = recorded {
+            tracing::debug!(%error, "could not tell the node how the backups go");
+        }
     }
 
     /// The daily backups of all clusters, oldest first.

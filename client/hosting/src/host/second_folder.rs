@@ -54,8 +54,14 @@ pub(super) struct Copier {
     has_exposed_password: AtomicBool,
 }
 
-/// Copies the backups whenever one was `written`, and retries after a failure.
-pub(super) async fn run(admin: &Options, copier: &Arc<Copier>, written: &Notify) -> Infallible {
+/// Copies the backups whenever one was `written`, and retries after a failure. It notifies
+/// `outcome_changed` when a copy has ended differently from the one before.
+pub(super) async fn run(
+    admin: &Options,
+    copier: &Arc<Copier>,
+    written: &Notify,
+    outcome_changed: &Notify,
+) -> Infallible {
     let mut reported = String::new();
     written.notified().await;
     loop {
@@ -78,6 +84,9 @@ pub(super) async fn run(admin: &Options, copier: &Arc<Copier>, written: &Notify)
                 banner::notice(admin, "unencrypted", &message).await;
             }
             Err(_) => banner::notice(admin, "no_backup", &message).await,
+        }
+        if message != reported {
+            outcome_changed.notify_one();
         }
         reported = message;
 

@@ -1,7 +1,7 @@
 // The operator's overview: which failures the cluster survives, its machines and their disks, and its backups.
 
 import { nodes, rpc } from '../../state/app.js';
-import { lastBackups, size } from '../../state/server.js';
+import { lastBackups, overdueBackups, size } from '../../state/server.js';
 import { explain } from '../../texts.js';
 import { menu } from '../../ui/dialogs.js';
 import { button, h, iconButton, lines, section } from '../../ui/dom.js';
@@ -57,6 +57,7 @@ function build(status) {
 
   return [
     faultTolerance(status),
+    ...overdueBackups(reports).map((warning) => h('p', 'problem overdue-backup', warning)),
     problem && h('p', 'problem', paragraph(t('Some details are missing.'), problem)),
     figures({
       [t('Machines up')]: t('{{up}} of {{total}}', {

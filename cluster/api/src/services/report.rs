@@ -1,5 +1,6 @@
 //! A node's report about itself, which operators see in `jam cluster status` and in the metrics.
 
+mod backups;
 mod figures;
 mod process;
 
@@ -15,14 +16,16 @@ use jam_engine::group::shard::Group;
 use jam_engine::metrics::Metrics;
 use jam_engine::metrics::last_backup;
 use jam_engine::time::clock::{NodeClock, continued_bound_ns_max};
+use jam_people::hosted::HostFolder;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
-use jam_proto::wire::v1::{DiskReport, NodeReport};
+use jam_proto::wire::v1::{AutomaticBackup, BackupKind, DiskReport, NodeReport};
 use jam_songs::blobs::{Blobs, SONGS};
 use jam_world::{Disk, World};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
+pub use self::backups::BackupWatch;
 use crate::config::certificates::Certificates;
 
 /// A report leaves out a disk that takes longer than this, because the rest of it is needed most
@@ -50,6 +53,10 @@ pub struct Reporter {
     pub metrics: Arc<Metrics>,
     /// Held while the disk is checked, so that a disk that hangs blocks only one thread.
     pub disk_check: Arc<Mutex<()>>,
+    /// The automatic backups of this machine.
+    pub backups: Arc<BackupWatch>,
+    /// The cluster's id, by which `jam host` names its backups.
+    pub cluster_id: Vec<u8>,
     /// Whether the node runs in legacy mode.
     pub is_legacy: bool,
 }
@@ -99,7 +106,21 @@ impl Reporter {
             is_legacy: self.is_legacy,
             store_problem: self.blobs.store_problem(),
             is_outdated: self.group.is_outdated(),
+            backups: self.automatic_backups(),
         }
+    }
+
+    /// Call this after [`Self::disk`], which reads the state of the backups of `jam host`.
+    fn automatic_backups(&self) -> Vec<AutomaticBackup> {
+        if !self.group.contact().is_live() {
+            self.backups.excuse();
+        }
+        let mut backups = self.backups.report(self.world.clock.unix_secs());
+
+        let status = self.group.status();
+        let is_leader = status.leader == Some(status.id);
+        backups.retain(|backup| is_leader || backup.kind() != BackupKind::Scheduled);
+        backups
     }
 
     /// The error bound of shared time, if this node follows the clock of `epoch` and knows a bound.
@@ -138,9 +159,17 @@ impl Reporter {
             let disk = self.world.disk.clone();
             let data = self.data.clone();
             let songs_bytes = self.blobs.stored_bytes();
+            let backups = self.backups.clone();
+            let cluster_id = self.cluster_id.clone();
+            let now_unix = self.world.clock.unix_secs();
             let blocking_check = move || {
                 // The thread holds the lock, even after the timeout has dropped this future.
                 let _guard = guard;
+                match HostFolder::read(disk.as_ref(), &data, &cluster_id) {
+                    Ok(Some(host)) => backups.note_host(&host, now_unix),
+                    Ok(None) => {}
+                    Err(error) => tracing::debug!(%error, "could not check the host's backups"),
+                }
                 check_disk(disk.as_ref(), &data, songs_bytes)
             };
             self.world.try_blocking(blocking_check).await

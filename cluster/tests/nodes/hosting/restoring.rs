@@ -91,6 +91,19 @@ async fn a_restore_from_a_shared_folder_has_the_subscriptions_of_every_machine()
 }
 
 #[tokio::test]
+async fn a_second_folder_that_is_never_reached_is_overdue() {
+    let ann = Home::new("ann");
+    let _host = ann.silent(&["--backup-folder=unplugged"]).await;
+
+    let notice = ann.line(|line| line["kind"] == "backup_overdue").await;
+    assert_eq!(notice["backup"], "second_folder");
+    assert!(text(&notice["message"]).contains("unplugged"), "{notice}");
+
+    let status = ann.jam(&["cluster", "status"]);
+    assert_eq!(status["overdue_backups"].as_array().map(Vec::len), Some(1), "{status}");
+}
+
+#[tokio::test]
 async fn the_second_folder_follows_a_party_that_a_friend_has_recovered() {
     let [ann, bob] = ["ann", "bob"].map(Home::new);
     fs::create_dir(ann.path("disk")).expect("a folder");

@@ -101,6 +101,26 @@ fn each_fault_of_a_node_gives_exactly_one_finding() {
 }
 
 #[test]
+fn an_automatic_backup_on_another_disk_is_reported_only_while_it_is_overdue() {
+    let with_backup = |kind: BackupKind, is_overdue| {
+        found(|survey| {
+            for report in &mut survey.reports {
+                report.now_unix = 1 << 20;
+            }
+            let kind = i32::from(kind);
+            let backup = AutomaticBackup { kind, last_unix: Some(0), problem: None, is_overdue };
+            survey.reports[1].backups.push(backup);
+        })
+    };
+
+    for kind in [BackupKind::SecondFolder, BackupKind::Scheduled] {
+        assert_eq!(with_backup(kind, false), []);
+        assert_eq!(with_backup(kind, true), [(Kind::BackupOld, Some(2))]);
+    }
+    assert_eq!(with_backup(BackupKind::Daily, false), [(Kind::BackupOld, None)]);
+}
+
+#[test]
 fn a_lost_quorum_comes_first_and_hides_that_nodes_hear_no_leader() {
     let found = found(|survey| {
         survey.status.leader = 0;

@@ -3,7 +3,7 @@
 use jam_listener::options::Options;
 use jam_listener::print::text;
 use jam_proto::wire::v1::ClusterStatusReply;
-use jam_screen::pinned;
+use jam_screen::pinned::{self, Topic};
 use serde_json::json;
 
 use crate::host::banner;
@@ -26,7 +26,7 @@ impl SplitReporter {
             return;
         }
 
-        pinned::set_warning((!warning.is_empty()).then(|| warning.clone()));
+        pinned::set_warning(Topic::Split, (!warning.is_empty()).then(|| warning.clone()));
         if !warning.is_empty() {
             banner::event(options, "split", &warning, json!({"replaced": status.is_replaced}))
                 .await;
