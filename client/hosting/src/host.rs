@@ -12,6 +12,7 @@ mod banner;
 mod copying;
 mod copying_record;
 mod defaults;
+mod earlier_settings;
 mod fallback;
 mod folder;
 mod founder;
@@ -58,6 +59,12 @@ use self::node::{MusicPipe, Node};
 use self::player::{Player, Stop};
 use self::sources::Sources;
 
+/// What follows once the node has stopped.
+enum Next {
+    Exit,
+    Restart,
+}
+
 impl Run for HostArgs {
     async fn run(mut self, context: Context<'_>) -> Result<(), Failure> {
         self.apply_sources();
@@ -103,33 +110,40 @@ async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<
         () = end.recv() => return Ok(()),
     };
 
-    let mut node = Node::start(typed, &folder, &folder.node(), &args, &sources)?;
-    let local = node::options(typed, node.listen)?;
-    let mut player = Player::new(&local, &args, &folder, commands);
-    let run = LastRun::of(&args, node.listen);
     let mut last_backup = LastBackup::new(&folder.path);
+    loop {
+        let mut node = Node::start(typed, &folder, &folder.node(), &args, &sources)?;
+        let local = node::options(typed, node.listen)?;
+        let mut player = Player::new(&local, &args, &folder, commands);
+        let run = LastRun::of(&args, node.listen);
 
-    let pipe = node.music_pipe();
-    let hold_node = node.hold_at_shutdown();
-    let ended = tokio::select! {
-        never = hold_node => match never {},
-        ended = Box::pin(host(&mut player, &sources, pipe, run, &mut last_backup, &mut end)) => ended,
-        failure = node.exited() => Err(rejoin::explain_removal(failure)),
-        () = takeover::requested(&folder.path) => {
-            banner::notice(&local, "replaced", "`jam host --recover` has taken over.").await;
-            last_backup.hurry();
-            Ok(())
+        let pipe = node.music_pipe();
+        let hold_node = node.hold_at_shutdown();
+        let ended = tokio::select! {
+            never = hold_node => match never {},
+            ended = Box::pin(host(&mut player, &sources, pipe, run, &mut last_backup, &mut end)) => ended,
+            failure = node.exited() => Err(rejoin::explain_removal(failure)),
+            () = takeover::requested(&folder.path) => {
+                banner::notice(&local, "replaced", "`jam host --recover` has taken over.").await;
+                last_backup.hurry();
+                Ok(Next::Exit)
+            }
+        };
+
+        node.stop().await;
+        if !matches!(ended, Ok(Next::Restart)) {
+            last_backup.finish(&local, &mut end).await;
+            return ended.and(subsonic::discard_pending(&folder));
         }
-    };
-
-    node.stop().await;
-    last_backup.finish(&local, &mut end).await;
-    ended.and(subsonic::discard_pending(&folder))
+        folder::resolve_remembered(&folder.path, &mut args);
+    }
 }
 
 /// Opens the data folder, after a recovery or a restore if one was asked for.
 async fn prepare(typed: &Options, args: &mut HostArgs) -> Result<Folder, Failure> {
     let path = defaults::path(typed, args)?;
+    let has_public_url = !args.public_url.is_empty();
+    let has_allow_fetch = !args.allow_fetch.is_empty();
     folder::resolve_remembered(&path, args);
     let folder = match &args.restore {
         Some(backup) => restore::run(typed, args, backup, &path).await?,
@@ -142,6 +156,10 @@ async fn prepare(typed: &Options, args: &mut HostArgs) -> Result<Folder, Failure
         rejoin::run(typed, args, &folder).await?;
     }
 
+    folder.update(|state| {
+        state.has_chosen_public_url |= has_public_url;
+        state.has_chosen_allow_fetch |= has_allow_fetch;
+    })?;
     rejoin::inherit_account(&folder, args)?;
     rejoin::mention_own_parties(typed, &folder, args).await;
     rejoin::note_membership(&folder, None)?;
@@ -149,7 +167,7 @@ async fn prepare(typed: &Options, args: &mut HostArgs) -> Result<Folder, Failure
     Ok(folder)
 }
 
-/// Runs beside the node until a key or a signal ends it.
+/// Runs beside the node until a key or a signal ends it, or the node needs other flags.
 async fn host(
     player: &mut Player<'_>,
     sources: &Sources,
@@ -157,12 +175,12 @@ async fn host(
     run: LastRun,
     last_backup: &mut LastBackup,
     end: &mut EndSignals,
-) -> Result<(), Failure> {
+) -> Result<Next, Failure> {
     let Player { local, args, folder, .. } = *player;
     let admin = node::admin(local, &folder.path);
     tokio::select! {
         () = quorum::first_answer(&admin, &folder.path) => {}
-        () = end.recv() => return Ok(()),
+        () = end.recv() => return Ok(Next::Exit),
     }
 
     // The node has accepted the command line.
@@ -189,6 +207,10 @@ async fn host(
         never = backups::run(&admin, &last_backup.copier) => match never {},
     };
 
+    if stop == Stop::ForRestart {
+        return Ok(Next::Restart);
+    }
+
     // Another signal skips the rest. The old listener may still hold the first one.
     if let Ok(again) = EndSignals::listen() {
         *end = again;
@@ -197,5 +219,5 @@ async fn host(
         () = quit::run(local, args, folder, stop == Stop::ByHand, last_backup) => {}
         () = end.recv() => last_backup.hurry(),
     }
-    Ok(())
+    Ok(Next::Exit)
 }

@@ -88,6 +88,12 @@ pub(super) struct State {
     /// The music was paused only because the host ended the party.
     pub resumes: bool,
     pub last_run: Option<LastRun>,
+    /// `--public-url` was given for this data folder, if only as `none`.
+    pub has_chosen_public_url: bool,
+    /// The same for `--allow-fetch`.
+    pub has_chosen_allow_fetch: bool,
+    /// The user was told which music the party had in another data folder.
+    pub has_mentioned_earlier_music: bool,
 }
 
 /// The flags that `--recover` carries over. Every start carries over `public_url` and
@@ -99,9 +105,9 @@ pub(super) struct LastRun {
     has_listen: bool,
     output: Option<String>,
     host: Option<String>,
-    public_url: Vec<String>,
+    pub public_url: Vec<String>,
     #[serde(default)]
-    allow_fetch: Vec<String>,
+    pub allow_fetch: Vec<String>,
 }
 
 impl LastRun {

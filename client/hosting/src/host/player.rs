@@ -26,7 +26,10 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::args::HostArgs;
 use super::folder::Folder;
 use super::party::{Link, Party};
-use super::{banner, music, next_party, node, quorum, schedule, second_folder, speakers, watch};
+use super::{
+    banner, earlier_settings, music, next_party, node, quorum, schedule, second_folder, speakers,
+    watch,
+};
 
 /// How long the player gets to close its device and restore the terminal.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -40,6 +43,8 @@ pub(super) enum Stop {
     /// By a key or Ctrl-C, so somebody may be there to answer a question.
     ByHand,
     Unattended,
+    /// Before it has played, because the node has to start again with other flags.
+    ForRestart,
 }
 
 pub(super) struct Player<'a> {
@@ -52,6 +57,7 @@ pub(super) struct Player<'a> {
     /// that is gone.
     has_opened: bool,
     has_started_music: bool,
+    needs_restart: bool,
     /// The end of `--for`.
     leave_at: Option<Instant>,
     /// The failure that was reported last.
@@ -74,6 +80,7 @@ impl<'a> Player<'a> {
             commands,
             has_opened: false,
             has_started_music: false,
+            needs_restart: false,
             leave_at: None,
             reported: None,
             speaker: rand::random(),
@@ -104,6 +111,10 @@ impl<'a> Player<'a> {
             }
         }
 
+        if self.needs_restart {
+            return Ok(Stop::ForRestart);
+        }
+
         let is_unattended = terminated.recv().now_or_never().is_some()
             || self.leave_at.is_some_and(|at| at <= Instant::now());
         Ok(if is_unattended { Stop::Unattended } else { Stop::ByHand })
@@ -116,6 +127,11 @@ impl<'a> Player<'a> {
             Some(()) = OptionFuture::from(self.leave_at.map(sleep_until)) => return Ok(()),
             () = end.recv() => return Ok(()),
         };
+
+        if !self.has_opened && earlier_settings::inherit(self.local, self.folder).await? {
+            self.needs_restart = true;
+            return Ok(());
+        }
 
         // A player that keeps failing on this machine must not fill the terminal with links.
         if !self.has_opened || !matches!(self.reported, Some(ErrorCode::Local | ErrorCode::Audio)) {

@@ -104,20 +104,24 @@ async fn a_second_folder_that_is_never_reached_is_overdue() {
 }
 
 #[tokio::test]
-async fn the_second_folder_follows_a_party_that_a_friend_has_recovered() {
+async fn the_settings_follow_a_party_that_a_friend_has_recovered() {
     let [ann, bob] = ["ann", "bob"].map(Home::new);
     fs::create_dir(ann.path("disk")).expect("a folder");
-    let start = async |word: &str| {
-        let mut command = ann.host(&[word, "--output=none"]);
-        ann.start(command.env_remove("JAM_DATA")).await.0
+    let start = async |words: &[&str]| {
+        let mut command = ann.host(words);
+        ann.start(command.arg("--output=none").env_remove("JAM_DATA")).await
     };
-    let host = start("--backup-folder=disk").await;
+    let flags = ["--backup-folder=disk", "--public-url=http://ann.lan", "--allow-fetch=radio.lan"];
+    let (host, _) = start(&[&flags[..], &["Music"]].concat()).await;
     let (mut friend, _) = bob.silent(&[&invite(&ann)]).await;
     host.crash();
     friend.end(Signal::TERM);
 
     let _recovered = bob.silent(&["--recover", "--yes"]).await;
-    let mut joined = start(&invite(&bob)).await;
+    let (mut joined, first) = start(&[&invite(&bob)]).await;
+    assert!(text(&first["link"]).starts_with("http://ann.lan/j/"), "{first}");
+    assert!(ann.notice("settings_kept").await.contains("radio.lan"));
+    assert!(ann.notice("music_not_shared").await.contains("Music"));
     assert!(ann.notice("backup_folder").await.contains("disk"));
     ann.jam(&["playlist", "create", "Afterwards"]);
     joined.end(Signal::TERM);

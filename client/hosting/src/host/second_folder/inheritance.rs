@@ -15,10 +15,7 @@ use crate::host::{banner, defaults};
 
 /// Takes over what this data folder has not chosen itself. Call this once the host has logged in.
 pub(in crate::host) async fn inherit(options: &Options, folder: &Folder) {
-    let mut others = Vec::from_iter(defaults::all(folder.base()));
-    // Without a home folder, there are no default data folders.
-    others.extend(defaults::base(options).iter().flat_map(|base| defaults::all(base)));
-
+    let others = defaults::neighbors(options, folder);
     match take_over(&folder.path, &folder.state().person, &others) {
         Ok(None) => {}
         Ok(Some(settings)) => banner::notice(options, "backup_folder", &describe(&settings)).await,
