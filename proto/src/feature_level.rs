@@ -107,6 +107,8 @@ impl FeatureLevel {
     /// Each machine has an authority of its own, and the log records the party and the account of
     /// each machine.
     pub const MACHINES: Self = Self(23);
+    /// A guest who has added songs is kept for a day after logging out.
+    pub const LOGOUTS: Self = Self(23);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(23);
 }

@@ -15,6 +15,7 @@ mod invites;
 mod joined_hosts;
 mod joining;
 mod labels;
+mod logged_out_guests;
 mod namesakes;
 mod operators;
 mod person;
@@ -59,6 +60,8 @@ pub struct People {
     pub(crate) app_passwords: AppPasswords,
     /// When each guest last got a token, in seconds since 1970.
     guest_dates: OrdMap<PersonId, i64>,
+    /// When each guest who is kept without a device logged out.
+    logged_out_guests: OrdMap<PersonId, SharedTime>,
     joined_hosts: OrdMap<PersonId, joined_hosts::JoinedHost>,
     identities: identities::Identities,
     // The remaining fields are indexes of `people`.
@@ -203,6 +206,7 @@ impl People {
         };
 
         applying.end_idle_devices();
+        applying.forget_logged_out_guests();
         let outcome = applying.change(request.change);
         (outcome, applying.effects)
     }

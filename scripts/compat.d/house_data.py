@@ -235,7 +235,7 @@ def outlast_author(room: str, guest: str) -> None:
     jam("ann", f"room {room} guests-search on")
     admit_guest(room, guest)
     jam(guest, f"add --find '{GUESTS_SONG}'")
-    jam(guest, "logout")
+    jam(guest, "me delete --yes")
 
 
 def remove_request(room: str) -> str:

@@ -68,3 +68,30 @@ async fn a_kick_removes_requests_too_and_a_refused_one_removes_none() {
     assert_eq!(party.change("kick", "sam --remove-requests").await["removed_requests"], 3);
     assert_eq!(party.authors().await, ["ann", "kim"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_guest_who_has_logged_out_is_removed_with_their_requests() {
+    for (command, has_fair_turns) in [("ban", true), ("kick", false)] {
+        let cluster = Cluster::start(1, &[]).await;
+        let [ann, sam] = ["ann", "sam"].map(|name| Jam::at(&cluster, &[1]).named(name));
+        ann.claim(&cluster).await;
+        let room = ann.column("room", "create Kitchen").await.remove(0);
+        if has_fair_turns {
+            ann.row(&format!("room {room} fair-turns on")).await;
+        }
+
+        let link = ann.column("link", &format!("invite {room}")).await.remove(0);
+        sam.text(&format!("join {link} --headless --output none --for 0.1")).await;
+        for (number, person) in [&ann, &sam, &sam].into_iter().enumerate() {
+            let file = person.path(&format!("{number}.wav"));
+            std::fs::write(&file, song(number as u32 + 1, 30, "")).expect("a file");
+            person.row(&format!("add {room} {}", file.display())).await;
+        }
+        sam.row("logout").await;
+
+        let removal = ann.row(&format!("{command} {room} sam --remove-requests")).await;
+
+        assert_eq!(removal["removed_requests"], 2);
+        assert_eq!(ann.column("added_by", &format!("queue {room}")).await, ["ann"]);
+    }
+}

@@ -215,6 +215,7 @@ impl Applying<'_> {
         let Some(person) = self.state.take(id) else { return };
 
         self.state.guest_dates.remove(&id);
+        self.state.logged_out_guests.remove(&id);
         self.state.joined_hosts.remove(&id);
         self.state.identities.remove(id);
         self.state.erase_link_names_of(id);

@@ -38,8 +38,13 @@ impl People {
             node: host.node,
             password: host.password.clone(),
         });
+        let logged_out = self
+            .logged_out_guests
+            .iter()
+            .map(|(id, at)| log::LoggedOutGuest { guest: id.to_wire(), at: at.0 });
 
         log::People {
+            logged_out_guests: logged_out.collect(),
             guest_dates: dates.collect(),
             joined_hosts: hosts.collect(),
             identities: self.identities.to_wire(),
@@ -90,6 +95,10 @@ impl People {
         }
         for log::GuestDate { guest, seen_unix } in &wire.guest_dates {
             people.guest_dates.insert(PersonId::from_wire(guest)?, *seen_unix);
+        }
+        for log::LoggedOutGuest { guest, at } in &wire.logged_out_guests {
+            let at = instant("a guest's logout", *at)?;
+            people.logged_out_guests.insert(PersonId::from_wire(guest)?, at);
         }
         for log::JoinedHost { person, node, password } in wire.joined_hosts.iter().cloned() {
             let person = PersonId::from_wire(&person)?;

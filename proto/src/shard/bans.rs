@@ -5,9 +5,9 @@
 use super::{Core, Shard, Times};
 use crate::author::Author;
 use crate::command::{Command, RoomCommand};
-use crate::ids::{InviteId, RoomCode};
+use crate::ids::{InviteId, PersonId, RoomCode};
 use crate::level::FeatureLevel;
-use crate::people::{Kind, Purpose};
+use crate::people::{Actor, Change, Kind, Purpose, Request};
 use crate::rules::{MemberChange, Role};
 use crate::wire::v1::ClosedLink;
 
@@ -42,6 +42,35 @@ impl Core {
 }
 
 impl Shard {
+    /// The guest whom a request logs out, if they have added songs and so may yet have to be
+    /// banned. An owner is not kept, because their room needs a successor.
+    pub(super) fn guest_kept_at_logout(&self, request: &Request) -> Option<PersonId> {
+        let is_logout = match &request.change {
+            Change::EndDevice(device) => request.actor == Actor::Device(*device),
+            Change::EndAllDevices => true,
+            _ => false,
+        };
+        if !is_logout || self.core.level < FeatureLevel::LOGOUTS {
+            return None;
+        }
+
+        let person = self.core.people.person_of(request.actor);
+        let guest = person.filter(|person| person.kind == Kind::Guest)?;
+        let author = &guest.author;
+        let mut has_songs = false;
+        for code in guest.rooms.keys() {
+            let Some(room) = self.room(code) else { continue };
+            if room.owner() == Some(author) {
+                return None;
+            }
+
+            let order = self.features.orders.stored_order(code);
+            has_songs |= room.added_by(author).next().is_some()
+                || order.is_some_and(|order| order.requests.iter().any(|row| row.by == *author));
+        }
+        has_songs.then_some(guest.id)
+    }
+
     /// Returns the open invite that an applied command has ended, if the command was a ban. A retry
     /// of the command gets the same answer. Guest links take precedence over the person's own
     /// invite, and are reported as one link with the most uses and the latest expiry among them.

@@ -53,7 +53,9 @@ impl Shard {
 
         let mut anywhere = Vec::new();
         if self.core.people.guest_count() + CANDIDATES_MAX >= self.core.settings.cap(Cap::Guests) {
-            let idle = self.core.people.least_recently_seen().filter(is_idle_guest);
+            let people = &self.core.people;
+            let by_absence = people.logged_out_guests().chain(people.least_recently_seen());
+            let idle = by_absence.filter(is_idle_guest);
             anywhere.extend(idle.filter(|guest| self.may_forget(guest)).take(CONSIDERED_MAX));
             // Guests who may not enter any room come first.
             anywhere.sort_by_cached_key(|guest| self.roles_of(guest).any(|role| role.is_ok()));

@@ -208,6 +208,11 @@ impl Shard {
             return Applied::only(Outcome::People(Err(denial)));
         }
 
+        if let Some(guest) = self.guest_kept_at_logout(&request) {
+            self.core.people.log_out_and_keep(guest, times.aged);
+            return Applied::only(Outcome::People(Ok(())));
+        }
+
         let registration = self.first_registration(&request);
         let context = Context {
             now: times.aged,

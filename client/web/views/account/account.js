@@ -11,7 +11,7 @@ import { confirm } from '../../ui/dialogs.js';
 import { button, h, heading, lines, link, section } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { ask, setting, toggle } from '../../ui/forms.js';
-import { locale, plural, t, tIn } from '../../ui/language.js';
+import { locale, paragraph, plural, t, tIn } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { download, showLink } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
@@ -122,7 +122,8 @@ async function logOut() {
   const about = t(
     'As a guest, you cannot log in again. Your requests stay in the queue as “someone’s”, and you cannot get them back. A link lets you join as a new guest.',
   );
-  if (isGuest() && !(await confirm(t('Log out?'), about, t('Log out')))) return;
+  const delay = t('If you have added songs, they may show your name for another day.');
+  if (isGuest() && !(await confirm(t('Log out?'), paragraph(about, delay), t('Log out')))) return;
   await endLogin(() => nodes.logOut());
 }
 

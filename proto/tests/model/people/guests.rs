@@ -15,7 +15,7 @@ use jam_proto::wire::log::v1::people_change::Kind;
 use jam_proto::wire::log::v1::{
     Admit, ClusterSetting, InviteLabel, NewInvite, PeopleChange, RaiseLevel,
 };
-use jam_proto::wire::v1::LinkKind;
+use jam_proto::wire::v1::{Done, LinkKind};
 
 use super::members::member;
 use super::steps::{Cluster, DAY, ENQUEUE, admit, by, id, invite, refresh, room};
@@ -306,4 +306,42 @@ fn a_wall_stays_one_after_its_link_has_ended() {
     cluster.now_secs += 3 * 3600;
     cluster.grant(by(BOB), invite(21, &Purpose::Account));
     assert!(cluster.shard.people().is_wall(PersonId([WALL; 16]), &room()));
+}
+
+/// Bob's room at this level, after its guest has added a song.
+fn with_song_of_guest(level: FeatureLevel) -> Cluster {
+    let mut cluster = at(level);
+    cluster.does(GUEST, ENQUEUE);
+    cluster
+}
+
+#[test]
+fn a_guest_with_songs_can_be_banned_for_a_day_after_logging_out() {
+    for logout in [Kind::EndDevice(id(GUEST)), Kind::EndAllDevices(Done {})] {
+        let mut cluster = with_song_of_guest(FeatureLevel::LOGOUTS);
+        cluster.grant(by(GUEST), logout);
+        cluster.restart();
+        assert_eq!(cluster.change(Anonymous, refresh(GUEST, 0, 1)), Err(Denial::LoggedOut));
+
+        cluster.does(BOB, member(GUEST, MemberChange::Ban));
+        assert_eq!(cluster.shard.room(&room()).expect("a room").banned().count(), 1);
+
+        cluster.now_secs += DAY + 60;
+        cluster.grant(Anonymous, refresh(BOB, 0, 1));
+        assert!(!cluster.snapshot_has("gus"));
+        cluster.restart();
+    }
+}
+
+#[test]
+fn any_other_guest_is_forgotten_at_the_logout() {
+    let mut owning = with_song_of_guest(FeatureLevel::LOGOUTS);
+    owning.does(BOB, member(GUEST, MemberChange::Role(Role::Owner)));
+    let without_songs = at(FeatureLevel::LOGOUTS);
+    let earlier = with_song_of_guest(FeatureLevel::IMPORTS);
+
+    for mut cluster in [owning, without_songs, earlier] {
+        cluster.grant(by(GUEST), Kind::EndDevice(id(GUEST)));
+        assert!(!cluster.has(PersonId([GUEST; 16])));
+    }
 }
