@@ -5,6 +5,8 @@
 //! idempotent: applying it twice has the same effect as applying it once.
 
 mod accounts;
+#[doc(hidden)]
+pub mod address_proof;
 mod app_passwords;
 mod calendar;
 mod change;

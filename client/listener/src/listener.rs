@@ -221,6 +221,7 @@ impl Listener {
         tasks.spawn(live.clone().run(wants_live));
         tasks.spawn(songs.clone().run(wants));
         tasks.spawn(nodes.clone().keep_login_current());
+        tasks.spawn(nodes.clone().search_while_lost());
 
         Ok(Self {
             room_code: config.room,

@@ -33,6 +33,7 @@ pub mod playlist_files;
 mod possession;
 mod promote;
 pub(crate) mod reading;
+pub mod rediscovery;
 mod regions;
 pub mod relay;
 mod relayed;

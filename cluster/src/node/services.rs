@@ -16,6 +16,7 @@ use jam_api::services::failover::FailoverService;
 use jam_api::services::forward::ForwardService;
 use jam_api::services::http::{self, Pages, unknown_path};
 use jam_api::services::large::AnswerEncoder;
+use jam_api::services::rediscovery;
 use jam_api::services::report::Reporter;
 use jam_api::services::rooms::RoomsService;
 use jam_api::services::songs;
@@ -146,6 +147,7 @@ impl Parts {
             .add_service(ClocksServer::new(clocks).max_decoding_message_size(limit))
             .add_service(device_login::service(people.clone()))
             .add_service(device_login::peer_service(people.clone()))
+            .add_service(rediscovery::service(people.clone()))
             .add_service(ForwardServer::new(forward));
         self.add_song_services(joined, receipt, &mut routes);
 

@@ -70,6 +70,7 @@ mod presence;
 mod queueing;
 mod radio;
 mod ratings_and_sleep;
+mod rediscovery;
 mod regrouping;
 mod restarts;
 mod room_rules;

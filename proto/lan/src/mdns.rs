@@ -1,10 +1,24 @@
-//! Announces a port by mDNS. Each network gets only the address that it can reach.
+//! Announces a port by mDNS, and looks for nodes. Each network gets only the address that it can
+//! reach.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::time::Duration;
 
-use mdns_sd::{IfKind, IfPredicate, ServiceDaemon, ServiceInfo};
+use mdns_sd::{IfKind, IfPredicate, ServiceDaemon, ServiceEvent, ServiceInfo};
+use tokio::time::sleep;
 
+use crate::interfaces::addresses;
 use crate::scope::Scope;
+
+/// The service under which nodes announce their peer ports.
+pub const NODE_SERVICE: &str = "_jam-node._tcp.local.";
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// A search lasts for two seconds, which covers one repeat of the query.
+const POLLS: u32 = 20;
+/// Anybody can announce any number of addresses.
+const FOUND_MAX: usize = 32;
 
 /// A service to announce (RFC 6763).
 #[derive(Clone, Copy, Debug)]
@@ -22,7 +36,12 @@ pub struct Service<'a> {
 }
 
 /// Answers queries until it is dropped, and follows address changes.
-pub struct Announcement(ServiceDaemon);
+pub struct Announcement {
+    daemon: Daemon,
+}
+
+/// Stops its thread when it is dropped.
+struct Daemon(ServiceDaemon);
 
 impl Announcement {
     /// Starts to announce. Returns `None` if the port is on loopback, where nothing is sent.
@@ -39,21 +58,47 @@ impl Announcement {
         let info =
             ServiceInfo::new(&kind, service.instance, &host, (), service.port, service.text)?;
 
-        let announcement = Self(ServiceDaemon::new()?);
+        let announcement = Self { daemon: Daemon(ServiceDaemon::new()?) };
         // The daemon asks again for each address every few seconds.
         let unused = IfPredicate::new(move |interface| !is_announced(scope, interface.ip()));
-        announcement.0.disable_interface(IfKind::Predicate(unused))?;
-        announcement.0.register(info.enable_addr_auto())?;
+        announcement.daemon.0.disable_interface(IfKind::Predicate(unused))?;
+        announcement.daemon.0.register(info.enable_addr_auto())?;
         Ok(Some(announcement))
     }
 }
 
-impl Drop for Announcement {
+impl Drop for Daemon {
     fn drop(&mut self) {
         if let Err(error) = self.0.shutdown() {
-            tracing::debug!(%error, "can't end the mDNS announcement");
+            tracing::debug!(%error, "can't stop mDNS");
         }
     }
+}
+
+/// The machines in this machine's subnets that claim to run a node, of any cluster.
+///
+/// # Errors
+/// If the system has no socket or thread left.
+pub async fn find_nodes() -> mdns_sd::Result<BTreeSet<IpAddr>> {
+    let daemon = Daemon(ServiceDaemon::new()?);
+    let events = daemon.0.browse(NODE_SERVICE)?;
+    let own = addresses();
+    let is_near = |ip: &IpAddr| own.iter().any(|address| address.subnet.contains(ip));
+
+    let mut found = BTreeSet::new();
+    for _ in 0..POLLS {
+        sleep(POLL_INTERVAL).await;
+        for event in events.try_iter() {
+            let ServiceEvent::ServiceResolved(service) = event else { continue };
+            for announced in &service.addresses {
+                let ip = announced.to_ip_addr();
+                if is_near(&ip) && found.len() < FOUND_MAX {
+                    found.insert(ip);
+                }
+            }
+        }
+    }
+    Ok(found)
 }
 
 fn is_announced(scope: Scope, ip: IpAddr) -> bool {

@@ -10,6 +10,7 @@ pub(crate) mod from_loopback;
 mod give_up;
 mod node_client;
 pub mod nodes;
+pub(crate) mod rediscovery;
 mod signed;
 mod streaming;
 mod unauthenticated;

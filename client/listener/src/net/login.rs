@@ -67,6 +67,12 @@ impl Login {
         self.saved.load_full()
     }
 
+    /// The login as its file has it now.
+    pub(crate) async fn on_disk(&self) -> io::Result<Saved> {
+        let (_lock, saved) = self.lock().await?;
+        Ok(saved)
+    }
+
     /// Whether the access token expires soon, and no renewal is running or was just tried.
     pub(crate) fn is_due(&self) -> bool {
         let may_retry = |tried: Option<Instant>| tried.is_none_or(|at| at.elapsed() >= RETRY_EVERY);

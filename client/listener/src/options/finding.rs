@@ -5,12 +5,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use jam_link::Address;
-use jam_proto::error_code::ErrorKind;
+use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_world::World;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Options;
 use crate::error::Failure;
+use crate::net::connection::rediscovery::{self, SEARCH_PAUSE};
 use crate::net::connection::{ClusterConnection, Credential, Dialer, Settles, from_loopback};
 use crate::net::met_by_tls::MetByTls;
 use crate::print::text;
@@ -37,10 +38,12 @@ impl Options {
         let world = self.connect_to.clone().apply_to(world);
         let state_dir = self.state_dir().ok();
         let world = self.tls.apply_to(world, &self.given_servers(), state_dir.as_deref())?;
-        Ok(match &self.login {
+        let mut dialer = match &self.login {
             Some(login) => Dialer::new(world, Credential::Login(login.clone())),
             None => Dialer::new(world, self.bearer()?),
-        })
+        };
+        dialer.has_lan = Simulated::current().is_none();
+        Ok(dialer)
     }
 
     /// Finds a node to talk to: the leader, if it can be reached. If that takes a while, it prints
@@ -56,7 +59,7 @@ impl Options {
 
     /// Repeats `attempt` until the cluster is there, for a player that may boot before it. Gives up
     /// only at a refusal, or after `limit`. It says why it waits, since a wrong address looks like
-    /// a node that is off.
+    /// a node that is off. While no node answers, it also searches the LAN for new addresses.
     #[doc(hidden)]
     pub async fn wait_for_cluster<T>(
         &self,
@@ -66,6 +69,7 @@ impl Options {
         let started = Instant::now();
         let mut options = self.clone();
         let mut reported = None;
+        let mut next_search = started;
         loop {
             let failure = match Box::pin(attempt(&options)).await {
                 Ok(found) => return Ok(found),
@@ -78,12 +82,27 @@ impl Options {
                 return Err(failure);
             }
 
+            let is_search_due = code == ErrorCode::Unreachable && Instant::now() >= next_search;
             if reported.replace(code.clone()) != Some(code) {
                 self.output().warn(&format!("! {failure}. Jam keeps trying."));
             }
+            if is_search_due {
+                Box::pin(options.search_lan()).await;
+                next_search = Instant::now() + SEARCH_PAUSE;
+            }
+
             // The remarks of each attempt would fill a night's log.
             options.quiet = true;
             sleep(START_RETRY_PAUSE).await;
+        }
+    }
+
+    /// Saves the cluster's current addresses with the login, if the LAN has them.
+    async fn search_lan(&self) {
+        let dialer = if self.login.is_some() { self.dialer() } else { self.logged_in().dialer() };
+        // The next attempt to connect reports options that allow no connection.
+        if let Ok(dialer) = dialer {
+            rediscovery::search(&dialer).await;
         }
     }
 
@@ -165,14 +184,16 @@ mod tests {
     use std::cell::RefCell;
 
     use clap::Parser;
-    use jam_proto::error_code::ErrorCode;
 
     use super::*;
     use crate::options::tests::Cli;
 
     /// Waits for a cluster that fails with these codes, and then answers.
     async fn wait(limit: Option<Duration>, codes: &[ErrorCode]) -> Result<(), ErrorCode> {
-        let options = Cli::parse_from(["jam", "rooms"]).options;
+        // Without a login, nothing is searched for.
+        let empty = tempfile::tempdir().expect("a folder");
+        let state_dir = Some(empty.path().to_owned());
+        let options = Options { state_dir, ..Cli::parse_from(["jam", "rooms"]).options };
         let codes = RefCell::new(codes.iter());
         let attempt = async |_: &Options| match codes.borrow_mut().next() {
             Some(code) => Err(Failure::refused(code.clone(), "not now")),

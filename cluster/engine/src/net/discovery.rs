@@ -5,9 +5,9 @@ use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
+use jam_lan::NODE_SERVICE;
 use mdns_sd::{IfKind, Receiver, ServiceDaemon, ServiceEvent, ServiceInfo};
 
-const SERVICE: &str = "_jam-node._tcp.local.";
 /// The number of most recent announcements that are kept.
 const FOUND_MAX: usize = 32;
 /// The TXT key under which the founder of a recovered or restored cluster announces its family.
@@ -40,12 +40,13 @@ impl Discovery {
         let host = format!("{name}.local.");
         let mut text = vec![("txtvers", "1")];
         text.extend(family.map(|family| (FAMILY_KEY, family)));
-        let service = ServiceInfo::new(SERVICE, &name, &host, own.ip(), own.port(), &text[..])?;
+        let service =
+            ServiceInfo::new(NODE_SERVICE, &name, &host, own.ip(), own.port(), &text[..])?;
         let daemon = ServiceDaemon::new()?;
         daemon.disable_interface(IfKind::All)?;
         daemon.enable_interface(IfKind::Addr(own.ip()))?;
         daemon.register(service)?;
-        let events = daemon.browse(SERVICE)?;
+        let events = daemon.browse(NODE_SERVICE)?;
         Ok(Self {
             daemon,
             events,

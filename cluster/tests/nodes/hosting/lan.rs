@@ -79,6 +79,32 @@ async fn the_link_and_the_name_follow_a_new_address() {
 }
 
 #[tokio::test]
+async fn a_speaker_finds_its_party_after_all_addresses_have_changed() {
+    if !jam_testkit::has_user_namespaces() {
+        return;
+    }
+    let lan = Lan::new();
+    let _founder = host(&lan, 1, &format!("'{TUNES}'"));
+    let first = line(&lan, 1, "http://192.0.2.1:7700/j/").await;
+    let join = format!("jam join {} --user=sam --output=none --headless >out2", first["link"]);
+    let _speaker = lan.spawn(2, &join);
+    let is_listening = |machine| {
+        let status =
+            last_line(&lan.run(machine, "jam status --json --deadline=1").stdout, |_| true);
+        status.is_some_and(|status| status["listeners"].to_string().contains("sam"))
+    };
+    wait("the speaker", async || is_listening(1).then_some(())).await;
+
+    for machine in 1..=2 {
+        let address = format!("198.51.100.{machine}/24");
+        lan.done(machine, &format!("ip address flush dev eth0; ip address add {address} dev eth0"));
+    }
+
+    // This command does not search, so it needs the addresses that the speaker has saved.
+    wait("the speaker's return", async || is_listening(2).then_some(())).await;
+}
+
+#[tokio::test]
 async fn a_joined_machine_has_its_own_link_to_the_same_room() {
     if !jam_testkit::has_user_namespaces() {
         return;

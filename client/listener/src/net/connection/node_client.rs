@@ -175,12 +175,20 @@ pub struct Dialer {
     pub(super) grpc_only: GrpcOnly,
     /// As in [`Signed`].
     pub(super) speaker: Option<HeaderValue>,
+    /// Whether lost nodes may be looked for by mDNS, which bypasses `world`.
+    pub(crate) has_lan: bool,
 }
 
 impl Dialer {
     /// Creates a dialer on the machine `world`. Every request carries the token of `credential`.
     pub fn new(world: World, credential: impl Into<Credential>) -> Self {
-        Self { world, credential: credential.into(), grpc_only: GrpcOnly::default(), speaker: None }
+        Self {
+            world,
+            credential: credential.into(),
+            grpc_only: GrpcOnly::default(),
+            speaker: None,
+            has_lan: false,
+        }
     }
 
     /// The machine.

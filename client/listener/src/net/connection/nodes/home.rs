@@ -2,13 +2,14 @@
 //! sound has another while it is fetched.
 
 use std::collections::BTreeMap;
-use std::sync::{MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use jam_link::{Address, KeepAlive, Options, channel};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::NodeDirectory;
+use crate::net::connection::rediscovery::{self, SEARCH_PAUSE};
 use crate::net::connection::{NodeClient, OPTIONS};
 
 const SOUND: Options = Options {
@@ -24,6 +25,8 @@ const SOUND_IDLE_MAX: Duration = Duration::from_secs(3);
 /// The same for the home node. Songs are fetched ahead, so the connection is idle for most of each
 /// one.
 const HOME_SOUND_IDLE_MAX: Duration = Duration::from_secs(15);
+/// After this long without a home node, the known addresses may all be outdated.
+const SEARCH_AFTER: Duration = Duration::from_secs(5);
 
 pub(super) struct Home {
     pub address: Address,
@@ -59,6 +62,31 @@ impl NodeDirectory {
         if let Some(home) = self.home.send_replace(None) {
             self.shun(&home.address);
         }
+    }
+
+    /// Searches the LAN for the cluster whenever the listener finds no home node.
+    pub(crate) async fn search_while_lost(self: Arc<Self>) {
+        if !self.dialer.has_lan {
+            return;
+        }
+
+        let mut home = self.home.subscribe();
+        loop {
+            // This can't fail, because the directory has the sender.
+            let _ = home.wait_for(Option::is_none).await;
+            sleep(SEARCH_AFTER).await;
+
+            while !self.has_home() {
+                for address in rediscovery::search(&self.dialer).await {
+                    self.learn(address);
+                }
+                sleep(SEARCH_PAUSE).await;
+            }
+        }
+    }
+
+    fn has_home(&self) -> bool {
+        self.home.borrow().is_some()
     }
 
     /// The shared connection, unless its node has just failed.
