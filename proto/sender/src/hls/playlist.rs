@@ -198,14 +198,18 @@ fn duration(value: &str) -> Option<Duration> {
     (!duration.is_zero()).then_some(duration.min(DURATION_MAX))
 }
 
-/// Parses the text after a segment's duration. Some stations write it as a list of attributes.
+/// Parses the text after a segment's duration. Some stations write it as a list of attributes,
+/// with a backslash before each quotation mark within a value.
 fn title(value: &str) -> String {
     let text = value.split_once(',').map_or("", |(_, text)| text.trim());
-    let named = |name| attribute(text, name).map(str::trim).filter(|part| !part.is_empty());
+    let named = |name| {
+        let part = attribute(text, name).map(str::trim).filter(|part| !part.is_empty());
+        part.map(|part| part.replace("\\\"", "\""))
+    };
 
     match (named("artist"), named("title")) {
         (Some(artist), Some(title)) => format!("{artist} - {title}"),
-        (None, Some(title)) => title.to_owned(),
+        (None, Some(title)) => title,
         // Some servers write "no desc" for every segment.
         (_, None) if text == "no desc" || text.contains("=\"") => String::new(),
         (_, None) => text.to_owned(),
@@ -240,14 +244,18 @@ fn encryption(attributes: &str) -> Option<&'static str> {
 /// The value of `name` in a list such as `A=1,B="x,y"`, without its quotes.
 fn attribute<'a>(attributes: &'a str, name: &str) -> Option<&'a str> {
     let mut is_quoted = false;
+    let mut is_escaped = false;
     let is_separator = move |letter: char| {
-        if letter == '"' {
+        if letter == '"' && !is_escaped {
             is_quoted = !is_quoted;
         }
+        is_escaped = letter == '\\' && !is_escaped;
         letter == ',' && !is_quoted
     };
 
     let mut pairs = attributes.split(is_separator).filter_map(|pair| pair.split_once('='));
     let (_, value) = pairs.find(|(key, _)| key.trim() == name)?;
-    Some(value.trim().trim_matches('"'))
+    let value = value.trim();
+    let value = value.strip_prefix('"').unwrap_or(value);
+    Some(value.strip_suffix('"').unwrap_or(value))
 }

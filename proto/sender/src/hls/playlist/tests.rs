@@ -34,6 +34,20 @@ fn a_title_follows_the_duration_as_text_or_as_attributes() {
 }
 
 #[test]
+fn escaped_quotation_marks_do_not_garble_a_title() {
+    let cases = [
+        (r#"title="text=\"Break\" id=\"7\"",artist=" ",url="length=\"00:00:00\"""#, "Break"),
+        (r#"title="text=\"Tide, Live\" song_spot=\"M\"",artist="Ann""#, "Ann - Tide, Live"),
+        (r#"title="Tide, 12\" Mix",artist="Ann""#, r#"Ann - Tide, 12" Mix"#),
+        (r#"artist="Ann",title="\"Tide, Live\"""#, r#"Ann - "Tide, Live""#),
+    ];
+    for (value, shown) in cases {
+        let list = media(&format!("#EXTM3U\n#EXTINF:4,{value}\na.ts"));
+        assert_eq!(jam_files::stations::readable(&list.segments[0].title), shown);
+    }
+}
+
+#[test]
 fn tags_apply_to_the_segments_that_follow_them() {
     let list = media(
         "\u{feff}#EXTM3U\r\n#EXT-X-TARGETDURATION:4\r\n#EXT-X-MEDIA-SEQUENCE:7\r\n\
