@@ -87,8 +87,11 @@ pub fn parse_served(
     let text = decode_text(bytes);
     let is_markup = text.trim_start().starts_with('<');
     let is_pls = text.split(['\r', '\n']).any(is_pls_entry);
+    let mut elements = BTreeMap::new();
     let mut list = if is_markup {
-        markup::parse(&text).ok_or(StationListError::OtherFormat)?
+        let markup = markup::parse(&text).ok_or(StationListError::OtherFormat)?;
+        elements = markup.elements;
+        markup.list
     } else if let Some(list) = references(&text) {
         list
     } else {
@@ -108,7 +111,9 @@ pub fn parse_served(
         entry.location = resolve(&entry.location).unwrap_or_default();
     }
 
-    let mut found = group(&list.entries, is_markup || is_pls);
+    // Servers list their mirrors under one name in any format but M3U.
+    let is_one_station = (is_markup || is_pls) && has_one_name(&list.entries);
+    let mut found = group(&list.entries, &elements, is_one_station);
     match found.stations.as_mut_slice() {
         [] => return Err(StationListError::NoAddress),
         [only] if only.name.is_empty() => only.name = readable(&list.title),
@@ -143,15 +148,37 @@ fn references(text: &str) -> Option<List> {
     Some(list)
 }
 
-/// Groups entries into stations. Entries of the same name are mirrors if they are numbered, or if
-/// `names_are_unique`. A collection in M3U can have two stations of the same name.
-fn group(entries: &[Entry], names_are_unique: bool) -> StationList {
+/// Whether all entries that have an address and a name have the same name.
+fn has_one_name(entries: &[Entry]) -> bool {
+    let mut names = entries
+        .iter()
+        .filter(|entry| !entry.title.is_empty() && address(&entry.location).is_some())
+        .map(|entry| without_mirror_number(&entry.title).unwrap_or_else(|| entry.title.clone()));
+    let first = names.next();
+    names.all(|name| first.as_ref() == Some(&name))
+}
+
+/// What the mirrors of one station have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Mirrors {
+    Name(String),
+    Element(usize),
+}
+
+/// Groups entries into stations. Entries of the same name are mirrors if they are numbered, if they
+/// are in the same one of `elements`, or if the file `is_one_station`. Otherwise they stay
+/// separate, because a collection can have several stations of one name.
+fn group(
+    entries: &[Entry],
+    elements: &BTreeMap<usize, usize>,
+    is_one_station: bool,
+) -> StationList {
     let mut list = StationList::default();
     let mut seen = BTreeSet::new();
-    // The index of each station that may have mirrors, by name.
+    // The index of each station that may have mirrors.
     let mut mirrored = BTreeMap::new();
 
-    for entry in entries {
+    for (index, entry) in entries.iter().enumerate() {
         let Some(address) = address(&entry.location) else {
             list.skipped += 1;
             continue;
@@ -161,11 +188,18 @@ fn group(entries: &[Entry], names_are_unique: bool) -> StationList {
         }
 
         let unnumbered = without_mirror_number(&entry.title);
-        let has_mirrors = unnumbered.is_some() || (names_are_unique && !entry.title.is_empty());
+        let is_numbered = unnumbered.is_some();
         let name = unnumbered.unwrap_or_else(|| entry.title.clone());
+        let mirrors = if is_numbered || (is_one_station && !name.is_empty()) {
+            Some(Mirrors::Name(name.clone()))
+        } else if name.is_empty() {
+            None
+        } else {
+            elements.get(&index).copied().map(Mirrors::Element)
+        };
 
         let next = list.stations.len();
-        let at = if has_mirrors { *mirrored.entry(name.clone()).or_insert(next) } else { next };
+        let at = mirrors.map_or(next, |mirrors| *mirrored.entry(mirrors).or_insert(next));
         if at == next {
             list.stations.push(Station { name, addresses: Vec::new() });
         }

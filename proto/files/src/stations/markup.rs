@@ -3,6 +3,8 @@
 //! ASX is rarely well-formed, so names are compared without case and end tags need not match. No
 //! element is kept open, so the size of the file is the only limit that is needed.
 
+use std::collections::BTreeMap;
+
 use html_escape::decode_html_entities;
 use quick_xml::Reader;
 use quick_xml::events::{BytesStart, Event};
@@ -12,8 +14,14 @@ use crate::lists::{Entry, List};
 
 const ROOTS: [&str; 3] = ["asx", "playlist", "smil"];
 
+pub(super) struct Markup {
+    pub list: List,
+    /// For the index of each entry within a `track` or an `entry`, that of the element's first one.
+    pub elements: BTreeMap<usize, usize>,
+}
+
 /// Returns an entry for each address up to the first error, or `None` if this is no such list.
-pub(super) fn parse(xml: &str) -> Option<List> {
+pub(super) fn parse(xml: &str) -> Option<Markup> {
     let mut reader = Reader::from_str(xml);
     let config = reader.config_mut();
     config.allow_dangling_amp = true;
@@ -44,12 +52,13 @@ pub(super) fn parse(xml: &str) -> Option<List> {
     }
 
     builder.end_item();
-    has_root.then_some(builder.list)
+    has_root.then_some(Markup { list: builder.list, elements: builder.elements })
 }
 
 #[derive(Default)]
 struct Builder {
     list: List,
+    elements: BTreeMap<usize, usize>,
     /// The `track` or `entry` that is open.
     item: Option<Item>,
 }
@@ -102,7 +111,9 @@ impl Builder {
     fn end_item(&mut self) {
         let Some(item) = self.item.take() else { return };
         let title = item.stream_title.unwrap_or(item.title);
+        let first = self.list.entries.len();
         for location in item.locations {
+            self.elements.insert(self.list.entries.len(), first);
             self.list.entries.push(Entry { location, title: title.clone(), ..Entry::default() });
         }
     }

@@ -21,6 +21,20 @@ fn mirrors_are_one_station() {
 }
 
 #[test]
+fn stations_of_one_name_stay_separate_in_a_collection() {
+    let twins = "File1=http://a/\nTitle1=One\nFile2=http://b/\nTitle2=One\n";
+    assert_eq!(read(twins), ["One=http://a/ http://b/"], "a server's own list");
+    let pls = format!("{twins}File3=http://c/\nTitle3=Two\n");
+    assert_eq!(read(pls), ["One=http://a/", "One=http://b/", "Two=http://c/"]);
+
+    let xspf = "<playlist><trackList>\
+        <track><title>One</title><location>http://a/1</location><location>http://a/2</location></track>\
+        <track><title>Two</title><location>http://c/</location></track>\
+        <track><title>One</title><location>http://b/</location></track></trackList></playlist>";
+    assert_eq!(read(xspf), ["One=http://a/1 http://a/2", "Two=http://c/", "One=http://b/"]);
+}
+
+#[test]
 fn a_collection_keeps_each_address_once_and_counts_other_entries() {
     let text = "#EXTM3U\n#EXTINF:-1 logo=\"a,b\",One\nhttp://a/1?x=2\n#EXTINF:-1,One\n\"HTTPS://b/\"\nicy://c:8000\n\
         http://a/1?x=2\nsong.mp3\nmms://d/\n";
