@@ -7,6 +7,7 @@
 //! hold secrets, so no error contains more of one than its host and port.
 
 pub mod address;
+mod compression;
 mod cookies;
 mod error;
 mod fetcher;

@@ -11,6 +11,7 @@ use tokio::time::timeout;
 use url::Url;
 
 use crate::Error;
+use crate::compression::Compression;
 use crate::error::is_temporary_status;
 
 const STALL_MAX: Duration = Duration::from_secs(20);
@@ -97,23 +98,57 @@ impl Response {
         }
     }
 
-    /// The rest of a short body. Fails if it is longer than `bytes_max`, or takes more than 20 s.
+    /// A short body, unpacked if it is compressed. Fails if it is longer than `bytes_max` in either
+    /// form, or takes more than 20 s.
     pub async fn bytes(mut self, bytes_max: usize) -> Result<Vec<u8>, Error> {
         let slow = Error::unreachable(&self.url, "it sends too slowly; try again later");
-        timeout(STALL_MAX, self.read_to_end(bytes_max)).await.map_err(|_| slow)?
+        let body = timeout(STALL_MAX, self.read_to_end(bytes_max)).await.map_err(|_| slow)??;
+        self.unpack(body, bytes_max)
+    }
+
+    /// Whether the body, which begins with `start`, is compressed.
+    pub fn is_compressed(&self, start: &[u8]) -> bool {
+        self.compression(start).is_some()
+    }
+
+    /// Unpacks the whole body if it is compressed. Fails if that gives more than `bytes_max`.
+    pub fn unpack(&self, body: Vec<u8>, bytes_max: usize) -> Result<Vec<u8>, Error> {
+        let Some(compression) = self.compression(&body) else { return Ok(body) };
+        let why = match compression {
+            Compression::Unsupported => {
+                "its answer is compressed, but not with gzip or deflate; use another address"
+            }
+            _ => "its compressed answer is damaged; try again later",
+        };
+
+        // One byte more than the limit shows whether the body exceeds it.
+        let unpacked = compression.unpack(&body, bytes_max.saturating_add(1));
+        let unpacked = unpacked.map_err(|_| Error::unreachable(&self.url, why))?;
+        if unpacked.len() > bytes_max {
+            return Err(self.too_large(bytes_max));
+        }
+        Ok(unpacked)
+    }
+
+    fn compression(&self, start: &[u8]) -> Option<Compression> {
+        Compression::of(self.header("content-encoding").unwrap_or_default(), start)
     }
 
     async fn read_to_end(&mut self, bytes_max: usize) -> Result<Vec<u8>, Error> {
         let mut body = Vec::new();
         while let Some(chunk) = self.chunk().await? {
             if body.len() + chunk.len() > bytes_max {
-                let host = self.url.host_str().unwrap_or_default();
-                return Err(Error::Invalid(format!(
-                    "the answer of {host} has more than {bytes_max} bytes, the limit; check the address"
-                )));
+                return Err(self.too_large(bytes_max));
             }
             body.extend_from_slice(&chunk);
         }
         Ok(body)
+    }
+
+    fn too_large(&self, bytes_max: usize) -> Error {
+        let host = self.url.host_str().unwrap_or_default();
+        Error::Invalid(format!(
+            "the answer of {host} has more than {bytes_max} bytes, the limit; check the address"
+        ))
     }
 }

@@ -25,7 +25,7 @@ pub(super) enum Body {
     Other,
 }
 
-/// Appends what it reads to `start`.
+/// Appends what it reads to `start`. A compressed body can only be a list, and is unpacked there.
 pub(super) async fn examine(
     response: &mut Response,
     start: &mut Vec<u8>,
@@ -33,6 +33,12 @@ pub(super) async fn examine(
     loop {
         let wanted = start.len() + GROWTH_BYTES_MIN.max(start.len() / 4);
         let has_ended = read_to(wanted.min(START_BYTES_MAX + 1), response, start).await?;
+        if response.is_compressed(start) {
+            read_to(START_BYTES_MAX + 1, response, start).await?;
+            *start = response.unpack(std::mem::take(start), START_BYTES_MAX)?;
+            return Ok(Body::Other);
+        }
+
         match has_sound(start, title_interval(response)) {
             Ok(true) => return Ok(Body::Sound),
             Ok(false) if has_ended || start.len() > START_BYTES_MAX => return Ok(Body::Other),

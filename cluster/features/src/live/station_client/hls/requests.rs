@@ -27,7 +27,9 @@ pub(super) struct Loaded {
 
 impl Requests {
     pub(super) async fn playlist(&self, url: &Url) -> Result<Loaded, Problem> {
-        let response = self.0.send(Request::get(url.clone())).await?.success()?;
+        // A playlist of several hours is larger than a segment, but compresses very well.
+        let request = Request::get(url.clone()).header("accept-encoding", "gzip");
+        let response = self.0.send(request).await?.success()?;
         let base = response.url().clone();
         let text = response.bytes(PLAYLIST_BYTES_MAX).await?;
         match hls::parse(&text)? {
