@@ -17,9 +17,11 @@ const DURATION_MAX: Duration = Duration::from_secs(60);
 /// Assumed if a playlist states no duration at all.
 const DURATION_DEFAULT: Duration = Duration::from_secs(6);
 const RELOAD_INTERVAL_MIN: Duration = Duration::from_millis(500);
-/// RFC 8216 would have a client wait for up to a whole segment. That is longer than the sender's
-/// margin once it has caught up with the station.
-const RELOAD_INTERVAL_MAX: Duration = Duration::from_secs(2);
+/// RFC 8216 would have a client wait for half a segment if a playlist has not changed. That can be
+/// longer than the sender's margin once it has caught up with the station.
+const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(2);
+/// Only this many of the newest segments say how a station behaves now.
+const RECENT_SEGMENTS: usize = 16;
 
 /// A parsed playlist. Its links are unresolved and unchecked.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,14 +79,22 @@ pub struct ByteRange {
 }
 
 impl Media {
-    /// The duration of the longest segment. Stations often overstate their target duration.
+    /// The duration of the longest recent segment. Stations often overstate their target duration.
     pub fn longest_segment(&self) -> Duration {
-        self.segments.iter().map(|segment| segment.duration).max().unwrap_or(DURATION_DEFAULT)
+        let recent = self.segments.iter().rev().take(RECENT_SEGMENTS);
+        recent.map(|segment| segment.duration).max().unwrap_or(DURATION_DEFAULT)
     }
 
-    /// The least time between two requests for this playlist.
+    /// The time from a request that brought a new segment to the next request (RFC 8216, 6.3.4). It
+    /// is a little less than a segment, so that requests do not fall behind the station.
     pub fn reload_interval(&self) -> Duration {
-        (self.longest_segment() / 2).clamp(RELOAD_INTERVAL_MIN, RELOAD_INTERVAL_MAX)
+        let newest = self.segments.last().map(|segment| segment.duration).unwrap_or_default();
+        (newest - newest / 20).max(self.retry_interval())
+    }
+
+    /// The time from a request that brought nothing new to the next request.
+    pub fn retry_interval(&self) -> Duration {
+        (self.longest_segment() / 2).clamp(RELOAD_INTERVAL_MIN, RETRY_INTERVAL_MAX)
     }
 }
 

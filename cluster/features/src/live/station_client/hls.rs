@@ -72,7 +72,7 @@ impl Hls {
         let requests = Requests(fetcher.clone());
         let links = match hls::parse(text)? {
             Playlist::Media(media) => {
-                let playlist = Loaded { base: url.clone(), url, media, at: Instant::now() };
+                let playlist = Loaded::new(url.clone(), url, media, Instant::now());
                 return Self::examine(requests, playlist).await;
             }
             Playlist::Master(links) => links,
@@ -191,13 +191,14 @@ impl Hls {
         loop {
             let media = &self.playlist.media;
             if let Some(segment) = position.advance(media) {
+                self.playlist.interval = media.reload_interval();
                 return Ok(segment);
             }
             if media.has_ended {
                 return Err(Problem::Temporary("the station has ended its stream".to_owned()));
             }
 
-            sleep_until(self.playlist.at + media.reload_interval()).await;
+            sleep_until(self.playlist.at + self.playlist.interval).await;
             let reloading = self.requests.playlist(&self.playlist.url);
             let reloaded = requests::within(REQUEST_GRACE, reloading).await;
             match reloaded {

@@ -19,6 +19,8 @@ struct Fetching {
     speed: f64,
     position: Position,
     media: Media,
+    loads: u32,
+    loaded_at_secs: f64,
     reload_at_secs: f64,
     busy_until_secs: f64,
     requested_frames: f64,
@@ -40,12 +42,15 @@ impl Fetching {
         if let Some(segment) = self.position.advance(&self.media) {
             assert_eq!(segment.is_discontinuity, self.requested_frames == 0.0, "at {secs} s");
             self.requested_frames += self.segment_secs * RATE;
+            self.reload_at_secs = self.loaded_at_secs + self.media.reload_interval().as_secs_f64();
             self.busy_until_secs = secs + REQUEST_SECS;
         } else if secs >= self.reload_at_secs {
             let first = (secs * self.speed / self.segment_secs) as u64;
             self.media = window(first..first + WINDOW_SEGMENTS, self.segment_secs);
             self.busy_until_secs = secs + REQUEST_SECS;
-            self.reload_at_secs = self.busy_until_secs + self.media.reload_interval().as_secs_f64();
+            self.loads += 1;
+            self.loaded_at_secs = secs;
+            self.reload_at_secs = secs + self.media.retry_interval().as_secs_f64();
         }
     }
 }
@@ -64,6 +69,10 @@ fn play(segment_secs: f64, hours: u32) {
             assert_eq!(heard.gaps, 0, "{case}");
             assert!(rig.read / RATE > elapsed_secs, "{case}: the backlog has grown");
         }
+
+        let segments = f64::from(hours) * HOUR_SECS / segment_secs;
+        let loads = f64::from(fetching.borrow().loads);
+        assert!(loads < 1.3 * segments, "{loads} playlists for {segments} segments");
     }
 }
 

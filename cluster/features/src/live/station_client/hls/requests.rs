@@ -22,20 +22,29 @@ pub(super) struct Loaded {
     /// Where the redirects ended. Its links are relative to this.
     pub base: Url,
     pub media: Media,
+    /// When it was requested.
     pub at: Instant,
+    /// The time from that request to the next one.
+    pub interval: Duration,
+}
+
+impl Loaded {
+    pub(super) fn new(url: Url, base: Url, media: Media, at: Instant) -> Self {
+        let interval = media.retry_interval();
+        Self { url, base, media, at, interval }
+    }
 }
 
 impl Requests {
     pub(super) async fn playlist(&self, url: &Url) -> Result<Loaded, Problem> {
         // A playlist of several hours is larger than a segment, but compresses very well.
         let request = Request::get(url.clone()).header("accept-encoding", "gzip");
+        let at = Instant::now();
         let response = self.0.send(request).await?.success()?;
         let base = response.url().clone();
         let text = response.bytes(PLAYLIST_BYTES_MAX).await?;
         match hls::parse(&text)? {
-            Playlist::Media(media) => {
-                Ok(Loaded { url: url.clone(), base, media, at: Instant::now() })
-            }
+            Playlist::Media(media) => Ok(Loaded::new(url.clone(), base, media, at)),
             Playlist::Master(_) => {
                 Err(HlsError::Playlist("leads to another master playlist").into())
             }
