@@ -71,6 +71,7 @@ export const PROBLEMS = {
   station_timed_out: () => t('The station sent no sound for a minute.'),
   station_closed: () => t('The station closed the connection.'),
   station_ended: () => t('The station has ended its stream.'),
+  station_slow: () => t("The station's sound arrives too slowly."),
   station_undecodable: () => t("The station's sound can't be decoded."),
   no_stream: () => t("Its list leads to no stream; use the stream's address."),
   station_format: () => t('It sends no MP3, AAC or Ogg sound; check the address, or try again later.'),

@@ -9,8 +9,10 @@ mod position;
 mod segment;
 
 pub use error::HlsError;
-pub use playlist::{ByteRange, Media, PLAYLIST_BYTES_MAX, Playlist, Resource, Segment, parse};
-pub use position::Position;
+pub use playlist::{
+    ByteRange, Media, PLAYLIST_BYTES_MAX, Playlist, Resource, Segment, Variant, parse,
+};
 #[cfg(test)]
 pub(crate) use position::tests::window;
+pub use position::{Numbering, Position};
 pub use segment::{Demuxer, SEGMENT_BYTES_MAX, aac_format};

@@ -3,6 +3,7 @@
 mod batch;
 mod body;
 pub(crate) mod connect;
+pub(crate) mod history;
 mod hls;
 pub(crate) mod probe;
 pub(crate) mod problem;

@@ -12,7 +12,6 @@ use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_fetch::Fetcher;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::live::{Kind, Station};
-use jam_sender::hls::Position;
 use jam_sender::{Encoder, POLL_INTERVAL, Sender};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -20,6 +19,7 @@ use tokio::time::{Instant, sleep};
 use crate::changes::Changes;
 use crate::live::relay::Relay;
 use crate::live::station_client::connect::connect;
+use crate::live::station_client::history::History;
 use crate::live::station_client::problem::Problem;
 use crate::live::station_client::receive::receive;
 use crate::live::watchdog::RECONNECTING;
@@ -99,12 +99,14 @@ impl Fetching {
     /// source reconnects. The watchdog ends a station that stays silent.
     async fn stay_connected(&self, station: &Station, sender: &Sender) -> String {
         let started = Instant::now();
-        let mut position = Position::default();
+        let mut history = History::default();
         let mut pause = RETRY_PAUSE_MIN;
         loop {
             let began = Instant::now();
-            let problem = match connect(&self.fetcher, &station.url, CONNECT_TIMEOUT).await {
-                Ok(stream) => receive(stream, sender, &mut position).await,
+            let connected =
+                connect(&self.fetcher, &station.url, CONNECT_TIMEOUT, &history.failures).await;
+            let problem = match connected {
+                Ok(stream) => receive(stream, sender, &mut history).await,
                 Err(problem) => problem,
             };
 

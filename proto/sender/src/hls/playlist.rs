@@ -26,10 +26,19 @@ const RECENT_SEGMENTS: usize = 16;
 /// A parsed playlist. Its links are unresolved and unchecked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Playlist {
-    /// The links to at most four media playlists, the most suitable first.
-    Master(Vec<String>),
+    /// The most suitable first.
+    Master(Vec<Variant>),
     /// A list of segments.
     Media(Media),
+}
+
+/// One of the media playlists that a master playlist offers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Variant {
+    /// Relative to the master playlist's address.
+    pub link: String,
+    /// In bits per second, or 0 if the station does not say.
+    pub bandwidth: u32,
 }
 
 /// A media playlist.
@@ -114,9 +123,9 @@ pub fn parse(bytes: &[u8]) -> Result<Playlist, HlsError> {
         return Err(HlsError::Playlist("does not start with #EXTM3U"));
     }
 
-    let links = master::links(&lines);
-    if !links.is_empty() {
-        return Ok(Playlist::Master(links));
+    let variants = master::variants(&lines);
+    if !variants.is_empty() {
+        return Ok(Playlist::Master(variants));
     }
 
     let mut reader = MediaReader::default();

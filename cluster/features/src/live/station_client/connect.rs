@@ -11,7 +11,8 @@ use jam_files::stations::{self, StationListError};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::body::{self, Body};
-use super::hls::Hls;
+use super::history::{Failures, Route};
+use super::hls::{Hls, Opening};
 use super::problem::Problem;
 
 /// How many addresses one attempt may request: lists, nested lists, and mirrors.
@@ -48,6 +49,7 @@ struct Candidate {
     /// What a list calls it. It may be empty.
     listed_name: String,
     is_listed: bool,
+    route: Route,
 }
 
 enum Answer {
@@ -60,34 +62,43 @@ enum List {
     Hls,
 }
 
-/// Takes the first address that sends a playable stream within `time_max`.
+/// Takes the first address that sends a playable stream within `time_max`. Mirrors with `failures`
+/// come last.
 pub(crate) async fn connect(
     fetcher: &Fetcher,
     url: &str,
     time_max: Duration,
+    failures: &Failures,
 ) -> Result<Stream, Problem> {
     let deadline = Instant::now() + time_max;
     let url = address::parse(url)?;
-    let first = Candidate { url, listed_name: String::new(), is_listed: false };
+    let first =
+        Candidate { url, listed_name: String::new(), is_listed: false, route: Route::default() };
     let mut waiting = VecDeque::from([first]);
     let mut asking = FuturesUnordered::new();
     let mut requests = 0;
     let mut problem = Problem::unplayable(NO_STREAM);
 
     loop {
+        // A mirror that has stopped still answers at once, so it must not race the others.
+        let has_failed = waiting.front().is_some_and(|next| failures.latest(&next.route).is_some());
         if requests < REQUESTS_MAX
+            && (!has_failed || asking.is_empty())
             && let Some(candidate) = waiting.pop_front()
         {
             requests += 1;
             let own_deadline = deadline.min(Instant::now() + ANSWER_TIMEOUT);
-            asking.push(ask(fetcher, candidate, !waiting.is_empty(), own_deadline));
+            asking.push(ask(fetcher, failures, candidate, !waiting.is_empty(), own_deadline));
         }
 
         let Ok(next) = timeout(MIRROR_DELAY, asking.next()).await else { continue };
         match next {
             None => return Err(problem),
             Some(Ok(Answer::Stream(stream))) => return Ok(stream),
-            Some(Ok(Answer::List(listed))) => waiting = listed.into_iter().chain(waiting).collect(),
+            Some(Ok(Answer::List(mut listed))) => {
+                listed.sort_by_cached_key(|candidate| failures.latest(&candidate.route));
+                waiting = listed.into_iter().chain(waiting).collect();
+            }
             // One mirror that may come back is a reason to try again.
             Some(Err(_)) if matches!(problem, Problem::Temporary(_)) => {}
             Some(Err(newer)) => problem = newer,
@@ -99,15 +110,21 @@ pub(crate) async fn connect(
 /// whether another address is waiting.
 async fn ask(
     fetcher: &Fetcher,
+    failures: &Failures,
     candidate: Candidate,
     has_successor: bool,
     deadline: Instant,
 ) -> Result<Answer, Problem> {
-    let Candidate { url, listed_name, is_listed } = candidate;
+    let Candidate { url, listed_name, is_listed, route } = candidate;
     // An HLS station may want the cookies of its playlist with each segment.
     let fetcher = &fetcher.keeping_cookies();
     let request = Request::get(url).header("icy-metadata", "1");
-    let Ok(sent) = timeout_at(deadline, fetcher.send(request)).await else {
+    let sent = timeout_at(deadline, fetcher.send(request)).await;
+    if !is_listed && !matches!(sent, Ok(Ok(_))) {
+        // The whole station is out of reach, so the last failure was not its playlist's fault.
+        failures.forget();
+    }
+    let Ok(sent) = sent else {
         return Err(Problem::Temporary("the station does not answer".to_owned()));
     };
     let mut response = sent?.success()?;
@@ -119,16 +136,15 @@ async fn ask(
 
     match examined? {
         Body::Other => {
-            let list = read_list(&response, &start, is_listed)?;
+            let list = read_list(&response, &start, is_listed, &route)?;
             if let List::Addresses(candidates) = list {
                 return Ok(Answer::List(candidates));
             }
 
-            let opening = Hls::open(fetcher, response.url().clone(), &start);
-            let Ok(opened) = timeout_at(deadline, opening).await else {
-                return Err(Problem::Temporary("the station does not answer".to_owned()));
-            };
-            Ok(Answer::Stream(Stream { source: Source::Hls(Box::new(opened?)), listed_name }))
+            let url = response.url().clone();
+            let opening = Opening { fetcher, failures, url: &url, route, deadline };
+            let opened = opening.open(&start).await?;
+            Ok(Answer::Stream(Stream { source: Source::Hls(Box::new(opened)), listed_name }))
         }
         _ if body::is_file(&response) => Err(file_problem(is_listed)),
         Body::Unplayable(why) => Err(Problem::unplayable(why)),
@@ -143,7 +159,12 @@ async fn ask(
 }
 
 /// Reads a whole body without sound as a list, or says what else it is.
-fn read_list(response: &Response, bytes: &[u8], is_listed: bool) -> Result<List, Problem> {
+fn read_list(
+    response: &Response,
+    bytes: &[u8],
+    is_listed: bool,
+    route: &Route,
+) -> Result<List, Problem> {
     let base = response.url();
     let media_type = response.media_type();
     // Any line of text is a valid relative address, so those count only in what claims to be a
@@ -177,9 +198,14 @@ fn read_list(response: &Response, bytes: &[u8], is_listed: bool) -> Result<List,
         .iter()
         .flat_map(|station| station.addresses.iter().map(move |link| (link, &station.name)));
     // A link that can't be resolved is skipped, since another one may work.
-    let candidates = links.filter_map(|(link, name)| {
+    let candidates = links.enumerate().filter_map(|(index, (link, name))| {
         let url = address::resolve(base, link).ok()?;
-        Some(Candidate { url, listed_name: name.clone(), is_listed: true })
+        Some(Candidate {
+            url,
+            listed_name: name.clone(),
+            is_listed: true,
+            route: route.then(index),
+        })
     });
     Ok(List::Addresses(candidates.take(REQUESTS_MAX).collect()))
 }

@@ -1,24 +1,28 @@
 //! Fetches an HLS station's segments, and passes their sound to the decoder. Every playlist and
-//! segment is requested through the [`Fetcher`] and its rules.
+//! segment is requested through the [`Fetcher`](jam_fetch::Fetcher) and its rules.
 
 mod requests;
+mod variants;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_fetch::{Fetcher, Url};
-use jam_sender::hls::{self, Demuxer, HlsError, Playlist, Position, Resource, Segment};
+use jam_sender::hls::{self, Demuxer, HlsError, Numbering, Position, Resource, Segment};
 use jam_sender::{Decoding, Sender, has_sound};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::history::{History, Route};
 use super::problem::Problem;
 use requests::{Loaded, Requests};
+pub(super) use variants::Opening;
 
 /// Each request is made this often, while the sound that was fetched ahead plays on.
 const ATTEMPTS: u32 = 3;
 const RETRY_PAUSE: Duration = Duration::from_millis(700);
 /// A request may take this much longer than a segment plays.
 const REQUEST_GRACE: Duration = Duration::from_secs(4);
+/// A variant is too slow once fetching it has taken this much longer than playing it.
+const LAG_MAX: Duration = Duration::from_secs(4);
 /// These two bound the work for a playlist of huge or of countless segments.
 const BYTES_PER_SEC_MAX: f64 = 2_097_152.0;
 const SEGMENT_PAUSE_MIN: Duration = Duration::from_millis(50);
@@ -29,6 +33,11 @@ const EXAMINED_BYTES: usize = 64 << 10;
 pub(crate) struct Hls {
     requests: Requests,
     playlist: Loaded,
+    route: Route,
+    /// The bandwidth to look for if this variant is too slow. `None` if it is the smallest.
+    fallback_bandwidth: Option<u32>,
+    /// How much longer the latest segments took to fetch than they play.
+    lag: Duration,
     demuxer: Demuxer,
     /// The initialisation section that the demuxer has read.
     map: Option<Arc<Resource>>,
@@ -66,46 +75,23 @@ impl From<HlsError> for Problem {
 }
 
 impl Hls {
-    /// Opens the playlist `text`, which came from `url`. Of a master playlist, it takes the first
-    /// variant that can be played.
-    pub(super) async fn open(fetcher: &Fetcher, url: Url, text: &[u8]) -> Result<Self, Problem> {
-        let requests = Requests(fetcher.clone());
-        let links = match hls::parse(text)? {
-            Playlist::Media(media) => {
-                let playlist = Loaded::new(url.clone(), url, media, Instant::now());
-                return Self::examine(requests, playlist).await;
-            }
-            Playlist::Master(links) => links,
-        };
-
-        let mut problem = None;
-        for link in links {
-            match Self::open_variant(requests.clone(), &url, &link).await {
-                Ok(opened) => return Ok(opened),
-                // One variant that may come back is a reason to try again.
-                Err(newer @ Problem::Temporary(_)) => problem = Some(newer),
-                Err(newer) => problem = problem.or(Some(newer)),
-            }
-        }
-        Err(problem.unwrap_or_else(|| HlsError::NoSound.into()))
-    }
-
-    async fn open_variant(requests: Requests, base: &Url, link: &str) -> Result<Self, Problem> {
-        let url = jam_fetch::address::resolve(base, link)?;
-        // A variant that does not answer must leave time for the next one.
-        let playlist = requests::within(REQUEST_GRACE, requests.playlist(&url)).await?;
-        Self::examine(requests, playlist).await
-    }
-
     /// Fetches the segment with which playback starts, because only that shows the codec.
-    async fn examine(requests: Requests, playlist: Loaded) -> Result<Self, Problem> {
+    async fn examine(requests: Requests, playlist: Loaded, route: Route) -> Result<Self, Problem> {
         if playlist.media.has_ended {
             let why = "its HLS stream has ended, or is a recording; pipe a recording from ffmpeg to `jam live`";
             return Err(Problem::unplayable(why));
         }
 
-        let mut opened =
-            Self { requests, playlist, demuxer: Demuxer::default(), map: None, examined: None };
+        let mut opened = Self {
+            requests,
+            playlist,
+            route,
+            fallback_bandwidth: None,
+            lag: Duration::ZERO,
+            demuxer: Demuxer::default(),
+            map: None,
+            examined: None,
+        };
         let mut position = Position::default();
         let mut problem = Problem::Temporary("its HLS playlist has no segments".to_owned());
         for _ in 0..ATTEMPTS {
@@ -121,14 +107,25 @@ impl Hls {
         Err(problem)
     }
 
-    /// How long the sound may pause although the station works.
-    pub(super) fn longest_pause(&self) -> Duration {
-        self.playlist.media.longest_segment()
+    pub(super) fn route(&self) -> &Route {
+        &self.route
     }
 
-    /// Plays from `position` on, and returns why that has ended.
-    pub(super) async fn decode(mut self, sender: &Sender, position: &mut Position) -> Problem {
-        let mut first = self.next_sound(position).await;
+    /// How long the sound may pause although the station works. A playlist that counts anew may
+    /// have to advance twice before it is followed.
+    pub(super) fn longest_pause(&self) -> Duration {
+        self.playlist.media.longest_segment() * 2
+    }
+
+    /// Plays from the position in `history` on, and returns why that has ended.
+    pub(super) async fn decode(mut self, sender: &Sender, history: &mut History) -> Problem {
+        let numbering = match &history.followed {
+            Some(route) if *route != self.route => Numbering::Unknown,
+            _ => Numbering::Same,
+        };
+        history.position.reconnect(numbering);
+
+        let mut first = self.next_sound(history).await;
         loop {
             let sound = match first {
                 Ok(sound) => sound,
@@ -141,7 +138,7 @@ impl Hls {
                 }
             };
 
-            first = self.transfer(sound, &decoding, position).await;
+            first = self.transfer(sound, &decoding, history).await;
             if let Err(error) = decoding.finish().await {
                 return Problem::unplayable(error);
             }
@@ -156,11 +153,11 @@ impl Hls {
         &mut self,
         mut sound: Sound,
         decoding: &Decoding,
-        position: &mut Position,
+        history: &mut History,
     ) -> Result<Sound, Problem> {
         let format = hls::aac_format(&sound.frames);
         while decoding.push_with_title(sound.frames, sound.title).await {
-            sound = self.next_sound(position).await?;
+            sound = self.next_sound(history).await?;
             if sound.is_discontinuity && hls::aac_format(&sound.frames) != format {
                 return Ok(sound);
             }
@@ -168,34 +165,52 @@ impl Hls {
         Err(Problem::Temporary("the station's sound can't be decoded".to_owned()))
     }
 
+    /// The next sound that has not been played yet.
+    async fn next_sound(&mut self, history: &mut History) -> Result<Sound, Problem> {
+        let mut is_discontinuity = false;
+        loop {
+            let mut sound = self.next_available(history).await?;
+            is_discontinuity |= sound.is_discontinuity;
+            if history.position.record(sound.sequence, &sound.frames) {
+                sound.is_discontinuity = is_discontinuity;
+                return Ok(sound);
+            }
+        }
+    }
+
     /// One segment that can't be had is left out. A second one is a problem.
-    async fn next_sound(&mut self, position: &mut Position) -> Result<Sound, Problem> {
-        let segment = self.next_segment(position).await?;
+    async fn next_available(&mut self, history: &mut History) -> Result<Sound, Problem> {
+        let segment = self.next_segment(history).await?;
         if let Some(sound) = self.examined.take()
             && sound.sequence == segment.sequence
         {
             return Ok(sound);
         }
-        if let Ok(sound) = self.fetch_with_retries(&segment).await {
+        if let Ok(sound) = self.fetch_in_time(&segment, history).await? {
             return Ok(sound);
         }
 
-        let mut following = self.next_segment(position).await?;
+        let mut following = self.next_segment(history).await?;
         following.is_discontinuity = true;
-        self.fetch_with_retries(&following).await
+        self.fetch_in_time(&following, history).await?
     }
 
-    /// Reloads the playlist until it has a new segment.
-    async fn next_segment(&mut self, position: &mut Position) -> Result<Segment, Problem> {
+    /// Reloads the playlist until it has a new segment. Fails if it has stopped advancing.
+    async fn next_segment(&mut self, history: &mut History) -> Result<Segment, Problem> {
+        let began = Instant::now();
         let mut failures = 0;
         loop {
             let media = &self.playlist.media;
-            if let Some(segment) = position.advance(media) {
+            if let Some(segment) = history.position.advance(media) {
                 self.playlist.interval = media.reload_interval();
+                history.followed = Some(self.route.clone());
                 return Ok(segment);
             }
             if media.has_ended {
                 return Err(Problem::Temporary("the station has ended its stream".to_owned()));
+            }
+            if self.playlist.at > began + history.position.patience(media) {
+                return Err(Problem::Temporary("the station sends no sound".to_owned()));
             }
 
             sleep_until(self.playlist.at + self.playlist.interval).await;
@@ -215,6 +230,29 @@ impl Hls {
                 }
             }
         }
+    }
+
+    /// The outer error says that the link is too slow for this variant, and that there is another.
+    async fn fetch_in_time(
+        &mut self,
+        segment: &Segment,
+        history: &mut History,
+    ) -> Result<Result<Sound, Problem>, Problem> {
+        let Some(fallback_bandwidth) = self.fallback_bandwidth else {
+            return Ok(self.fetch_with_retries(segment).await);
+        };
+
+        let began = Instant::now();
+        let limit = (segment.duration + LAG_MAX).saturating_sub(self.lag);
+        let Ok(fetched) = timeout(limit, self.fetch_with_retries(segment)).await else {
+            history.failures.record_slow_link(fallback_bandwidth);
+            // The station has not stopped, so the next variant need not show that it advances.
+            history.followed = None;
+            return Err(Problem::Temporary("the station's sound arrives too slowly".to_owned()));
+        };
+
+        self.lag = (self.lag + began.elapsed()).saturating_sub(segment.duration);
+        Ok(fetched)
     }
 
     /// Any failure may pass: a cache answers with 404 until it has a new segment.

@@ -7,11 +7,11 @@ use jam_fetch::{Fetcher, Url};
 use jam_files::stations::readable;
 use jam_media::decode_text;
 use jam_proto::live::{Kind, NAME_BYTES_MAX};
-use jam_sender::hls::Position;
 use jam_sender::{POLL_INTERVAL, Sender};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::connect::{ANSWER_TIMEOUT, Source, Stream, connect};
+use super::history::{Failures, History};
 use super::problem::Problem;
 use super::receive::receive;
 
@@ -37,7 +37,7 @@ pub(crate) fn name_or_host(name: &str, url: &Url) -> String {
 
 async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, Problem> {
     let deadline = Instant::now() + ANSWER_TIMEOUT;
-    let stream = connect(fetcher, url.as_str(), ANSWER_TIMEOUT).await?;
+    let stream = connect(fetcher, url.as_str(), ANSWER_TIMEOUT, &Failures::default()).await?;
     let name = match &stream.source {
         Source::Http { response, .. } if stream.listed_name.is_empty() => {
             readable(&decode_text(response.header("icy-name").unwrap_or_default()))
@@ -53,7 +53,7 @@ async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, Problem> {
 /// so a stream that is only slow to decode passes.
 async fn expect_sound(stream: Stream, deadline: Instant) -> Result<(), Problem> {
     let sender = Sender::new(Kind::Station, Kind::Station.default_delay_ms(&[]));
-    let mut position = Position::default();
+    let mut history = History::default();
     let first_sound = async {
         while sender.written_frames() == 0 {
             sleep(POLL_INTERVAL).await;
@@ -61,7 +61,7 @@ async fn expect_sound(stream: Stream, deadline: Instant) -> Result<(), Problem> 
     };
 
     tokio::select! {
-        problem = receive(stream, &sender, &mut position) => match sender.written_frames() {
+        problem = receive(stream, &sender, &mut history) => match sender.written_frames() {
             0 => Err(problem),
             _ => Ok(()),
         },

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use jam_fetch::Response;
-use jam_sender::hls::Position;
 use jam_sender::{Decoding, Sender};
 use tokio::time::sleep;
 
 use super::batch::Batch;
 use super::body::title_interval;
 use super::connect::{Source, Stream};
+use super::history::History;
 use super::problem::Problem;
 
 /// This is above FLAC at 192 kHz. It bounds the work for a server that sends anything but sound.
@@ -17,19 +17,27 @@ const BYTES_PER_SEC_MAX: f64 = 1_048_576.0;
 /// A connection is given up after between one and two of these without sound.
 const SOUND_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Returns why the connection has ended. An HLS station goes on from `position`.
-pub(crate) async fn receive(stream: Stream, sender: &Sender, position: &mut Position) -> Problem {
-    let check_interval = match &stream.source {
-        Source::Http { .. } => SOUND_CHECK_INTERVAL,
-        Source::Hls(hls) => SOUND_CHECK_INTERVAL + hls.longest_pause(),
-    };
-    let decoding = async {
-        match stream.source {
-            Source::Http { response, start } => decode(*response, start, sender).await,
-            Source::Hls(hls) => hls.decode(sender, position).await,
+/// Returns why the connection has ended. An HLS station goes on from its `history`.
+pub(crate) async fn receive(stream: Stream, sender: &Sender, history: &mut History) -> Problem {
+    match stream.source {
+        Source::Http { response, start } => {
+            until_silence(decode(*response, start, sender), sender, SOUND_CHECK_INTERVAL).await
         }
-    };
+        Source::Hls(hls) => {
+            let route = hls.route().clone();
+            let check_interval = SOUND_CHECK_INTERVAL + hls.longest_pause();
+            let problem = until_silence(hls.decode(sender, history), sender, check_interval).await;
+            history.failures.record(&route);
+            problem
+        }
+    }
+}
 
+async fn until_silence(
+    decoding: impl Future<Output = Problem>,
+    sender: &Sender,
+    check_interval: Duration,
+) -> Problem {
     tokio::select! {
         problem = decoding => problem,
         () = silence(sender, check_interval) => {

@@ -27,13 +27,25 @@ const SEGMENT_FRAMES: usize = 50;
 const WINDOW_SEGMENTS: u128 = 8;
 /// The playlist names this segment, but the server does not have it.
 const MISSING: u128 = 7;
+/// Where the spare encoder starts to count.
+const SPARE_FIRST: u128 = 5000;
 
 struct Served {
     began: Instant,
     /// When the encoder stopped.
     stopped: Option<Instant>,
+    /// Whether the spare encoder has restarted, and counts from 0.
+    has_restarted: bool,
+    /// How long the main encoder's segments take to arrive.
+    segment_delay: Duration,
     /// The numbers of the segments that were requested.
     segments: Vec<u128>,
+}
+
+impl Served {
+    fn is_impaired(&self) -> bool {
+        self.stopped.is_some() || !self.segment_delay.is_zero()
+    }
 }
 
 struct Station {
@@ -44,7 +56,13 @@ struct Station {
 impl Station {
     async fn start(cluster: &Cluster) -> Self {
         let listener = cluster.listen_as(CLIENT).await;
-        let served = Served { began: Instant::now(), stopped: None, segments: Vec::new() };
+        let served = Served {
+            began: Instant::now(),
+            stopped: None,
+            has_restarted: false,
+            segment_delay: Duration::ZERO,
+            segments: Vec::new(),
+        };
         let served = Arc::new(watch::Sender::new(served));
         let shared = served.clone();
         let mut accepting = JoinSet::new();
@@ -77,7 +95,17 @@ async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> i
         sleep(Duration::from_secs(600)).await;
     }
 
-    let response = match body(path, &served) {
+    if path.starts_with("/live/") && path != "/live/list" {
+        let delay = served.borrow().segment_delay;
+        sleep(delay).await;
+    }
+
+    let unpacked_path = path.strip_prefix("/packed");
+    let response = match body(unpacked_path.unwrap_or(path), &served) {
+        Some(body) if unpacked_path.is_some() => {
+            let head = b"HTTP/1.0 200 OK\r\ncontent-encoding: deflate\r\n\r\n";
+            [head.to_vec(), deflated(&body)].concat()
+        }
         Some(body) => {
             let head = format!("HTTP/1.0 200 OK\r\ncontent-length: {}\r\n\r\n", body.len());
             [head.into_bytes(), body].concat()
@@ -87,7 +115,23 @@ async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> i
     connection.write_all(&response).await
 }
 
+/// One final block that is stored as it is (RFC 1951, 3.2.4).
+fn deflated(body: &[u8]) -> Vec<u8> {
+    let length = u16::try_from(body.len()).expect("a short body");
+    let mut block = vec![1_u8];
+    block.extend(length.to_le_bytes());
+    block.extend((!length).to_le_bytes());
+    block.extend_from_slice(body);
+    block
+}
+
 fn body(path: &str, served: &watch::Sender<Served>) -> Option<Vec<u8>> {
+    if path.starts_with("/segment?") {
+        return Some(segment());
+    }
+    if path == "/mirrors" {
+        return Some(b"#EXTM3U\nlive/list\nspare\n".to_vec());
+    }
     if let Some(number) = path.strip_prefix("/live/").and_then(|name| name.parse::<u128>().ok()) {
         served.send_modify(|served| served.segments.push(number));
         return (number != MISSING).then(segment);
@@ -104,7 +148,12 @@ fn body(path: &str, served: &watch::Sender<Served>) -> Option<Vec<u8>> {
             "#EXT-X-STREAM-INF:BANDWIDTH=1\ndead\n#EXT-X-STREAM-INF:BANDWIDTH=1\nlive/list"
                 .to_owned()
         }
+        "/two" => "#EXT-X-STREAM-INF:BANDWIDTH=4\nlive/list\n#EXT-X-STREAM-INF:BANDWIDTH=1\nspare"
+            .to_owned(),
         "/live/list" => window(&served.borrow()),
+        // Until it is needed, a reconnection must not end up there.
+        "/spare" if !served.borrow().is_impaired() => return None,
+        "/spare" | "/counting" => spare_window(&served.borrow()),
         "/encrypted" => "#EXT-X-KEY:METHOD=AES-128,URI=\"key\"\nlive/0".to_owned(),
         "/recording" => "live/0\n#EXT-X-ENDLIST".to_owned(),
         "/text" => "#EXTINF:2,\ntext".to_owned(),
@@ -126,6 +175,18 @@ fn window(served: &Served) -> String {
             lines += "#EXT-X-DISCONTINUITY\n";
         }
         lines += &format!("#EXTINF:1.8,Ann - Tide\n{number}\n");
+    }
+    lines
+}
+
+/// An encoder that never stops, and has its numbers only in the query.
+fn spare_window(served: &Served) -> String {
+    let offset = if served.has_restarted { 0 } else { SPARE_FIRST };
+    let title = if served.has_restarted { "Restarted" } else { "Spare" };
+    let first = offset + served.began.elapsed().as_millis() / SEGMENT_MS;
+    let mut lines = format!("#EXT-X-TARGETDURATION:2\n#EXT-X-MEDIA-SEQUENCE:{first}\n");
+    for number in first..first + WINDOW_SEGMENTS {
+        lines += &format!("#EXTINF:1.8,{title}\nsegment?n={number}\n");
     }
     lines
 }
@@ -162,6 +223,55 @@ async fn an_hls_station_outlasts_a_missing_segment_and_its_node_and_does_not_loo
     let newest = station.newest_requested();
     let since = station.served.borrow().segments[before..].to_vec();
     assert!(since.iter().filter(|number| **number == newest).count() <= 1, "{since:?}");
+}
+
+/// Plays `path`, and expects the title `before`. After the `change`, it expects the title `after`.
+async fn expect_titles(path: &str, before: &str, change: fn(&mut Served), after: &str) {
+    let allowed = format!("--allow-fetch={}", address(CLIENT));
+    let cluster = Cluster::start(1, &[allowed.as_str()]).await;
+    let station = Station::start(&cluster).await;
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    let _listener = listen(&at(&cluster, 1), &room, 1);
+    let stream = start(&cluster, &room, path).await;
+
+    let shows = async |expected: &str| title(&cluster, 1, &room, stream, 0).await == expected;
+    wait(before, async || shows(before).await.then_some(())).await;
+    station.served.send_modify(change);
+    wait(after, async || shows(after).await.then_some(())).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stopped_hls_playlist_gives_way_to_another_variant_or_mirror_also_if_compressed() {
+    for path in ["/two", "/packed/mirrors"] {
+        let stop = |served: &mut Served| served.stopped = Some(Instant::now());
+        expect_titles(path, "Ann - Tide", stop, "Spare").await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_hls_station_that_counts_anew_plays_on() {
+    expect_titles("/counting", "Spare", |served| served.has_restarted = true, "Restarted").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_hls_variant_that_arrives_too_slowly_gives_way_to_a_smaller_one() {
+    let slow_down = |served: &mut Served| served.segment_delay = Duration::from_secs(3);
+    expect_titles("/two", "Ann - Tide", slow_down, "Spare").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_hls_station_starts_with_a_smaller_variant_on_a_slow_link() {
+    let allowed = format!("--allow-fetch={}", address(CLIENT));
+    let cluster = Cluster::start(1, &[allowed.as_str()]).await;
+    let station = Station::start(&cluster).await;
+    station.served.send_modify(|served| served.segment_delay = Duration::from_secs(20));
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    let _listener = listen(&at(&cluster, 1), &room, 1);
+
+    let stream = start(&cluster, &room, "/two").await;
+    assert_eq!(title(&cluster, 1, &room, stream, 0).await, "Spare");
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,20 +1,21 @@
 //! Chooses among the variants of a master playlist.
 
-use super::attribute;
+use super::{Variant, attribute};
 
 /// Further variants and audio renditions are ignored.
 const ENTRIES_MAX: usize = 64;
-/// How many media playlists are worth trying.
-const LINKS_MAX: usize = 4;
+/// How many media playlists are worth trying. This allows for several qualities with backups.
+const VARIANTS_MAX: usize = 12;
 /// AAC-LC and MP3, by their names in RFC 6381.
 const BUILT_IN_CODECS: [&str; 5] = ["mp4a.40.2", "mp4a.40.34", "mp4a.69", "mp4a.6b", "mp3"];
 /// Both versions of HE-AAC.
 const FFMPEG_CODECS: [&str; 2] = ["mp4a.40.5", "mp4a.40.29"];
 const VIDEO_CODECS: [&str; 5] = ["avc", "hvc", "hev", "av01", "vp09"];
 
-struct Variant<'a> {
+struct Ranked<'a> {
     rank: Rank,
     link: &'a str,
+    bandwidth: u32,
 }
 
 /// The least is the most suitable.
@@ -41,8 +42,8 @@ struct Rendition<'a> {
     link: Option<&'a str>,
 }
 
-/// The links to try, in order. There are none in a media playlist.
-pub(super) fn links(lines: &[&str]) -> Vec<String> {
+/// The variants to try, in order. There are none in a media playlist.
+pub(super) fn variants(lines: &[&str]) -> Vec<Variant> {
     let mut renditions: Vec<Rendition> =
         lines.iter().copied().filter_map(audio_rendition).take(ENTRIES_MAX).collect();
     renditions.sort_by_key(|rendition| !rendition.is_default);
@@ -54,18 +55,18 @@ pub(super) fn links(lines: &[&str]) -> Vec<String> {
             pending = Some(attributes);
         } else if !line.starts_with('#') && variants.len() < ENTRIES_MAX {
             let Some(attributes) = pending.take() else { continue };
-            variants.push(variant(attributes, line, &renditions));
+            variants.push(ranked(attributes, line, &renditions));
         }
     }
     variants.sort_by_key(|variant| variant.rank);
 
-    let mut links: Vec<String> = Vec::new();
-    for variant in variants {
-        if links.len() < LINKS_MAX && !links.iter().any(|link| link == variant.link) {
-            links.push(variant.link.to_owned());
+    let mut distinct: Vec<Variant> = Vec::new();
+    for Ranked { link, bandwidth, .. } in variants {
+        if distinct.len() < VARIANTS_MAX && !distinct.iter().any(|known| known.link == link) {
+            distinct.push(Variant { link: link.to_owned(), bandwidth });
         }
     }
-    links
+    distinct
 }
 
 fn audio_rendition(line: &str) -> Option<Rendition<'_>> {
@@ -80,7 +81,7 @@ fn audio_rendition(line: &str) -> Option<Rendition<'_>> {
     })
 }
 
-fn variant<'a>(attributes: &str, link: &'a str, renditions: &[Rendition<'a>]) -> Variant<'a> {
+fn ranked<'a>(attributes: &str, link: &'a str, renditions: &[Rendition<'a>]) -> Ranked<'a> {
     let group = attribute(attributes, "AUDIO");
     let rendition = renditions.iter().find(|rendition| group.is_some() && rendition.group == group);
     let sound_link = rendition.and_then(|rendition| rendition.link);
@@ -99,8 +100,8 @@ fn variant<'a>(attributes: &str, link: &'a str, renditions: &[Rendition<'a>]) ->
         || VIDEO_CODECS.iter().any(|codec| codecs.contains(*codec));
     let has_video = names_video && sound_link.is_none();
     let bandwidth = attribute(attributes, "BANDWIDTH").and_then(|text| text.parse::<u32>().ok());
-    let bandwidth = i64::from(bandwidth.unwrap_or_default());
-    let cost = if has_video { bandwidth } else { -bandwidth };
+    let bandwidth = bandwidth.unwrap_or_default();
+    let cost = if has_video { i64::from(bandwidth) } else { -i64::from(bandwidth) };
 
-    Variant { rank: Rank { decoder, has_video, cost }, link: sound_link.unwrap_or(link) }
+    Ranked { rank: Rank { decoder, has_video, cost }, link: sound_link.unwrap_or(link), bandwidth }
 }

@@ -14,7 +14,7 @@ fn media(text: &str) -> Media {
 
 fn links(text: &str) -> Vec<String> {
     match parse(text.as_bytes()) {
-        Ok(Playlist::Master(links)) => links,
+        Ok(Playlist::Master(variants)) => variants.into_iter().map(|it| it.link).collect(),
         other => panic!("{other:?}"),
     }
 }
@@ -85,7 +85,7 @@ fn the_best_sound_that_needs_no_ffmpeg_and_no_video_comes_first() {
         #EXT-X-STREAM-INF:BANDWIDTH=900000,CODECS=\"avc1.4d401f, mp4a.40.2\"\nvideo\n\
         #EXT-X-STREAM-INF:AVERAGE-BANDWIDTH=999999,BANDWIDTH=64000\nlow\n\
         #EXT-X-STREAM-INF:BANDWIDTH=320000,CODECS=\"mp4a.40.2\"\nhigh\n";
-    assert_eq!(links(master), ["high", "low", "video", "plus"]);
+    assert_eq!(links(master), ["high", "low", "video", "plus", "dolby"]);
 }
 
 #[test]

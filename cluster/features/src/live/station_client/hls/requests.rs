@@ -74,6 +74,9 @@ pub(super) async fn within<T>(
     limit: Duration,
     request: impl Future<Output = Result<T, Problem>>,
 ) -> Result<T, Problem> {
-    let silent = |_| Problem::Temporary("the station does not answer".to_owned());
-    timeout(limit, request).await.map_err(silent)?
+    timeout(limit, request).await.map_err(|_| no_answer())?
+}
+
+pub(super) fn no_answer() -> Problem {
+    Problem::Temporary("the station does not answer".to_owned())
 }
