@@ -22,6 +22,7 @@ mod demand;
 mod derived;
 mod error;
 mod essential;
+mod extras;
 mod fetch;
 mod gc;
 mod gone;
@@ -59,6 +60,7 @@ use tonic::Status;
 use tonic::metadata::MetadataMap;
 
 pub use error::SongError;
+pub use extras::Extras;
 pub use mirror::{
     Data, Listing, Mirror, MirrorError, MirrorStore, MirrorTiming, ObjectMirror, Stored,
 };

@@ -16,6 +16,12 @@ pub const COVER_METADATA: &str = "jam-cover";
 /// The gRPC metadata by which a caller asks to count as a song's uploader, although they already
 /// have access to the song. They must upload the whole file.
 pub const AS_OWN_METADATA: &str = "jam-as-own";
+/// Metadata of an upload: the song's title in UTF-8, which applies if the file has none.
+pub const TITLE_METADATA: &str = "jam-title-bin";
+/// As [`TITLE_METADATA`], for the artist.
+pub const ARTIST_METADATA: &str = "jam-artist-bin";
+/// As [`TITLE_METADATA`], for the album.
+pub const ALBUM_METADATA: &str = "jam-album-bin";
 
 /// The files and folders that operating systems and NAS devices create.
 const LITTER: &[&str] = &[

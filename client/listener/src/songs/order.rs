@@ -29,6 +29,8 @@ pub struct Plan {
     pub files: Vec<PathBuf>,
     /// The titles that a playlist gives some of the files, by their index.
     pub titles: BTreeMap<usize, String>,
+    /// The names that apply to some of the files if their own tags lack them.
+    pub supplied: BTreeMap<PathBuf, Tags>,
     /// The cue track to cut from each file that is a disc image, by the file's index.
     pub tracks: BTreeMap<usize, cue::Track>,
     /// Cue sheets in a folder that can't be used.

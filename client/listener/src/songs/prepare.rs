@@ -10,7 +10,7 @@ use bytes::Bytes;
 use jam_files::convert::{Convertible, Ffmpeg, explain};
 use jam_files::location::is_web_address;
 use jam_files::{covers, cue, layout, names};
-use jam_media::{Details, Header, Limits, Refusal, Source};
+use jam_media::{Details, Header, Limits, Refusal, Source, Tags};
 use jam_proto::convert::cut_tag;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
@@ -43,6 +43,8 @@ pub struct Prepared {
     pub details: Result<Details, Refusal>,
     /// A picture, if the bytes to send have none.
     pub(crate) cover: Option<Bytes>,
+    /// The names that apply if the file's tags lack them.
+    pub(crate) supplied: Tags,
     pub lyrics: Option<Sidecar>,
     /// Whether the user must become its uploader, even if they may hear it already.
     pub as_own: bool,
@@ -74,11 +76,12 @@ impl Preparer {
     pub async fn prepare(&mut self, plan: &Plan, index: usize) -> Result<Prepared, Failure> {
         let path = plan.files[index].clone();
         let track = plan.tracks.get(&index).cloned();
+        let supplied = plan.supplied.get(&path).cloned().unwrap_or_default();
 
         // The preparer moves to the blocking thread, and comes back with the result.
         let mut preparer = std::mem::take(self);
         let work = tokio::task::spawn_blocking(move || {
-            let prepared = preparer.read(&path, track.as_ref());
+            let prepared = preparer.read(&path, track.as_ref(), supplied);
             (prepared, preparer)
         });
         let (prepared, preparer) =
@@ -90,7 +93,12 @@ impl Preparer {
     /// Prepares a file for its upload. It converts the file if necessary, finds a cover and lyrics,
     /// cuts out the `track` of a disc image, and hashes the result. It fails if the file changes
     /// meanwhile.
-    fn read(&mut self, original: &Path, track: Option<&cue::Track>) -> Result<Prepared, Failure> {
+    fn read(
+        &mut self,
+        original: &Path,
+        track: Option<&cue::Track>,
+        supplied: Tags,
+    ) -> Result<Prepared, Failure> {
         let before = check_file(original, track.is_some())?;
         // The limits apply to the tracks of an image, not to the whole.
         let limits = Limits { secs_max: if track.is_some() { u64::MAX } else { SONG_SECS_MAX } };
@@ -139,11 +147,22 @@ impl Preparer {
         }
 
         let name = names::display(original.file_name().unwrap_or_default());
-        let details = header.map(|header| titled(header.details, &name));
+        let details = header.map(|header| named(header.details, &supplied, &name));
         let lyrics = Sidecar::beside(original, track);
         // Only its uploader may give a song lyrics.
         let as_own = lyrics.is_some();
-        Ok(Prepared { as_own, lyrics, path, name, id, file, details, cover, _temporary: temporary })
+        Ok(Prepared {
+            as_own,
+            lyrics,
+            path,
+            name,
+            id,
+            file,
+            details,
+            cover,
+            supplied,
+            _temporary: temporary,
+        })
     }
 
     fn convert(
@@ -237,7 +256,18 @@ fn cut(image: &Path, track: &cue::Track, header: &Header) -> Result<NamedTempFil
     Ok(wav)
 }
 
-fn titled(mut details: Details, file_name: &str) -> Details {
+/// Fills in the missing names, as a node does.
+fn named(mut details: Details, supplied: &Tags, file_name: &str) -> Details {
+    for (own, other) in [
+        (&mut details.title, &supplied.title),
+        (&mut details.artist, &supplied.artist),
+        (&mut details.album, &supplied.album),
+    ] {
+        if own.is_empty() {
+            *own = other.clone().unwrap_or_default();
+        }
+    }
+
     if details.title.is_empty() {
         details.title = jam_media::title_from_file_name(file_name);
     }

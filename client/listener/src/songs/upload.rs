@@ -11,8 +11,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::Stream;
-use jam_files::names::{AS_OWN_METADATA, COVER_METADATA};
+use jam_files::names::{
+    ALBUM_METADATA, ARTIST_METADATA, AS_OWN_METADATA, COVER_METADATA, TITLE_METADATA,
+};
 use jam_link::Backoff;
+use jam_media::Tags;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
@@ -22,7 +25,7 @@ use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
-use tonic::metadata::MetadataValue;
+use tonic::metadata::{MetadataMap, MetadataValue};
 
 use crate::error::Failure;
 use crate::error::call_error::CallError;
@@ -87,6 +90,19 @@ fn request_as<T>(message: T, as_own: bool) -> tonic::Request<T> {
         request.metadata_mut().insert(AS_OWN_METADATA, MetadataValue::from_static("1"));
     }
     request
+}
+
+/// Adds the names for a file without tags. An older node ignores them, and uses the file's name.
+fn supply_tags(metadata: &mut MetadataMap, tags: &Tags) {
+    for (key, name) in [
+        (TITLE_METADATA, &tags.title),
+        (ARTIST_METADATA, &tags.artist),
+        (ALBUM_METADATA, &tags.album),
+    ] {
+        if let Some(name) = name {
+            metadata.insert_bin(key, MetadataValue::from_bytes(name.as_bytes()));
+        }
+    }
 }
 
 async fn have_as(
@@ -250,6 +266,7 @@ impl Upload<'_> {
         let chunks = chunks.map_err(|error| self.cannot_read(error))?;
 
         let mut request = request_as(chunks, self.song.as_own);
+        supply_tags(request.metadata_mut(), &self.song.supplied);
         if cover.is_some() {
             request.metadata_mut().insert(COVER_METADATA, MetadataValue::from_static("1"));
         }

@@ -8,8 +8,10 @@ use futures_util::stream::{self, Empty};
 use futures_util::{Stream, StreamExt, TryStreamExt};
 use jam_engine::net::responses::{attach_pieces, framed};
 use jam_engine::net::send_budget::Lines;
-use jam_files::names::{AS_OWN_METADATA, COVER_METADATA};
-use jam_media::Cover;
+use jam_files::names::{
+    ALBUM_METADATA, ARTIST_METADATA, AS_OWN_METADATA, COVER_METADATA, TITLE_METADATA,
+};
+use jam_media::{Cover, Tags};
 use jam_people::Requester;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::limits::{CHUNK_BYTES_MAX, REQUEST_BYTES_MAX};
@@ -18,8 +20,9 @@ use jam_proto::wire::v1::{
     DoubtReply, DoubtRequest, FetchChunk, FetchRequest, HaveReply, HaveRequest, UploadChunk,
     UploadReply,
 };
-use jam_songs::blobs::{Added, Blobs, Received, SongError};
+use jam_songs::blobs::{Added, Blobs, Extras, Purpose, Received, SongError};
 use tokio::time::timeout;
+use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::origin;
@@ -85,6 +88,7 @@ impl Songs for Service {
         let who = Requester::of(request.extensions());
         let as_own = request.metadata().contains_key(AS_OWN_METADATA);
         let has_cover = request.metadata().contains_key(COVER_METADATA);
+        let tags = supplied_tags(request.metadata());
 
         let mut chunks = request.into_inner();
         let Some(UploadChunk { start: Some(start), data }) = chunks.message().await? else {
@@ -103,16 +107,17 @@ impl Songs for Service {
         // With a cover, the data of the first message is that picture, and not part of the song.
         let (cover, data) =
             if has_cover { (Cover::from_picture(&data), Bytes::new()) } else { (None, data) };
+        let extras = Extras { cover, tags };
         let rest = chunks.map(|chunk| chunk.map(|chunk| chunk.data));
         let data = stream::iter([Ok(data)]).chain(rest);
 
         let Added { track, missing_frames } = match owes_proof(&who, start.id, as_own) {
             Some(upload) => {
-                let added = self.upload_with_proof(upload, start, data, cover).await?;
+                let added = self.upload_with_proof(upload, start, data, extras).await?;
                 who.uploaded(upload.track).await?;
                 added
             }
-            None => self.blobs.upload_with_cover(start, data, cover).await?,
+            None => self.blobs.upload_for(Purpose::Wanted, start, data, extras).await?,
         };
         Ok(Response::new(UploadReply { track: Some(track), missing_frames }))
     }
@@ -145,7 +150,7 @@ impl Service {
         upload: Upload,
         start: Received,
         mut data: impl Stream<Item = Result<Bytes, Status>> + Send + Unpin,
-        cover: Option<Cover>,
+        extras: Extras,
     ) -> Result<Added, SongError> {
         let mut offset = start.offset;
         let bytes = start.bytes;
@@ -155,7 +160,7 @@ impl Service {
         }
 
         let counted = (&mut data).inspect_ok(|chunk| proof.add(&mut offset, chunk));
-        let added = self.blobs.upload_with_cover(start, counted, cover).await;
+        let added = self.blobs.upload_for(Purpose::Wanted, start, counted, extras).await;
 
         // The store stops reading if it has the song already. The rest is needed only for the
         // proof.
@@ -171,6 +176,20 @@ impl Service {
         }
         added
     }
+}
+
+/// The names in the metadata of an upload. One that can't be decoded is left out.
+fn supplied_tags(metadata: &MetadataMap) -> Tags {
+    let text = |key: &str| {
+        let bytes = metadata.get_bin(key)?.to_bytes().ok()?;
+        String::from_utf8(bytes.to_vec()).ok()
+    };
+
+    let mut tags = Tags::default();
+    tags.title = text(TITLE_METADATA);
+    tags.artist = text(ARTIST_METADATA);
+    tags.album = text(ALBUM_METADATA);
+    tags
 }
 
 /// Returns the upload by which a person has to prove that they have a song, if they must. That is

@@ -18,6 +18,7 @@ use tonic::Status;
 use tracing::field::display;
 
 use super::ahead::EarlyCopies;
+use super::extras::{Extras, fill_names};
 use super::lock::BlobLock;
 use super::serve::ChunkStream;
 use super::validate::{EarlyValidation, Validated};
@@ -155,22 +156,22 @@ impl Blobs {
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
         cover: Option<Cover>,
     ) -> Result<Added, SongError> {
-        self.upload_for(Purpose::Wanted, start, data, cover).await
+        self.upload_for(Purpose::Wanted, start, data, Extras { cover, ..Extras::default() }).await
     }
 
-    /// As [`Blobs::upload_with_cover`]. A song that is copied ahead may stay deferred.
+    /// As [`Blobs::upload`], with extras. A song that is copied ahead may stay deferred.
     #[doc(hidden)]
     pub async fn upload_for(
         self: &Arc<Self>,
         purpose: Purpose,
         start: Received,
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
-        cover: Option<Cover>,
+        extras: Extras,
     ) -> Result<Added, SongError> {
         let began = Instant::now();
         let id = start.id;
         let bytes = start.bytes;
-        let uploaded = self.receive_and_commit(purpose, start, data, cover).await;
+        let uploaded = self.receive_and_commit(purpose, start, data, extras).await;
 
         let request = request::current().map(display);
         let took_ms = began.elapsed().as_millis() as u64;
@@ -192,7 +193,7 @@ impl Blobs {
         purpose: Purpose,
         start: Received,
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
-        cover: Option<Cover>,
+        extras: Extras,
     ) -> Result<Added, SongError> {
         start.check()?;
 
@@ -217,9 +218,10 @@ impl Blobs {
             None => self.receive(purpose, &start, data).await?,
         };
         let Inspected { mut track, mut extracted } = inspected;
+        fill_names(&mut track, &start.file_name, &extras.tags);
 
         let has_cover = extracted.files.iter().any(|file| file.name == "cover");
-        if !has_cover && let Some(cover) = cover {
+        if !has_cover && let Some(cover) = extras.cover {
             extracted.files.push(ExtractedFile { name: "cover", bytes: cover.bytes.into_vec() });
         }
         if let Some(file) = self.file(&hash).await {

@@ -22,7 +22,7 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{ItemDetails, SetCopy, VerifiedCopy, folder_change};
 use jam_proto::wire::peer::v1::{SourceItem, SourceItems};
-use jam_songs::blobs::{Purpose, Received, SongError};
+use jam_songs::blobs::{Extras, Purpose, Received, SongError};
 use jam_songs::progress::{Progress, Stage};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
@@ -311,7 +311,8 @@ impl Sources {
         });
 
         let start = Received { id, bytes, offset: 0, file_name, origin: None };
-        match self.blobs.upload_for(purpose, start, chunks.boxed(), cover).await {
+        let extras = Extras { cover, ..Extras::default() };
+        match self.blobs.upload_for(purpose, start, chunks.boxed(), extras).await {
             Ok(_) => Ok(id),
             Err(SongError::HashMismatch) => Err(Failure::Changed),
             Err(SongError::Unsupported(refusal)) => Err(refusal.into()),
