@@ -3,6 +3,7 @@
 
 mod broadcast;
 mod disposition;
+mod formats;
 mod names;
 mod scratch;
 mod yt_dlp;
@@ -85,7 +86,10 @@ impl Downloads {
                 output.remark(&format!(
                     "downloading from {host} with yt-dlp, up to {size} and for at most {minutes} minutes"
                 ));
-                yt_dlp::download(&fetcher, &url, &inner, SONG_BYTES_MAX).await
+                yt_dlp::download(&fetcher, &url, &inner, SONG_BYTES_MAX).await.map(|song| {
+                    plan.supplied.insert(song.path.clone(), song.tags);
+                    song.path
+                })
             } else {
                 output.remark(&format!("downloading {} from {host}", names::of_url(&url)));
                 download(&fetcher, url, &inner, SONG_BYTES_MAX).await

@@ -15,24 +15,26 @@ use super::is_radio_stream;
 
 /// The file in which yt-dlp describes what it is about to download, and the template for that.
 pub(super) const SOURCE_FILE: &str = "source";
-pub(super) const SOURCE_TEMPLATE: &str = "before_dl:%(.{url,protocol,duration})j";
+pub(super) const SOURCE_TEMPLATE: &str = "before_dl:%(.{url,protocol,duration,format_id})j";
 /// The head start of yt-dlp, because an address may be valid for only one request.
 const HEAD_START: Duration = Duration::from_secs(2);
 const PLAYLIST_BYTES_MAX: usize = 1 << 20;
 
+/// The format that yt-dlp has chosen.
 #[derive(Deserialize)]
-struct Source {
+pub(super) struct Source {
+    pub format_id: Option<String>,
     url: String,
     protocol: String,
     duration: Option<f64>,
 }
 
 impl Source {
-    fn read(folder: &Path) -> Option<Self> {
+    pub fn read(folder: &Path) -> Option<Self> {
         serde_json::from_slice(&std::fs::read(folder.join(SOURCE_FILE)).ok()?).ok()
     }
 
-    fn is_hls(&self) -> bool {
+    pub fn is_hls(&self) -> bool {
         self.protocol.starts_with("m3u8")
     }
 
