@@ -12,7 +12,7 @@
 //! | Fault injection | [`director`], through [`proxy_mesh`], [`links`] and [`machine`] |
 //! | Finding the leader | [`status_poller`] |
 //! | Merging all records into one history | [`gather`] |
-//! | Measurements | [`figures`], [`under_attack`], `between_stalls` |
+//! | Measurements | [`figures`], [`under_attack`], `between_stalls`, `contention` |
 //! | The verdict | [`verdict`], [`crate::promises`] |
 //! | The command line | [`command`], [`batch`] and its [`totals`], [`selftest`] |
 
@@ -22,6 +22,7 @@ mod backups;
 pub mod batch;
 mod between_stalls;
 pub mod command;
+mod contention;
 pub mod director;
 pub mod fault;
 pub mod figures;

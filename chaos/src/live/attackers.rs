@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 
+use super::contention::{Contention, Meter};
 use super::managed_node::ManagedNode;
 use crate::harness::attack::Attack;
 use crate::harness::cluster::program;
@@ -62,6 +63,7 @@ struct Running {
     attacked: Attacked,
     /// The CPU time of all nodes at the first sample, in seconds.
     baseline_secs: Option<f64>,
+    meter: Meter,
 }
 
 /// All attackers of a run.
@@ -70,6 +72,8 @@ pub struct Attackers {
     /// The key is the number of the fault.
     running: BTreeMap<usize, Running>,
     finished: Vec<Attacked>,
+    /// The contention during each finished attack.
+    contention: Vec<Contention>,
     last_sampled: Option<Instant>,
 }
 
@@ -88,6 +92,7 @@ impl Attackers {
         dir_and_now_ns: (&Path, i64),
     ) -> anyhow::Result<()> {
         let (dir, now_ns) = dir_and_now_ns;
+        let meter = Meter::start(now_ns);
         let name = attack.name();
         let path = dir.join(format!("attack-{number}-{name}.log"));
         let log = File::create(&path)?;
@@ -114,7 +119,8 @@ impl Attackers {
             peak_kib: 0,
             deeds: 0,
         };
-        self.running.insert(number, Running { child, log: path, attacked, baseline_secs: None });
+        let running = Running { child, log: path, attacked, baseline_secs: None, meter };
+        self.running.insert(number, running);
         Ok(())
     }
 
@@ -137,15 +143,20 @@ impl Attackers {
         }
     }
 
-    /// Samples the nodes' memory and CPU time, if an attack is running and a sample is due.
+    /// Samples the nodes' memory and CPU time, if an attack is running and a sample is due. The
+    /// waits for a processor come in short bursts, so they are sampled on every call.
     pub fn look<'a>(&mut self, managed_nodes: impl Iterator<Item = &'a ManagedNode>) {
+        let pids: Vec<u32> = managed_nodes.filter_map(ManagedNode::pid).collect();
+        for running in self.running.values_mut() {
+            running.meter.sample(&pids);
+        }
+
         let now = Instant::now();
         if self.running.is_empty() || self.last_sampled.is_some_and(|at| now < at + POLL_INTERVAL) {
             return;
         }
         self.last_sampled = Some(now);
 
-        let pids: Vec<u32> = managed_nodes.filter_map(ManagedNode::pid).collect();
         let max_kib = pids.iter().filter_map(|pid| memory_kib(*pid)).max().unwrap_or(0);
         let nodes_secs: f64 = pids.iter().filter_map(|pid| used_secs(*pid)).sum();
 
@@ -160,11 +171,12 @@ impl Attackers {
     /// Ends the attack of this fault, if there is one.
     ///
     /// # Errors
-    /// If the attacker can't be killed, or did nothing. An idle attacker shows nothing about how
-    /// the nodes withstand the attack.
+    /// If the attacker can't be killed, or did nothing although the machine had time for it. An
+    /// idle attacker shows nothing about how the nodes withstand the attack.
     pub fn end(&mut self, number: usize, now_ns: i64) -> anyhow::Result<()> {
         let Some(running) = self.running.remove(&number) else { return Ok(()) };
-        let Running { mut child, log, attacked, .. } = running;
+        let Running { mut child, log, attacked, meter, .. } = running;
+        let contention = meter.finish();
 
         let used_secs = used_secs(child.id()).unwrap_or(0.0);
         child.kill().and_then(|()| child.wait()).context("can't kill an attacker")?;
@@ -173,15 +185,25 @@ impl Attackers {
         // reported below.
         let printed = fs::read_to_string(&log).unwrap_or_default();
         let actions = printed.lines().filter_map(|line| line.parse().ok()).next_back().unwrap_or(0);
-        ensure!(actions > 0, "the attacker did nothing; {} may say why", log.display());
+        ensure!(
+            actions > 0 || contention.is_busy(),
+            "the attacker did nothing; {} may say why",
+            log.display()
+        );
 
         self.finished.push(Attacked { until_ns: now_ns, used_secs, deeds: actions, ..attacked });
+        self.contention.push(contention);
         Ok(())
     }
 
     /// The attacks that have finished.
     pub fn over(&self) -> &[Attacked] {
         &self.finished
+    }
+
+    /// Takes the contention during each attack of [`Self::over`].
+    pub(super) fn take_contention(&mut self) -> Vec<Contention> {
+        std::mem::take(&mut self.contention)
     }
 }
 

@@ -12,12 +12,12 @@ use super::figures::figures;
 use super::machine::doctor;
 use super::machine::journal::folder;
 use super::machine::tidy::tidy_orphans;
-use super::run::{Ran, run_with_figures};
+use super::run::{Measured, Ran, run_with_figures};
 use super::schedule::Schedule;
 use super::under_attack;
 use super::verdict::{Judgement, judge};
 use crate::history::output::print_line;
-use crate::report::{self, Facts, Figure};
+use crate::report::{self, Facts};
 
 /// How long the runtime's remaining tasks may take to end after a run.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -45,7 +45,8 @@ pub(super) fn perform(
     let begun = Instant::now();
     let result = runtime.block_on(run_until_interrupted(schedule, &dir, prints_progress));
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
-    let (Ran { history, heard, attacked, stalls }, guest_figures) = result?;
+    let (Ran { history, heard, attacked, stalls }, measured) = result?;
+    let Measured { guest_figures, contention } = measured;
 
     let mut facts = Facts {
         scenario: scenario.name.clone(),
@@ -65,7 +66,8 @@ pub(super) fn perform(
     };
 
     let is_calm = !stalls_of(&history).are_too_many();
-    let attacks = under_attack::measure(&history, &attacked, &scenario.budget, is_calm);
+    let attacks =
+        under_attack::measure_with(&history, &attacked, &contention, &scenario.budget, is_calm);
     facts.figures.extend(attacks.figures.into_iter().chain(guest_figures));
     facts.untold = attacks.untold;
     if !is_calm {
@@ -85,7 +87,7 @@ async fn run_until_interrupted(
     schedule: &Schedule,
     dir: &Path,
     prints_progress: bool,
-) -> anyhow::Result<(Ran, Vec<Figure>)> {
+) -> anyhow::Result<(Ran, Measured)> {
     let mut progress = |line: String| {
         if prints_progress {
             print_line(line);

@@ -10,6 +10,7 @@ use jam_cluster::node::record;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use super::attackers::Attacked;
+use super::contention::Contention;
 use super::director::Director;
 use super::machine::journal::{Journal, folder};
 use super::managed_node::ManagedNode;
@@ -45,6 +46,13 @@ pub struct Ran {
     pub stalls: usize,
 }
 
+/// The measurements of a run that can't be derived from its history.
+pub(super) struct Measured {
+    pub guest_figures: Vec<Figure>,
+    /// The contention during each attack.
+    pub contention: Vec<Contention>,
+}
+
 /// Runs a schedule, and writes all its files to `dir`. `progress` receives messages while it runs.
 ///
 /// # Errors
@@ -58,12 +66,12 @@ pub async fn run(
     Ok(ran)
 }
 
-/// Like [`run`], and also returns the figures that can't be derived from the history.
+/// Like [`run`], and also returns its further measurements.
 pub(super) async fn run_with_figures(
     schedule: &Schedule,
     dir: &Path,
     progress: &mut (dyn FnMut(String) + Send),
-) -> anyhow::Result<(Ran, Vec<Figure>)> {
+) -> anyhow::Result<(Ran, Measured)> {
     let journal = Journal::begin(&folder()?)?;
     // All times in the history count from this instant.
     let since = Since { begun_ns: monotonic_ns() };
@@ -103,10 +111,12 @@ pub(super) async fn run_with_figures(
             Ok(Vec::new())
         }
     };
-    let ((), figures) = tokio::try_join!(play(schedule, &mut stage, &since, progress), party)?;
+    let ((), guest_figures) =
+        tokio::try_join!(play(schedule, &mut stage, &since, progress), party)?;
 
+    let contention = stage.director.attackers.take_contention();
     let ran = finish(schedule, dir, stage, recorder, since, stall_detector).await?;
-    Ok((ran, figures))
+    Ok((ran, Measured { guest_figures, contention }))
 }
 
 /// Performs each step of the schedule when it is due, and supervises the processes, until the run's

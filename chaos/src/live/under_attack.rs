@@ -3,12 +3,17 @@
 //!
 //! Every request counts, whatever its outcome, because one that timed out hurts its client most.
 //! Only the requests that overlap a stall of the machine are left out of the latencies.
+//! No time is checked while other programs keep the processors busy.
+
+mod noise;
 
 use std::collections::BTreeMap;
 
+use self::noise::Noise;
 use super::announced::max_lead_ms;
 use super::attackers::Attacked;
 use super::between_stalls::stalls_of;
+use super::contention::Contention;
 use super::scenario::Budget;
 use crate::harness::attack::Attack;
 use crate::harness::stall_detector::Stalls;
@@ -59,6 +64,17 @@ pub fn measure(
     budget: &Budget,
     is_calm: bool,
 ) -> UnderAttack {
+    measure_with(history, attacked, &[], budget, is_calm)
+}
+
+/// Like [`measure`], with the contention during each attack.
+pub(super) fn measure_with(
+    history: &History,
+    attacked: &[Attacked],
+    contention: &[Contention],
+    budget: &Budget,
+    is_calm: bool,
+) -> UnderAttack {
     let mut results = UnderAttack::default();
     if attacked.is_empty() {
         return results;
@@ -66,6 +82,8 @@ pub fn measure(
 
     let requests = requests(history);
     let stalls = stalls_of(history);
+    let noise = Noise::new(&requests, attacked, contention);
+    let unknown = Contention::default();
     if !is_calm {
         results.untold.push("the machine stalled, so no times are checked".to_owned());
     }
@@ -79,17 +97,24 @@ pub fn measure(
         }
         results.add_resource_usage(&name, stretch, budget);
 
+        let contention = contention.get(index).unwrap_or(&unknown);
+        results.add_other_load(&name, contention);
+        let is_calm = is_calm && !contention.is_busy();
+
         let control = attacked[index..].iter().find(|later| later.attack == Attack::Burn);
         let control_p99_ms = control.and_then(|control| p99_ms(&requests, control));
         if control_p99_ms.is_none() {
             results.untold.push(format!("there is no control to compare {name} with"));
         }
-        let limit = match control_p99_ms {
-            Some(p99) if !is_control => {
-                Some(Limit { max: p99 * SLOWDOWN_MAX, is_checked: is_calm })
-            }
-            _ => None,
-        };
+
+        let mut limit = None;
+        if !is_control && let Some(control_p99_ms) = control_p99_ms {
+            let doubt =
+                if is_calm { noise.doubt(stretch, contention, control_p99_ms) } else { None };
+            let is_checked = is_calm && doubt.is_none();
+            limit = Some(Limit { max: control_p99_ms * SLOWDOWN_MAX, is_checked });
+            results.untold.extend(doubt.map(|why| format!("the latency during {name} {why}")));
+        }
 
         results.add_latency(&name, &requests, stretch, limit);
         results.add_recovery(&name, &requests, stretch, &stalls, is_calm);
@@ -120,6 +145,19 @@ impl UnderAttack {
                 "MiB",
                 Some(limit),
             );
+        }
+    }
+
+    /// Adds how much of the processors went to programs that are no part of the run.
+    fn add_other_load(&mut self, name: &str, contention: &Contention) {
+        if contention.processors == 0 {
+            return;
+        }
+
+        let percent = contention.others_share * 100.0;
+        self.add_figure(format!("load of other programs in {name}"), percent, "%", None);
+        if contention.is_busy() {
+            self.untold.push(format!("other programs took {percent:.0}% of the CPU during {name}"));
         }
     }
 

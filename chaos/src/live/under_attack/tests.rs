@@ -3,6 +3,7 @@
 use super::super::announced::tests::push_command;
 use super::*;
 use crate::history::Request;
+use crate::live::contention::Wait;
 
 const MS: i64 = 1_000_000;
 
@@ -145,4 +146,68 @@ fn memory_has_its_budget() {
     let large = Attacked { peak_kib: 3 << 20, ..attacked(Attack::Burn, 0) };
     let results = measure(&history, &[large], &Budget::default(), true);
     assert_eq!(missed(&results), ["memory of a node during burn, most"]);
+}
+
+/// Measures a flood, its control, and a later control. Their requests take `took_ms`.
+fn measure_flood(took_ms: [i64; 3], nodes_secs: f64, contention: Contention) -> UnderAttack {
+    let mut history = History::default();
+    for (from_ms, took_ms) in [0, 1000, 2000].into_iter().zip(took_ms) {
+        reads(&mut history, from_ms, took_ms, &Answer::NoRoom);
+    }
+    reads(&mut history, 3000, 10, &Answer::NoRoom);
+
+    let flood = Attacked { nodes_secs, ..attacked(Attack::Pings, 0) };
+    let all = [flood, attacked(Attack::Burn, 1000), attacked(Attack::Burn, 2000)];
+    measure_with(&history, &all, &[contention], &Budget::default(), true)
+}
+
+/// Two processors, for which a thread waits `waited_ms` in every 50 ms.
+fn two_processors(others_share: f64, waited_ms: i64) -> Contention {
+    let wait = |n: i64| Wait {
+        from_ns: n * 50 * MS,
+        until_ns: (n + 1) * 50 * MS,
+        waited_ns: waited_ms * MS,
+    };
+    Contention { processors: 2, others_share, waits: (0..20).map(wait).collect() }
+}
+
+fn assert_inconclusive(results: &UnderAttack, reason: &str) {
+    assert_eq!(missed(results), Vec::<&str>::new());
+    assert!(results.untold.join("; ").contains(reason), "{:?}", results.untold);
+}
+
+#[test]
+fn a_busy_machine_neither_passes_nor_fails() {
+    for took_ms in [10, 300] {
+        let results = measure_flood([took_ms, 10, 10], 0.3, two_processors(0.5, 0));
+        assert_inconclusive(&results, "other programs took 50% of the CPU during pings");
+    }
+}
+
+#[test]
+fn waits_for_a_processor_excuse_only_their_own_length() {
+    let results = measure_flood([40, 10, 10], 0.3, two_processors(0.05, 20));
+    assert_inconclusive(&results, "waited for a processor");
+
+    let results = measure_flood([300, 10, 10], 0.3, two_processors(0.05, 20));
+    assert_eq!(missed(&results), ["requests during pings, p99"]);
+
+    let results = measure_flood([25, 10, 10], 0.3, two_processors(0.05, 20));
+    assert!(missed(&results).is_empty() && results.untold.is_empty(), "{results:?}");
+}
+
+#[test]
+fn nodes_that_fill_the_processors_are_not_excused() {
+    let results = measure_flood([40, 10, 10], 0.7, two_processors(0.0, 20));
+    assert_eq!(missed(&results), ["requests during pings, p99"]);
+}
+
+#[test]
+fn a_disturbed_control_decides_only_clear_cases() {
+    let measure_idle = |took_ms| measure_flood(took_ms, 0.3, two_processors(0.0, 0));
+    assert_inconclusive(&measure_idle([40, 187, 10]), "its control was disturbed");
+    assert_inconclusive(&measure_idle([40, 10, 187]), "a control was as slow");
+
+    assert_eq!(measure_idle([20, 187, 10]).untold, Vec::<String>::new());
+    assert_eq!(missed(&measure_idle([300, 10, 187])), ["requests during pings, p99"]);
 }
