@@ -1,5 +1,8 @@
 //! Finds where a song becomes audible and where it falls silent.
 //!
+//! Sound is a level that lasts. The level of a short window is compared with the song's loudness,
+//! so the peaks of hiss do not count. Several windows in a row must reach it, so clicks do not.
+//!
 //! Only the silence and a little of the sound next to it are decoded, so a long song costs no more
 //! than a short one.
 
@@ -11,87 +14,229 @@ use jam_proto::loudness::Gain;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::Track;
 
-/// How much of the end is searched first. Each further part is twice as long, because seeking back
-/// may read the file from its start.
-const FIRST_PART_SECS: u64 = 10;
-/// A sample is silence if it is this far below the song's loudness, in hundredths of a dB.
-const SILENCE_BELOW: i32 = 4000;
+/// Windows of 5 ms are short enough to find the gaps in the crackle of a record.
+const WINDOWS_PER_SECOND: u32 = 200;
+/// A block of 100 ms is decoded at once. It holds two periods of the lowest audible tone, so its
+/// offset from zero is no part of the music.
+const BLOCK_WINDOWS: usize = 20;
+/// How many blocks of the end are searched first. Each further part is twice as long, because
+/// seeking back may read the file from its start.
+const FIRST_PART_BLOCKS: u64 = 100;
 /// The loudness that is assumed for a song without one, in hundredths of a LUFS.
 const DEFAULT_LOUDNESS: i32 = -1800;
-const BLOCK_FRAMES: usize = 4096;
 
-/// Searches a song for frames that have a sample above a threshold.
+/// Soft music, down to the end of a decay. The shortest notes last for about 50 ms.
+const SOFT: Criterion = Criterion { below_loudness: 4000, windows_min: 8 };
+/// A dry hit, as of a drumstick. A pop of up to 10 ms touches only three windows.
+const LOUD: Criterion = Criterion { below_loudness: 2000, windows_min: 4 };
+
+/// A stereo frame.
+type Frame = [f32; 2];
+
+/// One kind of sound: so many windows in a row whose RMS level is above a threshold.
+#[derive(Clone, Copy)]
+struct Criterion {
+    /// How far the threshold is below the song's loudness, in hundredths of a dB.
+    below_loudness: i32,
+    windows_min: u32,
+}
+
+/// What is measured of one window.
+struct Window {
+    /// The RMS level of both channels.
+    level: f32,
+    /// From the first to the last frame that has a sample above the threshold of [`SOFT`].
+    frames: Range<u64>,
+}
+
+/// The latest windows in a row that are above the threshold of a [`Criterion`].
+struct Run {
+    threshold: f32,
+    windows_min: u32,
+    windows: u32,
+    /// The frame at which they begin.
+    start: u64,
+}
+
+/// Searches a song for sound.
 struct Search {
     decoder: Decoder,
-    threshold: f32,
+    /// In hundredths of a LUFS.
+    loudness: i32,
+    window_frames: usize,
 }
 
 /// Measures the audible part of a track's file. Blocks.
 pub(crate) fn measure(source: Source, track: &Track) -> Result<Audible, Refusal> {
     let decoder = Decoder::open(source, track.frames, track.sample_rate)?;
     let loudness = track.loudness.as_ref().map_or(DEFAULT_LOUDNESS, |known| known.integrated);
-    let threshold = Gain(loudness.saturating_sub(SILENCE_BELOW)).factor();
-    let mut search = Search { decoder, threshold };
+    let window_frames = (track.sample_rate / WINDOWS_PER_SECOND).max(1) as usize;
+    let mut search = Search { decoder, loudness, window_frames };
 
-    let first = search.audible_frames(0..track.frames).next().unwrap_or(track.frames);
-    let end = search.audible_end(first, FIRST_PART_SECS * u64::from(track.sample_rate));
+    let blocks = track.frames.div_ceil(search.block_frames());
+    let first_sound = search.sounds(0..blocks).next();
+    let frames = match first_sound {
+        Some(first) => {
+            let first_block = first.start / search.block_frames();
+            first.start..search.audible_end(first_block..blocks).unwrap_or(first.end)
+        }
+        None => track.frames..track.frames,
+    };
+
     Ok(Audible {
-        from: Flicks::from_frames(first, track.sample_rate),
-        until: Flicks::from_frames(end, track.sample_rate),
+        from: Flicks::from_frames(frames.start, track.sample_rate),
+        until: Flicks::from_frames(frames.end, track.sample_rate),
     })
 }
 
 impl Search {
-    /// The frame after the last audible one. It searches backwards as far as frame `first`.
-    fn audible_end(&mut self, first: u64, mut part_frames: u64) -> u64 {
-        let mut end = self.decoder.frames();
-        while end > first {
-            let start = end.saturating_sub(part_frames).max(first);
-            if let Some(last) = self.audible_frames(start..end).last() {
-                return last + 1;
+    fn block_frames(&self) -> u64 {
+        (BLOCK_WINDOWS * self.window_frames) as u64
+    }
+
+    /// The frame after the last sound in `blocks`. It searches backwards.
+    fn audible_end(&mut self, blocks: Range<u64>) -> Option<u64> {
+        let mut part_blocks = FIRST_PART_BLOCKS;
+        let mut end = blocks.end;
+        while end > blocks.start {
+            let start = end.saturating_sub(part_blocks).max(blocks.start);
+            // The parts overlap by a block, because a short note may lie across their border.
+            if let Some(last) = self.sounds(start..blocks.end.min(end + 1)).last() {
+                return Some(last.end);
             }
 
             end = start;
-            part_frames *= 2;
+            part_blocks *= 2;
         }
-        first
+        None
     }
 
-    /// The audible ones among `frames`, in order. They are decoded as they are asked for.
-    fn audible_frames(&mut self, frames: Range<u64>) -> impl Iterator<Item = u64> {
-        let mut block = vec![0.0_f32; 2 * BLOCK_FRAMES];
-        let start = frames.start;
-        self.decoder.seek(start);
+    /// For each window in `blocks` that completes or continues a sound, the frames of that sound so
+    /// far. The blocks are decoded as they are asked for.
+    fn sounds(&mut self, blocks: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+        let mut soft = Run::new(SOFT, self.loudness);
+        let mut loud = Run::new(LOUD, self.loudness);
+        self.decoder.seek(blocks.start * self.block_frames());
 
-        frames.filter(move |frame| {
-            let index = ((frame - start) % BLOCK_FRAMES as u64) as usize;
-            if index == 0 {
-                self.decoder.read(&mut block);
-            }
-            block[2 * index..2 * index + 2].iter().any(|sample| sample.abs() > self.threshold)
+        blocks.flat_map(move |block| self.read_block(block)).filter_map(move |window| {
+            soft.add(&window);
+            loud.add(&window);
+            (soft.is_sound() || loud.is_sound()).then_some(soft.start..window.frames.end)
         })
     }
+
+    /// Decodes the next block, whose index is `block`, and measures its windows.
+    fn read_block(&mut self, block: u64) -> Vec<Window> {
+        let mut frames: Vec<Frame> = vec![[0.0; 2]; BLOCK_WINDOWS * self.window_frames];
+        let count = self.decoder.read(frames.as_flattened_mut());
+        let chunks: Vec<&[Frame]> = frames[..count].chunks(self.window_frames).collect();
+        let offset = [0, 1].map(|channel| dc_offset(&chunks, channel));
+
+        let threshold = SOFT.threshold(self.loudness);
+        let is_above = |frame: &Frame| frame.iter().any(|sample| sample.abs() > threshold);
+        let starts = (block * self.block_frames()..).step_by(self.window_frames);
+
+        let mut windows = Vec::with_capacity(chunks.len());
+        for (chunk, start) in chunks.into_iter().zip(starts) {
+            let first = chunk.iter().position(is_above).unwrap_or(0);
+            let end = chunk.iter().rposition(is_above).map_or(0, |last| last + 1);
+            // Where music begins within a block, its offset does not apply to the silence before.
+            let level = rms(chunk, offset).min(rms(chunk, [0.0; 2]));
+            windows.push(Window { level, frames: start + first as u64..start + end as u64 });
+        }
+        windows
+    }
+}
+
+impl Criterion {
+    fn threshold(self, loudness: i32) -> f32 {
+        Gain(loudness.saturating_sub(self.below_loudness)).factor()
+    }
+}
+
+impl Run {
+    fn new(criterion: Criterion, loudness: i32) -> Self {
+        let threshold = criterion.threshold(loudness);
+        Self { threshold, windows_min: criterion.windows_min, windows: 0, start: 0 }
+    }
+
+    fn add(&mut self, window: &Window) {
+        if self.windows == 0 {
+            self.start = window.frames.start;
+        }
+        self.windows = if window.level > self.threshold { self.windows + 1 } else { 0 };
+    }
+
+    fn is_sound(&self) -> bool {
+        self.windows >= self.windows_min
+    }
+}
+
+/// The median of the windows' means in one channel. A click would shift the mean of all samples.
+fn dc_offset(windows: &[&[Frame]], channel: usize) -> f32 {
+    let mut means = Vec::with_capacity(windows.len());
+    for window in windows {
+        let sum: f32 = window.iter().map(|frame| frame[channel]).sum();
+        means.push(sum / window.len() as f32);
+    }
+
+    means.sort_by(f32::total_cmp);
+    means.get(means.len() / 2).copied().unwrap_or(0.0)
+}
+
+/// The root mean square of the samples of both channels, without `offset`.
+fn rms(window: &[Frame], offset: Frame) -> f32 {
+    let power = |frame: &Frame| (frame[0] - offset[0]).powi(2) + (frame[1] - offset[1]).powi(2);
+    let sum: f32 = window.iter().map(power).sum();
+    (sum / (2 * window.len()) as f32).sqrt()
 }
 
 #[cfg(test)]
 mod tests {
+    use std::f32::consts::{SQRT_2, TAU};
     use std::io::Cursor;
 
     use jam_proto::wire::v1::Loudness;
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 
     const RATE: u32 = 8000;
-    const LOUD: i16 = 8000;
-    /// About 70 dB below full scale.
-    const HISS: i16 = 10;
 
-    /// Measures a mono WAV file of square waves. Each part is an amplitude and its seconds.
-    fn audible_secs(parts: &[(i16, u32)], loudness: Option<Loudness>) -> Range<f64> {
-        let wave = |(amplitude, secs): &(i16, u32)| {
-            [*amplitude, -*amplitude].into_iter().cycle().take((secs * RATE) as usize)
-        };
-        let samples: Vec<u8> = parts.iter().flat_map(wave).flat_map(i16::to_le_bytes).collect();
+    fn frames(ms: u32) -> usize {
+        (ms * RATE / 1000) as usize
+    }
+
+    /// The RMS level that is so many dB above the default loudness.
+    fn level(db: i32) -> f32 {
+        Gain(DEFAULT_LOUDNESS + 100 * db).factor()
+    }
+
+    fn silence(ms: u32) -> Vec<f32> {
+        vec![0.0; frames(ms)]
+    }
+
+    fn note(hz: f32, db: i32, ms: u32) -> Vec<f32> {
+        let amplitude = SQRT_2 * level(db);
+        (0..frames(ms)).map(|at| amplitude * (TAU * hz * at as f32 / RATE as f32).sin()).collect()
+    }
+
+    fn music(ms: u32) -> Vec<f32> {
+        note(400.0, 0, ms)
+    }
+
+    /// White noise whose peaks are 5 dB above its level.
+    fn hiss(db: i32, ms: u32) -> Vec<f32> {
+        let peak = 3.0_f32.sqrt() * level(db);
+        let mut random = StdRng::seed_from_u64(1);
+        (0..frames(ms)).map(|_| random.random_range(-peak..peak)).collect()
+    }
+
+    /// Measures a mono WAV file that consists of these parts, to the nearest 5 ms.
+    fn audible_ms(parts: &[Vec<f32>], loudness: Option<Loudness>) -> Range<i64> {
+        let to_bytes = |sample: &f32| ((sample * 32768.0).round() as i16).to_le_bytes();
+        let samples: Vec<u8> = parts.iter().flatten().flat_map(to_bytes).collect();
 
         let size = samples.len() as u32;
         let mut file = b"RIFF".to_vec();
@@ -106,28 +251,83 @@ mod tests {
         let track = Track { frames, sample_rate: RATE, loudness, ..Track::default() };
         let bytes = file.len() as u64;
         let audible = measure(jam_media::source(Cursor::new(file), bytes), &track).expect("a song");
-        audible.from.as_secs_f64()..audible.until.as_secs_f64()
+
+        let millis = |time: Flicks| 5 * (time.as_secs_f64() * 200.0).round() as i64;
+        millis(audible.from)..millis(audible.until)
+    }
+
+    /// Measures 1 s of music with `edge` before and after it, each between two seconds of silence.
+    fn audible_ms_between(edge: Vec<f32>) -> Range<i64> {
+        let padded = [silence(1000), edge, silence(1000)].concat();
+        audible_ms(&[padded.clone(), music(1000), padded], None)
     }
 
     #[test]
     fn a_song_without_silence_is_audible_throughout() {
-        assert_eq!(audible_secs(&[(LOUD, 3)], None), 0.0..3.0);
+        assert_eq!(audible_ms(&[music(3015)], None), 0..3015);
     }
 
     #[test]
     fn silence_of_any_length_is_left_out_at_the_ends_only() {
-        let parts = [(0, 35), (LOUD, 1), (0, 20), (LOUD, 2), (HISS, 75)];
-        assert_eq!(audible_secs(&parts, None), 35.0..58.0);
+        let parts = [silence(35_000), music(1000), silence(20_000), music(2000), silence(75_000)];
+        assert_eq!(audible_ms(&parts, None), 35_000..58_000);
+    }
+
+    #[test]
+    fn sound_with_an_offset_does_not_begin_before_its_time() {
+        let shifted: Vec<f32> = music(1060).into_iter().map(|sample| sample + 0.05).collect();
+        assert_eq!(audible_ms(&[silence(1020), shifted, silence(1000)], None), 1020..2080);
     }
 
     #[test]
     fn a_silent_song_has_no_audible_part() {
-        assert!(audible_secs(&[(0, 2)], None).is_empty());
+        assert!(audible_ms(&[silence(2000)], None).is_empty());
     }
 
     #[test]
     fn the_threshold_follows_the_loudness() {
         let quiet = Loudness { integrated: -5000, true_peak: -4500 };
-        assert_eq!(audible_secs(&[(0, 1), (HISS, 2), (0, 1)], Some(quiet)), 1.0..3.0);
+        let parts = [silence(1000), note(400.0, -50, 2000), silence(1000)];
+        assert_eq!(audible_ms(&parts, Some(quiet)), 1000..3000);
+    }
+
+    #[test]
+    fn clicks_crackle_and_hiss_are_silence() {
+        let clicks = |every_ms: u32, width: usize, height: f32| -> Vec<f32> {
+            let sample = |at: usize| if at % frames(every_ms) < width { height } else { 0.0 };
+            (0..frames(1000)).map(sample).collect()
+        };
+
+        for (name, edge) in [
+            ("a faint click", clicks(1000, 1, 0.03)),
+            ("a click at full scale", clicks(1000, 1, 1.0)),
+            ("pops", clicks(333, frames(8), 0.5)),
+            ("crackle", clicks(17, 2, 0.1)),
+            ("hiss", hiss(-43, 1000)),
+            ("an offset", vec![0.01; frames(1000)]),
+        ] {
+            assert_eq!(audible_ms_between(edge), 3000..4000, "{name}");
+        }
+    }
+
+    #[test]
+    fn short_soft_and_low_notes_are_kept() {
+        for (hz, db, ms) in [(400.0, -37, 50), (55.0, -33, 200), (1000.0, -10, 20)] {
+            let kept = 1000..4000 + 2 * i64::from(ms);
+            assert_eq!(audible_ms_between(note(hz, db, ms)), kept, "{hz} Hz");
+        }
+    }
+
+    #[test]
+    fn a_last_note_across_two_parts_of_the_search_is_kept() {
+        let parts = [music(1000), silence(975), note(400.0, -35, 50), silence(9975)];
+        assert_eq!(audible_ms(&parts, None), 0..2025);
+    }
+
+    #[test]
+    fn a_slow_swell_and_a_long_decay_are_kept_down_to_the_threshold() {
+        let decay: Vec<Vec<f32>> = (0..20).map(|step| note(400.0, -3 * step, 500)).collect();
+        let swell: Vec<Vec<f32>> = decay.iter().rev().cloned().collect();
+        assert_eq!(audible_ms(&[swell, decay].concat(), None), 3000..17_000);
     }
 }
