@@ -109,6 +109,8 @@ impl FeatureLevel {
     pub const MACHINES: Self = Self(23);
     /// A guest who has added songs is kept for a day after logging out.
     pub const LOGOUTS: Self = Self(23);
+    /// A sleep timer that waits for the end of a song also waits until the song has faded out.
+    pub const FADED_SLEEP: Self = Self(23);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(23);
 }

@@ -7,6 +7,7 @@ use crate::command::{Command, Rejection};
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode};
+use crate::level::FeatureLevel;
 use crate::room::Room;
 use crate::shard::features::View;
 use crate::shard::features::orders::RoomOrders;
@@ -40,9 +41,17 @@ impl Speakers {
         }
         let Some(room) = room_of_sleep(core, timer) else { return Some(at) };
 
-        let current = room.at(now.max(room.last_effective()));
+        let time = now.max(room.last_effective());
+        let current = room.at(time);
         let is_playing = current.playing && current.entry.is_some();
-        let song_end = if is_playing { current.until } else { None };
+        let mut song_end = if is_playing { current.until } else { None };
+
+        if core.level >= FeatureLevel::FADED_SLEEP {
+            // A timer that was set during a fade is for the song that fades in.
+            let running = room.tail_at(time).filter(|tail| tail.from > at);
+            let tail = running.or_else(|| room.tail_at(song_end?));
+            song_end = tail.map(|tail| tail.from + tail.length).or(song_end);
+        }
         Some(song_end.unwrap_or(at.max(room.last_effective()) + GRACE_PERIOD))
     }
 

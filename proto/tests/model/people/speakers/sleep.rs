@@ -1,10 +1,12 @@
 //! Sleep timers that the cluster keeps. Bob's room has played songs of 600 s since second 100.
 
 use jam_proto::command::Command;
+use jam_proto::crossfade::{self, Audible, Neighbours};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, PersonId};
 use jam_proto::level::FeatureLevel;
-use jam_proto::time::SharedTime;
+use jam_proto::rules::Setting;
+use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::speakers_change::Kind;
 use jam_proto::wire::log::v1::{RaiseLevel, SpeakersChange};
@@ -29,6 +31,23 @@ impl Bedroom {
         };
         assert_eq!(bedroom.change(BOB, Kind::Attach(speaker)), Ok(()));
         assert_eq!(bedroom.change(BOB, timer(after_secs, mutes)), Ok(()));
+        bedroom
+    }
+
+    /// Its timer waits for the first song, which fades out from second 690 to second 700.
+    fn fading(level: FeatureLevel, mutes: bool) -> Self {
+        let mut bedroom = Self::new(0, mutes);
+        bedroom.0.apply(Op::RaiseLevel(RaiseLevel { level: level.0 }));
+        bedroom.0.does(BOB, Command::Configure(Setting::Crossfade(Some(10))));
+
+        let shard = &bedroom.0.shard;
+        let playing = shard.room(&room()).expect("it is open");
+        let now = SharedTime::from_millis(100_000);
+        let songs = Neighbours::at(playing, shard.library(), now).expect("two songs");
+        let whole = Audible { from: Flicks::ZERO, until: Flicks::from_secs(600) };
+        let fade = songs.overlap(songs.gapless(|_| 0), whole, whole);
+
+        bedroom.0.apply(crossfade::operation(&room(), Some(fade)));
         bedroom
     }
 
@@ -93,6 +112,43 @@ fn the_end_of_the_song_follows_a_skip() {
     assert_eq!(bedroom.state(), (true, false, true));
     bedroom.end_at(799);
     assert_eq!(bedroom.state(), (false, false, false));
+}
+
+#[test]
+fn the_end_of_the_song_is_the_end_of_its_fade() {
+    for (mutes, asleep) in [(true, (true, true, false)), (false, (false, false, false))] {
+        let mut bedroom = Bedroom::fading(FeatureLevel::FADED_SLEEP, mutes);
+        bedroom.end_at(689);
+        assert_eq!(bedroom.state(), (true, false, true));
+
+        // The leader withdraws a plan that was carried out.
+        bedroom.0.now_secs = 691;
+        bedroom.0.apply(crossfade::operation(&room(), None));
+        bedroom.end_at(695);
+        assert_eq!(bedroom.state(), (true, false, true));
+
+        bedroom.end_at(699);
+        assert_eq!(bedroom.state(), asleep);
+    }
+}
+
+#[test]
+fn a_timer_that_is_set_during_a_fade_waits_for_the_incoming_song() {
+    let mut bedroom = Bedroom::fading(FeatureLevel::FADED_SLEEP, true);
+    bedroom.0.now_secs = 693;
+    assert_eq!(bedroom.change(BOB, timer(0, true)), Ok(()));
+
+    bedroom.end_at(699);
+    assert_eq!(bedroom.state(), (true, false, true));
+    bedroom.end_at(1_289);
+    assert_eq!(bedroom.state(), (true, true, false));
+}
+
+#[test]
+fn at_a_lower_level_the_timer_ends_at_the_handover() {
+    let mut bedroom = Bedroom::fading(FeatureLevel::RECORDINGS, true);
+    bedroom.end_at(689);
+    assert_eq!(bedroom.state(), (true, true, false));
 }
 
 fn room_entry(bedroom: &Bedroom, secs: i64) -> u64 {
