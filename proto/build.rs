@@ -51,6 +51,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".jam.log.v1.LogEntry.op.plays")
         .boxed(".jam.log.v1.ListPlan.arrangement")
         .boxed(".jam.v1.QueueRequest.arrangement")
+        .boxed(".jam.v1.Track.album_place")
         .boxed(".jam.v1.RoomSnapshot.rules")
         .boxed(".jam.v1.RoomSnapshot.live")
         .boxed(".jam.v1.RoomSnapshot.planned_fade")

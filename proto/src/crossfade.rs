@@ -3,14 +3,14 @@
 //! The plan is committed as an event, and the room checks that it fits. No rule of `apply` reads
 //! this module, so a change here needs no feature level.
 
+mod album_order;
 mod starts;
 #[cfg(test)]
 mod tests;
-mod track_number;
 
+use self::album_order::AlbumSong;
+pub use self::album_order::Metadata;
 pub use self::starts::{Outline, Starts, expected_end};
-pub use self::track_number::TrackNumber;
-use self::track_number::may_be_consecutive;
 use crate::event::Entry;
 pub use crate::fade::{Fade, SECS_MAX};
 use crate::ids::RoomCode;
@@ -74,14 +74,15 @@ pub fn must_upgrade(listener: &Listener) -> bool {
 
 /// Decides what a room needs at `now`. `is_held` says that it must not fade now, as while a
 /// listener [`must_upgrade`].
-pub fn next_step(room: &Room, library: &Library, now: SharedTime, is_held: bool) -> Step {
+pub fn next_step(room: &Room, metadata: &impl Metadata, now: SharedTime, is_held: bool) -> Step {
+    let library = metadata.library();
     let time = now.max(room.last_effective());
     let planned = room.planned_fade();
     // A plan that was carried out is withdrawn too. The event brings watchers that know no fades
     // a snapshot in which the next song has started.
     let without_plan = if planned.is_some() { Step::Withdraw } else { Step::Keep };
 
-    let Some(songs) = Neighbours::at(room, library, now) else { return without_plan };
+    let Some(songs) = Neighbours::at(room, metadata, now) else { return without_plan };
     if is_held || is_exempt(&songs.outgoing, library) || is_exempt(&songs.incoming, library) {
         return without_plan;
     }
@@ -102,12 +103,9 @@ pub fn is_exempt(entry: &Entry, library: &Library) -> bool {
 }
 
 /// Whether `incoming` follows `outgoing` on an album.
-fn continues_album(outgoing: &Entry, incoming: &Entry, library: &Library) -> bool {
-    let album = outgoing.from_album();
-    if album.is_none() || album != incoming.from_album() || outgoing.track == incoming.track {
-        return false;
-    }
-    may_be_consecutive(TrackNumber::of(outgoing, library), TrackNumber::of(incoming, library))
+fn continues_album(outgoing: &Entry, incoming: &Entry, metadata: &impl Metadata) -> bool {
+    let incoming = AlbumSong::of_entry(incoming, metadata);
+    AlbumSong::of_entry(outgoing, metadata).is_followed_by(&incoming, metadata.library())
 }
 
 /// The length of the fade between songs that are audible for so long.
@@ -117,12 +115,12 @@ fn fade_length(length_max: Flicks, outgoing: Flicks, incoming: Flicks) -> Flicks
 
 impl Neighbours {
     /// A room's current and next song at `now`, if its settings let them fade.
-    pub fn at(room: &Room, library: &Library, now: SharedTime) -> Option<Self> {
+    pub fn at(room: &Room, metadata: &impl Metadata, now: SharedTime) -> Option<Self> {
         let time = now.max(room.last_effective());
         let [outgoing, incoming] = room.neighbours_at(time)?;
         let length_max = Flicks::from_secs(room.settings().crossfade()?.into());
         let position = room.at(time).position;
-        let continues_album = continues_album(&outgoing, &incoming, library);
+        let continues_album = continues_album(&outgoing, &incoming, metadata);
         Some(Self { outgoing, incoming, continues_album, position, length_max })
     }
 

@@ -111,6 +111,8 @@ impl FeatureLevel {
     pub const LOGOUTS: Self = Self(23);
     /// A sleep timer that waits for the end of a song also waits until the song has faded out.
     pub const FADED_SLEEP: Self = Self(23);
+    /// A track has its place on its album, so that files outside the library have neighbours.
+    pub const ALBUM_PLACES: Self = Self(23);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(23);
 }

@@ -187,6 +187,17 @@ impl Library {
         self.ids_in(self.resolve(group)).filter_map(|id| self.items.get(&id))
     }
 
+    /// The items of a group whose ids are from `first` to `last`, which must not be lower.
+    pub(crate) fn items_in_range(
+        &self,
+        Group { kind, key }: Group,
+        first: ItemId,
+        last: ItemId,
+    ) -> impl Iterator<Item = &Item> {
+        let members = self.groups[kind as usize].range((key, first)..=(key, last));
+        members.filter_map(|(_, id)| self.items.get(id)).map(Arc::as_ref)
+    }
+
     pub(crate) fn is_in(&self, group: Group, id: ItemId) -> bool {
         self.groups[group.kind as usize].contains(&(group.key, id))
     }

@@ -90,14 +90,14 @@ impl PlanFades {
         now: SharedTime,
         is_held: bool,
     ) -> Option<Change<'a>> {
-        let fade = match crossfade::next_step(room, shard.library(), now, is_held) {
+        let fade = match crossfade::next_step(room, shard, now, is_held) {
             Step::Withdraw => None,
             // While a song is not measured, the plan that was carried out is withdrawn.
             Step::Plan(songs) => self.plan(shard, &songs),
             // A plan that came late can get its full length after a seek back.
             Step::Keep => {
                 let planned = room.planned_fade()?;
-                let fade = self.plan(shard, &Neighbours::at(room, shard.library(), now)?)?;
+                let fade = self.plan(shard, &Neighbours::at(room, shard, now)?)?;
                 Some(if fade.handover < planned.handover { fade } else { planned })
             }
         };

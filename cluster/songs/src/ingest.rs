@@ -11,6 +11,8 @@ use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::wire::v1::{self as wire, Track};
 use jam_world::{Cursor, File};
 
+use crate::album_place;
+
 /// The result of inspecting a valid song.
 pub(crate) struct Inspected {
     pub(crate) track: Track,
@@ -104,6 +106,7 @@ fn to_inspected(mut info: SongInfo, id: TrackId, bytes: u64, file_name: &str) ->
 /// Makes the track of an inspected song, as yet without derived files. A song without a title is
 /// named after its file.
 fn to_track(info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> Track {
+    let album_place = album_place::from_tags(&info.tags, file_name).map(Box::new);
     let title = info.tags.title.unwrap_or_else(|| title_from_file_name(file_name));
     Track {
         id: id.to_wire(),
@@ -124,5 +127,6 @@ fn to_track(info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> Track {
         rendered: false,
         explicit: false,
         estimated: false,
+        album_place,
     }
 }

@@ -5,6 +5,7 @@
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
+pub(crate) mod album_place;
 pub(crate) mod audible;
 pub mod blobs;
 pub mod context;

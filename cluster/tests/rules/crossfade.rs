@@ -27,7 +27,11 @@ const BYTES_PER_SECOND: usize = 16_000;
 
 /// A WAV file that is audible from second 3 to second 60.
 fn song_with_silence(sound: u32) -> Vec<u8> {
-    let mut file = song(sound, SONG_SECS, "");
+    tagged_song_with_silence(sound, "")
+}
+
+fn tagged_song_with_silence(sound: u32, tags: &str) -> Vec<u8> {
+    let mut file = song(sound, SONG_SECS, tags);
     let samples_from = file.len() - SONG_SECS as usize * BYTES_PER_SECOND;
     let samples = &mut file[samples_from..];
     samples.fill(0);
@@ -44,12 +48,16 @@ fn song_with_silence(sound: u32) -> Vec<u8> {
 
 /// A room that plays three songs, with a crossfade of 12 s.
 async fn fading_room(cluster: &Cluster) -> RoomCode {
+    fading_room_with_tags(cluster, [""; 3]).await
+}
+
+async fn fading_room_with_tags(cluster: &Cluster, tags: [&str; 3]) -> RoomCode {
     let mut session = Session::open(cluster, 1, 1).await;
     let room = create(cluster, &mut session, 1).await;
 
     let mut commands = vec![Command::Configure(Setting::Crossfade(Some(12)))];
-    for sound in 1..=3 {
-        let track = upload(cluster, 1, song_with_silence(sound)).await;
+    for (sound, tags) in (1..).zip(tags) {
+        let track = upload(cluster, 1, tagged_song_with_silence(sound, tags)).await;
         commands.push(Command::Enqueue { track, next: false, title: String::new() });
     }
     commands.push(Command::Play { entry: Some(EntryId(1)) });
@@ -103,6 +111,18 @@ async fn each_song_fades_into_the_next_at_their_audible_ends() {
     let unplanned = |room: &Room, now| room.planned_fade().is_none().then(|| room.at(now).entry);
     let last = wait_for(&cluster, &room, "the last song", unplanned).await;
     assert_eq!(last.map(|entry| entry.id), Some(EntryId(3)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn added_files_of_one_album_fade_unless_their_numbers_follow_each_other() {
+    let cluster = Cluster::start(1, &[]).await;
+    let tags = ["TALB=Café|TRCK=9", "TALB=Café|TRCK=2", "TALB=CAFE|TRCK=3"];
+    let room = fading_room_with_tags(&cluster, tags).await;
+    let _player = player(&cluster, 1, &room, FeatureLevel::CURRENT);
+
+    assert_is_between_the_audible_ends(plan_after(&cluster, &room, 1).await);
+    sleep(Duration::from_secs(30)).await;
+    assert_eq!(plan_after(&cluster, &room, 2).await.length, Flicks::ZERO);
 }
 
 #[tokio::test(start_paused = true)]

@@ -3,10 +3,10 @@
 //! Only the next fade is planned. Each later one counts with the length that the setting and the
 //! two songs allow, but the silence that it will leave out is not known yet.
 
-use super::track_number::{TrackNumber, may_be_consecutive};
+use super::album_order::{AlbumSong, Metadata};
 use super::{Audible, Step, fade_length, is_exempt, next_step};
 use crate::event::Entry;
-use crate::library::Library;
+use crate::library::{Item, Library};
 use crate::room::Room;
 use crate::time::{Flicks, SharedTime};
 
@@ -40,18 +40,16 @@ pub fn expected_end(
 pub struct Outline {
     /// The song's length.
     pub length: Flicks,
-    /// The title of its album. It may be empty.
-    pub album: String,
-    /// Where it stands on that album, if that is known.
-    pub number: Option<TrackNumber>,
     /// Whether it is an announcement or an episode.
-    pub is_exempt: bool,
+    is_exempt: bool,
+    on_album: AlbumSong,
 }
 
 /// Adds up the waiting songs of a room. Times count from when the first one starts, which is at
 /// [`Room::end_of`] the current song.
 #[derive(Clone, Debug)]
-pub struct Starts {
+pub struct Starts<'a> {
+    library: &'a Library,
     /// It is zero if the room does not fade.
     fade_max: Flicks,
     /// The position at which the next song to be added starts.
@@ -62,22 +60,32 @@ pub struct Starts {
 
 impl Outline {
     /// The outline of a queue entry.
-    pub fn of(entry: &Entry, library: &Library) -> Self {
-        let album = entry.album.clone();
-        let number = TrackNumber::of(entry, library);
-        Self { length: entry.length(), album, number, is_exempt: is_exempt(entry, library) }
+    pub fn of(entry: &Entry, metadata: &impl Metadata) -> Self {
+        Self {
+            length: entry.length(),
+            is_exempt: is_exempt(entry, metadata.library()),
+            on_album: AlbumSong::of_entry(entry, metadata),
+        }
     }
 
-    fn fades_into(&self, next: &Self) -> bool {
-        let share_album = !self.album.is_empty() && self.album == next.album;
-        let continues_album = share_album && may_be_consecutive(self.number, next.number);
-        !(self.is_exempt || next.is_exempt || continues_album)
+    /// The outline of a song of the library that has no entry yet.
+    pub fn of_item(item: &Item, library: &Library) -> Self {
+        let details = item.details();
+        Self {
+            length: Flicks::from_millis(details.length_ms.into()),
+            is_exempt: library.is_spoken(item.id),
+            on_album: AlbumSong::of_item(item, &details, library),
+        }
+    }
+
+    fn fades_into(&self, next: &Self, library: &Library) -> bool {
+        !(self.is_exempt || next.is_exempt || self.on_album.is_followed_by(&next.on_album, library))
     }
 }
 
-impl Starts {
+impl<'a> Starts<'a> {
     /// Begins after the song that is current at `time`.
-    pub fn new(room: &Room, library: &Library, time: SharedTime) -> Self {
+    pub fn new(room: &Room, library: &'a Library, time: SharedTime) -> Self {
         // Songs that could fade and have no plan show that the leader plans none, as while an old
         // player listens.
         let has_exempt = |songs: [Entry; 2]| songs.iter().any(|song| is_exempt(song, library));
@@ -86,13 +94,14 @@ impl Starts {
         let secs = if fades { room.settings().crossfade().unwrap_or(0) } else { 0 };
 
         let position = room.at(time).entry.map_or(Flicks::ZERO, |entry| room.start_after(&entry));
-        Self { fade_max: Flicks::from_secs(secs.into()), position, last: None, end: Flicks::ZERO }
+        let fade_max = Flicks::from_secs(secs.into());
+        Self { library, fade_max, position, last: None, end: Flicks::ZERO }
     }
 
     /// Adds the next song, and returns when it starts.
     pub fn add(&mut self, song: Outline) -> Flicks {
         let overlap = match &self.last {
-            Some(last) if last.fades_into(&song) => {
+            Some(last) if self.fade_max > Flicks::ZERO && last.fades_into(&song, self.library) => {
                 fade_length(self.fade_max, last.length, song.length)
             }
             _ => Flicks::ZERO,

@@ -10,7 +10,7 @@ use crate::library::{Item, ItemId};
 use crate::live::{self, Change, Live};
 use crate::loudness::Gain;
 use crate::rules::Setting;
-use crate::wire::v1::Track;
+use crate::wire::v1::{AlbumPlace, Track};
 
 const NOT_HELD: bool = false;
 
@@ -49,16 +49,70 @@ fn library_with_episode(id: u8) -> Library {
     library
 }
 
-/// A library in which the songs from 1 on have these discs and numbers.
-fn library_with_numbers(numbers: [(u32, u32); 2]) -> Library {
+/// A library in which the songs from 1 on are an album, and have these discs and numbers.
+fn library_with_numbers(numbers: &[(u32, u32)]) -> Library {
     let mut library = Library::default();
-    for ((disc, number), id) in numbers.into_iter().zip(1_u8..) {
-        let details = log::ItemDetails { disc, number, ..Default::default() };
-        let mut item = Item::new(ItemId(id.into()), details.encode_to_vec().into(), 0);
-        item.track = Some(TrackId([id; 32]));
-        library.put(item.id, Some(item));
+    for ((disc, number), id) in numbers.iter().copied().zip(1_u8..) {
+        put_song(
+            &mut library,
+            id,
+            log::ItemDetails { album_key: 1, disc, number, ..Default::default() },
+        );
     }
     library
+}
+
+fn put_song(library: &mut Library, id: u8, details: log::ItemDetails) {
+    let mut item = Item::new(ItemId(id.into()), details.encode_to_vec().into(), 0);
+    item.track = Some(TrackId([id; 32]));
+    library.put(item.id, Some(item));
+}
+
+/// The places of the tracks from 1 on, and a library that need not have them.
+struct Uploads {
+    places: Vec<AlbumPlace>,
+    library: Library,
+}
+
+impl Uploads {
+    /// The tracks are an album, and have these discs and numbers.
+    fn with_numbers(numbers: &[(u32, u32)]) -> Self {
+        let place =
+            |&(disc, number): &(u32, u32)| AlbumPlace { title_key: 1, artist_key: 0, disc, number };
+        Self { places: numbers.iter().map(place).collect(), library: Library::default() }
+    }
+}
+
+impl Metadata for Uploads {
+    fn library(&self) -> &Library {
+        &self.library
+    }
+
+    fn album_place(&self, track: TrackId) -> Option<&AlbumPlace> {
+        self.places.get(usize::from(track.0[0]) - 1)
+    }
+}
+
+/// Whether two songs stay gapless. The plan and the waiting times must agree on that.
+fn is_gapless(metadata: &impl Metadata, first: Entry, second: Entry) -> bool {
+    let is_planned = continues_album(&first, &second, metadata);
+    let outline = |entry: &Entry| Outline::of(entry, metadata);
+
+    let mut room = room_of(vec![song(100, ""), song(101, "")]);
+    plan(&mut room, 1);
+    let mut starts = Starts::new(&room, metadata.library(), at(1));
+    starts.add(outline(&first));
+    let first_end = starts.end();
+
+    assert_eq!(starts.add(outline(&second)) == first_end, is_planned);
+    is_planned
+}
+
+/// All pairs among the first `count` songs that stay gapless. Each spells its album differently.
+fn gapless_pairs(metadata: &impl Metadata, count: u8) -> Vec<[u8; 2]> {
+    let entry = |id: u8| song(id, &id.to_string());
+    let pairs = (1..=count).flat_map(|first| (1..=count).map(move |second| [first, second]));
+    pairs.filter(|[first, second]| is_gapless(metadata, entry(*first), entry(*second))).collect()
 }
 
 /// A room that plays from second 0 on, with a crossfade of 4 s.
@@ -181,26 +235,62 @@ fn a_waiting_time_leaves_out_a_fade_that_is_about_to_be_planned() {
 }
 
 #[test]
-fn songs_of_one_album_fade_unless_they_may_follow_each_other_on_it() {
-    let room = room_of(vec![song(1, "Hits"), song(2, "Hits")]);
-    let fades = |numbers| {
-        let songs = Neighbours::at(&room, &library_with_numbers(numbers), at(1));
-        fade_of(&songs.expect("there are two songs")).length > Flicks::ZERO
+fn library_songs_and_uploads_have_the_same_neighbours() {
+    let check = |numbers: &[(u32, u32)], expected: &[[u8; 2]]| {
+        let count = numbers.len() as u8;
+        assert_eq!(gapless_pairs(&library_with_numbers(numbers), count), expected, "{numbers:?}");
+        assert_eq!(gapless_pairs(&Uploads::with_numbers(numbers), count), expected, "{numbers:?}");
     };
 
-    for numbers in [[(0, 3), (1, 4)], [(1, 12), (2, 1)], [(1, 12), (2, 13)], [(1, 7), (1, 0)]] {
-        assert!(!fades(numbers), "{numbers:?}");
-    }
-    for numbers in [[(1, 3), (1, 5)], [(1, 4), (1, 3)], [(1, 3), (2, 7)], [(2, 9), (1, 1)]] {
-        assert!(fades(numbers), "{numbers:?}");
-    }
+    check(&[(1, 4), (1, 9), (0, 3), (1, 2)], &[[3, 1], [4, 3]]);
+    check(&[(1, 11), (1, 12), (2, 1), (2, 2)], &[[1, 2], [2, 3], [3, 4]]);
+    check(&[(1, 12), (2, 13), (3, 7)], &[[1, 2]]);
+    // Missing and equal numbers leave the order of the files.
+    check(&[(0, 0); 4], &[[1, 2], [2, 3], [3, 4]]);
+    check(&[(1, 2); 4], &[[1, 2], [2, 3], [3, 4]]);
+    check(&[(1, 0), (1, 0), (2, 0), (2, 0)], &[[1, 2], [2, 3], [3, 4]]);
+}
+
+#[test]
+fn albums_that_the_library_keeps_apart_fade_although_they_share_a_title() {
+    let mut library = library_with_numbers(&[(1, 1)]);
+    put_song(&mut library, 2, log::ItemDetails { album_key: 2, number: 2, ..Default::default() });
+    assert!(!is_gapless(&library, song(1, "Hits"), song(2, "Hits")));
+}
+
+#[test]
+fn other_albums_and_other_encodings_do_not_separate_neighbours() {
+    let mut library = library_with_numbers(&[(0, 0); 4]);
+    let encoding = Some(log::Encoding { song: 1, quality: 1 });
+    put_song(&mut library, 2, log::ItemDetails { album_key: 1, encoding, ..Default::default() });
+    put_song(&mut library, 3, log::ItemDetails { album_key: 2, ..Default::default() });
+    assert_eq!(gapless_pairs(&library, 4), [[1, 4], [2, 4]]);
+}
+
+#[test]
+fn an_upload_can_follow_a_library_song_unless_their_album_artists_differ() {
+    let mut uploads = Uploads::with_numbers(&[(1, 1), (1, 2)]);
+    uploads.library = library_with_numbers(&[(1, 1)]);
+    uploads.places[0].artist_key = 7;
+    assert_eq!(gapless_pairs(&uploads, 2), [[1, 2]]);
+
+    uploads.places[1].artist_key = 8;
+    assert!(gapless_pairs(&uploads, 2).is_empty());
+}
+
+#[test]
+fn songs_without_a_place_go_by_their_titles_and_the_order_of_adding() {
+    let library = Library::default();
+    assert!(is_gapless(&library, song(1, "Live In Lisbon"), song(2, "Live in Lisbon")));
+    assert!(!is_gapless(&library, song(2, "Live in Lisbon"), song(1, "Live in Lisbon")));
+    assert!(!is_gapless(&library, song(1, ""), song(2, "")));
 }
 
 #[test]
 fn waiting_times_leave_out_the_fades_of_a_shuffled_album() {
     let mut room = room_of(vec![song(3, ""), song(1, "Hits"), song(2, "Hits")]);
     plan(&mut room, 1);
-    assert_eq!(start_secs(&room, &library_with_numbers([(1, 8), (1, 2)])), [0.0, 54.0]);
+    assert_eq!(start_secs(&room, &library_with_numbers(&[(1, 8), (1, 2)])), [0.0, 54.0]);
 }
 
 #[test]

@@ -32,6 +32,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
         Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
+        Op::RegisterTrack(register) if has_album_place(register) => FeatureLevel::ALBUM_PLACES,
         Op::RegisterTrack(register) if is_estimated(register) => FeatureLevel::MASTERED,
         Op::RegisterTrack(register) if has_album_artist(register) => FeatureLevel::NAMED,
         Op::OpenSession(open) if !open.origin.is_empty() => FeatureLevel::GUARDED,
@@ -108,6 +109,10 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
         FeatureLevel::FIRST
     };
     by_kind.max(by_fields)
+}
+
+fn has_album_place(register: &log::RegisterTrack) -> bool {
+    register.track.as_ref().is_some_and(|track| track.album_place.is_some())
 }
 
 fn is_estimated(register: &log::RegisterTrack) -> bool {

@@ -298,6 +298,12 @@ mod largest {
             rendered: true,
             explicit: true,
             estimated: true,
+            album_place: Some(Box::new(wire::AlbumPlace {
+                title_key: u64::MAX,
+                artist_key: u64::MAX,
+                disc: u32::MAX,
+                number: u32::MAX,
+            })),
         }
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::author::{Author, User};
-use jam_proto::crossfade::{Outline, Starts, TrackNumber};
+use jam_proto::crossfade::{Outline, Starts};
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
@@ -244,24 +244,16 @@ impl View {
         let library = self.state.library();
         if let Some(entry) = self.entry_of(row) {
             // Waiting times are sums of the lengths that rows show.
-            let length = Flicks::from_millis(entry.length().as_nanos() / 1_000_000);
-            return Some(Outline { length, ..Outline::of(entry, library) });
+            let mut outline = Outline::of(entry, &self.state);
+            outline.length = Flicks::from_millis(entry.length().as_nanos() / 1_000_000);
+            return Some(outline);
         }
 
         let item = library.item(row.item?)?;
         if !ItemState::is_playable(self.state.state_of(item)) {
             return None;
         }
-
-        let details = item.details();
-        let length = Flicks::from_millis(details.length_ms.into());
-        let number = TrackNumber::from_details(&details);
-        Some(Outline {
-            length,
-            album: details.album,
-            number,
-            is_exempt: library.is_spoken(item.id),
-        })
+        Some(Outline::of_item(item, library))
     }
 }
 

@@ -10,6 +10,7 @@ use jam_engine::task::on_runtime::in_own_task;
 use jam_engine::task::request;
 use jam_media::Cover;
 use jam_proto::ids::{ContentHash, TrackId};
+use jam_proto::level::FeatureLevel;
 use jam_proto::limits::{CHUNK_BYTES_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1::{FetchRequest, Track};
@@ -228,6 +229,10 @@ impl Blobs {
             let bytes = track.bytes;
             track.explicit = self.blocking(move || Ok(ingest::is_explicit(file, bytes))).await?;
         }
+        if self.cluster.state().is_none_or(|state| state.level() < FeatureLevel::ALBUM_PLACES) {
+            track.album_place = None;
+        }
+
         let missing_frames = extracted.missing_frames;
         track.derived = self.keep_extracted(extracted.files).await?;
 
