@@ -24,6 +24,8 @@ pub struct RenderedBlock {
     pub fade_out: Option<FadeOut>,
     /// The player's state during this block.
     pub state: PlayerState,
+    /// Whether it has the outgoing song of a fade, which sounds even without the current one.
+    pub has_tail: bool,
     /// The quality of the rendered audio.
     pub quality: Option<Quality>,
     /// Whether it is silent because a new clock epoch holds the song.
@@ -48,7 +50,12 @@ impl RenderedBlock {
         rest
     }
 
-    /// Whether the block is silent because its song was not available.
+    /// Whether any song sounds in the block.
+    pub fn has_sound(&self) -> bool {
+        self.state == PlayerState::Playing || self.has_tail
+    }
+
+    /// Whether the current song is left out of the block because it was not available.
     pub fn lacks_song(&self) -> bool {
         self.due.sounding().is_some() && self.state != PlayerState::Playing
     }

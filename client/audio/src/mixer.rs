@@ -1,6 +1,6 @@
 //! The mixer: the open songs, the source that plays the current one, and the fades between songs
 //! that do not follow each other without a break. During a [`Crossfade`], a second source plays the
-//! previous song.
+//! previous song. Each of the two sounds whether or not the other one is available.
 
 use jam_proto::event::Entry;
 use jam_proto::quality::Quality;
@@ -60,7 +60,7 @@ impl Mixer {
     }
 
     /// Makes the sources play what is due at the playhead, at about `step` flicks for each device
-    /// frame. Returns whether the current song plays.
+    /// frame. Returns whether the current song plays. A tail may play without it.
     pub fn tune(
         &mut self,
         room: &Room,
@@ -70,7 +70,7 @@ impl Mixer {
         now_ns: i64,
     ) -> bool {
         let time = playhead.time();
-        let tail = room.tail_at(time);
+        let tail = due.sounding().and_then(|_| room.tail_at(time));
         self.end_other_crossfade(tail.as_ref(), time);
         let Some(tail) = tail else { return self.tune_current(room, due, playhead, step, now_ns) };
 
@@ -79,11 +79,13 @@ impl Mixer {
         let is_on_time = self.crossfade.is_none() && self.ends == ends;
         let outgoing = self.source.take_if(|source| is_on_time && source.entry() == tail.entry.id);
 
-        if !self.tune_current(room, due, playhead, step, now_ns) {
-            self.source = outgoing;
+        // When a song comes or runs out in mid-fade, the old mix fades out as a whole, and the new
+        // one fades in. A song that is in both keeps its level.
+        if self.has_tail() && !self.is_available(&crossfade::due_of(&tail), playhead, now_ns) {
             self.fade_out();
-            return false;
         }
+        let is_awaited = self.source.is_none() && !self.is_available(due, playhead, now_ns);
+        let has_current = !is_awaited && self.tune_current(room, due, playhead, step, now_ns);
 
         if outgoing.is_some() {
             self.fade.skip_fade_in();
@@ -97,13 +99,23 @@ impl Mixer {
         } else {
             self.add_late_tail(&tail, playhead, step, now_ns);
         }
-        true
+        has_current
+    }
+
+    /// Whether the outgoing song of a fade plays.
+    pub fn has_tail(&self) -> bool {
+        self.crossfade.as_ref().is_some_and(|crossfade| crossfade.source.is_some())
+    }
+
+    /// Whether the song of `due` can be played from the playhead on.
+    fn is_available(&self, due: &Due, playhead: Playhead, now_ns: i64) -> bool {
+        let frame = due.frame_at(playhead).max(0.0) as u64;
+        due.sounding().is_some_and(|song| self.library.has(&song, frame, now_ns))
     }
 
     /// A player that joins during a fade may get the current song before the outgoing one.
     fn add_late_tail(&mut self, tail: &Tail, playhead: Playhead, step: f64, now_ns: i64) {
-        let is_missing = self.crossfade.as_ref().is_some_and(|fade| fade.source.is_none());
-        if is_missing
+        if !self.has_tail()
             && let Some(source) = self.open_tail(tail, playhead, step, now_ns)
             && let Some(crossfade) = &mut self.crossfade
         {
@@ -129,12 +141,13 @@ impl Mixer {
         step: f64,
         now_ns: i64,
     ) -> Option<SplicedSource> {
-        let song = Song::of(&tail.entry);
-        let at = crossfade::due_of(tail).frame_at(playhead);
-        if !self.library.has(&song, at as u64, now_ns) {
+        let due = crossfade::due_of(tail);
+        if !self.is_available(&due, playhead, now_ns) {
             return None;
         }
 
+        let song = Song::of(&tail.entry);
+        let at = due.frame_at(playhead);
         let sound = self.library.take(&tail.entry, now_ns)?;
         let gain = self.library.gain(&tail.entry);
         let part = Part { entry: song.entry, frames: song.frames, sound, gain };
@@ -155,7 +168,7 @@ impl Mixer {
             self.fade_out();
             return false;
         };
-        if !self.library.has(&song, due.frame_at(playhead).max(0.0) as u64, now_ns) {
+        if !self.is_available(due, playhead, now_ns) {
             self.fade_out();
             return false;
         }
@@ -223,11 +236,13 @@ impl Mixer {
                 let missing = source.missing();
                 source.render(out, due.frame_at(playhead), step * song.frames_per_flick());
                 is_whole = source.missing() == missing;
-                if let Some(crossfade) = &mut self.crossfade {
-                    crossfade.mix(out, playhead, step);
-                }
             }
             _ => out.fill(0.0),
+        }
+        if self.library.audible()
+            && let Some(crossfade) = &mut self.crossfade
+        {
+            crossfade.mix(out, playhead, step);
         }
 
         self.level = 1.0;
@@ -246,17 +261,11 @@ impl Mixer {
         self.source.as_ref().and_then(SplicedSource::quality)
     }
 
-    /// Ends the source, and fades out the audio with which it would have continued.
+    /// Ends the sources, and fades out the audio with which they would have continued.
     pub fn fade_out(&mut self) {
-        if let Some(source) = &mut self.source {
-            let step = f64::from(source.rate()) / f64::from(self.rate);
-            self.fade.fade_out(|tail| {
-                source.render_on(tail, step);
-                if let Some(crossfade) = &mut self.crossfade {
-                    crossfade.mix_on(tail, self.rate);
-                }
-                scale(tail, self.level);
-            });
+        if self.source.is_some() || self.has_tail() {
+            let sound = self.mix_on();
+            self.fade.fade_out(|tail| tail.copy_from_slice(&sound));
         }
         self.end_source();
     }
@@ -264,6 +273,13 @@ impl Mixer {
     /// Returns how the audio would continue, for the length of a fade. The source can't be used
     /// afterwards.
     pub fn continuation(&mut self) -> Vec<f32> {
+        let mut sound = self.mix_on();
+        self.fade.apply(&mut sound);
+        sound
+    }
+
+    /// Continues both sources at their last gains, for the length of a fade.
+    fn mix_on(&mut self) -> Vec<f32> {
         let mut sound = vec![0.0; self.fade.samples()];
         if let Some(source) = &mut self.source {
             let step = f64::from(source.rate()) / f64::from(self.rate);
@@ -273,7 +289,6 @@ impl Mixer {
             crossfade.mix_on(&mut sound, self.rate);
         }
         scale(&mut sound, self.level);
-        self.fade.apply(&mut sound);
         sound
     }
 

@@ -80,6 +80,7 @@ impl SilenceMeter {
             let frames = piece.block.end().min(window.end) - piece.block.start.max(window.start);
             match piece.state {
                 PlayerState::Playing => sounding += frames,
+                _ if piece.has_tail => sounding += frames,
                 PlayerState::Starved => starved += frames,
                 PlayerState::Paused if piece.is_interrupted => starved += frames,
                 PlayerState::Joining | PlayerState::Paused | PlayerState::Ended => {}

@@ -31,11 +31,12 @@ impl Renderer {
             }
 
             let (due, until) = Due::at(room, self.playhead.time());
-            if !self.mixer.tune(room, &due, self.playhead, last_step, now_ns) {
+            let has_source = self.mixer.tune(room, &due, self.playhead, last_step, now_ns);
+            if !has_source && !self.mixer.has_tail() {
                 break (due, until, false, estimated_ppm);
             }
             match self.controller.steer(self.error_ns(sounds), estimated_ppm, self.last_dt_s) {
-                Steering::Rate(ppm) => break (due, until, true, ppm),
+                Steering::Rate(ppm) => break (due, until, has_source, ppm),
                 Steering::Jump => {
                     self.jumps += 1;
                     self.mixer.fade_out();
@@ -65,15 +66,25 @@ impl Renderer {
         let playhead = self.playhead;
         let is_interrupted = state == PlayerState::Paused
             && (Some(playhead.time()) < self.resumes_at || room.is_interrupted_at(playhead.time()));
-        let piece =
-            RenderedBlock { block, playhead, step, due, fade_out, state, quality, is_interrupted };
+        let has_tail = self.mixer.has_tail();
+        let piece = RenderedBlock {
+            block,
+            playhead,
+            step,
+            due,
+            fade_out,
+            state,
+            has_tail,
+            quality,
+            is_interrupted,
+        };
 
         self.written += frames as u64;
         self.playhead = self.playhead.after(frames as f64 * step);
         self.last_dt_s = frames as f64 / f64::from(self.rate);
         self.last_ppm = ppm;
         // During silence the playhead can be realigned inaudibly.
-        self.aligned = has_source;
+        self.aligned = has_source || has_tail;
         self.sounded |= has_source;
         if has_source {
             self.last_sounded = Some(due);

@@ -58,8 +58,7 @@ impl Renderer {
         view: &ClockView,
         now_ns: i64,
     ) -> bool {
-        let playing = |piece: &&RenderedBlock| piece.state == PlayerState::Playing;
-        let before = self.history.at(frame - 1).filter(playing);
+        let before = self.history.at(frame - 1).filter(|piece| piece.has_sound());
         let playhead = before.map(|piece| piece.playhead_at(frame));
 
         self.written = frame;

@@ -46,8 +46,16 @@ fn plan_fade(sim: &mut Sim) {
     sim.publish();
 }
 
+/// The songs of a fade that a player has.
+#[derive(Clone, Copy, Debug)]
+enum Held {
+    Both,
+    Outgoing,
+    Incoming,
+}
+
 /// The sample of the mix of `fade` at a time in seconds.
-fn mix_of(sim: &Sim, fade: &Expected) -> impl Fn(f64) -> f64 + use<> {
+fn mix_of(sim: &Sim, fade: &Expected, held: Held) -> impl Fn(f64) -> f64 + use<> {
     let Expected { from, length, start } = *fade;
     let first = sim.room.entry(EntryId(1)).expect("the room has it");
     let second = sim.room.entry(EntryId(2)).expect("the room has it");
@@ -57,13 +65,23 @@ fn mix_of(sim: &Sim, fade: &Expected) -> impl Fn(f64) -> f64 + use<> {
         let angle = (elapsed / length).clamp(0.0, 1.0) * FRAC_PI_2;
         let outgoing = angle.cos() * song_at(&first, seconds - 1.0);
         let incoming = angle.sin() * song_at(&second, start + elapsed);
-        (outgoing + incoming) / (PEAK * (angle.cos() + angle.sin())).max(1.0)
+        let sum = match held {
+            Held::Both => outgoing + incoming,
+            Held::Outgoing => outgoing,
+            Held::Incoming => incoming,
+        };
+        sum / (PEAK * (angle.cos() + angle.sin())).max(1.0)
     }
 }
 
 /// The worst difference from the mix of `fade`, in the seconds of `compared`.
 fn worst_in_fade(sim: &Sim, fade: &Expected, compared: std::ops::Range<f64>) -> f64 {
-    let mix = mix_of(sim, fade);
+    worst_with(sim, fade, Held::Both, compared)
+}
+
+/// The same for a player that has only the `held` songs.
+fn worst_with(sim: &Sim, fade: &Expected, held: Held, compared: std::ops::Range<f64>) -> f64 {
+    let mix = mix_of(sim, fade, held);
     let heard = sim.heard.iter().filter(|(at, _)| compared.contains(at));
     heard.map(|(at, heard)| (f64::from(*heard) - mix(*at)).abs()).fold(0.0, f64::max)
 }
@@ -108,6 +126,81 @@ fn an_outgoing_song_that_arrives_during_its_fade_is_mixed_in_without_a_click() {
     assert!(sim.steepest(5.6, 7.5) < 0.1, "{}", sim.steepest(5.6, 7.5));
 }
 
+/// A fading room whose second song has not reached the player. Returns that song too.
+fn room_without_incoming() -> (Sim, Entry) {
+    let sim = fading_room();
+    let second = sim.room.entry(EntryId(2)).expect("the room has it");
+    sim.songs.remove(&second.track).expect("it was there");
+    (sim, second)
+}
+
+#[test]
+fn a_song_fades_out_to_its_end_although_the_next_one_is_missing() {
+    let (mut sim, _) = room_without_incoming();
+    sim.run_until(6.9);
+    assert_eq!(sim.renderer.silence().times, 0);
+    sim.run_until(7.5);
+
+    let worst = worst_with(&sim, &PLANNED, Held::Outgoing, 4.0..7.5);
+    assert!(worst < 2.0 * CLOSE, "{worst}");
+    assert_eq!(sim.renderer.silence().times, 1);
+    assert_eq!((sim.renderer.underruns, sim.renderer.jumps), (0, 0));
+}
+
+#[test]
+fn a_player_that_joins_a_fade_with_only_the_outgoing_song_plays_that() {
+    let (mut sim, _) = room_without_incoming();
+    sim.began = 5.2;
+    sim.run_until(7.5);
+
+    let worst = worst_with(&sim, &PLANNED, Held::Outgoing, 5.8..7.5);
+    assert!(worst < 2.0 * CLOSE, "{worst}");
+}
+
+#[test]
+fn an_incoming_song_that_arrives_during_its_fade_is_mixed_in_without_a_click() {
+    let (mut sim, second) = room_without_incoming();
+    sim.run_until(5.7);
+    sim.bring(&second);
+    sim.run_until(7.5);
+
+    let before = worst_with(&sim, &PLANNED, Held::Outgoing, 4.0..5.7);
+    let after = worst_in_fade(&sim, &PLANNED, 5.8..7.5);
+    assert!(before.max(after) < 2.0 * CLOSE, "{before} {after}");
+    assert!(sim.steepest(4.0, 7.5) < 0.1, "{}", sim.steepest(4.0, 7.5));
+    assert_eq!(sim.renderer.silence().times, 0);
+}
+
+#[test]
+fn if_one_song_runs_out_during_a_fade_the_other_plays_on() {
+    for (lost, held) in [(EntryId(1), Held::Incoming), (EntryId(2), Held::Outgoing)] {
+        let mut sim = fading_room();
+        let entry = sim.room.entry(lost).expect("the room has it");
+        sim.run_until(5.5);
+        sim.songs.remove(&entry.track).expect("it was there");
+        sim.run_until(7.5);
+
+        // What was rendered already still has both songs.
+        let worst = worst_with(&sim, &PLANNED, held, 5.9..7.5);
+        let steepest = sim.steepest(4.0, 7.5);
+        assert!(worst < 2.0 * CLOSE, "{held:?}: {worst}");
+        assert!(steepest < 0.1, "{held:?}: {steepest}");
+    }
+}
+
+#[test]
+fn a_pause_ends_an_outgoing_song_that_plays_alone_without_a_click() {
+    let (mut sim, _) = room_without_incoming();
+    sim.event(5.5, EventKind::Paused { nobody_listening: false });
+    sim.publish();
+    sim.run_until(6.0);
+
+    let worst = worst_with(&sim, &PLANNED, Held::Outgoing, 5.0..5.49);
+    assert!(worst < 2.0 * CLOSE, "{worst}");
+    assert!(sim.steepest(5.0, 6.0) < 0.1, "{}", sim.steepest(5.0, 6.0));
+    assert!(sim.heard.iter().filter(|(at, _)| *at > 5.51).all(|(_, heard)| *heard == 0.0));
+}
+
 /// The worst difference from a fade-out of `sound` that ends at second `until`.
 fn worst_in_fade_out(sim: &Sim, until: f64, sound: impl Fn(f64) -> f64) -> f64 {
     let gain = |seconds: f64| (((until - seconds) / 0.4).min(1.0) * FRAC_PI_2).sin();
@@ -132,7 +225,7 @@ fn a_skip_fades_out_even_if_its_time_was_rendered_already() {
 #[test]
 fn a_skip_of_the_last_song_during_its_fade_in_fades_both_songs_out() {
     let mut sim = fading_room();
-    let mix = mix_of(&sim, &PLANNED);
+    let mix = mix_of(&sim, &PLANNED, Held::Both);
     sim.run_until(5.5);
     sim.event(6.0, EventKind::Skipped { entry: EntryId(2) });
     sim.publish();
