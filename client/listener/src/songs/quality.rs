@@ -68,12 +68,19 @@ pub struct BitrateSelector {
     fast: Option<f64>,
     /// The same over a longer time.
     slow: Option<f64>,
+    /// The newest measurement, bytes a second.
+    last: Option<f64>,
     chosen: Option<Quality>,
 }
 
 /// Weights of the newest measurement.
 const FAST_WEIGHT: f64 = 0.5;
 const SLOW_WEIGHT: f64 = 0.15;
+/// The estimate is at most this many times the better of the last two measurements. An average
+/// alone needs ten of them to follow a link that has become a thousand times slower.
+const RECENT_FACTOR: f64 = 2.0;
+/// A stall shows that the throughput is below this, or a message would have arrived.
+const STALLED_BYTES_PER_S: f64 = 11e3;
 /// A quick measurement of fewer bytes mostly measures the round trip. One full message of a node
 /// has a few more.
 pub const MEASURED_BYTES_MIN: u64 = 16_000;
@@ -98,6 +105,7 @@ impl BitrateSelector {
         };
         self.fast = mix(self.fast, FAST_WEIGHT);
         self.slow = mix(self.slow, SLOW_WEIGHT);
+        self.limit_to_recent(rate);
     }
 
     /// Records a transfer so small that it took only a round trip. Its rate is only a lower bound
@@ -113,6 +121,15 @@ impl BitrateSelector {
     pub fn stalled(&mut self) {
         self.fast = Some(self.fast.unwrap_or(0.0) / 4.0);
         self.slow = self.slow.or(self.fast);
+        self.limit_to_recent(STALLED_BYTES_PER_S);
+    }
+
+    /// Applies [`RECENT_FACTOR`], where `rate` is the newest measurement.
+    fn limit_to_recent(&mut self, rate: f64) {
+        if let Some(before) = self.last.replace(rate) {
+            let max = before.max(rate) * RECENT_FACTOR;
+            self.fast = self.fast.map(|fast| fast.min(max));
+        }
     }
 
     /// A cautious estimate of the throughput, bytes a second.
@@ -200,6 +217,21 @@ mod tests {
         assert_eq!(of(50e3, 0.0), Some(160));
         assert_eq!(of(15e3, 30.0), Some(96));
         assert_eq!(of(100.0, 0.0), Some(24));
+    }
+
+    #[test]
+    fn a_collapse_of_the_link_is_believed_at_its_second_sign() {
+        let mut selector = measured_at(100e6);
+        selector.measured(16_000, 1.0);
+        assert_eq!(kbps(&mut selector, 0.0), Some(0));
+        selector.measured(16_000, 1.0);
+        assert_eq!(kbps(&mut selector, 0.0), Some(96));
+
+        let mut selector = measured_at(100e6);
+        selector.stalled();
+        assert_eq!(kbps(&mut selector, 0.0), Some(0));
+        selector.stalled();
+        assert_eq!(kbps(&mut selector, 0.0), Some(24));
     }
 
     #[test]
