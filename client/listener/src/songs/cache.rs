@@ -31,7 +31,7 @@ use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::Reporter;
 
 /// How often the nodes are asked again for a song's renditions while the desired quality is
-/// missing.
+/// missing, unless that is urgent.
 pub(super) const ASK_AGAIN: Duration = Duration::from_secs(10);
 /// With fewer seconds buffered than this, the segments that play next take priority over all other
 /// downloads.
@@ -148,17 +148,24 @@ impl SongCache {
         })
     }
 
-    /// Whether a running download should continue. It does if it will finish in time, even if
-    /// another quality would be chosen now.
-    pub(super) fn should_continue(&self, job: FetchJob, choices: &Choices, ahead_s: f64) -> bool {
+    /// Whether a running download should continue. Even if a lower quality would be chosen now, it
+    /// does if it takes less than half of the `buffered_s` seconds that can still be played.
+    pub(super) fn should_continue(
+        &self,
+        job: FetchJob,
+        choices: &Choices,
+        buffered_s: f64,
+    ) -> bool {
         let FetchJob::Segment(track, quality, index) = job else { return true };
         let known = self.known.load();
         let Some(known) = known.get(&track) else { return false };
         let Some(rendition) = known.song.rendition(quality) else { return false };
 
         let bytes = f64::from(rendition.manifest.segments()[index].bytes);
-        let in_time =
-            self.selector().bytes_per_s().is_none_or(|throughput| bytes / throughput < ahead_s);
+        let in_time = self
+            .selector()
+            .bytes_per_s()
+            .is_none_or(|throughput| bytes / throughput < buffered_s / 2.0);
         in_time || choices.get(&track).is_none_or(|chosen| quality <= *chosen)
     }
 

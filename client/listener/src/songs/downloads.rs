@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::cache::{ASK_AGAIN, Choices, Fetched, LOW_BUFFER_S, SongCache};
 use super::fetch::FetchError;
 use super::local::LocalSongs;
+use super::manifests::ASK_SOON;
 use super::plan::{FetchJob, WantedTrack};
 use super::retry_queue::RetryQueue;
 use super::throughput::ThroughputMeter;
@@ -29,8 +30,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const PAUSE_ABOVE_S: f64 = 10.0;
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 const PAUSE_MIN: Duration = Duration::from_millis(20);
-/// The connection counts as idle once nothing was received for this long.
-const SILENT_AFTER: Duration = Duration::from_secs(1);
+/// The connection counts as silent once downloads have received nothing for this long. One message
+/// takes that long at 44 kbit/s.
+const SILENT_AFTER: Duration = Duration::from_secs(3);
 /// A song is reported as ready once a second divided by this (50 ms) is cached from where it
 /// starts.
 const READY_DIVISOR: u32 = 20;
@@ -55,9 +57,10 @@ pub(super) struct Downloads<'a> {
     /// Nothing is started before this, unless it is urgent.
     pause_until: Instant,
     is_pausing: bool,
-    /// The bytes that were received so far, and when the last of them came.
+    /// The bytes that were received so far.
     received: u64,
-    received_at: Instant,
+    /// Since when downloads have run without receiving any.
+    silent_since: Instant,
 }
 
 /// A node's refusal to send a song.
@@ -89,13 +92,15 @@ impl<'a> Downloads<'a> {
             pause_until: now,
             is_pausing: false,
             received: cache.fetcher.received(),
-            received_at: now,
+            silent_since: now,
         }
     }
 
     /// Cancels the downloads that are no longer useful, and starts those that are due.
     pub(super) async fn start_due(&mut self, wanted_tracks: &[WantedTrack]) {
-        if !self.handles.is_empty() {
+        if self.handles.is_empty() {
+            self.silent_since = Instant::now();
+        } else {
             let is_done = false;
             self.meter.sample(&self.cache.fetcher, &self.cache.selector, is_done);
         }
@@ -110,20 +115,27 @@ impl<'a> Downloads<'a> {
         let left_s = wanted_tracks.first().map_or(0.0, |wanted| {
             wanted.frames.saturating_sub(wanted.frame) as f64 / f64::from(wanted.rate.max(1))
         });
-        self.cache.fetcher.cdn.set_buffered(Duration::from_secs_f64(ahead_s.min(left_s)));
+        let buffered_s = ahead_s.min(left_s);
+        self.cache.fetcher.cdn.set_buffered(Duration::from_secs_f64(buffered_s));
+        let throughput = self.cache.selector().bytes_per_s();
+        self.cache.fetcher.set_throughput(throughput);
 
         // Choose only once, so that what is cancelled is not planned again in the same pass.
         let choices = self.cache.choose(wanted_tracks, ahead_s);
-        self.cancel_useless(wanted_tracks, &choices, ahead_s);
+        self.cancel_useless(wanted_tracks, &choices, buffered_s);
+
+        // On a link that is too slow the segments never run out, so these can't wait for a turn.
+        let questions = self.cache.urgent_questions(wanted_tracks, &self.asked_at);
+        self.ask(&questions);
 
         let due = self.due(wanted_tracks, &choices);
         let at_once = self.at_once();
-        self.is_pausing = ahead_s > PAUSE_ABOVE_S && Instant::now() < self.pause_until;
-        if ahead_s < LOW_BUFFER_S && self.handles.len() >= at_once {
-            self.make_way(wanted_tracks, due.first());
+        self.is_pausing = buffered_s > PAUSE_ABOVE_S && Instant::now() < self.pause_until;
+        if ahead_s < LOW_BUFFER_S && self.running_besides(&questions).count() >= at_once {
+            self.make_way(wanted_tracks, due.first(), &questions);
         }
         for job in due {
-            if self.handles.len() >= at_once || self.is_pausing {
+            if self.running_besides(&questions).count() >= at_once || self.is_pausing {
                 break;
             }
             if !self.handles.contains_key(&job) {
@@ -171,16 +183,45 @@ impl<'a> Downloads<'a> {
         }
     }
 
-    fn cancel_useless(&mut self, wanted_tracks: &[WantedTrack], choices: &Choices, ahead_s: f64) {
+    fn cancel_useless(
+        &mut self,
+        wanted_tracks: &[WantedTrack],
+        choices: &Choices,
+        buffered_s: f64,
+    ) {
         let cache = self.cache;
-        self.handles.retain(|job, handle| {
-            let should_continue = is_wanted(wanted_tracks, job.track())
-                && cache.should_continue(*job, choices, ahead_s);
-            if !should_continue {
-                handle.abort();
+        let is_useless = |job: &FetchJob| {
+            !is_wanted(wanted_tracks, job.track())
+                || !cache.should_continue(*job, choices, buffered_s)
+        };
+        let useless: Vec<FetchJob> = self.handles.keys().copied().filter(is_useless).collect();
+        for job in useless {
+            self.cancel(job);
+        }
+    }
+
+    fn cancel(&mut self, job: FetchJob) {
+        let Some(handle) = self.handles.remove(&job) else { return };
+        handle.abort();
+        if matches!(job, FetchJob::Segment(..)) {
+            self.cache.fetcher.drop_backlog();
+        }
+    }
+
+    /// Starts those of the urgent questions that are due, whatever else runs.
+    fn ask(&mut self, questions: &[FetchJob]) {
+        let now = Instant::now();
+        for &job in questions {
+            let is_due = self.asked_at.get(&job.track()).is_none_or(|at| at.elapsed() >= ASK_SOON);
+            if is_due && !self.handles.contains_key(&job) && !self.retries.waits(job, now) {
+                self.start(job);
             }
-            should_continue
-        });
+        }
+    }
+
+    /// The running downloads that count against the limit, which urgent questions do not.
+    fn running_besides(&self, questions: &[FetchJob]) -> impl Iterator<Item = FetchJob> {
+        self.handles.keys().copied().filter(move |job| !questions.contains(job))
     }
 
     /// The jobs that may start now, the most urgent first.
@@ -201,22 +242,27 @@ impl<'a> Downloads<'a> {
         let received = self.cache.fetcher.received();
         if received != self.received {
             self.received = received;
-            self.received_at = Instant::now();
+            self.silent_since = Instant::now();
         }
 
-        let is_receiving = self.received_at.elapsed() < SILENT_AFTER;
+        let is_receiving = self.silent_since.elapsed() < SILENT_AFTER;
         if self.cache.selector().is_poor() && is_receiving { 1 } else { AT_ONCE }
     }
 
     /// If the `first` job is urgent, cancels one running download that is not.
-    fn make_way(&mut self, wanted_tracks: &[WantedTrack], first: Option<&FetchJob>) {
+    fn make_way(
+        &mut self,
+        wanted_tracks: &[WantedTrack],
+        first: Option<&FetchJob>,
+        questions: &[FetchJob],
+    ) {
         let cache = self.cache;
-        if first.is_some_and(|job| cache.is_due(*job, wanted_tracks))
-            && let Some(other) =
-                self.handles.keys().find(|running| !cache.is_due(**running, wanted_tracks)).copied()
-            && let Some(handle) = self.handles.remove(&other)
+        let is_urgent = |job: &FetchJob| cache.is_due(*job, wanted_tracks);
+        let other = self.running_besides(questions).find(|job| !is_urgent(job));
+        if first.is_some_and(is_urgent)
+            && let Some(other) = other
         {
-            handle.abort();
+            self.cancel(other);
         }
     }
 
@@ -299,3 +345,6 @@ impl<'a> Downloads<'a> {
 fn is_wanted(wanted_tracks: &[WantedTrack], track: TrackId) -> bool {
     wanted_tracks.iter().any(|wanted| wanted.track == track)
 }
+
+#[cfg(test)]
+mod tests;

@@ -2,11 +2,12 @@
 //! there is one.
 //!
 //! A node on this machine is asked first, or else the listener's home node. If it sends nothing for
-//! [`HEDGE_AFTER`], another node is asked as well, and the first complete answer wins.
+//! [`HEDGE_AFTER`], another node is asked as well, and the first complete answer wins. On a slow
+//! link, a node that has begun to answer gets longer, since a second copy would halve the link.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -32,6 +33,8 @@ use crate::net::connection::nodes::NodeDirectory;
 const HEDGE_AFTER: Duration = Duration::from_millis(300);
 /// A request to a node that sends nothing for this long is abandoned.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The bytes of one of a node's messages. Progress shows only when a whole one has arrived.
+const MESSAGE_BYTES: f64 = 16_384.0;
 /// The most nodes that are asked for one segment at once.
 const ASKED_AT_ONCE: usize = 2;
 /// A node that failed to send sound, or was slower than another, is asked last for this long.
@@ -51,9 +54,18 @@ pub struct Fetcher {
     /// The songs that are not due soon, and since when they are wanted.
     later: Mutex<BTreeMap<TrackId, Instant>>,
     received: AtomicU64,
+    /// The time in which the link carries two messages, or zero if that is unknown.
+    patience: Mutex<Duration>,
     /// The receipt that came with the last segment.
     receipt: Mutex<Bytes>,
     pub(super) cdn: Cdn,
+}
+
+/// What the nodes that were asked for a segment have sent.
+#[derive(Default)]
+struct Progress {
+    is_answered: AtomicBool,
+    bytes: AtomicU64,
 }
 
 /// Why something was not fetched.
@@ -75,6 +87,7 @@ impl Fetcher {
             avoided: Mutex::default(),
             later: Mutex::default(),
             received: AtomicU64::new(0),
+            patience: Mutex::default(),
             receipt: Mutex::default(),
             cdn: Cdn::default(),
         }
@@ -83,6 +96,33 @@ impl Fetcher {
     /// The bytes of segments that were received so far, including cancelled ones.
     pub fn received(&self) -> u64 {
         self.received.load(Ordering::Relaxed)
+    }
+
+    /// Takes the estimate of the link's throughput.
+    pub(super) fn set_throughput(&self, bytes_per_s: Option<f64>) {
+        let secs = bytes_per_s.map_or(0.0, |throughput| 2.0 * MESSAGE_BYTES / throughput.max(1.0));
+        let patience = Duration::from_secs_f64(secs).min(SILENCE_TIMEOUT);
+        *self.patience.lock().unwrap_or_else(PoisonError::into_inner) = patience;
+    }
+
+    /// For how long a node that is sending may show no progress before another one is asked.
+    fn patience(&self) -> Duration {
+        HEDGE_AFTER.max(*self.patience.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Whether the bytes that are under way on a sound connection delay all else on it noticeably.
+    fn is_slow(&self) -> bool {
+        self.patience() > HEDGE_AFTER
+    }
+
+    /// On a slow link, the rest of a cancelled segment would keep arriving for seconds. Closing its
+    /// connection discards that. Other fetches that run finish first.
+    pub(super) fn drop_backlog(&self) {
+        if self.is_slow() {
+            for address in self.nodes.all().iter() {
+                self.nodes.close_sound(address);
+            }
+        }
     }
 
     /// The token that proves to the cluster that sound was fetched. It is empty if none was.
@@ -150,7 +190,7 @@ impl Fetcher {
     ) -> Result<Vec<wire::Rendition>, FetchError> {
         let request =
             wire::ManifestsRequest { track: track.to_wire(), kbps: vec![quality.to_wire()] };
-        let mut client = self.client(address);
+        let mut client = self.manifests_client(address);
         let answer = timeout(SILENCE_TIMEOUT, client.manifests(request)).await;
         if let Ok(Ok(response)) = &answer {
             let header =
@@ -184,7 +224,7 @@ impl Fetcher {
         if order.is_empty() {
             return Err(FetchError::Transient);
         }
-        let progress = AtomicU64::new(0);
+        let progress = Progress::default();
         let ask = |turn: usize| {
             let progress = &progress;
             async move { (turn, self.ask(&order[turn], track, rendition, index, progress).await) }
@@ -192,6 +232,7 @@ impl Fetcher {
         let mut asked = 1;
         let mut racing = FuturesUnordered::from_iter([ask(0)]);
         let mut previous_bytes = 0;
+        let mut silent_for = Duration::ZERO;
 
         loop {
             tokio::select! {
@@ -211,11 +252,17 @@ impl Fetcher {
                         }
                     }
                 },
-                // Hedge: if no byte has arrived since the last check, ask another node too.
+                // Hedge: if no byte has arrived for too long, ask another node too.
                 () = sleep(HEDGE_AFTER) => {
-                    let current_bytes = progress.load(Ordering::Relaxed);
-                    let is_silent = current_bytes == previous_bytes;
+                    let current_bytes = progress.bytes.load(Ordering::Relaxed);
+                    let has_progressed = current_bytes != previous_bytes;
                     previous_bytes = current_bytes;
+                    silent_for =
+                        if has_progressed { Duration::ZERO } else { silent_for + HEDGE_AFTER };
+
+                    let is_answered = progress.is_answered.load(Ordering::Relaxed);
+                    let patience = if is_answered { self.patience() } else { HEDGE_AFTER };
+                    let is_silent = silent_for >= patience;
                     if is_silent && asked < order.len() && racing.len() < ASKED_AT_ONCE {
                         racing.push(ask(asked));
                         asked += 1;
@@ -232,7 +279,7 @@ impl Fetcher {
         track: TrackId,
         rendition: &LocalRendition,
         index: usize,
-        progress: &AtomicU64,
+        progress: &Progress,
     ) -> Result<Vec<u8>, FetchError> {
         let info = &rendition.manifest.segments()[index];
         let request = wire::SegmentRequest {
@@ -246,6 +293,7 @@ impl Fetcher {
         let mut client = self.client(address);
         let answer = timeout(SILENCE_TIMEOUT, client.segment(request)).await;
         let mut chunks = self.answered(address, answer)?;
+        progress.is_answered.store(true, Ordering::Relaxed);
 
         let mut bytes = Vec::with_capacity(info.bytes as usize);
         loop {
@@ -257,7 +305,7 @@ impl Fetcher {
                 Err(_) => return Err(self.silent(address)),
             };
 
-            progress.fetch_add(chunk.data.len() as u64, Ordering::Relaxed);
+            progress.bytes.fetch_add(chunk.data.len() as u64, Ordering::Relaxed);
             self.received.fetch_add(chunk.data.len() as u64, Ordering::Relaxed);
             bytes.extend_from_slice(&chunk.data);
             if !chunk.receipt.is_empty() {
@@ -279,6 +327,17 @@ impl Fetcher {
 
     fn client(&self, address: &Address) -> Client {
         self.nodes.sound_client(address).segments()
+    }
+
+    /// On a slow link a manifest must not queue behind a segment, so it takes the room's
+    /// connection. After a failure it does not, since only a sound connection is replaced at once.
+    fn manifests_client(&self, address: &Address) -> Client {
+        let has_failed =
+            self.avoided.lock().unwrap_or_else(PoisonError::into_inner).contains_key(address);
+        match self.nodes.home_at(address) {
+            Some(home) if self.is_slow() && !has_failed => home.segments(),
+            _ => self.client(address),
+        }
     }
 
     /// The nodes, in the order in which they are asked.
@@ -371,6 +430,21 @@ mod tests {
         assert!(!is_reported("a:1 b:1", Denial::OtherCluster));
         assert!(is_reported("a:1", Denial::OtherCluster));
         assert!(is_reported("a:1 b:1", Denial::LoggedOut));
+    }
+
+    #[test]
+    fn a_sending_node_gets_the_time_that_the_link_needs() {
+        let dialer = Dialer::new(World::real(), Bearer::default());
+        let fetcher = Fetcher::new(NodeDirectory::new(dialer, Vec::new()));
+        let patience_at = |bytes_per_s: Option<f64>| {
+            fetcher.set_throughput(bytes_per_s);
+            fetcher.patience()
+        };
+
+        assert_eq!(patience_at(None), HEDGE_AFTER);
+        assert_eq!(patience_at(Some(1e6)), HEDGE_AFTER);
+        assert_eq!(patience_at(Some(MESSAGE_BYTES)), Duration::from_secs(2));
+        assert_eq!(patience_at(Some(0.0)), SILENCE_TIMEOUT);
     }
 
     #[test]

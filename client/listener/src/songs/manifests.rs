@@ -3,8 +3,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
-use jam_media::Manifest;
+use jam_media::{LADDER_KBPS, Manifest};
 use jam_proto::ids::TrackId;
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1 as wire;
@@ -18,8 +19,43 @@ use super::quality::{Offer, QualityLimit};
 /// The qualities whose manifests are looked for on the disk, kbit/s. 0 is the original.
 const CACHED_KBPS: [u32; 5] = [0, 320, 160, 96, 24];
 const BYTES_PER_KBIT: f64 = 125.0;
+/// A link carries a quality safely if it has this many times the bitrate.
+const HEADROOM: f64 = 2.0;
+/// How often an urgent question is repeated. A song of three minutes is transcoded in about this
+/// time.
+pub(super) const ASK_SOON: Duration = Duration::from_secs(2);
+/// The current song and the one after it.
+const IMMINENT_SONGS: usize = 2;
 
 impl SongCache {
+    /// Jobs that ask for the smallest rendition of the imminent songs whose known qualities are all
+    /// too large for the link. The answer has that rendition's manifest, once it exists.
+    pub(super) fn urgent_questions(
+        &self,
+        wanted_tracks: &[WantedTrack],
+        asked_at: &BTreeMap<TrackId, Instant>,
+    ) -> Vec<FetchJob> {
+        let known = self.known.load();
+        let Some(throughput) = self.selector().bytes_per_s() else { return Vec::new() };
+        let smallest = Quality::from_wire(LADDER_KBPS[0]);
+
+        let question = |wanted: &WantedTrack| {
+            let state = known.get(&wanted.track)?;
+            let lowest = state.offers.first()?;
+            let is_too_large = throughput < lowest.bytes_per_s as f64 * HEADROOM;
+            let is_cached = state.song.here_until(wanted.frame) >= wanted.frames;
+            if lowest.quality <= smallest || !is_too_large || is_cached {
+                return None;
+            }
+
+            let is_unchecked =
+                !asked_at.contains_key(&wanted.track) && may_be_outdated(&state.song);
+            let quality = if is_unchecked { Quality::Original } else { smallest };
+            Some(FetchJob::Manifest(wanted.track, quality))
+        };
+        wanted_tracks.iter().take(IMMINENT_SONGS).filter_map(question).collect()
+    }
+
     /// Jobs that ask again for the songs of which the nodes may have more renditions by now.
     /// Renditions are made only once a listener needs them.
     pub(super) fn to_ask_again(
@@ -39,7 +75,7 @@ impl SongCache {
                 // The current or the next song uses its best rendition, and the limit allows a
                 // better original.
                 Some(best) => {
-                    position < 2
+                    position < IMMINENT_SONGS
                         && choices.get(&wanted.track) == Some(&best.quality)
                         && best.quality < self.limit.best()
                 }
@@ -47,7 +83,7 @@ impl SongCache {
                 None => {
                     let bytes_per_s = offers.first()?.bytes_per_s as f64;
                     wants_small
-                        || throughput.is_some_and(|throughput| throughput < bytes_per_s * 2.0)
+                        || throughput.is_some_and(|throughput| throughput < bytes_per_s * HEADROOM)
                 }
             };
             lacks.then_some(wanted)

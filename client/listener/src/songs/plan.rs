@@ -255,4 +255,4 @@ impl Plan<'_> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

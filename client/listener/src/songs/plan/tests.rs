@@ -18,7 +18,7 @@ fn wanted(number: u8, from: u64, segments: u64) -> WantedTrack {
     WantedTrack { track: track(number), frame, frames: segments * SEGMENT, rate: RATE }
 }
 
-fn manifest(frames: u64) -> Manifest {
+pub(in crate::songs) fn manifest(frames: u64) -> Manifest {
     let mut whole = std::io::Cursor::new(Vec::new());
     let spec = hound::WavSpec {
         channels: 1,

@@ -96,6 +96,12 @@ impl NodeDirectory {
         Some(home.client.clone())
     }
 
+    /// The shared connection, if it leads to this node.
+    pub(crate) fn home_at(&self, address: &Address) -> Option<NodeClient> {
+        let home = self.home.borrow();
+        home.as_ref().filter(|home| home.address == *address).map(|home| home.client.clone())
+    }
+
     /// Resolves at the first change of the home node after this call.
     #[doc(hidden)]
     pub fn home_changed(&self) -> impl Future<Output = ()> + use<> {
