@@ -58,6 +58,7 @@ pub mod replay;
 pub mod rules;
 pub(crate) mod schedules;
 pub mod shared_time;
+pub(crate) mod silences;
 pub mod sometimes;
 pub mod songs;
 pub mod stalls;

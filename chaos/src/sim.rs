@@ -22,6 +22,7 @@
 //! randomness, and time advances only in [`SimHosts::step`].
 
 mod backups;
+mod bottleneck;
 pub mod clock;
 pub mod command;
 mod copy_counter;

@@ -73,6 +73,10 @@ pub struct Sim {
     /// song is skipped; 4 seeds cover all failures
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages", "live", "schedules", "failovers"])]
     fades: bool,
+    /// Instead, let songs fade over a link that is slow, changes speed or fails, and demand a
+    /// reason for each silent second; 12 seeds cover all cases
+    #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages", "live", "schedules", "failovers", "fades"])]
+    links: bool,
     /// How many seeds run at the same time
     #[arg(long, value_name = "N", default_value_t = std::thread::available_parallelism().map_or(1, usize::from))]
     jobs: usize,
@@ -172,6 +176,8 @@ impl Sim {
             Some(Subject::Failover)
         } else if self.fades {
             Some(Subject::Fades)
+        } else if self.links {
+            Some(Subject::Links)
         } else {
             None
         }

@@ -7,11 +7,13 @@
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use tokio::io::{DuplexStream, copy_bidirectional, duplex};
 use tokio::sync::{mpsc, oneshot};
 use turmoil::net::{TcpListener, TcpStream};
+
+use super::bottleneck::Bottleneck;
 
 /// The buffer of a connection in each direction, which is like a small socket buffer.
 const BUFFER_BYTES: usize = 64 << 10;
@@ -34,9 +36,15 @@ enum Request {
 pub(super) struct NetworkCard {
     /// The channel to the latest [`NetworkCard::run`], or `None` before the first one.
     requests: Mutex<Option<mpsc::UnboundedSender<Request>>>,
+    bottleneck: OnceLock<Arc<Bottleneck>>,
 }
 
 impl NetworkCard {
+    /// The link that limits all connections which the machine opens after the first call.
+    pub(super) fn bottleneck(&self) -> Arc<Bottleneck> {
+        self.bottleneck.get_or_init(Arc::default).clone()
+    }
+
     /// The main function of the turmoil host. It serves requests until the host is crashed.
     pub(super) async fn run(&self) {
         let (sender, mut requests) = mpsc::unbounded_channel();
@@ -45,7 +53,7 @@ impl NetworkCard {
         while let Some(request) = requests.recv().await {
             match request {
                 Request::Dial { address, reply } => {
-                    tokio::spawn(serve_dial(address, reply));
+                    tokio::spawn(serve_dial(address, reply, self.bottleneck.get().cloned()));
                 }
                 Request::Listen { address, reply } => {
                     tokio::spawn(serve_listen(address, reply));
@@ -84,7 +92,11 @@ fn network_down() -> io::Error {
 }
 
 /// Opens a connection, and relays its bytes until it ends.
-async fn serve_dial(address: String, mut reply: oneshot::Sender<io::Result<DuplexStream>>) {
+async fn serve_dial(
+    address: String,
+    mut reply: oneshot::Sender<io::Result<DuplexStream>>,
+    bottleneck: Option<Arc<Bottleneck>>,
+) {
     let connected = tokio::select! {
         connected = TcpStream::connect(address.as_str()) => connected,
         // The process has given up waiting.
@@ -95,7 +107,10 @@ async fn serve_dial(address: String, mut reply: oneshot::Sender<io::Result<Duple
         Ok(socket) => {
             let (process_end, card_end) = duplex(BUFFER_BYTES);
             if reply.send(Ok(process_end)).is_ok() {
-                relay(socket, card_end).await;
+                match bottleneck {
+                    Some(bottleneck) => bottleneck.relay(socket, card_end).await,
+                    None => relay(socket, card_end).await,
+                }
             }
         }
         Err(error) => {

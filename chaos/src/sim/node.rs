@@ -76,6 +76,8 @@ pub struct SimNode {
     state: Arc<Mutex<Option<AppliedState>>>,
     copy_counter: Option<Arc<CopyCounter>>,
     store: Option<Arc<ObjectStore>>,
+    /// The bitrates of the renditions that it makes, in kbit/s.
+    ladder: &'static [u32],
 }
 
 /// The replicated state of a node, and the index of the last log entry that is applied to it.
@@ -117,6 +119,7 @@ impl SimNode {
             state: Arc::default(),
             copy_counter: None,
             store: None,
+            ladder: &[],
         };
         sim_node.prepare_disk()?;
         Ok(sim_node)
@@ -128,6 +131,10 @@ impl SimNode {
 
     pub(super) fn with_store(self, store: Option<Arc<ObjectStore>>) -> Self {
         Self { store, ..self }
+    }
+
+    pub(super) fn with_ladder(self, ladder: &'static [u32]) -> Self {
+        Self { ladder, ..self }
     }
 
     /// Replaces the node's disk with a new one. No process may be running.
@@ -275,6 +282,7 @@ impl SimNode {
             peer_listen: has_tls.then(|| SocketAddr::from(([0, 0, 0, 0], port))),
             access: access(has_tls),
             level_max: FeatureLevel(self.level_max.load(Ordering::Relaxed)),
+            renditions: self.ladder.to_vec(),
             ..base_config(self.node_id, self.data_folder(), peers, self.timing)
         }
     }

@@ -7,6 +7,7 @@
 mod audience;
 mod fades;
 mod failovers;
+mod links;
 mod live;
 mod schedules;
 
@@ -132,6 +133,7 @@ pub(super) enum Subject {
     Schedule,
     Failover,
     Fades,
+    Links,
 }
 
 impl Subject {
@@ -143,6 +145,7 @@ impl Subject {
             Self::Schedule => "--schedules",
             Self::Failover => "--failovers",
             Self::Fades => "--fades",
+            Self::Links => "--links",
         }
     }
 
@@ -154,6 +157,7 @@ impl Subject {
             Self::Schedule => schedules::simulate(seed),
             Self::Failover => failovers::simulate(seed),
             Self::Fades => fades::simulate(seed),
+            Self::Links => links::simulate(seed),
         }
     }
 }
@@ -271,6 +275,17 @@ impl Simulation {
         nodes: u64,
         queue: impl FnOnce(&WorkloadContext) -> Vec<Song>,
     ) -> Result<Self> {
+        let ladder = &[];
+        Self::with_ladder(seed, nodes, ladder, queue)
+    }
+
+    /// Like [`Self::with_queue`], with nodes that make renditions of these bitrates.
+    fn with_ladder(
+        seed: u64,
+        nodes: u64,
+        ladder: &'static [u32],
+        queue: impl FnOnce(&WorkloadContext) -> Vec<Song>,
+    ) -> Result<Self> {
         let time = Time::new();
         log::start(time.clone());
         let calm = Plan::new(seed, Profile::Calm, TEMPLATE_PLAN_MS);
@@ -285,7 +300,7 @@ impl Simulation {
             let certificates = None;
             let node =
                 SimNode::new(id, machine, recorder.clone(), orders.clone(), &plan, certificates)?;
-            sim_nodes.insert(id, node);
+            sim_nodes.insert(id, node.with_ladder(ladder));
         }
         let office = hosts.add_new(seed, OFFICE);
         hosts.add_new(seed, &listener_name(1));

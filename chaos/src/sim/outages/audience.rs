@@ -6,12 +6,14 @@ use std::time::Duration;
 use jam_audio::{OutputSpec, PlayerConfig, PlayerState, PlayerStatus, Trims, VirtualSpec};
 use jam_link::{Address, Bearer};
 use jam_listener::error::Failure;
-use jam_listener::listener::{Listener, ListenerConfig};
+use jam_listener::listener::{Listener, ListenerConfig, ListenerSnapshot};
 use jam_listener::net::connection::{ClusterConnection, Dialer};
 use jam_listener::net::session::Session;
 use jam_listener::songs::disk::DiskCache;
 use jam_listener::songs::quality::QualityLimit;
+use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
+use jam_proto::time::Flicks;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::command::Kind;
 use jam_world::World;
@@ -96,6 +98,7 @@ struct Heard {
     position_secs: Option<f64>,
     total_secs: f64,
     sampled_at_ns: i64,
+    holds_due_sound: bool,
 }
 
 impl ListenerProbe {
@@ -116,6 +119,11 @@ impl ListenerProbe {
     /// The total time for which the listener has played.
     pub fn heard_secs(&self) -> f64 {
         self.lock().total_secs
+    }
+
+    /// Whether the listener has a second of a song that it knows to be due.
+    pub fn holds_due_sound(&self) -> bool {
+        self.lock().holds_due_sound
     }
 
     /// The main function of the listener's process. It joins the room again after each failure.
@@ -160,7 +168,9 @@ impl ListenerProbe {
 
         loop {
             listener.next(POLL_INTERVAL).await?;
-            self.sample(&listener.look().status);
+            let snapshot = listener.look();
+            self.sample(&snapshot.status);
+            self.lock().holds_due_sound = holds_due_sound(&listener, &snapshot);
         }
     }
 
@@ -186,6 +196,23 @@ impl ListenerProbe {
     fn lock(&self) -> MutexGuard<'_, Heard> {
         self.heard.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Whether a listener has the next second of its room's current song, or of the one that fades out.
+fn holds_due_sound(listener: &Listener, snapshot: &ListenerSnapshot) -> bool {
+    let Some((room, now)) = snapshot.room.as_deref().zip(snapshot.now) else { return false };
+    let holds = |entry: &Entry, position: Flicks| {
+        let frame = u64::try_from(position.as_frames(entry.sample_rate));
+        frame.is_ok_and(|frame| listener.has_sound(entry, frame))
+    };
+
+    let sounding = room.at(now);
+    let holds_current =
+        sounding.entry.as_ref().is_some_and(|entry| holds(entry, sounding.position));
+    let tail = room.tail_at(now);
+    let holds_tail =
+        tail.is_some_and(|tail| holds(&tail.entry, tail.position + now.since(tail.from)));
+    sounding.playing && (holds_current || holds_tail)
 }
 
 /// The settings of a player that has no real sound card.

@@ -124,7 +124,7 @@ fn entry_of(index: usize) -> EntryId {
 }
 
 /// Sends a command as the room's owner, and waits until it is accepted.
-fn submit(sim: &mut Simulation, command: &Command) -> Result<()> {
+pub(super) fn submit(sim: &mut Simulation, command: &Command) -> Result<()> {
     let world = sim.hosts.machine(OFFICE).world();
     let context = sim.context.clone();
     let kind = command.to_wire().kind.context("a command without a kind")?;

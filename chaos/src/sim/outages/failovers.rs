@@ -138,6 +138,9 @@ fn stretch_of(what: &What, listener: &str) -> Option<Stretch> {
 }
 
 /// The result of `pick` for the latest record of the history that it accepts.
-fn find_last<T>(recorder: &HistoryRecorder, pick: impl Fn(&What) -> Option<T>) -> Option<T> {
+pub(super) fn find_last<T>(
+    recorder: &HistoryRecorder,
+    pick: impl Fn(&What) -> Option<T>,
+) -> Option<T> {
     recorder.look(|history| history.records.iter().rev().find_map(|record| pick(&record.what)))
 }
