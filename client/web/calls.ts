@@ -50,6 +50,7 @@ export type Installation = {
   version: string;
   system: string;
   setup: 'manual' | 'founder' | 'joined';
+  needs_founder?: boolean;
   folders: string[];
   has_subsonic: boolean;
   backup_every_secs: number | null;

@@ -14,7 +14,8 @@ test('forgetting mentions copies and playlists only if the source has some', () 
 });
 
 test('a removal warns of what the way of joining implies', () => {
-  assert.match(effectsOfRemoval(1, 'joined'), /no machine can join/);
-  assert.match(effectsOfRemoval(2, 'founder'), /account is locked/);
-  assert.doesNotMatch(effectsOfRemoval(1, 'manual'), /join/);
+  assert.match(effectsOfRemoval(1, { setup: 'joined', needs_founder: true }), /no machine can join/);
+  assert.doesNotMatch(effectsOfRemoval(1, { setup: 'joined', needs_founder: false }), /join/);
+  assert.match(effectsOfRemoval(2, { setup: 'founder' }), /account is locked/);
+  assert.doesNotMatch(effectsOfRemoval(1, { setup: 'manual' }), /join/);
 });

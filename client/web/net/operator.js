@@ -11,9 +11,11 @@ const TIMEOUT_MS = 20_000;
 
 export const BACKUP_URL = `${BASE}/web/session/backup`;
 
+/** @typedef {{id: string, name: string, has_lost_machine: boolean}} FreeAccount */
+
 /**
  * @param {Nodes} nodes
- * @returns {Promise<{token: string, lifetime_secs: number, address: string, is_https: boolean}>}
+ * @returns {Promise<{token: string, lifetime_secs: number, address: string, is_https: boolean, accounts?: FreeAccount[]}>}
  */
 export const createJoinToken = (nodes) => post(nodes, `${BASE}/web/session/join-token`);
 

@@ -31,14 +31,20 @@ export function effectsOfForgetting({ items, missing, copied, set_aside: setAsid
   return paragraph(...sentences);
 }
 
+/** @typedef {{setup: string, needs_founder?: boolean} | null | undefined} Setup */
+
 /**
  * @param {number} node
- * @param {string | undefined} setup As in the node's installation, if that is known.
+ * @param {Setup} installation That of any node, if it is known.
  */
-export function effectsOfRemoval(node, setup) {
+export function effectsOfRemoval(node, installation) {
   const always = t('Jam stops on that machine. Of its music folders, only the songs that were copied still play.');
-  if (setup === 'manual') return always;
-  if (node === FOUNDER) return paragraph(always, t('If it founded the cluster, no machine can join afterwards.'));
-  const command = 'jam host --join';
-  return paragraph(always, t('If it came by “{{command}}”, its links end and its account is locked.', { command }));
+  if (installation?.setup === 'manual') return always;
+
+  if (node !== FOUNDER) {
+    const command = 'jam host --join';
+    return paragraph(always, t('If it came by “{{command}}”, its links end and its account is locked.', { command }));
+  }
+  if (installation?.needs_founder === false) return always;
+  return paragraph(always, t('If it founded the cluster, no machine can join until all others are upgraded.'));
 }

@@ -98,6 +98,7 @@ async fn installation(
     let id = cluster.cluster_id.clone();
     let host = directory.in_folder(move |disk, data| HostFolder::read(disk, data, &id)).await;
     let mut reply = operator.settings.clone();
+    reply["needs_founder"] = json!(cluster.group.read(Shard::level) < FeatureLevel::MACHINES);
     reply["host"] = json!(host.map_err(unavailable)?);
     Ok(respond(&reply))
 }

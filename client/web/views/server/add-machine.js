@@ -40,7 +40,7 @@ export function addMachine(ids) {
 
 /** @param {string} program */
 async function joinSteps(program) {
-  const { token, lifetime_secs: secs, address, is_https: isHttps } = await createJoinToken(nodes);
+  const { token, lifetime_secs: secs, address, is_https: isHttps, accounts = [] } = await createJoinToken(nodes);
   const terms = t('It works once, within {{duration}}. The machine must be able to reach {{address}}.', {
     duration: duration(secs * 1000),
     address,
@@ -50,19 +50,42 @@ async function joinSteps(program) {
     { domainFlag: '--domain NAME', certFlag: '--cert', keyFlag: '--key' },
   );
   const loopbackHint = t(
-    'Other machines cannot reach that address. Check the first machine’s network and its {{flag}}.',
+    'Other machines cannot reach that address. Check its network and its {{flag}}.',
     { flag: '--listen' },
   );
   const fetchHint = t('If you use {{flag}}, add it there too, or those stations go silent when that machine leads.', {
     flag: '--allow-fetch',
   });
+
+  const command = h('div', '');
+  const show = (/** @type {string} */ account) => {
+    const whole = account ? `${token}.${account}` : token;
+    fill(command, snippet(t('Install Jam on the new machine, and run:'), `${program} --join ${quote(whole)}`));
+  };
+  show('');
+
   return [
-    snippet(t('Install Jam on the new machine, and run:'), `${program} --join ${quote(token)}`),
+    program === 'jam host' && accountChoice(accounts, show),
+    command,
     h('p', 'quiet', terms),
     h('p', 'quiet', fetchHint),
     isHttps && caution(certificateHint),
     isLoopback(`http://${address}`) && caution(loopbackHint),
   ];
+}
+
+/**
+ * Lets the operator give the new machine the account of one that was removed.
+ * @param {import('../../net/operator.js').FreeAccount[]} accounts
+ * @param {(id: string) => void} choose An empty id stands for a new account.
+ */
+function accountChoice(accounts, choose) {
+  const waiting = accounts.filter((account) => account.has_lost_machine);
+  if (waiting.length === 0) return null;
+
+  const labels = { '': t('A new account'), ...Object.fromEntries(waiting.map(({ id, name }) => [id, name])) };
+  const choice = select(labels, '', { id: 'machine-account', onchange: () => choose(choice.value) });
+  return h('label', 'field', t('Its user gets'), choice);
 }
 
 /** @param {number[]} ids The node ids that are in use. */

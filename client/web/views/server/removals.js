@@ -18,7 +18,7 @@ export async function forgetSource(source) {
 /**
  * @param {number} node
  * @param {string} title
- * @param {string | undefined} setup How the node that serves the page was set up.
+ * @param {import('../../state/consequences.js').Setup} setup Of the node that serves the page.
  */
 export async function removeMachine(node, title, setup) {
   if (
