@@ -1,4 +1,4 @@
-//! How the machines of a cluster that grows by join tokens recognize each other (decision 85).
+//! How the machines of a cluster that grows by join tokens recognize each other (decision 170).
 //!
 //! - [`Authority`]: the key with which one machine signs its own certificates, and admits others
 //! - [`Roster`]: what a machine has learned from the log about the others
