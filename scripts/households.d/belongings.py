@@ -1,0 +1,70 @@
+"""What a household has beside its machines: music folders, a podcast's server, and the shared backup folder."""
+
+import random
+import shutil
+import subprocess
+import threading
+import wave
+from dataclasses import dataclass
+from functools import partial
+from http.server import HTTPServer, SimpleHTTPRequestHandler
+from pathlib import Path
+
+SAMPLE_RATE = 8000
+SONG_SECS = 5
+FEED_HOST = "127.0.0.1:8000"
+FEED_URL = f"http://{FEED_HOST}/feed.xml"
+
+
+def write_song(path: Path) -> None:
+    """Writes noise that no song of another name has."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with wave.open(str(path), "wb") as song:
+        song.setnchannels(1)
+        song.setsampwidth(2)
+        song.setframerate(SAMPLE_RATE)
+        song.writeframes(random.Random(path.name).randbytes(2 * SAMPLE_RATE * SONG_SECS))
+
+
+class QuietHandler(SimpleHTTPRequestHandler):
+    def log_message(self, format: str, *args: object) -> None:
+        pass
+
+
+def serve_podcast() -> None:
+    write_song(Path("podcast/pilot.wav"))
+    enclosure = f'<enclosure url="http://{FEED_HOST}/pilot.wav" type="audio/wav"/>'
+    episode = f"<item><guid>pilot</guid><title>Pilot</title>{enclosure}</item>"
+    Path("podcast/feed.xml").write_text(f'<rss version="2.0"><channel><title>Tides</title>{episode}</channel></rss>')
+
+    host, _, port = FEED_HOST.partition(":")
+    server = HTTPServer((host, int(port)), partial(QuietHandler, directory="podcast"))
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+
+
+@dataclass
+class BackupFolder:
+    path: Path
+    identity: Path
+    # Empty while the copies are plain.
+    public_key: str = ""
+    has_podcast: bool = False
+
+    def make_key(self) -> None:
+        subprocess.run(["age-keygen", "-o", self.identity], check=True, capture_output=True)
+        self.public_key = subprocess.check_output(["age-keygen", "-y", self.identity], text=True).strip()
+
+    def plain_copies(self) -> list[Path]:
+        return sorted(self.path.glob("*/*.jam"))
+
+    def delete_plain_copies(self) -> None:
+        for folder in {copy.parent for copy in self.plain_copies()}:
+            shutil.rmtree(folder)
+        self.has_podcast = False
+
+    def holds(self, title: str) -> bool:
+        """Whether any backup has a playlist of this title."""
+        contents = [copy.read_bytes() for copy in self.plain_copies()]
+        for copy in self.path.glob("*/*.jam.age"):
+            contents.append(subprocess.check_output(["age", "--decrypt", "--identity", self.identity, copy]))
+        return any(title.encode() in content for content in contents)

@@ -1,0 +1,173 @@
+"""The steps that leave the party's cluster and its machines' disks as they are."""
+
+import time
+
+from belongings import FEED_HOST, FEED_URL
+from chores import gather, join, launch, meet, music_of, name_playlist, quit_jam, restart, resume, settle
+from computer import Machine, Power
+from family import Household
+from faults import Fault, Kind, await_that
+from phone import secret_of
+from promises import await_first_copy
+
+NAMES = ["ann", "bob", "cleo", "dan", "eve", "finn"]
+DAY_SECS = 24 * 3600
+# Rooms and logins that nobody uses may end after this time.
+IDLE_DAYS_MAX = 90
+
+
+def found(house: Household) -> None:
+    person = house.add_person(NAMES[0], wants_backups=True)
+    machine = house.buy_machine(person.name, person.name)
+    house.host_name = house.room_owner = person.name
+    has_wrong_date = house.chance(0.15)
+    if has_wrong_date:
+        house.calendar.ahead_secs = 3 * DAY_SECS - int(time.time())
+
+    house.tell(f"{machine} starts a party{' in 1970' if has_wrong_date else ''}")
+    launch(house, machine, *music_of(house, machine))
+    machine.await_open()
+    meet(house, machine)
+    house.room = machine.banner()["room"]
+    machine.jam("podcast", "subscribe", FEED_URL, "--allow-host", FEED_HOST)
+    machine.has_podcast = True
+    if not has_wrong_date:
+        return
+
+    house.tell(f"{machine} restarts with the right date{'' if house.is_upgraded else ' and the new build'}")
+    quit_jam(house, machine)
+    house.calendar.ahead_secs = 0
+    machine.programs = house.programs = house.new_programs
+    resume(house, machine)
+    machine.await_open()
+
+
+def add_machine(house: Household) -> None:
+    if not house.is_upgraded:
+        gather(house)
+    person = house.add_person(NAMES[len(house.people)], wants_backups=house.chance(0.6))
+    machine = house.buy_machine(person.name, person.name)
+    house.tell(f"{machine} joins{', and shares the backup folder' if person.wants_backups else ''}")
+    join(house, machine)
+    meet(house, machine)
+
+
+def quit_one(house: Household) -> None:
+    machine = house.any_running()
+    house.tell(f"{machine} quits")
+    quit_jam(house, machine)
+
+
+def sleep(house: Household) -> None:
+    machine = house.any_running()
+    house.tell(f"{machine} sleeps")
+    machine.sleep()
+
+
+def die(house: Household) -> None:
+    machine = house.any_running()
+    house.tell(f"{machine} loses its power right after an edit")
+    name_playlist(house, machine)
+    machine.cut_power()
+
+
+def come_back(house: Household) -> None:
+    machine = house.random.choice(house.away())
+    house.tell(f"{machine} returns")
+    resume(house, machine)
+
+
+def change_address(house: Household) -> None:
+    gather(house)
+    machine = house.any_running()
+    house.tell(f"{machine} restarts at another address")
+    quit_jam(house, machine)
+    machine.address = house.new_address()
+    resume(house, machine)
+
+
+def add_folder(house: Household) -> None:
+    machine = house.any_running()
+    folder = house.add_folder(house.people[machine.owner])
+    house.tell(f"{machine} adds the folder {folder.name}")
+    machine.jam("host", "--add", str(folder))
+
+
+def encrypt(house: Household) -> None:
+    gather(house)
+    sharers = [machine for machine in house.running() if machine.has_backup_folder]
+    first = house.random.choice(sharers)
+    house.tell(f"{first} turns encryption on, and the plain copies are deleted")
+    for machine in sharers:
+        await_first_copy(machine)
+
+    quit_jam(house, first)
+    house.backups.make_key()
+    resume(house, first)
+    settle(house)
+    await_first_copy(first)
+    house.backups.delete_plain_copies()
+
+    for machine in sharers:
+        if machine is not first:
+            house.tell(f"  {machine} restarts with the key")
+            restart(house, machine)
+
+
+def replace_link(house: Household) -> None:
+    at = running_host(house)
+    house.tell(f"{house.room_owner} replaces the guest link")
+    phone = house.people[house.room_owner].phone
+    assert phone
+    printed = secret_of(at.banner()["link"])
+
+    shown = phone.standing_link(at, house.room)
+    phone.withdraw(at, shown)
+    phone.standing_link(at, house.room)
+    house.revoked_links += [shown["secret"], printed]
+
+
+def move_party(house: Household) -> None:
+    host = running_host(house)
+    name = f"Kitchen {next(house.numbers)}"
+    house.tell(f"{host} closes the room, and the party moves to {name}")
+    host.jam("close", house.room)
+    await_that(lambda: host.notices("not_playing"), Kind.ROOM, f"{host} does not say that its room is closed")
+
+    house.room = host.jam("create", name)[0]["room"]
+    house.room_owner = host.owner
+    phone = house.people[host.owner].phone
+    assert phone
+    phone.standing_link(host, house.room)
+    host.jam("here", house.room, "--on", "jam host")
+    await_that(lambda: host.banner()["room"] == house.room, Kind.ROOM, f"{host} does not follow to {name}")
+
+
+def let_months_pass(house: Household) -> None:
+    """The longest pause outlasts a certificate."""
+    days = house.random.choice([60, 150, 420])
+    gather(house)
+    host = house.host
+    house.tell(f"{host} ends the party, and starts it alone {days} days later")
+    restart(house, host, "--on-quit", "end")
+    quit_jam(house, host)
+    for machine in house.running():
+        machine.quit()
+
+    house.calendar.ahead_secs += days * DAY_SECS
+    resume(house, host)
+    try:
+        host.await_open()
+    except Fault as fault:
+        raise Fault(Kind.ADVICE, f"after `--on-quit end`: {fault}") from None
+
+    if days >= IDLE_DAYS_MAX:
+        for person in house.people.values():
+            person.phone = None
+    gather(house)
+
+
+def running_host(house: Household) -> Machine:
+    if house.host.power is not Power.RUNNING:
+        gather(house)
+    return house.host

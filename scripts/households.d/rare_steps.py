@@ -1,0 +1,205 @@
+"""The steps that replace a machine, the cluster or the programs."""
+
+from functools import partial
+
+from belongings import FEED_URL
+from chores import (
+    QuorumLost,
+    account_flags,
+    gather,
+    join,
+    launch,
+    meet,
+    missing_quorum,
+    music_of,
+    quit_jam,
+    remove,
+    resume,
+    revoke_printed_link,
+    settle,
+)
+from computer import Machine, Power
+from family import Household
+from faults import Fault, Kind, await_that
+
+
+def lose_disk(house: Household) -> None:
+    machine = house.host if house.chance(0.4) else house.random.choice(list(house.machines.values()))
+    if house.running() == [machine]:
+        gather(house)
+    house.tell(f"{machine} loses its disk")
+    machine.lose_disk()
+    try:
+        settle(house)
+    except QuorumLost:
+        recover_on(house, house.any_running())
+        return
+    remove(house, machine)
+    replace(house, machine)
+
+
+def replace(house: Household, lost: Machine) -> None:
+    """Joins an empty machine in place of one that is no longer in the cluster."""
+    owner = lost.owner
+    machine = house.buy_machine(owner, other_user(house) if house.chance(0.3) else owner)
+    flags = account_flags(machine)
+    forgets_flag = house.chance(0.3)
+    if forgets_flag and flags and machine.user == owner and owner not in (house.host_name, house.room_owner):
+        join_as_namesake(house, machine)
+
+    house.tell(f"  {machine} replaces {lost}, with the user name {machine.user}")
+    join(house, machine, *flags)
+    meet(house, machine)
+
+
+def join_as_namesake(house: Household, machine: Machine) -> None:
+    """Ends where Jam's advice goes on: with a token that names the account."""
+    house.tell(f"  {machine} first joins with a plain token")
+    join(house, machine)
+    account = machine.jam("whoami")[0]
+    if account["person"] == house.people[machine.owner].id:
+        raise Fault(Kind.PERSON, f"{machine} has got the account of {machine.owner} by its name alone")
+    if not machine.has_said("locked", "--account"):
+        raise Fault(Kind.PERSON, f"{machine} has become {account['name']}, and is not told of the locked account")
+
+    settle(house)
+    machine.quit()
+    settle(house)
+
+
+def remove_running(house: Household) -> None:
+    gather(house)
+    machine = house.any_running()
+    house.tell(f"{machine} is removed while it runs, and joins again with its data")
+    remove(house, machine)
+    token = machine.attempt("cluster", "invite", deadline_secs=2)
+    if token.has_succeeded:
+        house.record(Fault(Kind.JOIN, f"{machine} makes a token after its removal: {token.text.strip()}"))
+
+    machine.quit()
+    settle(house)
+    join(house, machine, *(account_flags(machine) if machine is house.host else []))
+    meet(house, machine)
+
+
+def recover(house: Household) -> None:
+    gather(house)
+    survivor = house.any_running()
+    house.tell(f"all machines but {survivor} lose their power")
+    for machine in house.others(survivor):
+        machine.cut_power()
+    recover_on(house, survivor)
+
+
+def recover_on(house: Household, survivor: Machine) -> None:
+    """The survivor has shown every edit, so the recovery may lose none."""
+    await_that(partial(missing_quorum, survivor), Kind.ADVICE, f"{survivor} does not say that it has no quorum")
+    _jam, _host, *flags = missing_quorum(survivor)["command"]
+    house.tell(f"  {survivor} recovers with the printed command")
+    for machine in house.others(survivor):
+        machine.cut_power()
+    end_cluster(house)
+
+    survivor.quit()
+    launch(house, survivor, *flags, "--yes")
+    survivor.resume_flags = [flag for flag in flags if flag != "--recover"]
+    begin_cluster(house, survivor)
+
+
+def restore(house: Household) -> None:
+    gather(house)
+    machine = house.host if house.chance(0.75) else house.any_running()
+    is_new = house.chance(0.7)
+    has_other_user = is_new and house.chance(0.6)
+    house.tell(f"all stop, and {machine.owner} restores the backup on {'a new machine' if is_new else machine}")
+    stop_all(house)
+    end_cluster(house)
+
+    flags = ["--restore", str(house.backups.path), "--yes"]
+    if house.backups.public_key:
+        flags += ["--identity", str(house.backups.identity)]
+    if is_new:
+        machine = house.buy_machine(machine.owner, other_user(house) if has_other_user else machine.owner)
+        house.tell(f"  {machine} has the user name {machine.user}")
+    if machine.user != machine.owner and machine is not house.host:
+        flags += ["--user", machine.owner]
+
+    launch(house, machine, *flags, *music_of(house, machine))
+    machine.resume_flags = []
+    machine.await_open()
+    check_podcast(house, machine)
+    begin_cluster(house, machine)
+
+
+def stop_all(house: Household) -> None:
+    """Leaves the last edit in the backup folder. Where a friend shares it, the newest backup is theirs."""
+    sharers = [machine for machine in house.running() if machine.has_backup_folder]
+    first, *rest = sorted(sharers, key=lambda machine: machine is not house.host)
+    quit_jam(house, first)
+    if rest:
+        settle(house)
+        quit_jam(house, rest[0])
+    for machine in house.running():
+        machine.cut_power()
+
+
+def check_podcast(house: Household, machine: Machine) -> None:
+    subscriber = next(iter(house.people))
+    if machine.owner != subscriber or not house.backups.has_podcast:
+        return
+    machine.has_podcast = FEED_URL in machine.attempt("podcast", "export").text
+    if not machine.has_podcast and not machine.notices("backup_incomplete"):
+        house.record(Fault(Kind.DATA, f"the backup folder has a subscription, which {machine} silently lacks"))
+
+
+def end_cluster(house: Household) -> None:
+    for machine in house.machines.values():
+        revoke_printed_link(house, machine)
+    for person in house.people.values():
+        person.phone = None
+
+
+def begin_cluster(house: Household, founder: Machine) -> None:
+    """Waits for the founder of a new cluster, and joins the others with new tokens."""
+    founder.await_open()
+    house.host_name = founder.owner
+    meet(house, founder)
+    room = founder.banner().get("room")
+    if room != house.room:
+        raise Fault(Kind.ROOM, f"the party was in {house.room}, but {founder} hosts {room}")
+
+    for machine in house.others(founder):
+        if machine.power is Power.LOST:
+            replace(house, machine)
+        else:
+            house.tell(f"  {machine} joins with a new token")
+            join(house, machine)
+            meet(house, machine)
+
+
+def upgrade(house: Household) -> None:
+    gather(house)
+    host = house.host
+    is_founder_lost = house.chance(0.4)
+    house.tell(f"the party is upgraded{f', after {host} has lost its disk' if is_founder_lost else ''}")
+    host.jam("cluster", "feature-level", "hold")
+    if is_founder_lost:
+        host.lose_disk()
+        settle(house)
+
+    for machine in sorted(house.running(), key=lambda machine: machine is host):
+        quit_jam(house, machine)
+        machine.programs = house.new_programs
+        resume(house, machine)
+        settle(house)
+
+    house.programs = house.new_programs
+    house.any_running().jam("cluster", "feature-level", "raise", *(["--force"] if is_founder_lost else []))
+    if is_founder_lost:
+        remove(house, host)
+        replace(house, host)
+
+
+def other_user(house: Household) -> str:
+    """A user name that no account has."""
+    return f"user{next(house.numbers)}"
