@@ -39,6 +39,7 @@ debian_packages() {
     ignored) debian_packages web; say curl python3; sound_server_debs ;;
     speakers) say ffmpeg gstreamer1.0-alsa gstreamer1.0-plugins-base gstreamer1.0-plugins-good; pip_debs ;;
     maloja) say ffmpeg python3 ;;
+    households) say age libfaketime mount python3 ;;
     esac
 }
 

@@ -240,6 +240,12 @@ stage_all_scenarios() {
     [ ${#broken[@]} -eq 0 ] || die "these scenarios failed: ${broken[*]}"
 }
 
+stage_households() {
+    unshare --map-root-user --net true 2>/dev/null || { skip "the stage households" "needs user namespaces"; return; }
+    use_dist
+    scripts/households --bin "$bin" --seeds 1..30 --jobs "$(nproc)"
+}
+
 stage_bench() {
     cargo build --locked --workspace --example '*_bench'
     need_numpy

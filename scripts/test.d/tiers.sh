@@ -5,8 +5,8 @@ first_tier=(check page build compat clippy compute unit sim-short journeys app-j
 system_tier=(build fuzz-targets doc processes app subsonic eavesdrop plans sim)
 realtime_tier=(build realtime live crossfade scenarios)
 only_full=(
-    signatures seeds ignored daily views speakers live-sources maloja demo all-scenarios bench monitoring package release
-    manifests install bare cross planted fuzz
+    signatures seeds ignored daily views speakers live-sources maloja demo all-scenarios households bench monitoring
+    package release manifests install bare cross planted fuzz
 )
 
 # listed_tests FILE: each line's test executable and test, without comments.
