@@ -5,10 +5,16 @@
 //! credential is signed like an access token, but for another audience, so neither is accepted as
 //! the other. It names a device and the person's generation, so whatever ends that login revokes
 //! it.
+//!
+//! A removed node could sign a credential for anybody. So a credential ends with the part of the
+//! refresh token that names the device, of which the log has only a hash. With that proof, a login
+//! outlasts the removal of the node that granted it.
 
 use jam_engine::error::api_error::ApiError;
+use jam_proto::level::FeatureLevel;
 use jam_proto::people::Denial;
 use jam_proto::people::secrets::RefreshToken;
+use jam_proto::shard::Shard;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::Login;
 
@@ -18,6 +24,8 @@ use super::tokens::{LIFETIME_SECS, Payload, renewal_audience};
 /// The lifetime of a credential, counted from the last use of the cookie. Using the credential does
 /// not extend it.
 const RENEWAL_SECS: i64 = 24 * 3600;
+/// Comes before the proof. No JWT has this character.
+const SEPARATOR: char = '~';
 
 impl Directory {
     /// Exchanges a valid access token for a new one, for a program that keeps running. A stolen
@@ -55,17 +63,28 @@ impl Directory {
     }
 
     /// Issues a renewal credential for the device of a login that this node has just granted.
-    pub async fn renewal_for(&self, login: &Login) -> Result<String, ApiError> {
+    pub async fn renewal_for(
+        &self,
+        login: &Login,
+        token: RefreshToken,
+    ) -> Result<String, ApiError> {
         let grant = self.verify(login.access_token.as_bytes())?.payload.grant;
         let sign = self.signer_for(renewal_audience(self.group.cluster_id())).await?;
-        Ok(sign(grant, self.now_unix() + RENEWAL_SECS))
+        let signed = sign(grant, self.now_unix() + RENEWAL_SECS);
+
+        // Nodes of earlier releases can't read a proof.
+        let has_proof = self.group.read(Shard::level) >= FeatureLevel::MACHINES;
+        Ok(with_proof(signed, has_proof.then(|| token.successor([0; 32]))))
     }
 
     /// Exchanges a renewal credential for a new access token. Also returns the credential signed by
     /// this node, because the node that signed it before may be removed.
     pub async fn renew(&self, credential: &str) -> Result<(Login, String), ApiError> {
-        let key_of = |node| self.group.read(|shard| shard.key_of(node));
-        let verified = self.renewals.verify(credential.as_bytes(), key_of);
+        let (signed, proof) = credential.split_once(SEPARATOR).unwrap_or((credential, ""));
+        let proof = hex::decode(proof).ok().and_then(|bytes| RefreshToken::from_wire(&bytes).ok());
+
+        let key_of = |node| self.group.read(|shard| shard.last_key_of(node));
+        let verified = self.renewals.verify(signed.as_bytes(), key_of);
         let payload = verified.map_err(|_| Denial::LoggedOut)?.payload;
         let Payload { grant, exp, .. } = payload;
         let claims = payload.claims().ok_or(Denial::LoggedOut)?;
@@ -76,9 +95,13 @@ impl Directory {
         self.limits.device.take(claims.device)?;
         // A logout that any node has acknowledged must count.
         self.catch_up().await?;
-        let person = self
-            .group
-            .read(|shard| shard.people().holder(&claims).map(|person| person.summary()))?;
+        let is_proven = proof.is_some_and(|proof| proof.device() == claims.device);
+        let person = self.group.read(|shard| {
+            if shard.is_superseded(payload.node) && !is_proven {
+                return Err(Denial::LoggedOut);
+            }
+            shard.people().holder(&claims).map(|person| person.summary())
+        })?;
 
         let sign_access = self.signer().await?;
         let access_token = sign_access(grant, self.now_unix() + i64::from(LIFETIME_SECS));
@@ -90,6 +113,14 @@ impl Directory {
         };
 
         let sign_renewal = self.signer_for(renewal_audience(self.group.cluster_id())).await?;
-        Ok((login, sign_renewal(grant, exp)))
+        Ok((login, with_proof(sign_renewal(grant, exp), proof)))
+    }
+}
+
+/// `proof` is a refresh token without the part that is replaced at each use.
+fn with_proof(signed: String, proof: Option<RefreshToken>) -> String {
+    match proof {
+        Some(proof) => format!("{signed}{SEPARATOR}{}", hex::encode(proof.0)),
+        None => signed,
     }
 }

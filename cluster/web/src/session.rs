@@ -171,7 +171,7 @@ async fn answer_with_login(
     login: Login,
     token: RefreshToken,
 ) -> Result<Response, HttpError> {
-    let renewal = web.accounts.directory.renewal_for(&login).await?;
+    let renewal = web.accounts.directory.renewal_for(&login, token).await?;
     Ok(answer(web, extensions, headers, Some((describe(login, &renewal), token))))
 }
 

@@ -33,6 +33,13 @@ impl Shard {
         if self.is_superseded(node) { None } else { self.core.people.key(node) }
     }
 
+    /// As [`Self::key_of`], but also for a node that was replaced. Its signature alone proves
+    /// nothing.
+    #[doc(hidden)]
+    pub fn last_key_of(&self, node: u64) -> Option<PublicKey> {
+        self.core.people.key(node)
+    }
+
     /// Checks whether a request would succeed if it were applied now. Changes nothing.
     pub fn try_out(&self, request: Request) -> Result<(), Denial> {
         self.check_references(&request)?;
