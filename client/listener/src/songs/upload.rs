@@ -134,7 +134,7 @@ pub async fn upload(
         cluster.extend(patience);
         let before = upload.bytes_sent();
         let why = match upload.attempt(cluster, patience).await? {
-            Attempt::Done(uploaded) => return Ok(uploaded),
+            Attempt::Done(uploaded) => return Ok(*uploaded),
             Attempt::BrokeOff(why) => why,
             Attempt::Throttled(wait) => {
                 sleep(wait).await;
@@ -196,7 +196,7 @@ struct Upload<'a> {
 
 /// How an attempt ended, unless it was refused for good.
 enum Attempt {
-    Done(Uploaded),
+    Done(Box<Uploaded>),
     /// The connection broke, for this reason.
     BrokeOff(String),
     /// This node has no space for the song. A majority of the others may have.
@@ -239,7 +239,7 @@ impl Upload<'_> {
         if let Some(track) = have.track {
             (self.progress)(Stage::Sent(self.song.file.size()));
             let bytes_sent = self.bytes_sent();
-            return Ok(Attempt::Done(Uploaded { track, bytes_sent, missing_ms: 0 }));
+            return Ok(Attempt::Done(Box::new(Uploaded { track, bytes_sent, missing_ms: 0 })));
         }
 
         let start = wire::UploadStart {
@@ -295,7 +295,7 @@ impl Upload<'_> {
                     track.ok_or_else(|| crate::error::malformed("an upload without a track"))?;
                 let missing_ms = in_ms(missing_frames, track.sample_rate);
                 let bytes_sent = self.bytes_sent();
-                Ok(Attempt::Done(Uploaded { track, bytes_sent, missing_ms }))
+                Ok(Attempt::Done(Box::new(Uploaded { track, bytes_sent, missing_ms })))
             }
             Err(status) => {
                 // The upload may have outlasted the deadline, which the check for a majority needs.
