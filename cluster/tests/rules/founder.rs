@@ -14,6 +14,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use crate::calls::{json_of, status, wait};
+use crate::jam::text;
 use crate::managed::{Machine, bearer};
 use crate::testbed::Testbed;
 
@@ -23,9 +24,14 @@ const CHAIN: &str = "data/cluster/ca.pem";
 const EARLIER: &str = "--level-max=21";
 
 async fn three(flags: &[&str]) -> [Machine; 3] {
-    let first = Machine::found(flags).await;
-    let second = first.invite(flags).await;
-    let third = first.invite(flags).await;
+    let flags = [flags, &["--machine-name=laptop"]].concat();
+    let first = Machine::found(&flags).await;
+    let second = first.invite(&flags).await;
+    let third = first.invite(&flags).await;
+    wait("the machines' records", async || {
+        first.nodes().await.iter().all(|node| node["name"] == "laptop").then_some(())
+    })
+    .await;
     expect_voters(&first, &[1, 2, 3]).await;
     [first, second, third]
 }
@@ -70,6 +76,9 @@ async fn every_machine_is_replaced_in_turn_and_no_login_ends() {
         }
 
         let renewal = json!({"action": "renew", "renewal": login["renewal"]});
+        let (signed, _proof) = text(&login, "renewal").split_once('~').expect("a proof");
+        let unproven = json!({"action": "renew", "renewal": signed});
+        assert_eq!(status(&machines[2].post("/web/session", "", &unproven).await), "401");
         let renewed = json_of(&machines[2].post("/web/session", "", &renewal).await);
         let token = bearer(&renewed["login"]["access_token"]);
         assert_eq!(status(&machines[2].post("/web/rooms", &token, &json!({})).await), "200");
@@ -84,17 +93,13 @@ async fn every_machine_is_replaced_in_turn_and_no_login_ends() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_machine_that_slept_through_a_replacement_forms_a_quorum_with_the_newcomer() {
+async fn a_machine_that_slept_through_a_replacement_forms_a_quorum_with_the_newcomers() {
     let [mut first, mut second, mut third] = three(&[]).await;
     third.kill();
-    let fourth = second.invite(&[]).await;
-    first.admin("cluster remove 1").await;
+    let newcomers = [second.invite(&[]).await, second.invite(&[]).await];
+    wait("five voters", async || (second.voters().await == 5).then_some(())).await;
     first.kill();
-    wait("the newcomer's vote", async || {
-        let nodes = fourth.nodes().await;
-        (nodes.len() == 3 && fourth.voters().await == 3).then_some(())
-    })
-    .await;
+    newcomers[0].admin("cluster remove 1").await;
 
     second.kill();
     third.start(&[]).await;
@@ -203,4 +208,23 @@ async fn two_machines_that_admit_at_once_give_out_different_ids() {
     wait("five nodes", async || (second.nodes().await.len() == 5).then_some(())).await;
     sleep(Duration::from_secs(5)).await;
     assert!(newcomers.iter().all(Machine::is_running));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_only_voter_hands_over_to_a_new_machine_even_if_that_has_no_clock() {
+    let first = Machine::found(&["--personal"]).await;
+    expect_commit(&first).await;
+    let removal = "cluster remove 1 --token-file ~/data/admin-token";
+    let (_, refusal) = first.jam.refusal(removal).await;
+    assert!(refusal.contains("last voter"), "{refusal}");
+
+    let mut second = first.neighbor();
+    second.shift_date(-50 * 365);
+    second.join(&first, &["--personal"]).await;
+    second.logs("one more machine").await;
+    second.admin("cluster remove 1").await;
+
+    wait("the founder's exit", async || (!first.is_running()).then_some(())).await;
+    expect_commit(&second).await;
+    assert_eq!(second.nodes().await.len(), 1);
 }

@@ -4,9 +4,11 @@ use std::fs;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use jam_link::tls::Connector;
 use jam_link::{Address, Options};
+use jam_world::Clock;
 use serde_json::{Value, json};
 use tonic::transport::Channel;
 
@@ -104,6 +106,10 @@ impl Machine {
     /// Disturbs the machine's network. `None` restores it.
     pub fn set_fault(&self, fault: Option<Fault>) {
         self.testbed.network.set_fault(self.host.number, fault);
+    }
+
+    pub fn date(&self) -> SystemTime {
+        self.host.clock.wall()
     }
 
     pub fn shift_date(&self, days: i32) {

@@ -103,8 +103,8 @@ impl Authority {
 
     /// States that `key` is the authority of `node`, and returns that authority's chain in PEM.
     ///
-    /// The certificate is not marked as a CA's. Otherwise a joining machine, which checks chains by
-    /// the usual rules, would take any machine for the one that has made its token.
+    /// The certificate is not marked as a CA's. Otherwise a joining machine of an earlier release
+    /// would take any machine for the founder.
     pub fn endorse(&self, node: u64, key: &Key) -> Result<String, NotSigned> {
         let params = params_for(node, "authority", &[])?;
         Ok(params.signed_by(key, &self.issuer)?.pem() + &self.chain_pem)

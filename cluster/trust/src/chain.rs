@@ -5,12 +5,12 @@
 //! Dates play no part, so that no wrong clock and no long absence keeps machines apart.
 
 use arc_swap::ArcSwap;
-use jam_certs::{Contents, NodeName};
+use jam_certs::{Contents, Fingerprint, NodeName};
 use rustls::pki_types::CertificateDer;
 use x509_parser::certificate::X509Certificate;
 use x509_parser::parse_x509_certificate;
 
-use crate::{FOUNDER, Key, Roster, cluster_name};
+use crate::{FOUNDER, INVITER_NAME, Key, Roster, cluster_name};
 
 /// More than a chain through every node id has.
 const CHAIN_MAX: usize = 128;
@@ -108,6 +108,22 @@ impl Trust {
         }
         Ok(())
     }
+}
+
+/// Checks that `own` is a certificate which the pinned authority has issued to its own machine.
+pub(crate) fn verify_inviter(
+    authority: Fingerprint,
+    own: &CertificateDer<'_>,
+    others: &[CertificateDer<'_>],
+) -> Result<(), Distrust> {
+    let pinned = others.iter().find(|other| Fingerprint::of(other) == authority);
+    let signer = Link::parse(pinned.ok_or(Distrust::Foreign)?)?;
+    let link = Link::parse(own)?;
+    let signed = link.certificate.verify_signature(Some(signer.certificate.public_key()));
+    signed.map_err(|_| Distrust::Foreign)?;
+
+    let hosts = Contents::parse(own).ok_or(Distrust::Malformed)?.hosts;
+    if hosts == [INVITER_NAME] { Ok(()) } else { Err(Distrust::Forged(signer.node)) }
 }
 
 impl<'a> Link<'a> {

@@ -7,6 +7,10 @@ use super::*;
 
 const YEAR: Duration = Duration::from_secs(365 * 24 * 3600);
 
+fn today() -> SystemTime {
+    UNIX_EPOCH + 57 * YEAR
+}
+
 struct Machine {
     node: u64,
     key: Key,
@@ -31,7 +35,7 @@ impl Machine {
     }
 
     fn certificate_for(&self, node: u64) -> String {
-        self.authority.issue(node, &[], YEAR, SystemTime::now()).expect("a certificate")
+        self.authority.issue(node, &[], YEAR, today()).expect("a certificate")
     }
 
     fn identity(&self) -> String {
@@ -57,7 +61,7 @@ fn verify(trust: &Trust, pem: &str) -> Result<u64, Distrust> {
 
 #[test]
 fn a_machine_that_slept_recognizes_those_that_have_replaced_all_it_knew() {
-    let ann = Machine::found(SystemTime::now());
+    let ann = Machine::found(today());
     let bob = ann.admit(2);
     let eve = bob.admit(4).admit(5);
 
@@ -68,7 +72,7 @@ fn a_machine_that_slept_recognizes_those_that_have_replaced_all_it_knew() {
 
 #[test]
 fn a_removed_machine_is_only_ever_itself() {
-    let ann = Machine::found(SystemTime::now());
+    let ann = Machine::found(today());
     let bob = ann.admit(2);
     let cat = ann.admit(3);
     let trust = ann.trust(&[&bob, &cat], &[1, 3]);
@@ -87,7 +91,7 @@ fn a_removed_machine_is_only_ever_itself() {
 
 #[test]
 fn a_machine_of_an_earlier_release_gets_its_own_authority_without_the_founder() {
-    let ann = Machine::found(SystemTime::now());
+    let ann = Machine::found(today());
     let old = ann.certificate_for(2);
     let bob = Machine::of(2, &old, &old).admit(2);
     assert!(!bob.authority.chain_pem().contains("PRIVATE"));
@@ -106,14 +110,14 @@ fn a_machine_of_an_earlier_release_gets_its_own_authority_without_the_founder() 
 fn an_authority_from_a_wrong_date_issues_current_certificates() {
     let ann = Machine::found(UNIX_EPOCH + YEAR);
     let pem = ann.identity();
-    jam_certs::Pair::parse(pem.as_bytes(), pem.as_bytes(), SystemTime::now()).expect("valid now");
+    jam_certs::Pair::parse(pem.as_bytes(), pem.as_bytes(), today()).expect("valid now");
     assert_eq!(verify(&ann.trust(&[], &[]), &pem), Ok(1));
 }
 
 #[test]
 fn another_cluster_and_a_borrowed_chain_are_refused() {
-    let ann = Machine::found(SystemTime::now());
-    let stranger = Machine::found(SystemTime::now());
+    let ann = Machine::found(today());
+    let stranger = Machine::found(today());
     let trust = ann.trust(&[], &[]);
     assert_eq!(verify(&trust, &stranger.admit(2).identity()), Err(Distrust::Foreign));
 
@@ -124,7 +128,7 @@ fn another_cluster_and_a_borrowed_chain_are_refused() {
 
 #[test]
 fn damage_never_turns_a_certificate_into_that_of_another_machine() {
-    let ann = Machine::found(SystemTime::now());
+    let ann = Machine::found(today());
     let trust = ann.trust(&[], &[]);
     let chain = certificates(ann.admit(2).identity().as_bytes()).expect("a chain");
 
@@ -136,4 +140,23 @@ fn damage_never_turns_a_certificate_into_that_of_another_machine() {
         let verdict = trust.verify(&damaged.into(), &chain[1..]);
         assert!(matches!(verdict, Ok(2) | Err(_)), "byte {at}: {verdict:?}");
     }
+}
+
+#[test]
+fn only_the_pinned_authoritys_own_machine_is_taken_for_the_inviter() {
+    let ann = Machine::found(today());
+    let bob = ann.admit(2);
+    let named = |machine: &Machine| {
+        let hosts = [INVITER_NAME.to_owned()];
+        machine.authority.issue(machine.node, &hosts, YEAR, today()).expect("a certificate")
+    };
+    let is_ann = |pem: String| {
+        let chain = certificates(pem.as_bytes()).expect("a chain");
+        chain::verify_inviter(ann.authority.fingerprint(), &chain[0], &chain[1..]).is_ok()
+    };
+
+    assert!(is_ann(named(&ann)));
+    assert!(!is_ann(named(&bob)));
+    assert!(!is_ann(ann.certificate_for(3)));
+    assert!(!is_ann(bob.authority.chain_pem().to_owned()));
 }

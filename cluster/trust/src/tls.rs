@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_certs::{Pair, provider};
+use jam_certs::{Fingerprint, Pair, provider};
 use jam_link::tls::NodeConfigs;
 use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -18,6 +18,7 @@ use rustls::{
     ServerConfig, SignatureScheme,
 };
 
+use crate::chain::verify_inviter;
 use crate::{Distrust, Trust};
 
 const HTTP_2: &[u8] = b"h2";
@@ -27,7 +28,7 @@ const HTTP_2: &[u8] = b"h2";
 pub fn peer_configs(own: &Pair, trust: Arc<Trust>) -> Result<NodeConfigs, Error> {
     let own = Arc::new(SingleCertAndKey::from(own.certified.clone()));
     let algorithms = provider().signature_verification_algorithms;
-    let verifier = Arc::new(Verifier { trust, algorithms });
+    let verifier = Arc::new(Verifier { rule: Rule::Members(trust), algorithms });
 
     let mut server = ServerConfig::builder_with_details(provider(), Arc::new(NoDate))
         .with_protocol_versions(&[&TLS13])?
@@ -49,6 +50,17 @@ pub fn peer_configs(own: &Pair, trust: Arc<Trust>) -> Result<NodeConfigs, Error>
     Ok(NodeConfigs { server, client })
 }
 
+/// Builds a joining machine's end of its connection to the machine that has made its token.
+pub fn inviter_config(authority: Fingerprint) -> Result<ClientConfig, Error> {
+    let algorithms = provider().signature_verification_algorithms;
+    let verifier = Arc::new(Verifier { rule: Rule::Inviter(authority), algorithms });
+    Ok(ClientConfig::builder_with_details(provider(), Arc::new(NoDate))
+        .with_protocol_versions(&[&TLS13])?
+        .dangerous()
+        .with_custom_certificate_verifier(verifier)
+        .with_no_client_auth())
+}
+
 /// Stands in for the clock, which the rule does not use.
 #[derive(Debug)]
 struct NoDate;
@@ -60,15 +72,27 @@ impl TimeProvider for NoDate {
 }
 
 #[derive(Debug)]
+enum Rule {
+    /// Any machine of the cluster.
+    Members(Arc<Trust>),
+    /// Only the machine that has this authority.
+    Inviter(Fingerprint),
+}
+
+#[derive(Debug)]
 struct Verifier {
-    trust: Arc<Trust>,
+    rule: Rule,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl Verifier {
     fn verify(&self, own: &CertificateDer<'_>, others: &[CertificateDer<'_>]) -> Result<(), Error> {
-        match self.trust.verify(own, others) {
-            Ok(_) => Ok(()),
+        let verdict = match &self.rule {
+            Rule::Members(trust) => trust.verify(own, others).map(drop),
+            Rule::Inviter(authority) => verify_inviter(*authority, own, others),
+        };
+        match verdict {
+            Ok(()) => Ok(()),
             Err(Distrust::Foreign) => Err(CertificateError::UnknownIssuer.into()),
             Err(why) => Err(CertificateError::Other(OtherError(Arc::new(why))).into()),
         }

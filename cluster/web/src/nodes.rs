@@ -41,6 +41,7 @@ async fn failover(State(cluster): State<ClusterService>) -> Response {
             "node": machine.node,
             "name": machine.name,
             "is_away": machine.is_away,
+            "is_hosts": machine.is_hosts,
             "survives_loss": machine.survives_loss,
             "waits_for": machine.waits_for,
             "waits_for_phrase": Phrase::of(Kind::Wait, &machine.waits_for),

@@ -1,7 +1,7 @@
 //! Lets operators add, remove and move nodes. The leader decides and records that in the log, so a
 //! later leader finishes what this one began. All requests are idempotent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
@@ -107,6 +107,15 @@ impl ClusterService {
         let Some(holder) = self.group.read(|shard| shard.replacement(node_id)).or(first) else {
             return Err(no_such_node(node_id));
         };
+
+        // In a cluster that grows by tokens, votes follow the machines. The request is retried at
+        // the new leader.
+        let has_only_vote = self.group.voter_sets() == [BTreeSet::from([holder])];
+        if has_only_vote && self.group.read(Shard::grows_by_tokens) {
+            self.rebalancer().pass_on_only_vote().await?;
+            self.group.hand_over().await;
+            return Err(ApiError::NotLeader);
+        }
 
         // If the node id is vacant already, an earlier request has only to be finished.
         let mut lacking = 0;

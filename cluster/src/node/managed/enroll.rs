@@ -6,14 +6,15 @@ use anyhow::{Context, anyhow, bail};
 use jam_api::config::JoinToken;
 use jam_api::config::managed::Managed;
 use jam_api::config::node_file::{FOUNDER, NodeFile};
-use jam_api::services::enrollment::issuer::{INVITER_NAME, PROTOCOL};
+use jam_api::services::enrollment::issuer::PROTOCOL;
 use jam_certs::Fingerprint;
-use jam_link::tls::{Connector, Trust};
+use jam_link::tls::Connector;
 use jam_link::{Address, Options, connect};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::peer::v1::enrollment_client::EnrollmentClient;
 use jam_proto::wire::peer::v1::{EnrollReply, EnrollRequest};
+use jam_trust::{INVITER_NAME, inviter_config};
 use jam_world::World;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -48,7 +49,7 @@ impl Inviter {
     /// `world` must not encrypt connections itself.
     pub async fn ask(&self, world: &World, request: EnrollRequest) -> anyhow::Result<EnrollReply> {
         let label = self.label;
-        let mut tls = Trust::Fingerprint(self.authority).config(world.clock.clone())?;
+        let mut tls = inviter_config(self.authority)?;
         tls.alpn_protocols = vec![PROTOCOL.to_vec()];
         let world = Connector::expecting(tls, INVITER_NAME).apply_to(world.clone());
 

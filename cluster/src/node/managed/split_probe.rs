@@ -8,13 +8,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jam_api::services::enrollment::REQUEST_BYTES_MAX;
-use jam_api::services::enrollment::issuer::{INVITER_NAME, PROTOCOL};
+use jam_api::services::enrollment::issuer::PROTOCOL;
 use jam_engine::group::shard::Group;
 use jam_engine::group::split;
 use jam_engine::task::poll;
 use jam_link::tls::{Connector, Trust};
 use jam_link::{Address, Options, connect};
 use jam_proto::wire::peer::v1::enrollment_client::EnrollmentClient;
+use jam_trust::INVITER_NAME;
 use jam_world::World;
 use tokio::time::timeout;
 

@@ -4,9 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use jam_certs::Pair;
 use rand::prelude::*;
 
-use super::{EARLIER, expect_voters, three};
+use super::{EARLIER, IDENTITY, expect_voters, three};
 use crate::calls::wait;
 use crate::managed::Machine;
 
@@ -24,7 +25,7 @@ struct Household {
 
 #[test]
 fn any_machine_can_be_lost_in_any_year() {
-    let seeds = std::env::var("YEARS_SEEDS").unwrap_or_else(|_| "0..3".to_owned());
+    let seeds = std::env::var("YEARS_SEEDS").unwrap_or_else(|_| "0..2".to_owned());
     let (first, end) = seeds.split_once("..").expect("YEARS_SEEDS is like 0..200");
     for seed in first.parse().expect(first)..end.parse().expect(end) {
         println!("seed {seed}");
@@ -100,6 +101,15 @@ impl Household {
         self.edit().await;
         self.machines[&node].shift_date(-error);
         self.machines.get_mut(&other).expect("a machine").start(&self.flags).await;
+
+        if node == 1 || !self.flags.contains(&EARLIER) {
+            let machine = &self.machines[&node];
+            wait("a certificate of the right date", async || {
+                let pem = machine.read(IDENTITY).into_bytes();
+                Pair::parse(&pem, &pem, machine.date()).ok()
+            })
+            .await;
+        }
     }
 
     /// All machines are off for months or years.

@@ -12,7 +12,7 @@ use jam_certs::{Fingerprint, Pair, certificates};
 use jam_engine::error::api_error::ApiError;
 use jam_link::tls::server_config;
 use jam_people::hosted::Hosted;
-use jam_trust::{Authority, NotSigned, Trust, cluster_name};
+use jam_trust::{Authority, INVITER_NAME, NotSigned, Trust, cluster_name};
 use jam_world::World;
 use rustls::ServerConfig;
 use serde::{Deserialize, Serialize};
@@ -21,9 +21,6 @@ use tokio::sync::Mutex;
 use super::maker::Maker;
 use crate::config::node_file::{CA, CA_KEY, ROSTER, load, load_text, save, save_json};
 
-/// An authority gives this name only to its own machine, so no other node can collect that
-/// machine's join tokens.
-pub const INVITER_NAME: &str = "founder.jam.invalid";
 /// A connection to the peer port with this ALPN protocol needs no certificate, and reaches only
 /// `Enrollment`. It carries HTTP/2.
 pub const PROTOCOL: &[u8] = b"jam-enroll/1";

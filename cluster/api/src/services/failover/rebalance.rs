@@ -139,6 +139,31 @@ impl Rebalancer {
         Ok(RebalanceReply { voters, ..Default::default() })
     }
 
+    /// Gives the only vote, which this node has, to a learner, so that this node can be removed.
+    pub(crate) async fn pass_on_only_vote(&self) -> Result<(), ApiError> {
+        let _turn = self.group.rebalancing().lock().await;
+        let settled = self.group.settled_voters().await?;
+        let applied = self.group.read_at(|index, _| index);
+        let mut survey = self.survey(applied, |_| true).await;
+        for own in survey.machines.iter_mut().filter(|machine| machine.node == survey.own) {
+            own.is_hosts = false;
+            own.is_personal = true;
+            own.is_off_duty = true;
+        }
+
+        let chosen = plan::choose(&survey.machines, applied).map_err(|kept| {
+            let node = survey.own;
+            ApiError::Invalid(format!(
+                "node {node} is the last voter, and must stay, because {}; start or add another machine, and try again",
+                kept.because
+            ))
+        })?;
+
+        let voters = Vec::from_iter(chosen.iter().map(|machine| machine.raft_id));
+        let holders = chosen.iter().filter_map(|it| Some((it.raft_id, it.report?.applied)));
+        self.group.replace_voters(&settled, &voters, &Vec::from_iter(holders)).await
+    }
+
     /// Asks all members, and describes which of them the party could lose.
     pub async fn survival(&self) -> ShowFailoverReply {
         let survey = self.survey(0, |_| true).await;

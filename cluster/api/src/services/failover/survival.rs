@@ -46,6 +46,7 @@ fn machine_status(survey: &Survey, machine: &Candidate) -> MachineStatus {
         survives_loss: awaited.is_none(),
         waits_for: awaited.unwrap_or_default(),
         needs_founder: machine.needs_founder,
+        is_hosts: machine.is_hosts,
     }
 }
 
