@@ -22,7 +22,14 @@ export type OneOf<Given, Variants> = Exact<Given, Matching<Given, Variants>>;
 type Matching<Given, Variant> = Variant extends unknown ? (Given extends Variant ? Variant : never) : never;
 
 type NodeStatus = { id: number; address: string; role: string; alive: boolean; is_drained: boolean; is_edge: boolean };
-type MachineStatus = { node: number; name: string; is_away: boolean; survives_loss: boolean; waits_for: string };
+type MachineStatus = {
+  node: number;
+  name: string;
+  is_away: boolean;
+  is_hosts?: boolean;
+  survives_loss: boolean;
+  waits_for: string;
+};
 export type OverdueBackup = {
   kind: 'daily' | 'second_folder' | 'scheduled' | 'unknown';
   last_unix: number | null;

@@ -23,6 +23,7 @@ mod logins;
 mod music;
 mod next_party;
 mod node;
+mod node_file;
 mod offer;
 mod overdue_backups;
 mod party;

@@ -34,17 +34,19 @@ export function effectsOfForgetting({ items, missing, copied, set_aside: setAsid
 /** @typedef {{setup: string, needs_founder?: boolean} | null | undefined} Setup */
 
 /**
- * @param {number} node
+ * @param {{node: number, is_hosts?: boolean}} machine
  * @param {Setup} installation That of any node, if it is known.
  */
-export function effectsOfRemoval(node, installation) {
+export function effectsOfRemoval({ node, is_hosts: isHosts }, installation) {
   const always = t('Jam stops on that machine. Of its music folders, only the songs that were copied still play.');
   if (installation?.setup === 'manual') return always;
 
-  if (node !== FOUNDER) {
+  if (node !== FOUNDER && !isHosts) {
     const command = 'jam host --join';
     return paragraph(always, t('If it came by “{{command}}”, its links end and its account is locked.', { command }));
   }
-  if (installation?.needs_founder === false) return always;
-  return paragraph(always, t('If it founded the cluster, no machine can join until all others are upgraded.'));
+
+  const password = t('If somebody else has it now, change the host’s password.');
+  if (installation?.needs_founder === false) return paragraph(always, password);
+  return paragraph(always, password, t('If it founded the cluster, no machine can join until all others are upgraded.'));
 }

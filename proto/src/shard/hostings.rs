@@ -78,6 +78,7 @@ impl Hostings {
 impl Shard {
     /// Records who runs `jam host` on a machine. The founder's user is the host. Where the founder
     /// was lost before it could say so, the host is whoever takes over the room's owner's account.
+    /// An account stays with its first machine until that is removed.
     pub(super) fn set_hosting(&mut self, wire: &log::Hosting) -> Result<Outcome, Malformed> {
         let id = PersonId::from_wire(&wire.person)?;
         let hosting = Hosting::from_wire(wire)?;
@@ -85,11 +86,15 @@ impl Shard {
         let is_member = (1..=limits::PLACE_MAX).contains(&wire.node) && !self.is_removed(wire.node);
         let (Some(account), true) = (account, is_member) else { return Ok(Outcome::Nothing) };
 
-        let owner = self.room(&hosting.room).and_then(|room| room.owner());
+        let has_other_machine = self.machine_of(id).is_some_and(|node| node != wire.node);
+        if has_other_machine && wire.node != FOUNDER {
+            return Ok(Outcome::Nothing);
+        }
+
         let is_heir = wire.is_host
             && self.hostings.host.is_none()
             && self.is_removed(FOUNDER)
-            && owner == Some(&account.author);
+            && self.could_be_host(account, &hosting.room);
         if is_heir {
             self.core.people.untie(id);
         }
@@ -105,6 +110,17 @@ impl Shard {
         }
         self.hostings.by_person.insert(id, hosting);
         Ok(Outcome::Node(wire.node))
+    }
+
+    /// Whether an account owns the party's room. Once that is closed, any operator could have been
+    /// the host, other than those who came with a machine.
+    fn could_be_host(&self, account: &Person, room: &RoomCode) -> bool {
+        if let Some(room) = self.room(room) {
+            return room.owner() == Some(&account.author);
+        }
+
+        let mut tied = self.core.people.machine_accounts();
+        account.kind == Kind::Operator && tied.all(|(person, _)| person.id != account.id)
     }
 
     /// Logs out the own login of a machine that was removed. The host keeps all else, because the

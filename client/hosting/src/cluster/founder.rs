@@ -10,7 +10,7 @@ use super::survey::{FOUNDER, Member, Survey};
 /// `--peers` has no founder in that sense.
 pub(super) async fn removal_warning(cluster: &mut ClusterConnection) -> Option<String> {
     match Survey::take(cluster).await {
-        Ok(survey) if survey.managed.contains(&FOUNDER) => warning(&survey),
+        Ok(survey) if !survey.managed.is_empty() => warning(&survey),
         // The removal itself reports a cluster that does not answer.
         _ => None,
     }

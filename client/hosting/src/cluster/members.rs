@@ -123,8 +123,29 @@ pub(crate) async fn remove_machine(
         confirm("Remove the founder?", is_sure)?;
     }
 
+    let effects = effects_on_accounts(&mut cluster, node).await;
     cluster.extend(options.deadline);
-    remove(&mut cluster, RemoveRequest { node, force }, output).await
+    remove(&mut cluster, RemoveRequest { node, force }, effects, output).await
+}
+
+/// What the removal of a machine means for its user, as a sentence without its period.
+async fn effects_on_accounts(cluster: &mut ClusterConnection, node: u64) -> Option<&'static str> {
+    // The removal itself reports a cluster that does not answer.
+    let failover = Survey::failover(cluster).await.ok()??;
+    let machine = failover.machines.iter().find(|machine| machine.node == node)?;
+    if !machine.is_personal {
+        return None;
+    }
+
+    if machine.is_hosts || node == FOUNDER {
+        return Some(
+            "It was the host's: `jam cluster invite --account NAME` lets another machine take its place. If somebody else has \
+             it now, change the host's password",
+        );
+    }
+    Some(
+        "Its links end and its account is locked, until a machine joins by `jam cluster invite --account NAME`",
+    )
 }
 
 /// The node id of the machine with this id or name.
@@ -156,6 +177,7 @@ async fn resolve(cluster: &mut ClusterConnection, machine: &str) -> Result<u64, 
 async fn remove(
     cluster: &mut ClusterConnection,
     request: RemoveRequest,
+    effects: Option<&str>,
     output: Output,
 ) -> Result<(), Failure> {
     let mut maybe_applied = false;
@@ -181,13 +203,8 @@ async fn remove(
     if reply.voters.len() % 2 == 0 {
         message += ". An even number of voters tolerates no more failures than one voter fewer";
     }
-    if node != FOUNDER && cluster.status().level >= jam_proto::level::FeatureLevel::HOUSEHOLD.0 {
-        message += ". If it came by `jam host --join`, its links end and its account is locked, \
-                    until a machine joins by `jam cluster invite --account NAME`";
-    }
-    if node == FOUNDER && cluster.status().level >= jam_proto::level::FeatureLevel::MACHINES.0 {
-        message += ". If `jam host` ran there, `jam cluster invite --account NAME` makes another machine the host's; \
-                    if somebody else has the old one, change the host's password";
+    if let Some(effects) = effects {
+        message += &format!(". {effects}");
     }
     if reply.lacking > 0 {
         message +=

@@ -36,10 +36,10 @@ fn fields(token: &str) -> impl Iterator<Item = &str> {
 /// one.
 pub(crate) async fn find(
     admin: &Options,
-    token: Option<&str>,
+    named_in_token: Option<RoomCode>,
 ) -> Result<Option<RoomCode>, Failure> {
-    if let Some(room) = token.and_then(room_in) {
-        return Ok(Some(room));
+    if named_in_token.is_some() {
+        return Ok(named_in_token);
     }
 
     match describe(admin).await {

@@ -14,6 +14,7 @@ use jam_proto::error_code::ErrorCode;
 
 use super::args::HostArgs;
 use super::folder::{Folder, NODE, STATE, State, read_state, unusable};
+use super::node_file;
 use super::swap::NEXT;
 
 pub(super) const FOUNDED: &str = hosts::FOUNDED;
@@ -85,7 +86,7 @@ fn choose(base: &Path, intent: Intent) -> Result<PathBuf, Failure> {
     let has_founded = founded.join(NODE).exists() || is_own(&founded);
     let refused = |why: &str| Failure::refused(ErrorCode::Local, why);
 
-    if matches!(intent, Intent::Host | Intent::Resume)
+    if matches!(intent, Intent::Host | Intent::Resume | Intent::Restore)
         && let Some(successor) = in_place_of_founder(base, has_founded)
     {
         return Ok(successor);
@@ -106,14 +107,13 @@ fn choose(base: &Path, intent: Intent) -> Result<PathBuf, Failure> {
     }
 }
 
-/// The folder in which this machine has replaced its party's founder, unless it has founded a
-/// different party itself.
+/// The folder in which this machine has replaced its cluster's founder, unless it has founded or
+/// restored another cluster itself.
 fn in_place_of_founder(base: &Path, has_founded: bool) -> Option<PathBuf> {
     let folder = joined(base)?;
-    let successor = state(&folder).filter(|state| state.replaces_founder)?;
-    let is_same_party =
-        state(&base.join(FOUNDED)).is_some_and(|own| own.person == successor.person);
-    (!has_founded || is_same_party).then_some(folder)
+    let cluster_of = |folder: &Path| Some(node_file::read(&folder.join(NODE))?.ca_fingerprint);
+    let is_only_party = !has_founded || cluster_of(&base.join(FOUNDED)) == cluster_of(&folder);
+    (state(&folder)?.replaces_founder && is_only_party).then_some(folder)
 }
 
 /// The folder in which this machine is a member of another machine's party.
@@ -225,6 +225,22 @@ mod tests {
         assert_eq!(chosen(&[before, staged, commit]), expected);
         assert_eq!(chosen(&[before, in_place, commit]), expected);
         assert_eq!(chosen(&[before, in_place]), expected);
+    }
+
+    #[test]
+    fn the_founders_replacement_is_the_own_party_until_another_cluster_is_founded() {
+        let successor = [
+            ("joined/host.json", r#"{"person":"01","is_joined":true,"replaces_founder":true}"#),
+            ("joined/node/cluster/node.json", r#"{"id":4,"ca_fingerprint":"aa"}"#),
+        ];
+        let beside = |founder: &str| {
+            let founded = [("host/host.json", OWN), ("host/node/cluster/node.json", founder)];
+            chosen(&[successor, founded].concat())
+        };
+        assert_eq!(chosen(&successor), ["joined"; 4]);
+        assert_eq!(beside(r#"{"id":1,"ca_fingerprint":"aa"}"#), ["joined"; 4]);
+        let restored = beside(r#"{"id":1,"ca_fingerprint":"bb"}"#);
+        assert_eq!(restored, ["joined", "joined", "host", "host"]);
     }
 
     #[test]

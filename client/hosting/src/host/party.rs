@@ -87,6 +87,11 @@ impl<'a> Party<'a> {
         let user = account::log_in(local, &admin, folder, may_register).await?;
         folder.announce_party()?;
 
+        // The host opens a new room if the party's is closed, so this must be known first.
+        if state.has_taken_over && state.is_visiting {
+            Box::pin(record::commit(&admin, &user, folder)).await?;
+        }
+
         let room = RoomCode::parse(&state.room)?;
         let mut party = Self {
             args,
@@ -112,7 +117,8 @@ impl<'a> Party<'a> {
     /// The current link. It stays the same until its invite ends, by time or by a ban.
     pub async fn link(&self) -> Result<Link, Failure> {
         if !self.is_recorded.get() {
-            self.is_recorded.set(Box::pin(record::commit(&self.admin, self.folder)).await?);
+            let recorded = record::commit(&self.admin, &self.user, self.folder);
+            self.is_recorded.set(Box::pin(recorded).await?);
         }
 
         let purpose = Purpose::Room(self.room.clone(), Role::Guest);
@@ -250,8 +256,13 @@ impl<'a> Party<'a> {
             if state.is_room_ready && failure.code() == NotMember {
                 return self.withdraw_link().await.and(Err(failure));
             }
-            let token = if state.is_room_ready { None } else { self.args.join.as_deref() };
-            let party = match cluster::party::find(&self.admin, token).await {
+            let named = match self.args.join.as_deref() {
+                _ if state.is_room_ready => None,
+                Some(token) => cluster::party::room_in(token),
+                // The run that joined ended before it was in the room.
+                None => RoomCode::parse(&state.token_room).ok(),
+            };
+            let party = match cluster::party::find(&self.admin, named).await {
                 // The host is away, so there is no new party yet.
                 Err(_) if state.is_visiting => None,
                 found => found?,

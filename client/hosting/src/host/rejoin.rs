@@ -7,7 +7,6 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
-use serde::Deserialize;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -15,24 +14,17 @@ use super::args::HostArgs;
 use super::folder::{Folder, NODE, PASSWORD, SUBSONIC_PASSWORD, State, read_state};
 use super::node::Node;
 use super::sources::Sources;
-use super::{banner, defaults, swap};
+use super::{banner, defaults, node_file, swap};
 use crate::cluster::party;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// Part of the node's `cluster/node.json`.
-#[derive(Deserialize)]
-struct Enrollment {
-    id: Option<u64>,
-    ca_fingerprint: String,
-}
 
 /// Whether `--join` names another cluster, so that this folder's data must be set aside. A party of
 /// one's own that `--data` names is never set aside: the node refuses that token.
 pub(super) fn is_other_cluster(folder: &Folder, args: &HostArgs) -> bool {
     let Some(token) = &args.join else { return false };
     let is_joined = folder.state().is_joined;
-    match node_file(&folder.node()) {
+    match node_file::read(&folder.node()) {
         Some(saved) if token.contains(&saved.ca_fingerprint) => false,
         Some(saved) if saved.id.is_some() => is_joined || args.data.is_none(),
         // The node's data is gone, so nothing says which cluster the remembered folders were for.
@@ -45,7 +37,7 @@ pub(super) fn is_other_cluster(folder: &Folder, args: &HostArgs) -> bool {
 pub(super) fn inherit_account(folder: &Folder, args: &HostArgs) -> Result<(), Failure> {
     let (Some(token), None) = (&args.join, &args.data) else { return Ok(()) };
     let person_in = |own: &Path| {
-        let enrolled = enrollment(&own.join(NODE))?;
+        let enrolled = node_file::read_enrolled(&own.join(NODE))?;
         if token.contains(&enrolled.ca_fingerprint) && party::is_from_founder(token) {
             return None;
         }
@@ -91,7 +83,8 @@ pub(super) fn has_joined_successor(folder: &Folder) -> bool {
 /// Records a joined machine's node id and its token's room. A new node id, or a token for another
 /// room, counts as a new invitation. Nothing else lets a machine into a room that it has left.
 pub(super) fn note_membership(folder: &Folder, token: Option<&str>) -> Result<(), Failure> {
-    let Some(node) = enrollment(&folder.node()).and_then(|enrolled| enrolled.id) else {
+    let Some(node) = node_file::read_enrolled(&folder.node()).and_then(|enrolled| enrolled.id)
+    else {
         return Ok(());
     };
     let room = token.and_then(party::room_in);
@@ -124,6 +117,7 @@ pub(super) async fn take_over_account(
     if folder.state().person == account.to_wire() {
         return folder.update(|state| state.has_taken_over = true);
     }
+    let had_account = !folder.state().person.is_empty();
 
     // The saved login and password are those of another account.
     folder.remove_login()?;
@@ -133,11 +127,19 @@ pub(super) async fn take_over_account(
         state.has_taken_over = true;
         state.replaces_founder = false;
         state.reset_room();
+        if let Some(room) = token.and_then(party::room_in) {
+            state.room = room.to_string();
+            state.is_visiting = true;
+        }
     })?;
 
-    let text = "This machine takes over the account of the one that it replaces. The password stays the same; \
-                if you don't have it, an operator runs `jam people reset NAME`.";
-    banner::notice(typed, "account", text).await;
+    let mut text = "This machine takes over the account of the one that it replaces. The password stays the same; \
+                if you don't have it, an operator runs `jam people reset NAME`."
+        .to_owned();
+    if had_account {
+        text += " The account that it had until now stays; `jam people forget NAME` deletes it.";
+    }
+    banner::notice(typed, "account", &text).await;
     Ok(())
 }
 
@@ -160,7 +162,7 @@ pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Re
     let new = swap::begin(folder)?;
     let mut node = Node::start(typed, folder, &new, args, &Sources::none())?;
     let enrolled = async {
-        while enrollment(&new).is_none() {
+        while node_file::read_enrolled(&new).is_none() {
             sleep(POLL_INTERVAL).await;
         }
     };
@@ -192,14 +194,4 @@ pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Re
     banner::event(typed, "rejoining", &text, json!({"kept": kept.as_deref().map(text::path)}))
         .await;
     Ok(())
-}
-
-/// Returns `None` if the file is missing or can't be parsed.
-fn node_file(node: &Path) -> Option<Enrollment> {
-    serde_json::from_slice(&std::fs::read(node.join("cluster/node.json")).ok()?).ok()
-}
-
-/// As [`node_file`], but only once the node has an id.
-fn enrollment(node: &Path) -> Option<Enrollment> {
-    node_file(node).filter(|enrollment| enrollment.id.is_some())
 }

@@ -140,7 +140,7 @@ function machineRow({ id, role, address, alive, is_drained, is_edge }, { members
   const learner = is_edge ? t('Edge') : t('No vote yet');
   const details = [role === 'learner' ? learner : ROLES[role], address, report && `Jam ${report.version}`];
 
-  const remove = () => removeMachine(id, title, installation);
+  const remove = () => removeMachine({ node: id, is_hosts: machine?.is_hosts }, title, installation);
   const openMenu = (/** @type {MouseEvent} */ event) =>
     menu(event, title, [{ glyph: 'close', label: t('Remove the machine'), run: remove }]);
   const manage =

@@ -16,20 +16,20 @@ export async function forgetSource(source) {
 }
 
 /**
- * @param {number} node
+ * @param {{node: number, is_hosts?: boolean}} machine
  * @param {string} title
  * @param {import('../../state/consequences.js').Setup} setup Of the node that serves the page.
  */
-export async function removeMachine(node, title, setup) {
+export async function removeMachine(machine, title, setup) {
   if (
     !(await confirm(
       tIn('machine', 'Remove {{name}}?', { name: title }),
-      effectsOfRemoval(node, setup),
+      effectsOfRemoval(machine, setup),
       tIn('machine', 'Remove'),
     ))
   )
     return;
-  await rpc('Cluster/Remove', { node });
+  await rpc('Cluster/Remove', { node: machine.node });
   toast(t('Removed {{title}}', { title }));
   reload();
 }

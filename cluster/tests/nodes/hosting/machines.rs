@@ -293,6 +293,21 @@ async fn new_machines_take_over_the_accounts_of_lost_ones_only_on_an_operators_w
     assert!(cats_new.playlists().contains("Favourites"));
 }
 
+#[tokio::test]
+async fn the_hosts_new_machine_opens_the_next_party_if_the_last_one_is_closed() {
+    let [ann, anns_new] = ["ann", "pi"].map(Home::new);
+    let (_founder, first) = ann.silent(&[]).await;
+    let bob = Home::new("bob");
+    let _bobs = bob.silent(&[&invite(&ann)]).await;
+    ann.jam(&["close", text(&ann.jam(&["status"])["room"])]);
+    assert_eq!(bob.jam(&["cluster", "remove", "1"])["voters"], json!([2]));
+
+    let token = bob.jam(&["cluster", "invite", "--account", "ann"]);
+    let (_host, next) = anns_new.silent(&[&format!("--join={}", text(&token["token"]))]).await;
+    assert_ne!(path_of(text(&next["link"])), path_of(text(&first["link"])));
+    assert_eq!(bob.jam(&["cluster", "invite"])["room"], anns_new.jam(&["status"])["room"]);
+}
+
 /// A link without its address.
 fn path_of(link: &str) -> &str {
     link.split_once("/j/").expect("a link to a room").1
