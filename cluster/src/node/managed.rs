@@ -240,8 +240,8 @@ pub(super) fn advise(error: anyhow::Error) -> anyhow::Error {
     )
 }
 
-/// Decides whether this node founds or joins, and creates the authority of a founder. The flags were
-/// validated against `saved`. Blocks.
+/// Decides whether this node founds or joins, and creates the authority of a founder. The flags
+/// were validated against `saved`. Blocks.
 fn identify(
     world: &World,
     data: &Path,

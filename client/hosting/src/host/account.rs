@@ -7,7 +7,6 @@ use jam_listener::error::Failure;
 use jam_listener::net::connection::ask_as_stranger;
 use jam_listener::net::login::{Login, Saved};
 use jam_listener::options::Options;
-use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Purpose;
 use jam_proto::people::secrets::{InviteSecret, RefreshToken};
@@ -15,9 +14,7 @@ use jam_proto::wire::v1::{self as wire, Credentials};
 use jam_world::World;
 use serde_json::json;
 
-use super::banner;
 use super::folder::{Folder, PASSWORD, unusable};
-use crate::cluster::party;
 
 /// The name of this machine's login.
 pub(super) const DEVICE: &str = "jam host";
@@ -107,11 +104,7 @@ pub(super) async fn log_in(
         let invite = ticket(folder)?.0.to_vec();
         send_login(local, Credentials { invite, ..device }).await?
     } else if own.is_empty() || may_replace {
-        let login = register(local, admin, folder, device).await?;
-        if state.is_joined {
-            Box::pin(mention_namesake(local, admin)).await;
-        }
-        login
+        register(local, admin, folder, device).await?
     } else {
         return Err(Failure::refused(ErrorCode::PersonUnknown, "the account was deleted"));
     };
@@ -200,24 +193,6 @@ async fn register(
         }
     }
     Err(Failure::refused(ErrorCode::NameTaken, "your name is taken; choose one with --user NAME"))
-}
-
-/// Tells a newcomer if an account of their name has no machine. A name is no proof, so only an
-/// operator can hand that account over.
-async fn mention_namesake(local: &Options, admin: &Options) {
-    let (Ok(user), Ok(party)) = (local.user(), party::describe(admin).await) else { return };
-    let is_namesake = |account: &&wire::FreeAccount| {
-        account.name.to_lowercase() == user.to_lowercase() && account.has_lost_machine
-    };
-    let Some(account) = party.accounts.iter().find(is_namesake) else { return };
-
-    let text = format!(
-        "You have a new account. The account {} is locked to a machine that was removed. If it is yours, an operator runs \
-         `{}`, and you quit and run the command that it prints.",
-        text::clean(&account.name),
-        party::invite_command(account)
-    );
-    banner::notice(local, "locked_account", &text).await;
 }
 
 async fn send_login(local: &Options, request: Credentials) -> Result<wire::Login, Failure> {

@@ -354,7 +354,7 @@ impl<'a> Party<'a> {
             // Somebody else has made it, after a ban. It stays an ordinary link.
             Err(failure) if failure.code() == ErrorCode::InviteVoid => {}
             adopted => {
-                // An earlier release has let the page make a second link, which guests may have too.
+                // An earlier release has let the page make a second link.
                 let standing = invites::shared_secret(&adopted?)?;
                 if standing.id() != secret.id() {
                     self.folder.update(|state| state.twin_invite = standing.id().to_wire())?;

@@ -27,8 +27,8 @@ use super::args::HostArgs;
 use super::folder::Folder;
 use super::party::{Link, Party};
 use super::{
-    banner, earlier_settings, music, next_party, node, quorum, schedule, second_folder, speakers,
-    watch,
+    banner, earlier_settings, music, next_party, node, quorum, rejoin, schedule, second_folder,
+    speakers, watch,
 };
 
 /// How long the player gets to close its device and restore the terminal.
@@ -226,8 +226,13 @@ impl<'a> Player<'a> {
             never = quorum::explain_delay(&admin, &self.folder.path) => match never {},
         }
 
+        let before = self.folder.state();
         let party =
             Party::open(self.local, admin, self.args, self.folder, !self.has_opened).await?;
+        let is_new_account = before.former_persons().all(|id| id != self.folder.state().person);
+        if before.is_joined && before.person.is_empty() && is_new_account {
+            Box::pin(rejoin::mention_namesake(self.local, &party.admin)).await;
+        }
         if !self.has_opened {
             second_folder::inherit(self.local, self.folder).await;
         }

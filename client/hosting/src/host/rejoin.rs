@@ -7,6 +7,7 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::FreeAccount;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -141,6 +142,24 @@ pub(super) async fn take_over_account(
     }
     banner::notice(typed, "account", &text).await;
     Ok(())
+}
+
+/// Tells a newcomer if an account of their name has no machine. A name is no proof, so only an
+/// operator can hand that account over.
+pub(super) async fn mention_namesake(local: &Options, admin: &Options) {
+    let (Ok(user), Ok(party)) = (local.user(), party::describe(admin).await) else { return };
+    let is_namesake = |account: &&FreeAccount| {
+        account.name.to_lowercase() == user.to_lowercase() && account.has_lost_machine
+    };
+    let Some(account) = party.accounts.iter().find(is_namesake) else { return };
+
+    let text = format!(
+        "You have a new account. The account {} is locked to a machine that was removed. If it is yours, an operator runs \
+         `{}`, and you quit and run the command that it prints.",
+        text::clean(&account.name),
+        party::invite_command(account)
+    );
+    banner::notice(local, "locked_account", &text).await;
 }
 
 /// Replaces the advice of a removed node, which is meant for people who run `jamd` directly.

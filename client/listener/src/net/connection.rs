@@ -5,6 +5,7 @@
 //! [`ClusterConnection::ask`] and [`ClusterConnection::edit`] call that node. If it stops
 //! answering, they try another one, until the deadline.
 
+pub(crate) mod addresses;
 mod find;
 pub(crate) mod from_loopback;
 mod give_up;
@@ -34,7 +35,8 @@ pub use self::signed::{Credential, Signed};
 pub use self::unauthenticated::ask_as_stranger;
 use crate::error::Failure;
 use crate::error::call_error::CallError;
-use crate::net::connection::nodes::{NodeDirectory, add_missing};
+use crate::net::connection::addresses::add_missing;
+use crate::net::connection::nodes::NodeDirectory;
 
 /// The time for one attempt at a call. A running node answers within this, if only with `unknown`.
 /// A stopped process does not.

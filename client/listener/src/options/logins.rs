@@ -16,7 +16,7 @@ use jam_world::World;
 
 use super::{Options, Servers, hosts};
 use crate::error::Failure;
-use crate::net::connection::nodes::{add_missing, parse_all};
+use crate::net::connection::addresses::{add_missing, parse_all};
 use crate::net::invite_link::InviteLink;
 use crate::net::login::{Login, Reach, Saved};
 use crate::{state_file, surroundings};

@@ -33,6 +33,9 @@ use crate::net::news::Reporter;
 /// How often the nodes are asked again for a song's renditions while the desired quality is
 /// missing, unless that is urgent.
 pub(super) const ASK_AGAIN: Duration = Duration::from_secs(10);
+/// How often an urgent question is repeated. A song of three minutes is transcoded in about this
+/// time.
+pub(super) const ASK_SOON: Duration = Duration::from_secs(2);
 /// With fewer seconds buffered than this, the segments that play next take priority over all other
 /// downloads.
 pub(super) const LOW_BUFFER_S: f64 = 3.0;

@@ -12,10 +12,9 @@ use jam_proto::ids::TrackId;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::cache::{ASK_AGAIN, Choices, Fetched, LOW_BUFFER_S, SongCache};
+use super::cache::{ASK_AGAIN, ASK_SOON, Choices, Fetched, LOW_BUFFER_S, SongCache};
 use super::fetch::FetchError;
 use super::local::LocalSongs;
-use super::manifests::ASK_SOON;
 use super::plan::{FetchJob, WantedTrack};
 use super::retry_queue::RetryQueue;
 use super::throughput::ThroughputMeter;

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use jam_media::{LADDER_KBPS, Manifest};
 use jam_proto::ids::TrackId;
@@ -21,9 +20,6 @@ const CACHED_KBPS: [u32; 5] = [0, 320, 160, 96, 24];
 const BYTES_PER_KBIT: f64 = 125.0;
 /// A link carries a quality safely if it has this many times the bitrate.
 const HEADROOM: f64 = 2.0;
-/// How often an urgent question is repeated. A song of three minutes is transcoded in about this
-/// time.
-pub(super) const ASK_SOON: Duration = Duration::from_secs(2);
 /// The current song and the one after it.
 const IMMINENT_SONGS: usize = 2;
 

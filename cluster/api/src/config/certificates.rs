@@ -51,7 +51,7 @@ struct PeerPort {
 struct PeerRule {
     flags: NodeTlsFiles,
     node_id: u64,
-    /// Of a node that was set up by `--found` or `--join`. Any other one trusts the CAs of its flag.
+    /// Of a node that was set up by `--found` or `--join`. Any other trusts `--peer-ca`.
     trust: Option<Arc<Trust>>,
 }
 

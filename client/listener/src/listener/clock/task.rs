@@ -25,7 +25,8 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use super::ClockConfig;
 use super::link::{BurstResult, Link};
 use super::played_on::PlayedOn;
-use crate::net::connection::nodes::{Departure, Ranked, parse_all};
+use crate::net::connection::addresses::parse_all;
+use crate::net::connection::nodes::{Departure, Ranked};
 use crate::net::news::News;
 
 use choice::{Choice, Situation};

@@ -15,6 +15,7 @@ use jam_proto::wire::v1::{ClusterStatusReply, TimeReply};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use crate::net::connection::addresses::add_missing;
 use crate::net::connection::{Dialer, NodeClient};
 
 pub(crate) use home::Departure;
@@ -214,20 +215,6 @@ impl NodeDirectory {
     fn ranking(&self) -> MutexGuard<'_, Ranking> {
         self.ranking.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Appends the addresses that `all` lacks.
-pub(crate) fn add_missing(all: &mut Vec<Address>, more: &[Address]) {
-    for address in more {
-        if !all.contains(address) {
-            all.push(address.clone());
-        }
-    }
-}
-
-/// The valid ones among addresses that a node has sent.
-pub(crate) fn parse_all(addresses: &[String]) -> Vec<Address> {
-    addresses.iter().filter_map(|address| Address::parse(address).ok()).collect()
 }
 
 #[cfg(test)]

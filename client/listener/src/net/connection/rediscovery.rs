@@ -16,7 +16,7 @@ use jam_proto::wire::v1::{ProveAddressesRequest, ProvenAddresses};
 use tokio::time::timeout;
 
 use super::Dialer;
-use super::nodes::{add_missing, parse_all};
+use super::addresses::{add_missing, parse_all};
 use crate::net::login::Saved;
 
 /// The pause between two searches.

@@ -162,7 +162,7 @@ pub(super) mod tests {
     use super::*;
 
     /// Builds machines from one word for each node id, starting at 1. Its letters mean `v`oter or
-    /// `l`earner, `s`ervice, `q`uit, `d`own, `c`opying and `h`ost's. The word `-` is a removed node.
+    /// `l`earner, `s`ervice, `q`uit, `d`own, `c`opying and `h`ost's. A `-` is a removed node.
     pub fn machines(words: &str) -> Vec<Candidate> {
         let machine = |(node, word): (u64, &str)| Candidate {
             raft_id: node,
