@@ -48,5 +48,9 @@ export function effectsOfRemoval({ node, is_hosts: isHosts }, installation) {
 
   const password = t('If somebody else has it now, change the host’s password.');
   if (installation?.needs_founder === false) return paragraph(always, password);
-  return paragraph(always, password, t('If it founded the cluster, no machine can join until all others are upgraded.'));
+  return paragraph(
+    always,
+    password,
+    t('If it founded the cluster, no machine can join until all others are upgraded.'),
+  );
 }

@@ -49,10 +49,9 @@ async function joinSteps(program) {
     'This cluster uses HTTPS, so it takes jamd with {{domainFlag}}, or with {{certFlag}} and {{keyFlag}}.',
     { domainFlag: '--domain NAME', certFlag: '--cert', keyFlag: '--key' },
   );
-  const loopbackHint = t(
-    'Other machines cannot reach that address. Check its network and its {{flag}}.',
-    { flag: '--listen' },
-  );
+  const loopbackHint = t('Other machines cannot reach that address. Check its network and its {{flag}}.', {
+    flag: '--listen',
+  });
   const fetchHint = t('If you use {{flag}}, add it there too, or those stations go silent when that machine leads.', {
     flag: '--allow-fetch',
   });
