@@ -39,7 +39,7 @@ pub struct Station {
 /// Why a file gives no stations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StationListError {
-    /// More than [`FILE_BYTES_MAX`].
+    /// More than [`FILE_BYTES_MAX`], and not the playlist of an HLS stream.
     #[error("it is larger than {} MiB, the limit for a list of stations; split it", FILE_BYTES_MAX >> 20)]
     TooLarge,
     /// The playlist of an HLS stream.
@@ -81,7 +81,9 @@ pub fn parse_served(
     resolve: impl Fn(&str) -> Option<String>,
 ) -> Result<StationList, StationListError> {
     if bytes.len() > FILE_BYTES_MAX {
-        return Err(StationListError::TooLarge);
+        let mut lines = bytes.split(|byte| matches!(byte, b'\r' | b'\n'));
+        let is_hls = lines.any(|line| line.trim_ascii_start().starts_with(b"#EXT-X-"));
+        return Err(if is_hls { StationListError::Hls } else { StationListError::TooLarge });
     }
 
     let text = decode_text(bytes);

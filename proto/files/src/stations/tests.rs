@@ -62,6 +62,7 @@ fn encodings_and_line_ends_do_not_matter() {
 #[test]
 fn other_files_are_refused_with_the_reason() {
     let large = "#".repeat(FILE_BYTES_MAX + 1);
+    let large_hls = format!("#EXTM3U\n#EXT-X-VERSION:3\n{large}");
     for (text, error) in [
         ("#EXTM3U\n#EXT-X-VERSION:3\nhttp://a/1.ts\n", StationListError::Hls),
         ("<!doctype html>\nhttp://a/\n", StationListError::OtherFormat),
@@ -69,6 +70,7 @@ fn other_files_are_refused_with_the_reason() {
         ("#EXTM3U\nsong.mp3\n", StationListError::NoAddress),
         ("", StationListError::NoAddress),
         (large.as_str(), StationListError::TooLarge),
+        (large_hls.as_str(), StationListError::Hls),
     ] {
         assert_eq!(parse(text.as_bytes()), Err(error));
     }

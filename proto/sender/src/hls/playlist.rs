@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use super::error::HlsError;
 
-/// The size limit of a playlist.
-pub const PLAYLIST_BYTES_MAX: usize = 1 << 20;
+/// The size limit of a playlist. It allows for a day of 2 s segments, each with its date.
+pub const PLAYLIST_BYTES_MAX: usize = 8 << 20;
 /// A longer segment counts as this long.
 const DURATION_MAX: Duration = Duration::from_secs(60);
 /// Assumed if a playlist states no duration at all.
@@ -113,7 +113,7 @@ impl Media {
 /// If it is no playlist, is too large, or lists an encrypted segment.
 pub fn parse(bytes: &[u8]) -> Result<Playlist, HlsError> {
     if bytes.len() > PLAYLIST_BYTES_MAX {
-        return Err(HlsError::Playlist("is larger than 1 MiB, the limit"));
+        return Err(HlsError::Playlist("is larger than 8 MiB, the limit"));
     }
 
     let text = String::from_utf8_lossy(bytes);

@@ -5,10 +5,12 @@ use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use jam_fetch::Response;
+use jam_files::stations::{self, StationListError};
+use jam_sender::hls::PLAYLIST_BYTES_MAX;
 use jam_sender::{SourceError, has_sound};
 use tokio::time::{Instant, timeout_at};
 
-/// The decoder searches this far for the first frame. It is also the limit for a list.
+/// The decoder searches this far for the first frame. Only an HLS playlist is read further.
 const START_BYTES_MAX: usize = 1 << 20;
 /// The start is examined again once it has grown by this much, and by a quarter. So the work stays
 /// proportional to its length.
@@ -34,14 +36,20 @@ pub(super) async fn examine(
         let wanted = start.len() + GROWTH_BYTES_MIN.max(start.len() / 4);
         let has_ended = read_to(wanted.min(START_BYTES_MAX + 1), response, start).await?;
         if response.is_compressed(start) {
-            read_to(START_BYTES_MAX + 1, response, start).await?;
-            *start = response.unpack(std::mem::take(start), START_BYTES_MAX)?;
+            read_to(PLAYLIST_BYTES_MAX + 1, response, start).await?;
+            *start = response.unpack(std::mem::take(start), PLAYLIST_BYTES_MAX)?;
             return Ok(Body::Other);
         }
 
         match has_sound(start, title_interval(response)) {
             Ok(true) => return Ok(Body::Sound),
-            Ok(false) if has_ended || start.len() > START_BYTES_MAX => return Ok(Body::Other),
+            Ok(false) if has_ended => return Ok(Body::Other),
+            Ok(false) if start.len() > START_BYTES_MAX => {
+                if matches!(stations::parse(start), Err(StationListError::Hls)) {
+                    read_to(PLAYLIST_BYTES_MAX + 1, response, start).await?;
+                }
+                return Ok(Body::Other);
+            }
             Ok(false) => {}
             Err(error) => return Ok(Body::Unplayable(error)),
         }

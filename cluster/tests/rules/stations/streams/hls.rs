@@ -154,6 +154,10 @@ fn body(path: &str, served: &watch::Sender<Served>) -> Option<Vec<u8>> {
         // Until it is needed, a reconnection must not end up there.
         "/spare" if !served.borrow().is_impaired() => return None,
         "/spare" | "/counting" => spare_window(&served.borrow()),
+        "/long" => {
+            let comments = format!("# {}\n", "-".repeat(1000)).repeat(1200);
+            format!("{comments}{}", spare_window(&served.borrow()))
+        }
         "/encrypted" => "#EXT-X-KEY:METHOD=AES-128,URI=\"key\"\nlive/0".to_owned(),
         "/recording" => "live/0\n#EXT-X-ENDLIST".to_owned(),
         "/text" => "#EXTINF:2,\ntext".to_owned(),
@@ -272,6 +276,11 @@ async fn an_hls_station_starts_with_a_smaller_variant_on_a_slow_link() {
 
     let stream = start(&cluster, &room, "/two").await;
     assert_eq!(title(&cluster, 1, &room, stream, 0).await, "Spare");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_hls_playlist_may_be_larger_than_a_list_of_stations() {
+    expect_titles("/long", "Spare", |served| served.has_restarted = true, "Restarted").await;
 }
 
 #[tokio::test(start_paused = true)]
