@@ -3,8 +3,10 @@
 use std::path::Path;
 
 use jam_files::layout::{self, Implied};
-use jam_media::Tags;
+use jam_media::{Details, Tags};
 use jam_proto::wire::v1::AlbumPlace;
+
+use crate::artist_names::{names, plain_name};
 
 /// Returns `None` if the tags name no album. `file_name` supplies a missing number.
 pub(crate) fn from_tags(tags: &Tags, file_name: &str) -> Option<AlbumPlace> {
@@ -19,17 +21,31 @@ pub(crate) fn from_tags(tags: &Tags, file_name: &str) -> Option<AlbumPlace> {
     let implied_disc = if tagged_number.is_none() { implied.disc } else { 0 };
 
     Some(AlbumPlace {
-        title_key: name_key(title),
-        artist_key: tags.album_artist.as_deref().map_or(0, name_key),
+        title_key: name_key(&jam_search::fold(title)),
+        artist_key: tags.album_artist.as_deref().map_or(0, artist_key),
+        lead_artist_key: tags.artist.as_deref().map_or(0, artist_key),
+        year: 0,
         disc: tags.disc_number.unwrap_or(implied_disc).max(disc_in_title),
         number: tagged_number.unwrap_or(implied.number),
     })
 }
 
-/// A key that all spellings of a name share. It is 0 for an empty name. The log stores these keys,
-/// so the function must not change.
-fn name_key(name: &str) -> u64 {
-    let folded = jam_search::fold(name);
+/// Adds what only the details of a file say: its year, and whether it is part of a compilation.
+pub(crate) fn add_details(place: &mut AlbumPlace, details: &Details) {
+    place.year = details.date.get(..4).and_then(|year| year.parse().ok()).unwrap_or(0);
+    if details.compilation && place.artist_key == 0 {
+        place.artist_key = artist_key("Various Artists");
+    }
+}
+
+/// The key of the first artist in a credit.
+fn artist_key(credited: &str) -> u64 {
+    names(credited).first().map_or(0, |name| name_key(&plain_name(name)))
+}
+
+/// The key of a folded name. It is 0 for an empty name. The log stores these keys, so the function
+/// must not change.
+fn name_key(folded: &str) -> u64 {
     if folded.is_empty() {
         return 0;
     }
@@ -56,6 +72,23 @@ mod tests {
         assert_eq!(key("Live at the Café"), key("Live at the Cafe (Disc 2)"));
         assert_ne!(key("Live at the Café"), key("Live at the Harbour"));
         assert_eq!(key(""), None);
+    }
+
+    #[test]
+    fn spellings_and_guests_of_an_artist_share_the_key() {
+        for spelling in ["The Owls", "Owls, The", "OWLS feat. Bo", "Owls; Bo"] {
+            assert_eq!(artist_key(spelling), artist_key("Owls"), "{spelling}");
+        }
+        assert_ne!(artist_key("Bo"), artist_key("Owls"));
+        assert_eq!(artist_key(""), 0);
+    }
+
+    #[test]
+    fn the_details_supply_the_year_and_the_artist_of_a_compilation() {
+        let details = Details { date: "1999-05".into(), compilation: true, ..Details::default() };
+        let mut found = place("Hits", None, "").expect("it has an album");
+        add_details(&mut found, &details);
+        assert_eq!((found.year, found.artist_key), (1999, artist_key("Various Artists")));
     }
 
     #[test]

@@ -87,10 +87,10 @@ pub(crate) fn estimate(
     Some(inspected)
 }
 
-/// Whether the tags of a complete file mark it as explicit. Unreadable tags do not. Blocks.
-pub(crate) fn is_explicit(file: Arc<dyn File>, bytes: u64) -> bool {
+/// The details in the tags of a complete file. They are empty if the tags are unreadable. Blocks.
+pub(crate) fn read_details(file: Arc<dyn File>, bytes: u64) -> jam_media::Details {
     let header = jam_media::read_header(jam_media::source(Cursor::new(file), bytes), LIMITS);
-    header.is_ok_and(|header| header.details.explicit)
+    header.map(|header| header.details).unwrap_or_default()
 }
 
 fn to_inspected(mut info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> Inspected {

@@ -6,6 +6,7 @@
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
 pub(crate) mod album_place;
+pub mod artist_names;
 pub(crate) mod audible;
 pub mod blobs;
 pub mod context;

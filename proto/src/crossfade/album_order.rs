@@ -26,17 +26,17 @@ pub(super) struct AlbumSong {
     entry: Option<EntryId>,
     /// Identical files share a track, so the library may list it on several albums.
     listings: Vec<Listing>,
-    /// From the tags of its entry or item. The keys are better, but not every song has them.
-    names: AlbumName<String>,
-    keys: Option<AlbumName<u64>>,
+    /// From the tags of its entry or item. The place is better, but not every song has one.
+    names: AlbumName,
+    place: Option<AlbumPlace>,
     number: TrackNumber,
 }
 
-/// The title and the artist of an album. The default value stands for a missing tag.
+/// The title and the artist of an album. A missing tag is empty.
 #[derive(Clone, Debug)]
-struct AlbumName<T> {
-    title: T,
-    artist: T,
+struct AlbumName {
+    title: String,
+    artist: String,
 }
 
 /// A song's place on an album of the library.
@@ -105,7 +105,7 @@ impl AlbumSong {
             entry: Some(entry.id),
             listings,
             names: AlbumName::of_tags(&entry.album, &entry.album_artist),
-            keys: place.map(|place| AlbumName { title: place.title_key, artist: place.artist_key }),
+            place: place.cloned(),
             number: listed_number.or(tagged_number).unwrap_or(TrackNumber::new(0, 0)),
         }
     }
@@ -116,7 +116,7 @@ impl AlbumSong {
             entry: None,
             listings: Vec::from_iter(Listing::of(item, details, library)),
             names: AlbumName::of_tags(&details.album, &details.album_artist),
-            keys: None,
+            place: None,
             number: TrackNumber::new(details.disc, details.number),
         }
     }
@@ -133,9 +133,11 @@ impl AlbumSong {
             return self.listings.iter().any(is_followed);
         }
 
-        let keys = self.keys.as_ref().zip(next.keys.as_ref());
-        let share_keys = keys.is_some_and(|(first, second)| first.matches(second));
-        if !share_keys && !self.names.matches(&next.names) {
+        let share_album = match (&self.place, &next.place) {
+            (Some(first), Some(second)) => are_on_one_album(first, second),
+            _ => self.names.matches(&next.names),
+        };
+        if !share_album {
             return false;
         }
 
@@ -150,18 +152,33 @@ impl AlbumSong {
     }
 }
 
-impl AlbumName<String> {
+/// The library's rule, as far as it applies to two files whose folders are unknown.
+fn are_on_one_album(first: &AlbumPlace, second: &AlbumPlace) -> bool {
+    if first.title_key != second.title_key {
+        return false;
+    }
+    if first.artist_key != 0 && second.artist_key != 0 {
+        return first.artist_key == second.artist_key;
+    }
+
+    let artists = |place: &AlbumPlace| [place.artist_key, place.lead_artist_key];
+    let lacks_artist = artists(first) == [0, 0] || artists(second) == [0, 0];
+    let share_artist = artists(first).iter().any(|key| *key != 0 && artists(second).contains(key));
+
+    // Songs of different artists are singles or from two albums, unless they fit one compilation.
+    let are_numbered = first.number != 0 && second.number != 0 && first.number != second.number;
+    lacks_artist || share_artist || (are_numbered && first.year == second.year)
+}
+
+impl AlbumName {
     fn of_tags(title: &str, artist: &str) -> Self {
         Self { title: title.to_lowercase(), artist: artist.to_lowercase() }
     }
-}
 
-impl<T: Default + PartialEq> AlbumName<T> {
-    /// As in the library, only two different album artists separate albums of one title.
+    /// Without numbers and years, only two different album artists separate albums of one title.
     fn matches(&self, other: &Self) -> bool {
-        let missing = T::default();
-        let lacks_artist = self.artist == missing || other.artist == missing;
-        let share_title = self.title != missing && self.title == other.title;
+        let lacks_artist = self.artist.is_empty() || other.artist.is_empty();
+        let share_title = !self.title.is_empty() && self.title == other.title;
         share_title && (lacks_artist || self.artist == other.artist)
     }
 }

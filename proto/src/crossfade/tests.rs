@@ -13,6 +13,9 @@ use crate::rules::Setting;
 use crate::wire::v1::{AlbumPlace, Track};
 
 const NOT_HELD: bool = false;
+/// The keys of two artists.
+const ANN: u64 = 7;
+const BO: u64 = 8;
 
 fn at(secs: i64) -> SharedTime {
     SharedTime(Flicks::from_secs(secs).0)
@@ -77,8 +80,12 @@ struct Uploads {
 impl Uploads {
     /// The tracks are an album, and have these discs and numbers.
     fn with_numbers(numbers: &[(u32, u32)]) -> Self {
-        let place =
-            |&(disc, number): &(u32, u32)| AlbumPlace { title_key: 1, artist_key: 0, disc, number };
+        let place = |&(disc, number): &(u32, u32)| AlbumPlace {
+            title_key: 1,
+            disc,
+            number,
+            ..AlbumPlace::default()
+        };
         Self { places: numbers.iter().map(place).collect(), library: Library::default() }
     }
 }
@@ -276,6 +283,33 @@ fn an_upload_can_follow_a_library_song_unless_their_album_artists_differ() {
 
     uploads.places[1].artist_key = 8;
     assert!(gapless_pairs(&uploads, 2).is_empty());
+}
+
+/// Whether two uploads of one album title, by Ann and then by Bo, stay gapless.
+fn are_two_artists_gapless(numbers: [u32; 2], years: [u32; 2], album_artists: [u64; 2]) -> bool {
+    let mut uploads = Uploads::with_numbers(&numbers.map(|number| (1, number)));
+    for (at, place) in uploads.places.iter_mut().enumerate() {
+        place.lead_artist_key = [ANN, BO][at];
+        place.year = years[at];
+        place.artist_key = album_artists[at];
+    }
+    is_gapless(&uploads, song(1, "Hits"), song(2, "Hits"))
+}
+
+#[test]
+fn uploads_of_different_artists_without_distinct_numbers_are_singles() {
+    for numbers in [[0, 0], [1, 1], [0, 2]] {
+        assert!(!are_two_artists_gapless(numbers, [0, 0], [0, 0]), "{numbers:?}");
+        assert!(are_two_artists_gapless(numbers, [0, 0], [ANN, ANN]), "{numbers:?}");
+    }
+}
+
+#[test]
+fn uploads_of_different_artists_and_years_need_an_album_artist_to_be_an_album() {
+    assert!(are_two_artists_gapless([1, 2], [1980, 1980], [0, 0]));
+    assert!(!are_two_artists_gapless([1, 2], [1980, 1999], [0, 0]));
+    assert!(!are_two_artists_gapless([1, 2], [1980, 1999], [ANN, 0]));
+    assert!(are_two_artists_gapless([1, 2], [1980, 1999], [0, ANN]));
 }
 
 #[test]

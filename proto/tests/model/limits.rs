@@ -301,6 +301,8 @@ mod largest {
             album_place: Some(Box::new(wire::AlbumPlace {
                 title_key: u64::MAX,
                 artist_key: u64::MAX,
+                lead_artist_key: u64::MAX,
+                year: u32::MAX,
                 disc: u32::MAX,
                 number: u32::MAX,
             })),

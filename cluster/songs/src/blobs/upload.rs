@@ -24,6 +24,7 @@ use super::lock::BlobLock;
 use super::serve::ChunkStream;
 use super::validate::{EarlyValidation, Validated};
 use super::{Blobs, LockKind, Origin, Purpose, SongError};
+use crate::album_place;
 use crate::ingest::{self, ExtractedFile, Inspected};
 use crate::packs;
 
@@ -227,7 +228,11 @@ impl Blobs {
         }
         if let Some(file) = self.file(&hash).await {
             let bytes = track.bytes;
-            track.explicit = self.blocking(move || Ok(ingest::is_explicit(file, bytes))).await?;
+            let details = self.blocking(move || Ok(ingest::read_details(file, bytes))).await?;
+            track.explicit = details.explicit;
+            if let Some(place) = &mut track.album_place {
+                album_place::add_details(place, &details);
+            }
         }
         if self.cluster.state().is_none_or(|state| state.level() < FeatureLevel::ALBUM_PLACES) {
             track.album_place = None;

@@ -1,7 +1,4 @@
 //! Splits credits into artists and genres.
-//!
-//! Only separators that no name contains are used: a semicolon, a bullet, a slash between spaces,
-//! and "feat.". So AC/DC and Earth, Wind & Fire stay whole.
 
 use std::collections::BTreeSet;
 
@@ -10,13 +7,14 @@ use jam_proto::convert::cut_tag;
 use jam_proto::library::DETAILS_BYTES_MAX;
 use jam_proto::wire::log::v1::{Credit, ItemDetails};
 use jam_search::fold;
+pub use jam_songs::artist_names::plain_name;
+use jam_songs::artist_names::{names, split_guests, split_list, without_article};
 use prost::Message;
 
 use super::hash;
 
 /// The limit for each of a song's artists, album artists and genres. Further names are dropped.
 const CREDITS_BYTES_MAX: usize = DETAILS_BYTES_MAX / 8;
-const GUEST_MARKS: [&str; 5] = ["featuring ", "feat.", "feat ", "ft.", "ft "];
 
 /// A credit without its guests.
 pub(crate) struct MainCredit<'a> {
@@ -70,12 +68,6 @@ pub(super) fn own_key(name: &str) -> u64 {
     key("artist", name)
 }
 
-/// The form that all spellings of a name share: it is folded, and has neither "The" at an end nor
-/// "and" within.
-pub fn plain_name(name: &str) -> String {
-    without_article(&fold(name)).replace(" and ", " ")
-}
-
 /// The folded spellings of a name that files may have, including this one. Folding drops `&` and
 /// `+`.
 pub(crate) fn spellings(name: &str) -> BTreeSet<String> {
@@ -85,10 +77,6 @@ pub(crate) fn spellings(name: &str) -> BTreeSet<String> {
         all.extend([bare.to_owned(), format!("the {bare}"), format!("{bare} the")]);
     }
     all
-}
-
-fn without_article(folded: &str) -> &str {
-    folded.strip_prefix("the ").or(folded.strip_suffix(" the")).unwrap_or(folded)
 }
 
 /// Rules out most names quickly. Every separator contains `;`, `/`, a byte that is not ASCII, `fe`
@@ -127,52 +115,6 @@ fn split_artist(whole: Credit) -> Vec<Credit> {
 /// Returns `values` if there are `count` of them, and otherwise that many empty strings.
 fn one_for_each(values: Vec<&str>, count: usize) -> Vec<&str> {
     if values.len() == count { values } else { vec![""; count] }
-}
-
-/// All names in a credit, including its guests.
-fn names(credited: &str) -> Vec<&str> {
-    let mut names = Vec::new();
-    let mut rest = credited;
-    while let Some((main, guests)) = split_guests(rest) {
-        names.extend(split_list(main));
-        rest = guests;
-    }
-    names.extend(split_list(rest));
-    names
-}
-
-/// Splits a text at semicolons, bullets and slashes between spaces.
-fn split_list(text: &str) -> impl Iterator<Item = &str> {
-    let names = text
-        .split([';', '；'])
-        .flat_map(|part| part.split(" • "))
-        .flat_map(|part| part.split(" / "));
-    names.map(str::trim).filter(|name| !name.is_empty())
-}
-
-/// Returns `Ann` and `Bo` for `Ann feat. Bo` and `Ann (ft. Bo)`. `Little Feat & Friends` has no
-/// guest.
-fn split_guests(credited: &str) -> Option<(&str, &str)> {
-    credited.match_indices([' ', '(', '[']).find_map(|(at, opener)| {
-        let mut guests = after_mark(&credited[at + 1..])?.trim();
-        if opener != " " {
-            guests = guests.strip_suffix([')', ']']).unwrap_or(guests);
-        }
-
-        let main = credited[..at].trim_end_matches([' ', ',']);
-        let is_mark_part_of_name = guests.starts_with(['&', '/', '•', '('])
-            || guests.starts_with("and ")
-            || after_mark(guests).is_some();
-        (!main.is_empty() && !guests.is_empty() && !is_mark_part_of_name).then_some((main, guests))
-    })
-}
-
-/// If a text begins with one of the [`GUEST_MARKS`], returns the rest.
-fn after_mark(text: &str) -> Option<&str> {
-    GUEST_MARKS.iter().find_map(|mark| {
-        let (start, rest) = text.split_at_checked(mark.len())?;
-        start.eq_ignore_ascii_case(mark).then_some(rest)
-    })
 }
 
 fn credit(kind: &str, name: &str) -> Credit {
