@@ -104,6 +104,15 @@ impl Room {
         (time < tail.from + tail.length).then_some(tail)
     }
 
+    /// When the first fade that began after `time` ends or was cut, as of the last event.
+    pub(crate) fn end_of_fade_after(&self, time: SharedTime) -> Option<SharedTime> {
+        let piece =
+            self.timeline.pieces().find(|piece| piece.from > time && piece.fade.is_some())?;
+        let end = piece.from + piece.fade?.length;
+        let span = self.spans(piece.from).next()?;
+        Some(span.until.map_or(end, |until| until.min(end)))
+    }
+
     /// The current entry and the next one at `time`, if the room's settings let them fade.
     pub(crate) fn neighbours_at(&self, time: SharedTime) -> Option<[Entry; 2]> {
         self.settings().crossfade()?;

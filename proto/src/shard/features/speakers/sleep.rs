@@ -40,6 +40,9 @@ impl Speakers {
             return Some(at);
         }
         let Some(room) = room_of_sleep(core, timer) else { return Some(at) };
+        if let Some(end) = end_of_awaited_fade(core, timer) {
+            return Some(end);
+        }
 
         let time = now.max(room.last_effective());
         let current = room.at(time);
@@ -88,8 +91,11 @@ impl Speakers {
 
         let mut account = self.speakers_of(person);
         let Some(timer) = account.sleep.take() else { return };
-        let sounding = room_of_sleep(cx, &timer).filter(|room| room.is_sounding());
-        if let Some(code) = sounding.map(|room| room.code().clone())
+
+        // A pause that cuts the fade also ends the timer, and the next song must still be muted.
+        let mutes_after_fade = timer.mutes && end_of_awaited_fade(cx, &timer).is_some();
+        let room = room_of_sleep(cx, &timer).filter(|room| room.is_sounding() || mutes_after_fade);
+        if let Some(code) = room.map(|room| room.code().clone())
             && now <= at + GRACE_PERIOD
         {
             let times = Times { audible: at.max(now), ..edit.times };
@@ -167,6 +173,15 @@ fn expect_may_pause(
     let person = view.people.get(id).ok_or(Denial::PersonUnknown)?;
     view.may(orders, Some(person), &person.author, code, &PAUSE, at)?;
     Ok(person.author.clone())
+}
+
+/// When the fade-out of the song that a timer waits for ends, once that fade has begun. A pause, a
+/// skip or a seek ends it early.
+fn end_of_awaited_fade(core: &Core, timer: &SleepTimer) -> Option<SharedTime> {
+    if !timer.after_song || core.level < FeatureLevel::FADED_SLEEP {
+        return None;
+    }
+    room_of_sleep(core, timer)?.end_of_fade_after(SharedTime::from_millis(timer.at_ms))
 }
 
 fn room_of_sleep<'a>(core: &'a Core, timer: &SleepTimer) -> Option<&'a Room> {

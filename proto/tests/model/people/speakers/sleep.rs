@@ -133,6 +133,37 @@ fn the_end_of_the_song_is_the_end_of_its_fade() {
 }
 
 #[test]
+fn a_timer_ends_when_the_fade_of_its_song_is_cut() {
+    for (mutes, asleep) in [(true, (true, true, false)), (false, (false, false, false))] {
+        let entry = EntryId(room_entry(&Bedroom::fading(FeatureLevel::FADED_SLEEP, mutes), 692));
+        for commands in [
+            vec![Command::Pause { entry: None }, Command::Play { entry: Some(entry) }],
+            vec![Command::Seek { entry, position: Flicks::from_secs(100) }],
+            vec![Command::Skip { entry }],
+        ] {
+            let mut bedroom = Bedroom::fading(FeatureLevel::FADED_SLEEP, mutes);
+            for (secs, command) in (692..).zip(commands) {
+                bedroom.0.now_secs = secs;
+                bedroom.0.does(BOB, command);
+            }
+
+            bedroom.end_at(694);
+            assert_eq!(bedroom.state(), asleep);
+        }
+    }
+}
+
+#[test]
+fn a_timer_mutes_although_the_pause_that_cut_the_fade_lasts() {
+    let mut bedroom = Bedroom::fading(FeatureLevel::FADED_SLEEP, true);
+    bedroom.0.now_secs = 692;
+    bedroom.0.does(BOB, Command::Pause { entry: None });
+
+    bedroom.end_at(693);
+    assert_eq!(bedroom.state(), (false, true, false));
+}
+
+#[test]
 fn a_timer_that_is_set_during_a_fade_waits_for_the_incoming_song() {
     let mut bedroom = Bedroom::fading(FeatureLevel::FADED_SLEEP, true);
     bedroom.0.now_secs = 693;
