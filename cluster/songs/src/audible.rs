@@ -2,6 +2,7 @@
 //!
 //! Sound is a level that lasts. The level of a short window is compared with the song's loudness,
 //! so the peaks of hiss do not count. Several windows in a row must reach it, so clicks do not.
+//! The exception is a short chain of hits that leads up to the sound or follows it, as a count-in.
 //!
 //! Only the silence and a little of the sound next to it are decoded, so a long song costs no more
 //! than a short one.
@@ -29,6 +30,18 @@ const DEFAULT_LOUDNESS: i32 = -1800;
 const SOFT: Criterion = Criterion { below_loudness: 4000, windows_min: 8 };
 /// A dry hit, as of a drumstick. A pop of up to 10 ms touches only three windows.
 const LOUD: Criterion = Criterion { below_loudness: 2000, windows_min: 4 };
+
+/// A hit is too short to be sound by itself. One of its windows is at most this far below the
+/// song's loudness, in hundredths of a dB.
+const HIT_BELOW_LOUDNESS: i32 = 2600;
+/// A hit rings for at least this long, which the ticks of a record do not.
+const HIT_MS_MIN: u64 = 3;
+/// A hit is kept if less than this lies between it and what is kept already.
+const HIT_GAP_MS: u64 = 1000;
+/// A longer chain of hits is steady crackle, and none of it is kept.
+const HITS_MAX: usize = 16;
+/// How far from the sound hits are searched. A chain that is too long shows within this time.
+const HIT_SEARCH_MS: u64 = (HITS_MAX as u64 + 2) * HIT_GAP_MS;
 
 /// A stereo frame.
 type Frame = [f32; 2];
@@ -78,7 +91,8 @@ pub(crate) fn measure(source: Source, track: &Track) -> Result<Audible, Refusal>
     let frames = match first_sound {
         Some(first) => {
             let first_block = first.start / search.block_frames();
-            first.start..search.audible_end(first_block..blocks).unwrap_or(first.end)
+            let end = search.audible_end(first_block..blocks).unwrap_or(first.end);
+            search.with_hits(first.start..end, track.frames)
         }
         None => track.frames..track.frames,
     };
@@ -92,6 +106,63 @@ pub(crate) fn measure(source: Source, track: &Track) -> Result<Audible, Refusal>
 impl Search {
     fn block_frames(&self) -> u64 {
         (BLOCK_WINDOWS * self.window_frames) as u64
+    }
+
+    fn frames_in(&self, ms: u64) -> u64 {
+        self.window_frames as u64 * u64::from(WINDOWS_PER_SECOND) * ms / 1000
+    }
+
+    /// Extends `sound` by the chain of hits at either end.
+    fn with_hits(&mut self, sound: Range<u64>, song_frames: u64) -> Range<u64> {
+        let reach = self.frames_in(HIT_SEARCH_MS);
+        let after = self.hits(sound.end..song_frames.min(sound.end + reach));
+        let before = self.hits(sound.start.saturating_sub(reach)..sound.start);
+
+        let start = self.end_of_chain(sound.start, before.into_iter().rev());
+        start..self.end_of_chain(sound.end, after.into_iter())
+    }
+
+    /// The frame to which `hits` extend the sound. They lead away from its `edge`.
+    fn end_of_chain(&self, edge: u64, hits: impl Iterator<Item = Range<u64>>) -> u64 {
+        let mut end = edge;
+        for (kept, hit) in hits.enumerate() {
+            let is_before = hit.start < edge;
+            let gap = if is_before { end.abs_diff(hit.end) } else { end.abs_diff(hit.start) };
+            if gap >= self.frames_in(HIT_GAP_MS) {
+                break;
+            }
+            if kept == HITS_MAX {
+                return edge;
+            }
+
+            end = if is_before { hit.start } else { hit.end };
+        }
+        end
+    }
+
+    /// The hits that lie wholly within `frames`, in order.
+    fn hits(&mut self, frames: Range<u64>) -> Vec<Range<u64>> {
+        if frames.is_empty() {
+            return Vec::new();
+        }
+
+        let blocks = frames.start / self.block_frames()..frames.end.div_ceil(self.block_frames());
+        self.decoder.seek(blocks.start * self.block_frames());
+        let windows: Vec<Window> = blocks.flat_map(|block| self.read_block(block)).collect();
+
+        let soft = SOFT.threshold(self.loudness);
+        let loud = Gain(self.loudness.saturating_sub(HIT_BELOW_LOUDNESS)).factor();
+        let mut hits = Vec::new();
+        for run in windows.chunk_by(|one, next| one.level > soft && next.level > soft) {
+            let hit = run[0].frames.start..run[run.len() - 1].frames.end;
+            let is_loud = run.iter().any(|window| window.level > loud);
+            let rings = hit.end >= hit.start + self.frames_in(HIT_MS_MIN);
+            let is_within = frames.start <= hit.start && hit.end <= frames.end;
+            if is_loud && rings && is_within {
+                hits.push(hit);
+            }
+        }
+        hits
     }
 
     /// The frame after the last sound in `blocks`. It searches backwards.
@@ -226,6 +297,15 @@ mod tests {
         note(400.0, 0, ms)
     }
 
+    /// Clicks of drumsticks that peak at -12 dBFS, each at the start of 500 ms.
+    fn sticks(count: usize) -> Vec<f32> {
+        let sample = |at: usize| {
+            let secs = (at % frames(500)) as f32 / RATE as f32;
+            0.25 * (TAU * 2500.0 * secs).sin() * (-secs / 0.002).exp()
+        };
+        (0..count * frames(500)).map(sample).collect()
+    }
+
     /// White noise whose peaks are 5 dB above its level.
     fn hiss(db: i32, ms: u32) -> Vec<f32> {
         let peak = 3.0_f32.sqrt() * level(db);
@@ -307,6 +387,27 @@ mod tests {
             ("an offset", vec![0.01; frames(1000)]),
         ] {
             assert_eq!(audible_ms_between(edge), 3000..4000, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_count_in_and_closing_hits_are_kept_but_a_lone_hit_is_not() {
+        let lone = [silence(2000), sticks(1), silence(2000)].concat();
+        let parts = [lone.clone(), sticks(4), music(1000), silence(500), sticks(2), lone];
+        assert_eq!(audible_ms(&parts, None), 4500..8510);
+    }
+
+    #[test]
+    fn steady_crackle_next_to_the_music_is_silence() {
+        for (every_ms, width_ms) in [(700, 2), (100, 8)] {
+            let period = [
+                silence(every_ms / 2),
+                vec![0.3; frames(width_ms)],
+                silence(every_ms / 2 - width_ms),
+            ];
+            let crackle = period.concat().repeat((7000 / every_ms) as usize);
+            let parts = [crackle.clone(), music(1000), crackle];
+            assert_eq!(audible_ms(&parts, None), 7000..8000, "every {every_ms} ms");
         }
     }
 
