@@ -87,8 +87,7 @@ pub(crate) async fn connect(
             && let Some(candidate) = waiting.pop_front()
         {
             requests += 1;
-            let own_deadline = deadline.min(Instant::now() + ANSWER_TIMEOUT);
-            asking.push(ask(fetcher, failures, candidate, !waiting.is_empty(), own_deadline));
+            asking.push(ask(fetcher, failures, candidate, !waiting.is_empty(), deadline));
         }
 
         let Ok(next) = timeout(MIRROR_DELAY, asking.next()).await else { continue };
@@ -113,8 +112,9 @@ async fn ask(
     failures: &Failures,
     candidate: Candidate,
     has_successor: bool,
-    deadline: Instant,
+    overall_deadline: Instant,
 ) -> Result<Answer, Problem> {
+    let deadline = overall_deadline.min(Instant::now() + ANSWER_TIMEOUT);
     let Candidate { url, listed_name, is_listed, route } = candidate;
     // An HLS station may want the cookies of its playlist with each segment.
     let fetcher = &fetcher.keeping_cookies();
@@ -141,6 +141,8 @@ async fn ask(
                 return Ok(Answer::List(candidates));
             }
 
+            // A segment may take long on a slow link, but a waiting mirror must get its turn.
+            let deadline = if has_successor { deadline } else { overall_deadline };
             let url = response.url().clone();
             let opening = Opening { fetcher, failures, url: &url, route, deadline };
             let opened = opening.open(&start).await?;

@@ -40,21 +40,60 @@ pub(crate) struct Failures(Mutex<Recent>);
 struct Recent {
     failed_at: BTreeMap<Route, Instant>,
     slow_link: Option<SlowLink>,
+    /// The newest sequence number of the playlist that has stopped last.
+    stopped_sequence: Option<u64>,
+    /// The newest sequence number of each variant, when the variants were last compared.
+    sequences: BTreeMap<Route, u64>,
 }
 
 struct SlowLink {
+    /// The variant that was too slow.
+    route: Route,
     bandwidth_max: u32,
     at: Instant,
 }
 
 impl Failures {
+    /// Makes the smallest variant come first.
+    pub(super) fn assuming_slow_link() -> Self {
+        let failures = Self::default();
+        failures.record_slow_link(&Route::default(), 0);
+        failures
+    }
+
     pub(super) fn record(&self, route: &Route) {
         self.recent().failed_at.insert(route.clone(), Instant::now());
     }
 
-    /// Records that the link is trusted with no more than this many bits per second.
-    pub(super) fn record_slow_link(&self, bandwidth_max: u32) {
-        self.recent().slow_link = Some(SlowLink { bandwidth_max, at: Instant::now() });
+    /// Records that `route` was too slow, and that the link is trusted with no more than this many
+    /// bits per second.
+    pub(super) fn record_slow_link(&self, route: &Route, bandwidth_max: u32) {
+        let link = SlowLink { route: route.clone(), bandwidth_max, at: Instant::now() };
+        self.recent().slow_link = Some(link);
+    }
+
+    /// When `route` was too slow, if no other variant has been since.
+    pub(super) fn slow_at(&self, route: &Route) -> Option<Instant> {
+        let recent = self.recent();
+        recent.slow_link.as_ref().filter(|link| link.route == *route).map(|link| link.at)
+    }
+
+    /// Records the newest sequence number of a playlist that has stopped advancing.
+    pub(super) fn record_stop(&self, newest: Option<u64>) {
+        self.recent().stopped_sequence = newest;
+    }
+
+    /// Records a variant's newest sequence number, and returns whether the variant seems to have
+    /// stopped: it ends where it did before, or where a stopped one does.
+    pub(super) fn record_sequence(&self, route: &Route, newest: u64) -> bool {
+        let mut recent = self.recent();
+        let before = recent.sequences.insert(route.clone(), newest);
+        before == Some(newest) || recent.stopped_sequence == Some(newest)
+    }
+
+    /// Forgets which playlists at or behind `route` have failed.
+    pub(super) fn forget_behind(&self, route: &Route) {
+        self.recent().failed_at.retain(|failed, _| !failed.0.starts_with(&route.0));
     }
 
     pub(super) fn forget(&self) {

@@ -210,6 +210,7 @@ impl Hls {
                 return Err(Problem::Temporary("the station has ended its stream".to_owned()));
             }
             if self.playlist.at > began + history.position.patience(media) {
+                history.failures.record_stop(self.playlist.newest_sequence());
                 return Err(Problem::Temporary("the station sends no sound".to_owned()));
             }
 
@@ -244,15 +245,22 @@ impl Hls {
 
         let began = Instant::now();
         let limit = (segment.duration + LAG_MAX).saturating_sub(self.lag);
-        let Ok(fetched) = timeout(limit, self.fetch_with_retries(segment)).await else {
-            history.failures.record_slow_link(fallback_bandwidth);
-            // The station has not stopped, so the next variant need not show that it advances.
-            history.followed = None;
-            return Err(Problem::Temporary("the station's sound arrives too slowly".to_owned()));
-        };
+        if let Ok(fetched) = timeout(limit, self.fetch_with_retries(segment)).await {
+            self.lag = (self.lag + began.elapsed()).saturating_sub(segment.duration);
+            return Ok(fetched);
+        }
 
-        self.lag = (self.lag + began.elapsed()).saturating_sub(segment.duration);
-        Ok(fetched)
+        // If the link has kept up so far, it may be only this request that hangs.
+        if self.lag < LAG_MAX / 2
+            && let Ok(fetched) = timeout(segment.duration, self.fetch(segment)).await
+        {
+            return Ok(fetched);
+        }
+
+        history.failures.record_slow_link(&self.route, fallback_bandwidth);
+        // The station has not stopped, so the next variant need not show that it advances.
+        history.followed = None;
+        Err(Problem::Temporary("the station's sound arrives too slowly".to_owned()))
     }
 
     /// Any failure may pass: a cache answers with 404 until it has a new segment.

@@ -37,7 +37,9 @@ pub(crate) fn name_or_host(name: &str, url: &Url) -> String {
 
 async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, Problem> {
     let deadline = Instant::now() + ANSWER_TIMEOUT;
-    let stream = connect(fetcher, url.as_str(), ANSWER_TIMEOUT, &Failures::default()).await?;
+    // On a slow link, there is only time for one segment of the smallest HLS variant.
+    let failures = Failures::assuming_slow_link();
+    let stream = connect(fetcher, url.as_str(), ANSWER_TIMEOUT, &failures).await?;
     let name = match &stream.source {
         Source::Http { response, .. } if stream.listed_name.is_empty() => {
             readable(&decode_text(response.header("icy-name").unwrap_or_default()))

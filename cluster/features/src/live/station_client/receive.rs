@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jam_fetch::Response;
 use jam_sender::{Decoding, Sender};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::batch::Batch;
 use super::body::title_interval;
@@ -24,10 +24,16 @@ pub(crate) async fn receive(stream: Stream, sender: &Sender, history: &mut Histo
             until_silence(decode(*response, start, sender), sender, SOUND_CHECK_INTERVAL).await
         }
         Source::Hls(hls) => {
+            let began = Instant::now();
             let route = hls.route().clone();
             let check_interval = SOUND_CHECK_INTERVAL + hls.longest_pause();
             let problem = until_silence(hls.decode(sender, history), sender, check_interval).await;
-            history.failures.record(&route);
+
+            // A slow link is not the variant's fault, and the bandwidth limit orders the variants.
+            let was_too_slow = history.failures.slow_at(&route).is_some_and(|at| at > began);
+            if !was_too_slow {
+                history.failures.record(&route);
+            }
             problem
         }
     }

@@ -38,13 +38,20 @@ struct Served {
     has_restarted: bool,
     /// How long the main encoder's segments take to arrive.
     segment_delay: Duration,
+    /// Until when both encoders answer with 404.
+    outage_end: Option<Instant>,
+    /// The first request for this segment of the main encoder gets no answer.
+    hanging: Option<u128>,
+    /// Whether a request has hung.
+    has_hung: bool,
     /// The numbers of the segments that were requested.
     segments: Vec<u128>,
 }
 
 impl Served {
     fn is_impaired(&self) -> bool {
-        self.stopped.is_some() || !self.segment_delay.is_zero()
+        let has_failed = self.stopped.is_some() || self.outage_end.is_some() || self.has_hung;
+        has_failed || !self.segment_delay.is_zero()
     }
 }
 
@@ -61,6 +68,9 @@ impl Station {
             stopped: None,
             has_restarted: false,
             segment_delay: Duration::ZERO,
+            outage_end: None,
+            hanging: None,
+            has_hung: false,
             segments: Vec::new(),
         };
         let served = Arc::new(watch::Sender::new(served));
@@ -95,7 +105,21 @@ async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> i
         sleep(Duration::from_secs(600)).await;
     }
 
-    if path.starts_with("/live/") && path != "/live/list" {
+    let hanging = served.borrow().hanging;
+    if hanging.is_some_and(|number| path == format!("/live/{number}")) {
+        served.send_modify(|served| {
+            served.hanging = None;
+            served.has_hung = true;
+        });
+        sleep(Duration::from_secs(600)).await;
+    }
+
+    if let Some(kbits) = path.strip_prefix("/segment?kbits=") {
+        // This is the time for 6 s of sound on a link of 64 kbit/s.
+        sleep(Duration::from_secs(6) * kbits.parse::<u32>().expect("a number") / 64).await;
+    }
+
+    if path.starts_with("/live/") && !path.starts_with("/live/list") {
         let delay = served.borrow().segment_delay;
         sleep(delay).await;
     }
@@ -126,6 +150,10 @@ fn deflated(body: &[u8]) -> Vec<u8> {
 }
 
 fn body(path: &str, served: &watch::Sender<Served>) -> Option<Vec<u8>> {
+    let is_out = served.borrow().outage_end.is_some_and(|end| Instant::now() < end);
+    if is_out && path != "/two" {
+        return None;
+    }
     if path.starts_with("/segment?") {
         return Some(segment());
     }
@@ -150,7 +178,26 @@ fn body(path: &str, served: &watch::Sender<Served>) -> Option<Vec<u8>> {
         }
         "/two" => "#EXT-X-STREAM-INF:BANDWIDTH=4\nlive/list\n#EXT-X-STREAM-INF:BANDWIDTH=1\nspare"
             .to_owned(),
-        "/live/list" => window(&served.borrow()),
+        "/ladder" => {
+            let mut lines = String::new();
+            for bandwidth in 2..12 {
+                lines +=
+                    &format!("#EXT-X-STREAM-INF:BANDWIDTH={bandwidth}\nlive/list?{bandwidth}\n");
+            }
+            lines + "#EXT-X-STREAM-INF:BANDWIDTH=1\nspare"
+        }
+        "/narrow" => {
+            let variant =
+                |kbits: u32| format!("#EXT-X-STREAM-INF:BANDWIDTH={kbits}000\nnarrow?{kbits}");
+            [320, 128, 48].map(variant).join("\n")
+        }
+        _ if path.starts_with("/narrow?") => {
+            let kbits = path.trim_start_matches("/narrow?");
+            let first = served.borrow().began.elapsed().as_secs() / 6;
+            let segments = format!("#EXTINF:6,{kbits} kbit/s\nsegment?kbits={kbits}\n").repeat(5);
+            format!("#EXT-X-MEDIA-SEQUENCE:{first}\n{segments}")
+        }
+        _ if path.starts_with("/live/list") => window(&served.borrow()),
         // Until it is needed, a reconnection must not end up there.
         "/spare" if !served.borrow().is_impaired() => return None,
         "/spare" | "/counting" => spare_window(&served.borrow()),
@@ -247,7 +294,7 @@ async fn expect_titles(path: &str, before: &str, change: fn(&mut Served), after:
 
 #[tokio::test(start_paused = true)]
 async fn a_stopped_hls_playlist_gives_way_to_another_variant_or_mirror_also_if_compressed() {
-    for path in ["/two", "/packed/mirrors"] {
+    for path in ["/two", "/ladder", "/packed/mirrors"] {
         let stop = |served: &mut Served| served.stopped = Some(Instant::now());
         expect_titles(path, "Ann - Tide", stop, "Spare").await;
     }
@@ -281,6 +328,33 @@ async fn an_hls_station_starts_with_a_smaller_variant_on_a_slow_link() {
 #[tokio::test(start_paused = true)]
 async fn an_hls_playlist_may_be_larger_than_a_list_of_stations() {
     expect_titles("/long", "Spare", |served| served.has_restarted = true, "Restarted").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_hls_station_plays_on_a_link_that_barely_carries_its_smallest_variant() {
+    expect_titles("/narrow", "48 kbit/s", |_| {}, "48 kbit/s").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_hls_station_keeps_its_best_variant_after_an_outage_or_one_hanging_request() {
+    let changes: [fn(&mut Served); 2] = [
+        |served| served.outage_end = Some(Instant::now() + Duration::from_secs(12)),
+        |served| served.hanging = served.segments.iter().max().map(|newest| newest + 1),
+    ];
+    for change in changes {
+        let allowed = format!("--allow-fetch={}", address(CLIENT));
+        let cluster = Cluster::start(1, &[allowed.as_str()]).await;
+        let station = Station::start(&cluster).await;
+        let mut session = Session::open(&cluster, 1, 1).await;
+        let room = create(&cluster, &mut session, 1).await;
+        let _listener = listen(&at(&cluster, 1), &room, 1);
+        start(&cluster, &room, "/two").await;
+        station.wait_for_request(MISSING + 2).await;
+
+        station.served.send_modify(change);
+        // Only the best variant's segments are counted.
+        station.wait_for_request(station.newest_requested() + 4).await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -33,6 +33,10 @@ impl Loaded {
         let interval = media.retry_interval();
         Self { url, base, media, at, interval }
     }
+
+    pub(super) fn newest_sequence(&self) -> Option<u64> {
+        self.media.segments.last().map(|segment| segment.sequence)
+    }
 }
 
 impl Requests {

@@ -1,8 +1,11 @@
-//! Opens the first variant that can be played. Those that have failed come last, and on a slow link
-//! so do those that it can't carry.
+//! Opens the first variant that can be played. Those that have stopped or failed come last, and on
+//! a slow link so do those that it can't carry.
 
+use std::time::Duration;
+
+use futures_util::future::join_all;
 use jam_fetch::{Fetcher, Url, address};
-use jam_sender::hls::{self, HlsError, Playlist, Variant};
+use jam_sender::hls::{self, Playlist, Variant};
 use tokio::time::{Instant, timeout};
 
 use super::requests::{self, Loaded, Requests};
@@ -24,6 +27,26 @@ struct Choice {
     variant: Variant,
     /// Whether another variant needs no more bandwidth.
     has_fallback: bool,
+    /// Whether its playlist is missing, or seems to have stopped.
+    is_idle: bool,
+}
+
+/// The least is tried first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    /// Whether a smaller variant has just run out of time.
+    is_too_large: bool,
+    is_idle: bool,
+    failed_at: Option<Instant>,
+    /// It is the same for all variants that the link is trusted with.
+    bandwidth: u32,
+    slow_at: Option<Instant>,
+}
+
+/// Why a variant was not opened.
+enum Miss {
+    TooSlow,
+    Failed(Problem),
 }
 
 impl Opening<'_> {
@@ -48,62 +71,109 @@ impl Opening<'_> {
                 route: self.route.then(index),
                 variant: variant.clone(),
                 has_fallback,
+                is_idle: false,
             });
+        }
+
+        if self.failures.latest(&self.route).is_some() {
+            self.mark_idle(&mut waiting).await;
         }
 
         let mut problem = None;
-        while !waiting.is_empty() {
+        let mut slow_bandwidth: Option<u32> = None;
+        while !waiting.is_empty() && Instant::now() < self.deadline {
             // The sort is stable, so the variants within the limit keep their order.
-            let bandwidth_max = self.failures.bandwidth_max();
-            waiting.sort_by_cached_key(|choice| {
-                (self.failures.latest(&choice.route), choice.variant.bandwidth.max(bandwidth_max))
-            });
+            waiting.sort_by_cached_key(|choice| self.rank(choice, slow_bandwidth));
             let choice = waiting.remove(0);
             let lowest_other = waiting.iter().map(|other| other.variant.bandwidth).min();
 
-            match self.open_variant(choice, lowest_other).await {
+            match self.open_variant(&choice, lowest_other).await {
                 Ok(opened) => return Ok(opened),
+                Err(Miss::TooSlow) => {
+                    // The link's speed is unknown, so the smallest variant comes next.
+                    self.failures.record_slow_link(&choice.route, 0);
+                    slow_bandwidth = Some(choice.variant.bandwidth);
+                    problem = Some(requests::no_answer());
+                }
                 // One variant that may come back is a reason to try again.
-                Err(newer @ Problem::Temporary(_)) => problem = Some(newer),
-                Err(newer) => problem = problem.or(Some(newer)),
-            }
-            if Instant::now() >= self.deadline {
-                break;
+                Err(Miss::Failed(newer @ Problem::Temporary(_))) => problem = Some(newer),
+                Err(Miss::Failed(newer)) => problem = problem.or(Some(newer)),
             }
         }
-        Err(problem.unwrap_or_else(|| HlsError::NoSound.into()))
+
+        if waiting.is_empty() && slow_bandwidth.is_none() {
+            // The whole station has failed, so no variant is worse than another.
+            self.failures.forget_behind(&self.route);
+        }
+        Err(problem.unwrap_or_else(requests::no_answer))
+    }
+
+    /// Loads all playlists at once. Waiting for each stopped one in turn would outlast the station.
+    async fn mark_idle(&self, choices: &mut [Choice]) {
+        let mut loading = Vec::new();
+        for choice in choices.iter() {
+            loading.push(self.is_idle(choice));
+        }
+        let answers = join_all(loading).await;
+        for (choice, is_idle) in choices.iter_mut().zip(answers) {
+            choice.is_idle = is_idle;
+        }
+
+        if choices.iter().all(|choice| choice.is_idle) {
+            // The encoder may be restarting, so the best variant is the one to wait for.
+            self.failures.forget_behind(&self.route);
+        }
+    }
+
+    async fn is_idle(&self, choice: &Choice) -> bool {
+        let Ok(playlist) = self.load(choice, REQUEST_GRACE).await else { return true };
+        let Some(newest) = playlist.newest_sequence() else { return true };
+        self.failures.record_sequence(&choice.route, newest)
+    }
+
+    /// `slow_bandwidth` is that of the variant that has just run out of time.
+    fn rank(&self, choice: &Choice, slow_bandwidth: Option<u32>) -> Rank {
+        let bandwidth = choice.variant.bandwidth;
+        Rank {
+            is_too_large: slow_bandwidth.is_some_and(|slow| bandwidth > slow),
+            is_idle: choice.is_idle,
+            failed_at: self.failures.latest(&choice.route),
+            bandwidth: bandwidth.max(self.failures.bandwidth_max()),
+            slow_at: self.failures.slow_at(&choice.route),
+        }
+    }
+
+    async fn load(&self, choice: &Choice, limit: Duration) -> Result<Loaded, Problem> {
+        let url = address::resolve(self.url, &choice.variant.link)?;
+        let requests = Requests(self.fetcher.clone());
+        requests::within(limit, requests.playlist(&url)).await
     }
 
     /// `lowest_other` is the least bandwidth among the variants that are still to be tried.
-    async fn open_variant(
-        &self,
-        choice: Choice,
-        lowest_other: Option<u32>,
-    ) -> Result<Hls, Problem> {
-        let Choice { route, variant: Variant { link, bandwidth }, has_fallback } = choice;
-        let url = address::resolve(self.url, &link)?;
-        let requests = Requests(self.fetcher.clone());
-
+    async fn open_variant(&self, choice: &Choice, lowest_other: Option<u32>) -> Result<Hls, Miss> {
         // A variant that does not answer must leave time for the next one.
         let left = self.deadline.duration_since(Instant::now());
         let limit = if lowest_other.is_some() { left / 2 } else { left };
-        let playlist = requests::within(limit.min(REQUEST_GRACE), requests.playlist(&url)).await?;
+        let playlist = self.load(choice, limit.min(REQUEST_GRACE)).await.map_err(Miss::Failed)?;
 
-        // If this one would have arrived in time, one of half its size does in the second half.
-        let has_smaller =
-            lowest_other.is_some_and(|lowest| bandwidth > 0 && lowest <= bandwidth / 2);
+        let bandwidth = choice.variant.bandwidth;
+        let duration = playlist.media.longest_segment();
         let left = self.deadline.duration_since(Instant::now());
-        let limit = if has_smaller { left / 2 } else { left };
-        let examining = Hls::examine(requests, playlist, route.clone());
-        let Ok(examined) = timeout(limit, examining).await else {
-            // The link's speed is unknown, so the smallest variant comes next.
-            self.failures.record_slow_link(0);
-            self.failures.record(&route);
-            return Err(requests::no_answer());
+        let limit = match lowest_other {
+            None => left,
+            // If this one would have arrived in time, one of half its size does in the second half.
+            Some(lowest) if bandwidth > 0 && lowest <= bandwidth / 2 => {
+                (left / 2).min(duration + REQUEST_GRACE)
+            }
+            // No other is much smaller, so this one may take as long as it plays.
+            Some(_) => duration.clamp(left / 2, left),
         };
 
-        let mut opened = examined?;
-        if has_fallback {
+        let requests = Requests(self.fetcher.clone());
+        let examining = Hls::examine(requests, playlist, choice.route.clone());
+        let examined = timeout(limit, examining).await.map_err(|_| Miss::TooSlow)?;
+        let mut opened = examined.map_err(Miss::Failed)?;
+        if choice.has_fallback {
             opened.fallback_bandwidth = Some(bandwidth / 2);
         }
         Ok(opened)
