@@ -32,7 +32,7 @@ use crate::sim::bottleneck::Bottleneck;
 use crate::sim::plan::listener_name;
 use crate::workload::Song;
 
-/// The short songs are never played. They put the one after them beyond what is transcoded ahead.
+/// The short songs put the one after them beyond what is transcoded ahead.
 const QUEUE_SECS: [f64; 9] = [20.0, 20.0, 1.0, 1.0, 1.0, 1.0, 20.0, 20.0, 20.0];
 /// The first song after the short ones. Entry ids count from 1.
 const JUMP_TO: EntryId = EntryId(7);
