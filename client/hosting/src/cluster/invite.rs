@@ -36,6 +36,8 @@ pub(crate) async fn run(
     let typed_room =
         if options.is_room_typed { Some(Target::find(options, None).await?.room) } else { None };
 
+    // The node may first wait for a founder that is gone.
+    cluster.allow_slow_answers();
     // A token whose reply is lost expires unused, so repeating is safe.
     let reply = cluster
         .ask("the join token", async |node, _| node.machines().invite(request).await)

@@ -52,6 +52,7 @@ pub(crate) async fn find(
 /// Asks for the party's room and its free accounts. The reply's token expires unused.
 pub(crate) async fn describe(admin: &Options) -> Result<InviteMachineReply, Failure> {
     let mut cluster = admin.find_for_operator().await?;
+    cluster.allow_slow_answers();
     let request = InviteMachineRequest { lifetime_secs: 1 };
     cluster.ask("the host's room", async |node, _| node.machines().invite(request).await).await
 }

@@ -24,7 +24,7 @@ use crate::config::JoinToken;
 
 const TOKEN_SECS_MAX: u32 = 24 * 3600;
 /// How long a machine that could make the token itself waits for the founder.
-const FOUNDER_TIMEOUT: Duration = Duration::from_secs(2);
+const FOUNDER_TIMEOUT: Duration = Duration::from_secs(1);
 /// A dead founder holds the feature level, which rises within this time after its removal.
 const AUTHORITY_TIMEOUT: Duration = Duration::from_secs(4);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -37,6 +37,11 @@ impl EnrollmentService {
         let message = *request.get_ref();
         if !(1..=TOKEN_SECS_MAX).contains(&message.lifetime_secs) {
             return Err(invalid("a join token lasts from 1 second to 24 hours"));
+        }
+
+        let group = &self.cluster.group;
+        if group.read(|shard| shard.is_removed(group.place())) {
+            return Err(invalid("this machine was removed; ask one that is in the cluster"));
         }
 
         let issuer = self.issuer()?;
@@ -55,7 +60,7 @@ impl EnrollmentService {
             Some(reply) => reply,
             None => uncancelled(self.clone().new_token(message.lifetime_secs, maker)).await?,
         };
-        Ok(InviteMachineReply { accounts: self.cluster.group.read(free_accounts), ..reply })
+        Ok(InviteMachineReply { accounts: group.read(free_accounts), ..reply })
     }
 
     /// The founder's peer address, unless it is this node or was removed.
