@@ -179,6 +179,7 @@ impl Parts {
             leader_changes: self.leader_changes.clone(),
             reporter,
             cluster_id: joined.cluster_id.clone(),
+            grows_by_tokens: !matches!(self.setup, Setup::Manual),
         }
     }
 

@@ -58,6 +58,8 @@ pub struct ClusterService {
     pub reporter: Arc<Reporter>,
     /// This cluster's id.
     pub cluster_id: Vec<u8>,
+    /// Whether this node was set up by `--found` or `--join`. The log learns that a little later.
+    pub grows_by_tokens: bool,
 }
 
 impl ClusterService {

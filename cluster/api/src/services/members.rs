@@ -111,7 +111,7 @@ impl ClusterService {
         // In a cluster that grows by tokens, votes follow the machines. The request is retried at
         // the new leader.
         let has_only_vote = self.group.voter_sets() == [BTreeSet::from([holder])];
-        if has_only_vote && self.reporter.grows {
+        if has_only_vote && self.grows_by_tokens {
             self.rebalancer().pass_on_only_vote().await?;
             self.group.hand_over().await;
             return Err(ApiError::NotLeader);
