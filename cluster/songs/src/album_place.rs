@@ -39,19 +39,19 @@ pub(crate) fn add_details(place: &mut AlbumPlace, details: &Details) {
 }
 
 /// The key of the first artist in a credit.
-fn artist_key(credited: &str) -> u64 {
+fn artist_key(credited: &str) -> u32 {
     names(credited).first().map_or(0, |name| name_key(&plain_name(name)))
 }
 
 /// The key of a folded name. It is 0 for an empty name. The log stores these keys, so the function
 /// must not change.
-fn name_key(folded: &str) -> u64 {
+fn name_key(folded: &str) -> u32 {
     if folded.is_empty() {
         return 0;
     }
 
     let hash = blake3::hash(folded.as_bytes());
-    u64::from_le_bytes(std::array::from_fn(|at| hash.as_bytes()[at]))
+    u32::from_le_bytes(std::array::from_fn(|at| hash.as_bytes()[at]))
 }
 
 #[cfg(test)]

@@ -14,8 +14,8 @@ use crate::wire::v1::{AlbumPlace, Track};
 
 const NOT_HELD: bool = false;
 /// The keys of two artists.
-const ANN: u64 = 7;
-const BO: u64 = 8;
+const ANN: u32 = 7;
+const BO: u32 = 8;
 
 fn at(secs: i64) -> SharedTime {
     SharedTime(Flicks::from_secs(secs).0)
@@ -286,7 +286,7 @@ fn an_upload_can_follow_a_library_song_unless_their_album_artists_differ() {
 }
 
 /// Whether two uploads of one album title, by Ann and then by Bo, stay gapless.
-fn are_two_artists_gapless(numbers: [u32; 2], years: [u32; 2], album_artists: [u64; 2]) -> bool {
+fn are_two_artists_gapless(numbers: [u32; 2], years: [u32; 2], album_artists: [u32; 2]) -> bool {
     let mut uploads = Uploads::with_numbers(&numbers.map(|number| (1, number)));
     for (at, place) in uploads.places.iter_mut().enumerate() {
         place.lead_artist_key = [ANN, BO][at];
