@@ -112,6 +112,12 @@ impl ClusterService {
         // the new leader.
         let has_only_vote = self.group.voter_sets() == [BTreeSet::from([holder])];
         if has_only_vote && self.grows_by_tokens {
+            // Until the log knows that too, a node that gives up its vote would just be dropped.
+            if !self.group.read(Shard::grows_by_tokens) {
+                let starting = "this machine is still starting; try again in a moment";
+                return Err(ApiError::Unavailable(starting.to_owned()));
+            }
+
             self.rebalancer().pass_on_only_vote().await?;
             self.group.hand_over().await;
             return Err(ApiError::NotLeader);
