@@ -173,7 +173,11 @@ async fn a_cluster_whose_founder_is_long_gone_grows_again_after_an_upgrade() {
     fourth.shift_date(800);
     fourth.join(&third, &[]).await;
     expect_voters(&second, &[2, 3, 4]).await;
-    call_as(&first, 3, &second).await.expect_err("node 3 has its own authority now");
+    // A node reads the others' keys from its log once a second.
+    wait("the refusal of the founder's word for node 3", async || {
+        call_as(&first, 3, &second).await.err()
+    })
+    .await;
 }
 
 #[tokio::test(start_paused = true)]
