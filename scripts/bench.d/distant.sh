@@ -4,5 +4,5 @@
 benchmark distant "edits, a handover and a failover with 0 to 300 ms between the nodes; what a listener hears" --rtt-ms 30,30,30
 bench_distant() {
     programs jam-chaos
-    "$bin/jam-chaos" bench distant "$@"
+    watched "$bin/jam-chaos" bench distant "$@"
 }

@@ -4,5 +4,5 @@
 benchmark listeners "node CPU and memory for each of 500 to 5,000 listeners, and the skew of two; try --edges 2" --listeners 20 --secs 2
 bench_listeners() {
     programs jam-chaos
-    "$bin/jam-chaos" bench listeners "$@"
+    watched "$bin/jam-chaos" bench listeners "$@"
 }

@@ -96,6 +96,12 @@ build_card() {
     gcc -O2 -shared -fPIC -DPIC -DEXACT_WAKEUPS -o "$out/card.so" chaos/tests/browser/card.c -lasound
 }
 
+# watched COMMAND...: runs a benchmark that reports gaps in sound, and reports the machine's own stalls beside them.
+watched() {
+    command -v python3 >/dev/null || install python3
+    python3 scripts/bench.d/watched.py "$@"
+}
+
 # run_python NAME [OPTION...]: runs scripts/bench.d/NAME.py with --bin, --dir and, if it was given, --runs.
 run_python() {
     command -v python3 >/dev/null || install python3

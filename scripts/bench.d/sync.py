@@ -13,6 +13,8 @@ import cards
 import heard
 import skew
 import skewplot
+import stalls
+import watched
 
 EVENT_SECS = 20
 PAUSED_SECS = 2
@@ -125,11 +127,13 @@ def judge(row, system, work, events, song, options):
     together = [us for us in worst if us is not None]
     if not together:
         return {}, []
+    pauses = watched.stalls_between(from_ns - stalls.AFTER_PAUSE_NS, end_ns)
     result = {
+        "stalls": pauses,
         "spread": heard.figures(together),
         "pairs": {pair: heard.figures([found[pair] for _, found in judged if pair in found]) for pair in ("p1-p2", "p1-p3", "p2-p3")},
         "apart_secs": (len(worst) - len(together)) * HOP_SECS,
-        "players": [player(f"{work}/p{k}", from_ns, end_ns) for k in (1, 2, 3)],
+        "players": [player(f"{work}/p{k}", from_ns, end_ns, stalls.excuses(pauses or [])) for k in (1, 2, 3)],
         "counted": system.counted(),
     }
     for secs in row.early_secs:
@@ -148,13 +152,18 @@ def judge(row, system, work, events, song, options):
     return result, [((at - begun_ns) / 1e9, us) for at, us in spreads]
 
 
-def player(base, from_ns, end_ns):
+def player(base, from_ns, end_ns, excuses):
     found, dry_ns = heard.runs(base)
     stretches = heard.sounding(found)
     # In its last moments the players are being stopped.
     end_ns -= 2e8
     gap_ms = heard.longest_gap_ms(stretches, from_ns, end_ns)
-    return {"heard_ns": stretches[0][0], "longest_gap_ms": gap_ms, "underruns": sum(from_ns <= at < end_ns for at in dry_ns)}
+    dry_ns = [at for at in dry_ns if from_ns <= at < end_ns]
+    outside_stalls = {
+        "longest_gap_ms": heard.longest_gap_ms(stalls.merged(stretches + excuses), from_ns, end_ns),
+        "underruns": sum(not any(begin <= at <= end for begin, end in excuses) for at in dry_ns),
+    }
+    return {"heard_ns": stretches[0][0], "longest_gap_ms": gap_ms, "underruns": len(dry_ns), "outside_stalls": outside_stalls}
 
 
 def phase(players, at_ns, end_ns):
@@ -180,6 +189,18 @@ def medians(results, *path):
 
 def longest_gap_ms(results):
     return max((player.get("longest_gap_ms", 0) for result in results for player in result.get("players", ())), default=0)
+
+
+def stall_remarks(results):
+    """The machine's own stalls in these runs, and the faults that they do not explain."""
+    is_watched = all(result["stalls"] is not None for result in results)
+    pauses = [pause for result in results for pause in result["stalls"]] if is_watched else None
+    yield f"the machine's stalls: {stalls.describe(pauses)}"
+    if pauses:
+        players = [player["outside_stalls"] for result in results for player in result["players"] if "longest_gap_ms" in player]
+        gap_ms = max(player["longest_gap_ms"] for player in players)
+        gap = f"longest gap {number(gap_ms)} ms" if gap_ms else "no gap"
+        yield f"outside them: {sum(player['underruns'] for player in players)} underruns, {gap}"
 
 
 def remarks(results):
@@ -214,6 +235,8 @@ def remarks(results):
     apart = max((result["apart_secs"] for result in results), default=0)
     if apart:
         yield f"not together for {number(apart)} s"
+    if results:
+        yield from stall_remarks(results)
 
 
 def table(figures, secs):
