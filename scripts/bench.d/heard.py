@@ -17,9 +17,9 @@ def write_song(raw: str, secs: int) -> None:
             (piece / np.abs(piece).max() * 26000).astype("<i2").repeat(2).tofile(file)
 
 
-def runs(base):
+def runs(base, load=np.fromfile):
     """(first_ns, frames a second, samples) of each time the card ran, and the instants at which it ran dry."""
-    samples, found, dry_ns = np.fromfile(base + ".s16", "<i2"), [], []
+    samples, found, dry_ns = load(base + ".s16", "<i2"), [], []
     for what, at, *words in map(str.split, open(base + ".idx")):
         if what == "start":
             found.append((int(at), float(words[0]), samples[int(words[1]) :]))

@@ -1,4 +1,4 @@
-"""Jam, mpd and Meilisearch for library.py. Each runs on loopback until its ExitStack closes."""
+"""Jam, mpd and Meilisearch for the benchmarks. Each runs until its ExitStack closes."""
 
 import http.client
 import json
@@ -13,6 +13,7 @@ from typing import Any
 Song = dict[str, Any]
 RESULTS = 20
 WAIT_SECS_MAX = 3600
+NO_OUTPUT = 'audio_output {\ntype "null"\nname "none"\n}\n'
 
 
 @contextmanager
@@ -104,7 +105,8 @@ class Jam(Server):
 
 
 class Mpd(Server):
-    def start(self, music: Path) -> None:
+    def start(self, music: Path, output: str = NO_OUTPUT) -> None:
+        """`output` is the part of the configuration that says where the sound goes."""
         settings = {
             "music_directory": music,
             "db_file": self.folder / "db",
@@ -113,8 +115,7 @@ class Mpd(Server):
             "zeroconf_enabled": "no",
         }
         lines = [f'{name} "{value}"' for name, value in settings.items()]
-        lines += ["audio_output {", 'type "null"', 'name "none"', "}", ""]
-        (self.folder / "mpd.conf").write_text("\n".join(lines))
+        (self.folder / "mpd.conf").write_text("\n".join([*lines, output]))
         self.spawn("mpd", "--no-daemon", "--stderr", str(self.folder / "mpd.conf"))
 
     def ask(self, command: str) -> dict[str, str]:
@@ -122,7 +123,9 @@ class Mpd(Server):
         with socket.create_connection(("127.0.0.1", self.port)) as connection, connection.makefile() as lines:
             connection.sendall(f"{command}\n".encode())
             for line in lines:
-                if line == "OK\n" or line.startswith("ACK"):
+                if line.startswith("ACK"):
+                    raise SystemExit(f"bench: mpd refused {command}: {line}")
+                if line == "OK\n":
                     break
                 name, _, value = line.strip().partition(": ")
                 answer[name] = value

@@ -12,7 +12,7 @@ bench_sync() {
     python_packages numpy==2.2.6
     programs jam-ear
     build_card
-    TMPDIR=$out "$venv/bin/python" scripts/bench.d/sync.py --card "$out/card.so" --bin "$bin" --out "$out/sync" \
+    TMPDIR=$out watched "$venv/bin/python" scripts/bench.d/sync.py --card "$out/card.so" --bin "$bin" --out "$out/sync" \
         ${runs:+"--runs=$runs"} "$@"
 }
 
@@ -67,7 +67,7 @@ bench_players() {
 benchmark listen "time to first sound, a listener's CPU and memory, and the skew between two listeners"
 bench_listen() {
     programs jam-chaos
-    "$bin/jam-chaos" bench listen --song docs/tunes/*.{mp3,opus} ${runs:+"--trials=$runs"} "$@"
+    watched "$bin/jam-chaos" bench listen --song docs/tunes/*.{mp3,opus} ${runs:+"--trials=$runs"} "$@"
 }
 
 benchmark keys "how soon skip, pause, seek and play are heard; --rtt-ms 50: from that far away; --alsa: through ALSA" --alsa
@@ -77,10 +77,21 @@ bench_keys() {
     "$bin/jam-chaos" bench keys ${runs:+"--presses=$runs"} "${@/#--alsa/--card=$out/card.so}"
 }
 
+benchmark first-play "from the command to the sound of an unplayed song, and ten skips: on one node, a slow one and three (--rows, --songs); beside mpd" --secs-max 8 --skips 2
+bench_first-play() {
+    install ffmpeg iproute2 util-linux util-linux-extra
+    peer mpd mpd
+    python_packages numpy==2.2.6
+    programs
+    build_card
+    watched "$venv/bin/python" scripts/bench.d/first_play.py --card "$out/card.so" --bin "$bin" --dir "$out" \
+        ${runs:+"--runs=$runs"} "$@"
+}
+
 benchmark handoff "how soon the sound moves to another device, its skew and its lowest level; also when the leader dies"
 bench_handoff() {
     programs examples/handoff_bench
-    "$bin/examples/handoff_bench" ${runs:+"--runs=$runs"} "$@"
+    watched "$bin/examples/handoff_bench" ${runs:+"--runs=$runs"} "$@"
 }
 
 benchmark web "the page in Chromium: skew beside jam join, taps and CPU; what many pages cost a node" --only keys
@@ -89,5 +100,5 @@ bench_web() {
     need_puppeteer
     programs examples/web_bench
     build_card
-    "$bin/examples/web_bench" --card "$out/card.so" ${runs:+"--runs=$runs"} "$@"
+    watched "$bin/examples/web_bench" --card "$out/card.so" ${runs:+"--runs=$runs"} "$@"
 }

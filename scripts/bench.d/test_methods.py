@@ -4,10 +4,13 @@ import os
 import tempfile
 import unittest
 import wave
+from pathlib import Path
 
 import heard
 import numpy as np
 import skew
+import stalls
+import tones
 from failover import outage
 from figures import summarise
 
@@ -46,6 +49,33 @@ class Methods(unittest.TestCase):
         }
         self.assertAlmostEqual(back["paused"], 1, delta=0.06)
         self.assertIsNone(back["fast"])
+
+    def test_the_start_of_each_song_is_found_unless_the_card_dropped_it(self):
+        card = Path(self.enterContext(tempfile.TemporaryDirectory()), "card")
+        rate = heard.RATE
+
+        def song(tone, frames):
+            piece = tones.Song("", "", tones.Format("", rate, "", 2**-5), 1, tone).piece()
+            return np.frombuffer(piece, "<f4")[::2][:frames] * 32767
+
+        first_run = np.concatenate([song(0, rate), np.zeros(1000), song(1, rate), song(2, rate)])
+        np.concatenate([first_run, song(3, rate)]).astype("<i2").tofile(card.with_suffix(".s16"))
+        card.with_suffix(".idx").write_text(
+            f"start {SECOND} {rate} 0\n"
+            f"stop {3 * SECOND} {2 * rate} {len(first_run)} stop\n"
+            f"start {4 * SECOND} {rate} {len(first_run)}\n"
+        )
+        found = list(tones.onsets(card, 1500 * MS))
+        self.assertEqual([onset.tone for onset in found], [0, 1, 3])
+        for onset, expected_ms in zip(found, [1500, 2021, 4000], strict=True):
+            self.assertAlmostEqual(onset.at_ns / MS, expected_ms, delta=5)
+
+    def test_a_stall_of_two_processors_counts_once_and_explains_only_its_own_gap(self):
+        pauses = stalls.merged([(1010 * MS, 1130 * MS), (1000 * MS, 1100 * MS)])
+        self.assertEqual(stalls.describe(pauses), "1, up to 130 ms")
+        sounding = [(0, 1050 * MS), (1250 * MS, 3000 * MS), (3040 * MS, 4 * SECOND)]
+        self.assertEqual(heard.longest_gap_ms(sounding, 0, 4 * SECOND), 200)
+        self.assertEqual(heard.longest_gap_ms(stalls.merged(sounding + stalls.excuses(pauses)), 0, 4 * SECOND), 40)
 
     def test_a_write_in_flight_at_the_kill_does_not_end_the_outage(self):
         writers = [[[0, MS], [9 * MS, 11 * MS], [200 * MS, 210 * MS]], [[300 * MS, 310 * MS]]]
