@@ -10,7 +10,7 @@ mod tests;
 
 use self::album_order::AlbumSong;
 pub use self::album_order::Metadata;
-pub use self::starts::{Outline, Starts, expected_end};
+pub use self::starts::{Outline, Starts, starts_in};
 use crate::event::Entry;
 pub use crate::fade::{Fade, SECS_MAX};
 use crate::ids::RoomCode;

@@ -4,29 +4,36 @@
 //! two songs allow, but the silence that it will leave out is not known yet.
 
 use super::album_order::{AlbumSong, Metadata};
-use super::{Audible, Step, fade_length, is_exempt, next_step};
+use super::{Audible, Step, fade_length, is_exempt, must_upgrade, next_step};
 use crate::event::Entry;
 use crate::library::{Item, Library};
 use crate::room::Room;
 use crate::time::{Flicks, SharedTime};
+use crate::wire::v1::Listener;
 
 /// For so long after a room's last event, a missing plan counts as one that is still being made.
 /// After that, the songs probably do not fade, for a reason that only the leader knows.
 const PLANNING_MAX: Flicks = Flicks::from_secs(5);
 
+/// The playing time from `now` until a row starts. Every display of a waiting time uses this.
+///
+/// `after` counts from the start of the next song, as [`Starts::add`] and an order's rows do.
+pub fn starts_in(room: &Room, listeners: &[Listener], now: SharedTime, after: Flicks) -> Flicks {
+    let sounding = room.at(now.max(room.last_effective()));
+    let Some(current) = &sounding.entry else { return after };
+    let left = expected_end(room, listeners, current, now) - sounding.position;
+    left.max(Flicks::ZERO) + after
+}
+
 /// The position at which `current` will stop being current. Unlike [`Room::end_of`], it counts a
-/// fade that the leader is about to plan. `is_held` is as for [`next_step`].
-pub fn expected_end(
-    room: &Room,
-    library: &Library,
-    current: &Entry,
-    now: SharedTime,
-    is_held: bool,
-) -> Flicks {
+/// fade that the leader is about to plan.
+fn expected_end(room: &Room, listeners: &[Listener], current: &Entry, now: SharedTime) -> Flicks {
     let whole = |song: &Entry| Audible { from: Flicks::ZERO, until: song.length() };
     let is_recent = now < room.last_effective() + PLANNING_MAX;
+    let is_held = listeners.iter().any(must_upgrade);
 
-    match next_step(room, library, now, is_held) {
+    // A client has no library, so an episode counts as a song.
+    match next_step(room, &Library::default(), now, is_held) {
         Step::Plan(songs) if is_recent && songs.outgoing.id == current.id => {
             let gapless = songs.gapless(|_| 0);
             songs.overlap(gapless, whole(&songs.outgoing), whole(&songs.incoming)).handover

@@ -223,22 +223,35 @@ fn waiting_times_leave_out_the_fades_that_will_happen() {
 
 #[test]
 fn a_waiting_time_leaves_out_a_fade_that_is_about_to_be_planned() {
-    let end = |room: &Room, secs, is_held| {
-        expected_end(room, &Library::default(), &song(1, ""), at(secs), is_held)
+    let next_in = |room: &Room, secs, listeners: &[Listener]| {
+        starts_in(room, listeners, at(secs), Flicks::ZERO)
     };
     let mut room = room_of(vec![song(1, "")]);
-    assert_eq!(end(&room, 1, NOT_HELD), Flicks::from_secs(60));
+    assert_eq!(next_in(&room, 1, &[]), Flicks::from_secs(59));
 
     apply(&mut room, 4, EventKind::Enqueued { entry: song(2, ""), before: None });
-    assert_eq!(end(&room, 4, NOT_HELD), Flicks::from_secs(56));
-    assert_eq!(end(&room, 4, !NOT_HELD), Flicks::from_secs(60));
-    assert_eq!(end(&room, 20, NOT_HELD), Flicks::from_secs(60), "no plan has come");
+    let old_player = Listener::default();
+    assert_eq!(next_in(&room, 4, &[]), Flicks::from_secs(52));
+    assert_eq!(next_in(&room, 4, &[old_player]), Flicks::from_secs(56));
+    assert_eq!(next_in(&room, 20, &[]), Flicks::from_secs(40), "no plan has come");
 
     plan(&mut room, 20);
-    assert_eq!(end(&room, 20, NOT_HELD), Flicks::from_secs(54));
+    assert_eq!(next_in(&room, 20, &[]), Flicks::from_secs(34));
 
     let album = room_of(vec![song(1, "Live"), song(2, "Live")]);
-    assert_eq!(end(&album, 1, NOT_HELD), Flicks::from_secs(60));
+    assert_eq!(next_in(&album, 1, &[]), Flicks::from_secs(59));
+}
+
+#[test]
+fn a_row_starts_after_the_rest_of_the_current_song_and_the_songs_between() {
+    let mut room = room_of(vec![song(1, ""), song(2, ""), song(3, "")]);
+    plan(&mut room, 1);
+    let after = Flicks::from_secs(54);
+    assert_eq!(start_secs(&room, &Library::default()), [0.0, after.as_secs_f64()]);
+
+    // The first song hands over at second 54.
+    assert_eq!(starts_in(&room, &[], at(10), after), Flicks::from_secs(44 + 54));
+    assert_eq!(starts_in(&room_of(Vec::new()), &[], at(10), after), after);
 }
 
 #[test]

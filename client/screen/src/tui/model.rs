@@ -24,11 +24,12 @@ use jam_listener::print::live::LiveDetails;
 use jam_listener::print::playing::{Caption, mark};
 use jam_listener::print::text;
 use jam_proto::author::Author;
+use jam_proto::crossfade::starts_in;
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::EntryId;
 use jam_proto::playing::Playing;
 use jam_proto::room::{Room, Sounding};
-use jam_proto::time::SharedTime;
+use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1 as wire;
 use ratatui::layout::Rect;
 use tui_input::Input;
@@ -306,6 +307,11 @@ impl Model {
     /// The state of the queue, whose current song may wait for live sound.
     pub fn sounding(&self) -> Sounding {
         self.playing().queue
+    }
+
+    /// The playing time until the row that starts so long `after` the current song.
+    pub fn starts_in(&self, after: Flicks) -> Flicks {
+        self.room().map_or(after, |room| starts_in(room, &self.here, self.at(), after))
     }
 
     pub fn caption(&self) -> Option<Caption> {

@@ -24,7 +24,7 @@ pub(super) struct QueueList {
     source: Option<Source>,
     /// The current song comes first.
     entries: Vec<Entry>,
-    /// When each entry stops being current, measured from the start of the first one.
+    /// When each entry stops being current, measured from when the first one does.
     ends: Vec<Flicks>,
     /// The positions of the entries that match the search.
     rows: Vec<usize>,
@@ -40,19 +40,16 @@ struct Source {
     current: Option<EntryId>,
 }
 
-/// When each entry of a queue stops being current, measured from the start of the first one.
+/// When each entry of a queue stops being current, measured from when the first one does.
 fn ends_of(entries: &[Entry], room: &Room, at: SharedTime) -> Vec<Flicks> {
-    let Some((current, waiting)) = entries.split_first() else { return Vec::new() };
     // A client has no library, so an episode counts as a song.
     let library = Library::default();
     let mut starts = Starts::new(room, &library, at);
 
     let mut ends: Vec<Flicks> =
-        waiting.iter().map(|entry| starts.add(Outline::of(entry, &library))).collect();
+        entries.iter().skip(1).map(|entry| starts.add(Outline::of(entry, &library))).collect();
     ends.push(starts.end());
-
-    let current_end = room.end_of(current);
-    ends.into_iter().map(|end| Flicks(end.0.saturating_add(current_end.0))).collect()
+    ends
 }
 
 impl QueueList {
@@ -107,13 +104,9 @@ impl QueueList {
         Some((position, self.entries.get(position)?))
     }
 
-    /// The playing time of the entries before a position.
+    /// The playing time between the current song and a position.
     pub fn length_before(&self, position: usize) -> Flicks {
-        position
-            .checked_sub(1)
-            .and_then(|last| self.ends.get(last))
-            .copied()
-            .unwrap_or(Flicks::ZERO)
+        self.ends.get(position.saturating_sub(1)).copied().unwrap_or_default()
     }
 
     pub fn selected(&self) -> Option<&Entry> {

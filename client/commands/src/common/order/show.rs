@@ -6,9 +6,8 @@ use jam_listener::print::fields::EntryField;
 use jam_listener::print::output::{Capture, Output};
 use jam_listener::print::playing::queue_waits_for;
 use jam_listener::print::{rows, text};
-use jam_proto::crossfade::{expected_end, must_upgrade};
+use jam_proto::crossfade::starts_in;
 use jam_proto::event::{Entry, Repeat};
-use jam_proto::library::Library;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::{OrderPage, OrderRow, Row};
 use serde_json::{Value, json};
@@ -26,9 +25,6 @@ pub(crate) struct OrderPrinter<'a> {
     view: &'a View,
     order: &'a OrderPage,
     remarks: Remarks<'a>,
-    /// The remaining time of the current song. It is `None` if that song repeats, since no waiting
-    /// time is known then.
-    left_ms: Option<u64>,
 }
 
 /// One line of the table, and the section that it is listed under.
@@ -39,20 +35,7 @@ struct Line<'a> {
 
 impl<'a> OrderPrinter<'a> {
     pub fn new(view: &'a View, order: &'a OrderPage) -> Self {
-        let sounding = view.room.at(view.settled());
-        let left_ms = match (&order.current, sounding.entry) {
-            (Some(row), Some(entry)) if row.entry == entry.id.0 => {
-                let is_held = view.reply.listeners.iter().any(must_upgrade);
-                // A client has no library, so an episode counts as a song.
-                let library = Library::default();
-                let end = expected_end(&view.room, &library, &entry, view.now(), is_held);
-                let left = end - sounding.position;
-                (left.as_nanos().max(0) / 1_000_000) as u64
-            }
-            (row, _) => row.as_ref().map_or(0, |row| song_of(row).length_ms),
-        };
-        let left_ms = (view.room.repeat() != Repeat::One).then_some(left_ms);
-        Self { view, order, remarks: Remarks::of(view, Some(order)), left_ms }
+        Self { view, order, remarks: Remarks::of(view, Some(order)) }
     }
 
     /// Returns `None` if all songs are queued requests, which need no headings.
@@ -126,12 +109,23 @@ impl<'a> OrderPrinter<'a> {
     }
 
     /// The playing time until a row begins. It is unknown behind live sound, which has no known
-    /// end.
+    /// end, and behind a song that repeats.
     fn wait_ms(&self, row: &OrderRow) -> Option<u64> {
-        if self.view.playing().holds_queue() {
+        let view = self.view;
+        if view.playing().holds_queue() || view.room.repeat() == Repeat::One {
             return None;
         }
-        Some(self.left_ms? + row.after_ms?)
+
+        let after_ms = row.after_ms?;
+        match (&self.order.current, view.room.at(view.settled()).entry) {
+            (Some(current), Some(entry)) if current.entry == entry.id.0 => {
+                let after = Flicks::from_millis(after_ms as i64);
+                let wait = starts_in(&view.room, &view.reply.listeners, view.now(), after);
+                Some((wait.as_nanos() / 1_000_000) as u64)
+            }
+            // A song that has not begun counts in full.
+            (current, _) => Some(current.as_ref().map_or(0, |it| song_of(it).length_ms) + after_ms),
+        }
     }
 
     /// The symbol in front of a line, which marks the current song.

@@ -135,8 +135,7 @@ fn cells(model: &Model, window: &OrderWindow, at: usize, row: &OrderRow) -> ([St
     let is_marked = model.order.marked.contains_key(&row.row);
     let upvotes = format!("{}{}", if row.upvoted { '▲' } else { '△' }, row.upvotes);
     let after_ms = if model.playing().holds_queue() { None } else { row.after_ms };
-    let starts_in =
-        after_ms.map(|ms| text::clock(Flicks(current_left(model, window).0 + millis(ms).0)));
+    let starts_in = after_ms.map(|ms| text::clock(wait(model, window, millis(ms))));
 
     let cells = [
         format!("{}{state}", if is_marked { '●' } else { ' ' }),
@@ -152,17 +151,15 @@ fn cells(model: &Model, window: &OrderWindow, at: usize, row: &OrderRow) -> ([St
     (cells, if is_marked { style.bold() } else { style })
 }
 
-/// The remaining time of the order's current song. While the song is being copied, that is its
-/// whole length.
-fn current_left(model: &Model, window: &OrderWindow) -> Flicks {
-    let sounding = model.sounding();
-    match (window.head.current.as_ref(), sounding.entry) {
-        (Some(OrderRow { entry: NO_ENTRY, song: Some(song), .. }), _) => millis(song.length_ms),
-        (Some(row), Some(entry)) if row.entry == entry.id.0 => {
-            let end = model.room().map_or(entry.length(), |room| room.end_of(&entry));
-            end - sounding.position
+/// The playing time until the row that starts so long `after` the order's current song. A song that
+/// is being copied counts in full, and one that has ended not at all.
+fn wait(model: &Model, window: &OrderWindow, after: Flicks) -> Flicks {
+    match (window.head.current.as_ref(), model.sounding().entry) {
+        (Some(OrderRow { entry: NO_ENTRY, song: Some(song), .. }), _) => {
+            millis(song.length_ms) + after
         }
-        _ => Flicks::ZERO,
+        (Some(row), Some(entry)) if row.entry == entry.id.0 => model.starts_in(after),
+        _ => after,
     }
 }
 
@@ -189,9 +186,7 @@ fn summary(model: &Model, window: &OrderWindow) -> String {
         undo_hint(model),
         model.is_shuffled().then(|| "shuffle on".to_owned()),
         (offline > 0).then(|| format!("{offline} more offline")),
-        rest.map(|rest| {
-            format!("{} left", text::clock(Flicks(current_left(model, window).0 + rest.0)))
-        }),
+        rest.map(|rest| format!("{} left", text::clock(wait(model, window, rest)))),
     ];
     joined(parts.into_iter().flatten())
 }

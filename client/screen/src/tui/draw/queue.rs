@@ -3,7 +3,6 @@
 use jam_listener::print::text;
 use jam_proto::event::Entry;
 use jam_proto::room::Room;
-use jam_proto::time::Flicks;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 
@@ -44,7 +43,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
 
     let counter = format!(" {} of {}", (queue.cursor.at() + 1).min(queue.len()), queue.len());
     canvas.right(&mut first, &counter, model.theme.muted);
-    canvas.text(first, &summary(model, sounding.position), Style::new());
+    canvas.text(first, &summary(model), Style::new());
     if has_rights {
         let selected = if area.width < WITH_REMARKS { queue.selected() } else { None };
         let remarks =
@@ -69,7 +68,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
         };
 
         let is_marked = queue.marked.contains(&entry.id);
-        let starts_in = Flicks(queue.length_before(index).0 - sounding.position.0);
+        let starts_in = model.starts_in(queue.length_before(index));
         let cells = [
             format!("{}{state}", if is_marked { '●' } else { ' ' }),
             entry.id.to_string(),
@@ -96,7 +95,7 @@ pub(super) fn undo_hint(model: &Model) -> Option<String> {
 }
 
 /// The line above the table.
-fn summary(model: &Model, position: Flicks) -> String {
+fn summary(model: &Model) -> String {
     let queue = &model.queue;
     let count = queue.entries().len();
     let has_requests = model.order.window.as_ref().is_some_and(|window| window.head.requests > 0);
@@ -107,7 +106,7 @@ fn summary(model: &Model, position: Flicks) -> String {
         has_requests.then(|| "Requests".to_owned()),
         Some(text::count(count, "song")),
         undo_hint(model),
-        Some(format!("{} left", text::clock(Flicks(queue.length_before(count).0 - position.0)))),
+        Some(format!("{} left", text::clock(model.starts_in(queue.length_before(count))))),
     ];
     joined(parts.into_iter().flatten())
 }
