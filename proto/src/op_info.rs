@@ -1,14 +1,16 @@
-//! What the node's engine must know about a log operation without applying it, so that the engine
-//! needs no code for any feature.
+//! What the node's engine must know about a listener, or about a log operation without applying it,
+//! so that the engine needs no code for any feature.
 //!
 //! This module is public only for the node's crates. It is not an interface for other programs.
 
 use crate::command_info::CommandInfo;
+use crate::crossfade;
 use crate::ids::RoomCode;
 use crate::order::Order;
 use crate::shard::Shard;
 use crate::wire::log::v1::log_entry::Op;
 use crate::wire::log::v1::{Caller, change_order, library_change};
+use crate::wire::v1::Listener;
 
 /// The name of an operation in logs.
 pub fn name(op: &Op) -> &'static str {
@@ -122,11 +124,24 @@ pub fn queued_song(op: &Op) -> Option<(&str, bool)> {
     }
 }
 
-/// The room whose next fade an operation plans or withdraws.
-pub fn fading_room(op: &Op) -> Option<&str> {
-    let Op::Library(change) = op else { return None };
-    let library_change::Kind::PlanFade(plan) = change.kind.as_ref()? else { return None };
-    Some(&plan.room)
+/// The room whose listeners must learn of an operation before it takes effect.
+pub fn audible_in(op: &Op) -> Option<RoomCode> {
+    let room = match op {
+        Op::Command(command) => command.room.as_str(),
+        Op::PauseUnheard(pause) => pause.room.as_str(),
+        Op::Library(change) => match change.kind.as_ref()? {
+            library_change::Kind::PlanFade(plan) => plan.room.as_str(),
+            _ => queued_song(op)?.0,
+        },
+        _ => return None,
+    };
+    RoomCode::parse(room).ok()
+}
+
+/// Whether a listener's player is so old that its room does without a feature. The leader must know
+/// of such a listener, however many others there are.
+pub fn restricts_room(listener: &Listener) -> bool {
+    crossfade::must_upgrade(listener)
 }
 
 /// Whether going back in a room reaches a song that has left its queue, and that listeners

@@ -334,14 +334,7 @@ impl Proposer {
     /// also fills in what only the leader knows: how many people are present for a vote, and which
     /// guests are idle.
     fn stamp(&self, mut op: Op, opening: bool) -> LogEntry {
-        let room = match &op {
-            Op::Command(command) => RoomCode::parse(&command.room).ok(),
-            Op::PauseUnheard(pause) => RoomCode::parse(&pause.room).ok(),
-            op => {
-                let room = op_info::queued_song(op).map(|(room, _)| room);
-                room.or(op_info::fading_room(op)).and_then(|room| RoomCode::parse(room).ok())
-            }
-        };
+        let room = op_info::audible_in(&op);
         if let Op::Command(command) = &mut op
             && let Some(Kind::Vote(vote)) = command.command.as_mut().and_then(|it| it.kind.as_mut())
         {

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jam_proto::crossfade::must_upgrade;
 use jam_proto::ids::PersonId;
+use jam_proto::op_info::restricts_room;
 use jam_proto::sync::lead::{Audience, Need, Party, Reported, Stream};
 use jam_proto::wire::peer::v1::{PresenceSummary, SiteDelay};
 use jam_proto::wire::v1::Listener;
@@ -148,15 +148,15 @@ impl RoomPresence {
         }))
     }
 
-    /// The first `count` of [`Self::named`]. If only a later one has an old player, it takes the
-    /// last place, because it keeps the room from fading.
+    /// The first `count` of [`Self::named`]. If only a later one [`restricts_room`], it takes the
+    /// last place.
     pub fn first_named(&self, count: usize) -> Vec<(Option<PersonId>, &Listener)> {
         let mut named = self.named();
         let mut first: Vec<_> = named.by_ref().take(count).collect();
 
-        if !first.iter().any(|(_, listener)| must_upgrade(listener))
+        if !first.iter().any(|(_, listener)| restricts_room(listener))
             && let Some(last) = first.last_mut()
-            && let Some(old) = named.find(|(_, listener)| must_upgrade(listener))
+            && let Some(old) = named.find(|(_, listener)| restricts_room(listener))
         {
             *last = old;
         }

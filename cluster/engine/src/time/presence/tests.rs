@@ -203,9 +203,9 @@ fn a_summary_names_an_old_player_even_in_a_crowd() {
     edge.report(StreamId(100), &room, &report("bob"), with_sound(5), now);
 
     round(&edge, &mut Outbox::new(4), &leader, now);
-    assert!(leader.has_listener_that(&room, jam_proto::crossfade::must_upgrade));
+    assert!(leader.has_listener_that(&room, jam_proto::op_info::restricts_room));
 
-    // Pages get only the first names, and must say who keeps the room from fading.
+    // Pages get only the first names, and must say who restricts the room.
     let shown = edge.room_listeners(&room, NAMES_MAX, 0, 0).listeners;
     assert_eq!(shown.len(), NAMES_MAX);
     assert_eq!(shown[NAMES_MAX - 1].user, "bob");
