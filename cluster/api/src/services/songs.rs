@@ -29,16 +29,15 @@ use super::origin;
 use super::possession::{Proofs, Upload};
 use crate::server::RemoteAddress;
 
-/// Makes the service, with its size limit. Its responses are charged to the send budgets in
-/// `lines`.
-pub fn service(blobs: Arc<Blobs>, lines: Arc<Lines>) -> SongsServer<impl Songs> {
-    SongsServer::new(Service { blobs, lines, proofs: Proofs::default() })
+/// Makes the service, with its size limit. Its responses are charged to the send `budgets`.
+pub fn service(blobs: Arc<Blobs>, budgets: Arc<Lines>) -> SongsServer<impl Songs> {
+    SongsServer::new(Service { blobs, budgets, proofs: Proofs::default() })
         .max_decoding_message_size(CHUNK_BYTES_MAX + REQUEST_BYTES_MAX)
 }
 
 struct Service {
     blobs: Arc<Blobs>,
-    lines: Arc<Lines>,
+    budgets: Arc<Lines>,
     proofs: Proofs,
 }
 
@@ -63,18 +62,19 @@ impl Songs for Service {
         let as_own = request.metadata().contains_key(AS_OWN_METADATA);
         if let Some(upload) = owes_proof(&who, id, as_own) {
             who.expect_upload(0).await?;
-            let stored = self.blobs.have(&id);
             let proven = self.proofs.sent(upload);
-            let offset = match stored {
-                Ok(_) => proven,
-                Err(held) => proven.min(held),
+            let offset = match self.blobs.uploaded_track(&id) {
+                Some(_) => proven,
+                None => proven.min(self.blobs.upload_offset(&id)),
             };
             return Ok(Response::new(HaveReply { track: None, offset, checked_percent }));
         }
 
-        let reply = match self.blobs.have(&id) {
-            Ok(track) => HaveReply { track: Some(track), offset: 0, checked_percent: 0 },
-            Err(offset) => HaveReply { track: None, offset, checked_percent },
+        let reply = match self.blobs.uploaded_track(&id) {
+            Some(track) => HaveReply { track: Some(track), offset: 0, checked_percent: 0 },
+            None => {
+                HaveReply { track: None, offset: self.blobs.upload_offset(&id), checked_percent }
+            }
         };
         Ok(Response::new(reply))
     }
@@ -126,7 +126,7 @@ impl Songs for Service {
         &self,
         request: Request<FetchRequest>,
     ) -> Result<Response<Self::FetchStream>, Status> {
-        let budget = self.lines.of(RemoteAddress::of(request.extensions()));
+        let budget = self.budgets.of(RemoteAddress::of(request.extensions()));
         let track = TrackId::from_wire(&request.get_ref().id).map_err(SongError::from)?;
         Requester::of(request.extensions()).expect_hear(track).await?;
 
@@ -135,7 +135,7 @@ impl Songs for Service {
         Ok(attach_pieces(stream::empty(), budget.sound(CHUNK_BYTES_MAX + FRAMING_BYTES, chunks)))
     }
 
-    /// A client reports that it has received corrupt bytes of a song, so the copy is checked again.
+    /// A client has received corrupt bytes of a song, so it doubts the copy. That is checked again.
     async fn doubt(&self, request: Request<DoubtRequest>) -> Result<Response<DoubtReply>, Status> {
         let hash = ContentHash::from_wire(&request.get_ref().id).map_err(SongError::from)?;
         self.blobs.doubt(&hash);

@@ -12,7 +12,8 @@ use jam_proto::wire::v1::Track;
 use jam_world::{Cursor, Open};
 use tokio::time::timeout;
 
-use super::lock::BlobLock;
+use super::lock::{BlobLock, Writer};
+use super::slots::Slot;
 use super::upload::{ACQUIRE_TIMEOUT, Added, RateCheck, Received};
 use super::{Blobs, LockKind, Origin, SongError};
 use crate::progress::{Progress, Stage};
@@ -30,6 +31,15 @@ pub struct WholeFile {
     blobs: Arc<Blobs>,
     lock: BlobLock,
     start: Received,
+}
+
+/// An unfinished file that is open for appending.
+struct Appending {
+    /// Counts towards the limit of simultaneous uploads until it is dropped.
+    slot: Slot,
+    /// The length of the file when it was opened.
+    held: u64,
+    writer: Writer,
 }
 
 /// A complete file that has been hashed.
@@ -79,8 +89,8 @@ impl Blobs {
         data: impl Stream<Item = Result<Bytes, E>> + Unpin,
     ) -> Result<Added, SongError> {
         let (bytes, file_name) = file;
+        // The hash is not known yet, so a random id stands in for it.
         let start =
-// The hash is not known yet, so a random id stands in for it.
             Received { id: TrackId(rand::random()), bytes, offset: bytes, file_name, origin };
         start.check()?;
 
@@ -106,6 +116,24 @@ impl Blobs {
         Ok(Piece::Last(Box::new(WholeFile { blobs: self.clone(), lock, start })))
     }
 
+    /// Locks the unfinished file of `start`, and reserves disk space for its missing bytes.
+    async fn open_unfinished(&self, start: &Received) -> Result<Appending, SongError> {
+        let id = ContentHash::from(start.id);
+        let origin = start.origin;
+        let acquire = async {
+            let slot = self.receiving.take(origin).await;
+            (slot, self.store.lock_blob(id, LockKind::Upload).await)
+        };
+        let (slot, lock) = timeout(ACQUIRE_TIMEOUT, acquire).await.map_err(|_| SongError::Busy)?;
+
+        let held = lock.length();
+        let needed = start.bytes.saturating_sub(held);
+        self.free_space_for(needed).await;
+        let store = self.store.clone();
+        let space = self.blocking(move || store.reserve_for_upload(id, origin, needed)).await?;
+        Ok(Appending { slot, held, writer: lock.write_on(start.bytes, space) })
+    }
+
     /// Appends a piece to an unfinished upload, and returns the upload's lock. A piece that does
     /// not begin at the end of the file is discarded.
     async fn receive_piece<E>(
@@ -113,25 +141,9 @@ impl Blobs {
         start: &Received,
         mut data: impl Stream<Item = Result<Bytes, E>> + Unpin,
     ) -> Result<BlobLock, SongError> {
-        let store = self.store.clone();
-        let id = ContentHash::from(start.id);
-        let origin = start.origin;
         let bytes = start.bytes;
+        let Appending { slot: _slot, held, writer } = self.open_unfinished(start).await?;
 
-        let acquire = async {
-            let permit = self.receiving.take(origin).await;
-            let lock = self.store.lock_blob(id, LockKind::Upload).await;
-            (permit, lock)
-        };
-        let (_permit, lock) =
-            timeout(ACQUIRE_TIMEOUT, acquire).await.map_err(|_| SongError::Busy)?;
-
-        let held = lock.length();
-        let needed = bytes.saturating_sub(held);
-        self.free_space_for(needed).await;
-        let promise = self.blocking(move || store.reserve_for_upload(id, origin, needed)).await?;
-
-        let writer = lock.write_on(bytes, promise);
         let mut rate = RateCheck::default();
         let mut end = start.offset;
         // A misplaced piece is read too, because a browser treats an early answer as a network
@@ -178,18 +190,9 @@ impl Blobs {
         start: &Received,
         mut data: impl Stream<Item = Result<Bytes, E>> + Unpin,
     ) -> Result<(BlobLock, TrackId), SongError> {
-        let store = self.store.clone();
-        let id = ContentHash::from(start.id);
-        let origin = start.origin;
         let bytes = start.bytes;
+        let Appending { slot: _slot, writer, .. } = self.open_unfinished(start).await?;
 
-        let permit = timeout(ACQUIRE_TIMEOUT, self.receiving.take(origin));
-        let _permit = permit.await.map_err(|_| SongError::Busy)?;
-        let lock = self.store.lock_blob(id, LockKind::Upload).await;
-        self.free_space_for(bytes).await;
-        let promise = self.blocking(move || store.reserve_for_upload(id, origin, bytes)).await?;
-
-        let writer = lock.write_on(bytes, promise);
         let mut hasher = blake3::Hasher::new();
         let mut rate = RateCheck::default();
         while hasher.count() < bytes {

@@ -111,15 +111,21 @@ impl RateCheck {
 impl Blobs {
     /// Returns the committed track, or else the number of its bytes that this node has.
     pub fn have(&self, id: &TrackId) -> Result<Track, u64> {
-        if let Some(track) = self.available_track(id)
-            && !self.is_deferred(id)
-        {
-            return Ok(track);
-        }
+        self.uploaded_track(id).ok_or_else(|| self.upload_offset(id))
+    }
 
+    /// Returns the committed track, if it needs no upload.
+    #[doc(hidden)]
+    pub fn uploaded_track(&self, id: &TrackId) -> Option<Track> {
+        let track = self.available_track(id)?;
+        (!self.is_deferred(id)).then_some(track)
+    }
+
+    /// How many bytes of a song this node has, which is where its upload continues.
+    #[doc(hidden)]
+    pub fn upload_offset(&self, id: &TrackId) -> u64 {
         let hash = ContentHash::from(*id);
-        let held = self.store.held(&hash);
-        Err(held.unwrap_or_else(|| self.store.unfinished(&hash, LockKind::Upload)))
+        self.store.held(&hash).unwrap_or_else(|| self.store.unfinished(&hash, LockKind::Upload))
     }
 
     /// Returns the committed track, unless its bytes are lost or may be out of reach. An upload of
