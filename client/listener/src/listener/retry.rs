@@ -48,22 +48,23 @@ impl Retrying {
         let mut pause = PAUSE_MIN;
         let mut has_failed = false;
         loop {
-            let mut wait = Duration::ZERO;
+            let mut retry_after = None;
             if let Some(node) = self.connect(has_failed).await
                 && let Ok(answer) = timeout(ATTEMPT_TIMEOUT, attempt(node)).await
             {
                 match answer.map_err(|status| CallError::of(&status)) {
                     Ok(response) => return Ok(response.into_inner()),
                     Err(error) if error.kind() == ErrorKind::Refused => return Err(error),
-                    Err(error) => wait = error.wait,
+                    Err(error) => retry_after = (!error.wait.is_zero()).then_some(error.wait),
                 }
             }
 
-            if wait.is_zero() {
+            // A node that says when to ask again is only busy. Any other one has failed.
+            if retry_after.is_none() {
                 self.connection.store(None);
                 has_failed = true;
             }
-            sleep(pause.max(wait)).await;
+            sleep(pause.max(retry_after.unwrap_or_default())).await;
             pause = PAUSE_MAX.min(pause * 2);
         }
     }

@@ -101,17 +101,21 @@ async fn fetch_once(
         None
     };
 
-    let decoding = tokio::task::spawn_blocking(move || {
-        let picture = picture?;
-        let pixels = square_pixels(&picture, COVER_SIDE as u32)?;
-        let file = covers.and_then(|folder| CoverFile::write(&folder, id, &picture));
-        Some((pixels, file))
-    });
-    let (cover, cover_file) = decoding.await.ok()?.unzip();
-
     let waveform = waveform.unwrap_or_default().to_vec();
     let chapters = super::podcasts::chapters(&node, id, user).await.unwrap_or_default();
-    Some(Details { id, track, chapters, waveform, cover, cover_file: cover_file.flatten() })
+    let mut details = Details { id, track, chapters, waveform, cover: None, cover_file: None };
+    let Some(picture) = picture else { return Some(details) };
+
+    let decoding = tokio::task::spawn_blocking(move || {
+        details.cover = square_pixels(&picture, COVER_SIDE as u32);
+        if let Some(folder) = covers
+            && details.cover.is_some()
+        {
+            details.cover_file = CoverFile::write(&folder, id, &picture);
+        }
+        details
+    });
+    decoding.await.ok()
 }
 
 /// Whether the cluster has derived a file of this name from the track.

@@ -77,8 +77,7 @@ impl ClusterService {
             )));
         }
 
-        let is_held = true;
-        let level = self.group.hold_level(is_held).await?;
+        let level = self.group.hold_level(true).await?;
         tracing::info!(%level, "an operator holds the feature level");
         Ok(HoldLevelReply { level: level.0 })
     }

@@ -1,5 +1,6 @@
 //! The gRPC service for the other nodes. It also answers before this node belongs to a cluster,
-//! because formation depends on it.
+//! because formation depends on it. In messages and identities, the field `place` is a node's
+//! `--id`, and `node` is its Raft id.
 
 use std::sync::{Arc, OnceLock};
 
@@ -69,9 +70,10 @@ impl PeerService {
 #[tonic::async_trait]
 impl Peer for PeerService {
     async fn hello(&self, request: Request<HelloRequest>) -> Result<Response<HelloReply>, Status> {
-        let certified = request.metadata().get(CERTIFIED_PLACE_KEY);
-        let certified = certified.and_then(|it| it.to_str().ok()?.parse::<u64>().ok());
+        let certified_id = request.metadata().get(CERTIFIED_PLACE_KEY);
+        let certified_id = certified_id.and_then(|it| it.to_str().ok()?.parse::<u64>().ok());
         let hello = request.into_inner();
+        let caller_id = hello.place;
         let own = self.folder.identity();
         let mut reply = HelloReply {
             place: own.place,
@@ -90,17 +92,19 @@ impl Peer for PeerService {
             Stage::Member => WireStage::Member,
         });
         if let Some(handle) = self.running.get() {
-            if certified == Some(hello.place) && !hello.address.is_empty() {
-                handle.address_hints.lock().claims.insert(hello.place, hello.address.clone());
+            if certified_id == Some(caller_id) && !hello.address.is_empty() {
+                handle.address_hints.lock().claims.insert(caller_id, hello.address.clone());
             }
-            let replacement = handle.state.read().shard.replacement(hello.place);
+            let replacement = handle.state.read().shard.replacement(caller_id);
             // A Raft id that is already in the membership is offered only to the data folder that
             // holds it.
-            let open = |id: &u64| {
-                handle.node(*id).is_none_or(|node| node.incarnation[..] == hello.incarnation[..])
+            let is_free = |raft_id: &u64| {
+                handle
+                    .node(*raft_id)
+                    .is_none_or(|node| node.incarnation[..] == hello.incarnation[..])
             };
-            reply.replacement = replacement.filter(open).unwrap_or(0);
-            reply.place_is_taken = handle.has_place(hello.place);
+            reply.replacement = replacement.filter(is_free).unwrap_or(0);
+            reply.place_is_taken = handle.has_place(caller_id);
             reply.level = handle.levels.allowed.0;
             reply.is_drained = *handle.drained.borrow();
         }
@@ -111,7 +115,7 @@ impl Peer for PeerService {
     /// Lets the founder take this node's empty data folder into its new cluster. Repeating the call
     /// succeeds, but a folder of another cluster is refused.
     async fn adopt(&self, request: Request<AdoptRequest>) -> Result<Response<AdoptReply>, Status> {
-        let AdoptRequest { cluster, place, founder } = request.into_inner();
+        let AdoptRequest { cluster, place: node_id, founder } = request.into_inner();
         let cluster =
             Id::from_wire(&cluster).ok_or(Status::invalid_argument("a cluster id has 16 bytes"))?;
         if founder != self.founder {
@@ -122,20 +126,22 @@ impl Peer for PeerService {
         }
 
         let stepped = self.folder.take_step(move |own| {
-            let free = own.stage == Stage::Empty && own.place == place;
-            free.then_some(Step::Into { stage: Stage::Joining, cluster, node: place })
+            let free = own.stage == Stage::Empty && own.place == node_id;
+            // A founding member's Raft id is its node id.
+            free.then_some(Step::Into { stage: Stage::Joining, cluster, node: node_id })
         });
         let own = stepped.await.map_err(|error| Status::internal(error.to_string()))?;
 
-        if own.place != place {
+        if own.place != node_id {
             return Err(Status::failed_precondition(format!(
-                "this is node {}, not node {place}; check --id and --peers",
+                "this is node {}, not node {node_id}; check --id and --peers",
                 own.place
             )));
         }
-        if own.stage != Stage::Joining || own.cluster != Some(cluster) || own.node != Some(place) {
+        if own.stage != Stage::Joining || own.cluster != Some(cluster) || own.node != Some(node_id)
+        {
             return Err(Status::failed_precondition(format!(
-                "the data folder of node {place} belongs to another cluster; if that one never formed, empty the folder"
+                "the data folder of node {node_id} belongs to another cluster; if that one never formed, empty the folder"
             )));
         }
 
