@@ -9,8 +9,10 @@
 //! from the rows below its own.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::Peekable;
 use std::path::Path;
 use std::process::ExitCode;
+use std::vec::IntoIter;
 use std::{env, fs};
 
 /// How many re-exports of a name are followed. The imports of an inline module count as those of
@@ -25,6 +27,9 @@ type Imports = Vec<Import>;
 
 /// For each module, the sibling modules that it imports.
 type Graph = BTreeMap<Module, BTreeSet<Module>>;
+
+/// The tokens of a file that have not been read yet.
+type Tokens<'a> = Peekable<IntoIter<&'a str>>;
 
 struct Import {
     /// The name that it binds. It is empty for a path in code.
@@ -231,71 +236,107 @@ fn reachable(graph: &Graph, start: &Module) -> BTreeSet<Module> {
 /// What a file imports, by `use` or by a path in its code. Its tests come last and do not count.
 fn imports(text: &str) -> Imports {
     let code = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default();
-    let lines = code.lines().map(|line| line.split("//").next().unwrap_or_default());
-    let code = lines.collect::<Vec<_>>().join("\n");
+    let mut tokens = tokens(code);
 
     let mut imports = Vec::new();
-    for statement in code.split(';') {
-        // A `use` may follow a visibility, or lines with attributes.
-        let start = statement.rfind("use ").filter(|start| {
-            let line = statement[..*start].rsplit('\n').next().unwrap_or_default().trim();
-            line.is_empty() || line.starts_with("pub")
-        });
-        match start {
-            Some(start) => unfold(&[], statement[start + "use ".len()..].trim(), &mut imports),
-            None => paths(statement, &mut imports),
+    while let Some(token) = tokens.next() {
+        match token {
+            "use" => read_use_tree(&mut tokens, Vec::new(), &mut imports),
+            "crate" | "super" if tokens.peek() == Some(&"::") => {
+                let mut path = vec![token.to_owned()];
+                read_path(&mut tokens, &mut path);
+                imports.push(Import { name: String::new(), path });
+            }
+            _ => {}
         }
     }
     imports
 }
 
-/// Adds each name of a `use` tree, such as `a::{b, c as d}`, below the prefix `before`.
-fn unfold(before: &[String], tree: &str, imports: &mut Imports) {
-    let (path, group) = match tree.split_once('{') {
-        Some((path, group)) => (path, Some(group.trim_end().strip_suffix('}').unwrap_or(group))),
-        None => (tree, None),
-    };
-    let (path, alias) =
-        path.split_once(" as ").map_or((path, None), |(path, alias)| (path, Some(alias)));
-    let mut full = before.to_vec();
-    full.extend(path.split("::").map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned));
+/// Adds each name of a `use` tree, such as `a::{b, c as d}`, below the prefix `path`.
+fn read_use_tree(tokens: &mut Tokens<'_>, mut path: Module, imports: &mut Imports) {
+    path.extend(tokens.next_if(|token| token.starts_with(is_in_word)).map(str::to_owned));
+    read_path(tokens, &mut path);
 
-    let Some(group) = group else {
-        if full.last().is_some_and(|last| last == "self") && full.len() > 1 {
-            full.pop();
-        }
-        let name = alias.map(|alias| alias.trim().to_owned()).or(full.last().cloned());
-        imports.extend(name.map(|name| Import { name, path: full }));
-        return;
-    };
-
-    // The group is split at the commas outside nested braces.
-    let mut depth = 0;
-    let mut start = 0;
-    for (at, letter) in group.char_indices().chain([(group.len(), ',')]) {
-        match letter {
-            '{' => depth += 1,
-            '}' => depth -= 1,
-            ',' if depth == 0 => {
-                if !group[start..at].trim().is_empty() {
-                    unfold(&full, group[start..at].trim(), imports);
-                }
-                start = at + 1;
+    if tokens.next_if_eq(&"{").is_some() {
+        while tokens.peek() != Some(&"}") {
+            read_use_tree(tokens, path.clone(), imports);
+            if tokens.next_if_eq(&",").is_none() {
+                break;
             }
-            _ => {}
+        }
+        tokens.next_if_eq(&"}");
+        return;
+    }
+
+    if tokens.next_if_eq(&"*").is_some() {
+        path.push("*".to_owned());
+    } else if path.len() > 1 && path.last().is_some_and(|last| last == "self") {
+        path.pop();
+    }
+    let name = match tokens.next_if_eq(&"as") {
+        Some(_) => tokens.next().map(str::to_owned),
+        None => path.last().cloned(),
+    };
+    imports.extend(name.map(|name| Import { name, path }));
+}
+
+/// Appends the names that continue a path, each after its `::`.
+fn read_path(tokens: &mut Tokens<'_>, path: &mut Module) {
+    while tokens.next_if_eq(&"::").is_some() {
+        path.extend(tokens.next_if(|token| token.starts_with(is_in_word)).map(str::to_owned));
+    }
+}
+
+/// Splits code into words, literals, `::` and single symbols. Comments are left out.
+fn tokens(code: &str) -> Tokens<'_> {
+    let mut tokens = Vec::new();
+    let mut rest = code.trim_start();
+    while !rest.is_empty() {
+        let (token, after) = rest.split_at(token_length(rest).unwrap_or(rest.len()));
+        if !token.starts_with("//") && !token.starts_with("/*") {
+            tokens.push(token);
+        }
+        rest = after.trim_start();
+    }
+    tokens.into_iter().peekable()
+}
+
+/// The length of the token or comment that `code` begins with. `None` means all of it.
+fn token_length(code: &str) -> Option<usize> {
+    let (word, rest) = code.split_at(code.find(|letter: char| !is_in_word(letter))?);
+    let hashes = &rest[..rest.len() - rest.trim_start_matches('#').len()];
+    let end_of = |close: &str, from: usize| Some(from + code[from..].find(close)? + close.len());
+
+    let is_raw_string = matches!(word, "r" | "br") && rest[hashes.len()..].starts_with('"');
+    match code.as_bytes() {
+        _ if is_raw_string => end_of(&format!("\"{hashes}"), word.len() + hashes.len() + 1),
+        _ if !word.is_empty() => Some(word.len()),
+        [b'/', b'/', ..] => end_of("\n", 2),
+        [b'/', b'*', ..] => end_of("*/", 2),
+        [b':', b':', ..] => Some(2),
+        [b'"', ..] => string_length(code),
+        // These are characters. Any other apostrophe is a symbol.
+        [b'\'', b'\\', _, b'\'', ..] => Some(4),
+        [b'\'', _, b'\'', ..] => Some(3),
+        _ => code.chars().next().map(char::len_utf8),
+    }
+}
+
+/// The length of the string literal that `code` begins with.
+fn string_length(code: &str) -> Option<usize> {
+    let mut at = 1;
+    loop {
+        match *code.as_bytes().get(at)? {
+            b'"' => return Some(at + 1),
+            b'\\' => at += 2,
+            _ => at += 1,
         }
     }
 }
 
-/// Adds the paths in code that begin with `crate` or `super`. They bind no name.
-fn paths(code: &str, imports: &mut Imports) {
-    let is_part = |letter: char| letter.is_alphanumeric() || letter == '_' || letter == ':';
-    for path in code.split(|letter| !is_part(letter)) {
-        if path.starts_with("crate::") || path.starts_with("super::") {
-            let path = path.split("::").filter(|name| !name.is_empty()).map(str::to_owned);
-            imports.push(Import { name: String::new(), path: path.collect() });
-        }
-    }
+fn is_in_word(letter: char) -> bool {
+    letter.is_alphanumeric() || letter == '_'
 }
 
 #[cfg(test)]
@@ -309,5 +350,21 @@ mod tests {
         found.modules.insert(vec!["songs".to_owned()], imports(text));
 
         assert!(found.cycles().is_empty());
+    }
+
+    fn listed(text: &str) -> Vec<String> {
+        imports(text).iter().map(|it| format!("{}={}", it.name, it.path.join("::"))).collect()
+    }
+
+    #[test]
+    fn a_use_tree_binds_each_of_its_names() {
+        let text = "pub(crate) use a::{self, b::{c as d, *}, e,};";
+        assert_eq!(listed(text), ["a=a", "d=a::b::c", "*=a::b::*", "e=a::e"]);
+    }
+
+    #[test]
+    fn comments_and_literals_import_nothing() {
+        let text = r##"f('"', "\" use a;", r#"" crate::b"#, "//", super::c); // crate::d"##;
+        assert_eq!(listed(text), ["=super::c"]);
     }
 }
