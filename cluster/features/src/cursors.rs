@@ -166,8 +166,7 @@ impl Picks {
     fn of(state: &Shard, room: &RoomCode, cursor: &Cursor) -> Self {
         let selection = Selection::parse(&cursor.plan.selection);
         let is_shuffled = cursor.plan.seed != 0;
-        let operates = false;
-        let viewer = state.viewer(cursor.by.id(), operates, Some(room));
+        let viewer = state.view().personal_viewer(cursor.by.id(), Some(room));
         let members =
             selection.map(|selection| state.members_to_play(&viewer, selection, is_shuffled));
         let mut left = in_play_order(&cursor.plan, members.unwrap_or_default());

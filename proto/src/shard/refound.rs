@@ -8,6 +8,12 @@ use crate::people::{Actor, Kind};
 use crate::wire::log::v1 as log;
 use log::log_entry::Op;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Logins {
+    Keep,
+    End,
+}
+
 impl Shard {
     /// Returns the state with which a new cluster starts. It keeps rooms, tracks and accounts, and
     /// drops what only the old cluster could vouch for: logins, invites, signing keys, sessions,
@@ -20,27 +26,25 @@ impl Shard {
     /// # Errors
     /// If this state does not survive its own encoding, which is a bug.
     pub fn refounded(self) -> Result<Self, Malformed> {
-        let keeps_logins = false;
-        self.refound(keeps_logins)
+        self.refound(Logins::End)
     }
 
     /// Like [`Self::refounded`], but keeps guests, logins, invites and app passwords, even those
     /// that were revoked after this state was saved.
     #[doc(hidden)]
     pub fn refounded_with_logins(self) -> Result<Self, Malformed> {
-        let keeps_logins = true;
-        self.refound(keeps_logins)
+        self.refound(Logins::Keep)
     }
 
     /// Builds the state of a new cluster: see [`Self::refounded`]. It edits a snapshot and reads
     /// that back, which rebuilds all indexes.
-    fn refound(mut self, keeps_logins: bool) -> Result<Self, Malformed> {
+    fn refound(mut self, logins: Logins) -> Result<Self, Malformed> {
         // The backup may be from the moment in which a leader waited for listeners.
         if self.outage().is_some() {
             self.apply_directly(Op::EndOutage(log::EndOutage::default()));
         }
         self.end_all_live();
-        if !keeps_logins {
+        if logins == Logins::End {
             self.forget_guests();
         }
         self.lock_machine_accounts();
@@ -75,7 +79,7 @@ impl Shard {
         if let Some(people) = &mut wire.people {
             people.keys.clear();
         }
-        if !keeps_logins {
+        if logins == Logins::End {
             end_logins(&mut wire);
         }
 

@@ -90,9 +90,7 @@ impl View<'_> {
         }
 
         let is_in_library = || {
-            let operates = false;
-            let room = None;
-            let viewer = self.viewer(Some(person.id), operates, room);
+            let viewer = self.personal_viewer(Some(person.id), None);
             self.core.library.items_of(*track).any(|item| self.may_use(&viewer, item))
         };
         person.kind != Kind::Guest
@@ -103,8 +101,7 @@ impl View<'_> {
     /// this room as a song of the library. A guest hears such a song only once it is queued.
     pub(super) fn may_queue(self, person: PersonId, code: &RoomCode, track: &TrackId) -> bool {
         let is_offered = || {
-            let operates = false;
-            let viewer = self.viewer(Some(person), operates, Some(code));
+            let viewer = self.personal_viewer(Some(person), Some(code));
             self.core.library.items_of(*track).any(|item| self.may_use(&viewer, item))
         };
         self.may_hear(person, track) || (self.core.level >= FeatureLevel::ALARMS && is_offered())

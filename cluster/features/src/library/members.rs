@@ -59,8 +59,7 @@ impl Members {
     pub fn whole(&self, state: &Shard, room: &RoomCode, list: &List) -> List {
         let is_ordered = list.seed == 0;
         let members = self.of(state, room, list, is_ordered);
-        let only_copied = false;
-        state.orders().whole_list(state.view(), list, &members, only_copied)
+        state.orders().playable_list(state.view(), list, &members)
     }
 
     /// All songs of a room's list, in list order if `is_ordered`.

@@ -59,8 +59,7 @@ impl Recent {
         let cached =
             cached.filter(|rest| Arc::ptr_eq(&rest.members, &members) && rest.inputs == inputs);
         let rest = cached.unwrap_or_else(|| {
-            let only_copied = false;
-            let whole = state.orders().whole_list(state.view(), list, &members, only_copied);
+            let whole = state.orders().playable_list(state.view(), list, &members);
             Rest { slots: order.next_in(&whole), whole, room: code.clone(), inputs, members }
         });
 

@@ -109,8 +109,7 @@ impl Recommender {
             return Ok(set.mixes.first().cloned());
         }
 
-        let operates = false;
-        let viewer = state.viewer(person.id(), operates, None);
+        let viewer = state.view().personal_viewer(person.id(), None);
         let until_unix = period_end(kind, now_unix);
         let spec = MixSpec { person: person.clone(), viewer, kind, until_unix };
         let set = self.with_model(move |model, state| spec.make(model, state)).await?;

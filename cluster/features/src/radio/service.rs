@@ -142,8 +142,7 @@ fn first_pick(
         .guest_access()
         .room_seen_by(state.core(), person.id(), &code)
         .ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
-    let operates = false;
-    let viewer = state.viewer(person.id(), operates, Some(&code));
+    let viewer = state.view().personal_viewer(person.id(), Some(&code));
     let at = now.max(room.last_effective());
 
     // Without an id, the seed is the room's current or last song if that is in the library, or else

@@ -64,8 +64,7 @@ impl ScheduledMusic {
         seed: String,
     ) -> Result<Start, ApiError> {
         let state = self.queueing.changes.group.read(Shard::clone);
-        let operates = false;
-        let viewer = state.viewer(by.id(), operates, Some(code));
+        let viewer = state.view().personal_viewer(by.id(), Some(code));
         let mut request = QueueRequest {
             room: code.to_string(),
             when: "now".to_owned(),

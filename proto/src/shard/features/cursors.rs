@@ -252,8 +252,7 @@ pub(in crate::shard) fn refill(
         let position = refill_position(cx, &cursor, room, at);
         cursor.entries = cursor.queued(room, at).map(|(id, _)| id).collect();
 
-        let operates = false;
-        let viewer = cx.view().viewer(cursor.by.id(), operates, Some(code));
+        let viewer = cx.view().personal_viewer(cursor.by.id(), Some(code));
         let song = cx.view().item_song(&viewer, ItemId(refill.item))?;
         let (entry, event) = cx.enqueue(code, song, position, &cursor.by, times)?;
         cx.mark_item_used(ItemId(refill.item), times.aged);

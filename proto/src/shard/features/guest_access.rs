@@ -136,9 +136,7 @@ impl GuestAccess {
             return None;
         }
 
-        // An operator's scope has all sources, which are then narrowed to those for guests.
-        let operates = true;
-        let scope = self.for_guests(core, core.own_scope(None, operates), code);
+        let scope = self.for_guests(core, core.operator_scope(), code);
         sounding.entry.filter(|entry| !core.is_track_outside(&scope, entry.track))
     }
 

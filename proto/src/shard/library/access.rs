@@ -14,6 +14,11 @@ use crate::shard::Core;
 use crate::shard::features::View;
 
 impl<'a> View<'a> {
+    /// As [`Self::viewer`], where somebody without a login does not count as an operator.
+    pub fn personal_viewer(self, person: Option<PersonId>, room: Option<&RoomCode>) -> Viewer {
+        self.viewer(person, false, room)
+    }
+
     /// Returns what a caller may see. `person` is `None` without a login, and `operates` then says
     /// whether they may operate the cluster.
     ///
@@ -207,6 +212,11 @@ impl<'a> View<'a> {
 }
 
 impl Core {
+    /// The scope of an operator, which has all sources.
+    pub(in crate::shard) fn operator_scope(&self) -> Scope {
+        self.own_scope(None, true)
+    }
+
     /// Returns the sources that a person's account has access to, without the limits of regions and
     /// rooms. A guest has access to none.
     pub(in crate::shard) fn own_scope(&self, person: Option<PersonId>, operates: bool) -> Scope {

@@ -73,8 +73,7 @@ impl Core {
     /// only the room's own rules limit it.
     pub(in crate::shard) fn request_viewer(&self, code: &RoomCode) -> Viewer {
         let limits = self.room_limits(Some(code));
-        let operates = true;
-        Viewer { person: None, scope: Scope { limits, ..self.own_scope(None, operates) } }
+        Viewer { person: None, scope: Scope { limits, ..self.operator_scope() } }
     }
 
     /// Returns the limits that the sources and a room impose on everybody.

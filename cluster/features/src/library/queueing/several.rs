@@ -95,8 +95,7 @@ fn start_of_list(
     let first_at = songs.iter().position(|slot| slot.key == first).unwrap_or(0);
     let songs = &songs[first_at..];
 
-    let only_copied = false;
-    let whole = state.orders().whole_list(state.view(), list, all, only_copied);
+    let whole = state.orders().playable_list(state.view(), list, all);
     let is_list = super::starts_list(request, Selection::parse(&list.plan.selection));
     let attempt = |slot: &Slot| {
         let change = if is_list {

@@ -312,6 +312,5 @@ fn unshared(state: &Shard) -> Vec<UploadId> {
 /// Somebody who may not see the song keeps their upload as it is.
 fn is_seen_by_uploaders(state: &Shard, track: TrackId, song: &Item) -> bool {
     let mut uploaders = state.people().iter().filter(|person| person.uploads.contains(&track));
-    let operates = false;
-    uploaders.all(|person| state.viewer(Some(person.id), operates, None).sees(song))
+    uploaders.all(|person| state.view().personal_viewer(Some(person.id), None).sees(song))
 }

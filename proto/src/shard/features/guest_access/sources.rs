@@ -27,8 +27,7 @@ impl GuestAccess {
         person: Option<PersonId>,
         code: &RoomCode,
     ) -> Viewer {
-        let operates = false;
-        let mut viewer = view.viewer(person, operates, Some(code));
+        let mut viewer = view.personal_viewer(person, Some(code));
         if self.has_guests(view.core, code) {
             viewer.scope = self.for_guests(view.core, viewer.scope, code);
         }
@@ -43,8 +42,7 @@ impl GuestAccess {
         person: Option<PersonId>,
         code: &RoomCode,
     ) -> Vec<(SourceId, &'a Source, bool)> {
-        let operates = false;
-        let barred = view.viewer(person, operates, Some(code)).scope.barred;
+        let barred = view.personal_viewer(person, Some(code)).scope.barred;
         let own = view.core.library.all_sources().filter(|(id, source)| {
             view.core.has_household_rules() && source.accounts.is_some() && !barred.contains(id)
         });
@@ -84,8 +82,7 @@ impl GuestAccess {
         if !self.has_guests(core, code) {
             return None;
         }
-        let operates = true;
-        let everything = core.own_scope(None, operates);
+        let everything = core.operator_scope();
         let scope = self.for_guests(core, everything.clone(), code);
         if scope == everything { None } else { Some(scope) }
     }

@@ -196,8 +196,7 @@ fn adopt_entries(
 
 /// A cursor's songs in play order, from its first song on.
 fn cursor_songs(view: View<'_>, cursor: &Cursor, room: &Room) -> Vec<Slot> {
-    let operates = false;
-    let viewer = view.viewer(cursor.by.id(), operates, Some(room.code()));
+    let viewer = view.personal_viewer(cursor.by.id(), Some(room.code()));
     let members = Selection::parse(&cursor.plan.selection)
         .map(|selection| view.members_to_play(&viewer, selection, cursor.plan.seed != 0));
     let members = in_play_order(&cursor.plan, members.unwrap_or_default());

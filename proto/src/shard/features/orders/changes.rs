@@ -234,8 +234,7 @@ impl RoomOrders {
                 && entry == ANY_ENTRY
                 && matches!(id, RowId::List(_))
             {
-                let operates = false;
-                let viewer = cx.view().viewer(act.by.id(), operates, Some(act.code));
+                let viewer = cx.view().personal_viewer(act.by.id(), Some(act.code));
                 cx.view().item_for(&viewer, item)?;
             }
         }

@@ -163,8 +163,7 @@ impl RoomOrders {
             && order.requests.iter().any(|request| Some(request.id) == before);
         if joins_requests {
             // The song of the list becomes the sender's request, so their rights and limits apply.
-            let operates = false;
-            let viewer = cx.view().viewer(act.by.id(), operates, Some(act.code));
+            let viewer = cx.view().personal_viewer(act.by.id(), Some(act.code));
             if let Some(item) = order.expect_row(row)?.item {
                 cx.view().item_for(&viewer, item)?;
             }

@@ -57,8 +57,7 @@ impl RoomOrders {
         let mut rest: Vec<ItemId> = rest.iter().copied().map(ItemId).collect();
         // Requests belong to the room afterwards, so the author's rights are checked only here.
         if cx.owns_requests() {
-            let operates = false;
-            let viewer = cx.view().viewer(act.by.id(), operates, Some(act.code));
+            let viewer = cx.view().personal_viewer(act.by.id(), Some(act.code));
             rest.retain(|item| cx.view().item_for(&viewer, *item).is_ok());
         }
         let rest = rest.into_iter().map(|item| Row::of_item(Some(item), act.by));
@@ -257,8 +256,7 @@ fn spare_current(core: &Core, order: &mut Order, act: Act<'_>) -> Option<EntryId
 /// The song of the first of several items. It has to be ready, so that the answer can name its
 /// entry.
 fn first_song(view: View<'_>, item: ItemId, act: Act<'_>) -> Result<Arc<Song>, Rejection> {
-    let operates = false;
-    let viewer = view.viewer(act.by.id(), operates, Some(act.code));
+    let viewer = view.personal_viewer(act.by.id(), Some(act.code));
     let song = view.item_song(&viewer, item)?;
     songs::expect_entry_fits(view.core, &song, act)?;
     Ok(song)

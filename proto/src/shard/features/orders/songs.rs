@@ -34,12 +34,11 @@ impl RoomOrders {
         if let Some(viewer) = viewer_for_absent_author(view, &list.by, code) {
             return viewer;
         }
-        let operates = false;
         match view.may_enter(list.by.id(), code) {
             Ok(()) if list.is_automatic() => {
                 view.guest_access.automatic_viewer(view, list.by.id(), code)
             }
-            Ok(()) => view.viewer(list.by.id(), operates, Some(code)),
+            Ok(()) => view.personal_viewer(list.by.id(), Some(code)),
             // The author may not enter the room, so their rights don't count.
             Err(_) => Viewer::default(),
         }
@@ -83,8 +82,13 @@ impl RoomOrders {
         members.map(|member| Slot::new(member.key as u32, member.item.id)).collect()
     }
 
-    /// A copy of a list that has all those of its `members` that can be played now. `only_copied`
-    /// leaves out the songs without a copy, for a source that does not respond.
+    /// A copy of a list that has all those of its `members` that can be played now.
+    pub fn playable_list(&self, view: View<'_>, list: &List, members: &[Slot]) -> List {
+        self.whole_list(view, list, members, false)
+    }
+
+    /// As [`Self::playable_list`]. `only_copied` leaves out the songs without a copy, for a source
+    /// that does not respond.
     pub fn whole_list(
         &self,
         view: View<'_>,
@@ -114,8 +118,7 @@ impl RoomOrders {
         let Some(list) = order.list() else { return };
         let viewer = self.list_viewer(view, code, list);
         let members = self.list_members(view, &viewer, list, list.seed == 0);
-        let only_copied = false;
-        let whole = self.whole_list(view, list, &members, only_copied);
+        let whole = self.playable_list(view, list, &members);
 
         let excerpt = order.excerpt(&whole, &[]);
         if let Some(list) = order.list_mut() {
@@ -147,8 +150,7 @@ fn viewer_for_absent_author(view: View<'_>, author: &Author, code: &RoomCode) ->
         return None;
     }
 
-    let operates = false;
-    let mut viewer = view.viewer(room.owner().and_then(Author::id), operates, Some(code));
+    let mut viewer = view.personal_viewer(room.owner().and_then(Author::id), Some(code));
     viewer.scope = view.guest_access.for_guests(view.core, viewer.scope, code);
     Some(viewer)
 }
@@ -232,9 +234,8 @@ fn row_viewer(view: View<'_>, row: &Row, room: &Room) -> Viewer {
         return view.request_viewer(code);
     }
 
-    let operates = false;
     viewer_for_absent_author(view, &row.by, code)
-        .unwrap_or_else(|| view.viewer(row.by.id(), operates, Some(code)))
+        .unwrap_or_else(|| view.personal_viewer(row.by.id(), Some(code)))
 }
 
 /// Whether a row's item may be played in this room.

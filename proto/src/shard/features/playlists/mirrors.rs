@@ -79,7 +79,5 @@ impl Playlists {
 /// Whether a person may see the source of a mirror, which is restricted together with that source.
 /// This is true for any other playlist.
 pub(super) fn sees_origin(view: View<'_>, user: &User, list: &Playlist) -> bool {
-    let operates = false;
-    let room = None;
-    list.source.is_none() || view.viewer(user.id(), operates, room).sees_source(list.source)
+    list.source.is_none() || view.personal_viewer(user.id(), None).sees_source(list.source)
 }

@@ -30,11 +30,10 @@ impl Schedules {
         stored: &StoredTime,
     ) -> Vec<TimeWarning> {
         let Some(time) = &stored.time else { return Vec::new() };
-        let warning = |partly, text: &str| TimeWarning { time: time.id, partly, text: text.into() };
+        let warning = |text: &str| TimeWarning { time: time.id, partly: true, text: text.into() };
 
         let Ok(by) = self.scheduler_of(view.core, code, stored) else {
-            let would_fire = false;
-            return vec![warning(would_fire, FORMER_OWNER)];
+            return vec![TimeWarning { partly: false, ..warning(FORMER_OWNER) }];
         };
         if Action::of(time).ok() != Some(Action::Start) {
             return Vec::new();
@@ -47,8 +46,7 @@ impl Schedules {
         if let Some(person) = by.id() {
             texts.extend(speaker_warnings(view.core, speakers, person, code, time));
         }
-        let would_fire = true;
-        texts.iter().map(|text| warning(would_fire, text)).collect()
+        texts.iter().map(|text| warning(text)).collect()
     }
 }
 

@@ -57,9 +57,7 @@ impl Catalog<'_> {
     /// always pass, because they get their access from rooms.
     fn keeps_access(&self, holder: Option<PersonId>, song: &Item) -> bool {
         let person = holder.and_then(|id| self.core.people.get(id));
-        let operates = false;
-        let room = None;
         person.is_some_and(|person| person.kind == Kind::Guest)
-            || self.view().viewer(holder, operates, room).sees(song)
+            || self.view().personal_viewer(holder, None).sees(song)
     }
 }

@@ -38,8 +38,7 @@ impl Catalog<'_> {
         }
         let Some(regions) = common_regions(&absent.regions, &present.regions) else { return };
 
-        let has_moved = true;
-        let mut new = Item { regions, ..self.with_file(&absent, &present, has_moved) };
+        let mut new = Item { regions, ..self.with_moved_file(&absent, &present) };
         if is_compared && new.track.is_some() && new.track != present.track {
             new.copy_state = CopyState::Unchecked;
         } else if present.track.is_some() {
@@ -71,8 +70,13 @@ impl Catalog<'_> {
         self.core.library.item(id).filter(|item| item.source.is_some()).cloned()
     }
 
+    /// As [`Self::with_file`], for a file at another place.
+    pub(super) fn with_moved_file(&self, old: &Item, found: &Item) -> Item {
+        self.with_file(old, found, true)
+    }
+
     /// Returns `old` with the file of `found`. It keeps its copy only if the audio seems unchanged.
-    pub(super) fn with_file(&self, old: &Item, found: &Item, has_moved: bool) -> Item {
+    fn with_file(&self, old: &Item, found: &Item, has_moved: bool) -> Item {
         let old_details = old.details();
         let new_details = found.details();
         let is_same_sound = old_details.sound() == new_details.sound();

@@ -80,8 +80,7 @@ impl Catalog<'_> {
 
         let restrictions = [&owner, &finder].map(|item| item.restricted_by());
         for (item, file) in [(&owner, &finder), (&finder, &owner)] {
-            let has_moved = true;
-            let mut new = self.with_file(item, file, has_moved);
+            let mut new = self.with_moved_file(item, file);
             // The owner's stay in another source was a mistake, and does not restrict it.
             if item.id == owner.id {
                 let earlier = restrictions.iter().flat_map(|sources| sources.iter().copied());
@@ -98,14 +97,13 @@ impl Catalog<'_> {
     /// The successor has the date of the old item, and is hidden if that is. It has its
     /// restrictions until the old file returns.
     fn succeed(&mut self, old: &Item, found: &Item) {
-        let has_moved = true;
         let successor = Item {
             id: self.core.next_item_id(),
             copy_state: CopyState::Unchecked,
             edition: 0,
             former_places: Box::default(),
             former_sound: None,
-            ..self.with_file(old, found, has_moved)
+            ..self.with_moved_file(old, found)
         };
         let lent = self.restrictions_of(old);
         if !lent.is_empty() && lent.is_disjoint(&self.restrictions_of(found)) {

@@ -146,10 +146,9 @@ impl Lists {
         let key = Key { playlist: list.id, reader_scope: viewer.scope().clone(), moment };
         let owner = owner_of(state, list);
         let revision_for_owner = || state.playlists().revision_for(&list.owner);
-        let operates = false;
         let inputs = Inputs {
             revision: list.revision,
-            owner_scope: state.viewer(owner.id(), operates, None).scope().clone(),
+            owner_scope: state.view().personal_viewer(owner.id(), None).scope().clone(),
             personal_revision: criteria.is_personal().then(revision_for_owner),
         };
 
@@ -194,8 +193,7 @@ impl Lists {
         moment: Moment,
     ) -> Playlist {
         let owner = owner_of(state, list);
-        let operates = false;
-        let owner_viewer = state.viewer(owner.id(), operates, None);
+        let owner_viewer = state.view().personal_viewer(owner.id(), None);
         let library = state.library();
         let selector = Selector {
             library,
