@@ -106,7 +106,12 @@ impl NodeChannels {
 
     /// The shared channel to a member. One that does not vote may be farther away than any voter.
     pub fn to_member(&self, address: &str, votes: bool) -> Result<Channel, ApiError> {
-        if votes { self.to(address) } else { Ok(self.far.to(&parse(address)?, ())) }
+        if votes { self.to(address) } else { self.to_distant(address) }
+    }
+
+    /// The shared channel to `address` that has the longer timeouts of a learner.
+    pub fn to_distant(&self, address: &str) -> Result<Channel, ApiError> {
+        Ok(self.far.to(&parse(address)?, ()))
     }
 
     /// The shared channel to `address`.

@@ -101,8 +101,7 @@ impl Bounds {
         &self,
         request: &VoteRequest<C>,
     ) -> Result<(), OutOfBounds> {
-        let leads = false;
-        self.vote(&request.vote, leads)?;
+        self.candidate_vote(&request.vote)?;
         request.last_log_id.map_or(Ok(()), |last| self.log_id(last, &request.vote))
     }
 
@@ -117,8 +116,7 @@ impl Bounds {
         &self,
         request: &AppendEntriesRequest<C>,
     ) -> Result<(), OutOfBounds> {
-        let leads = true;
-        self.vote(&request.vote, leads)?;
+        self.leader_vote(&request.vote)?;
         let ids = request.entries.iter().map(|entry| entry.log_id);
         for id in request.prev_log_id.into_iter().chain(ids.clone()) {
             self.log_id(id, &request.vote)?;
@@ -139,8 +137,7 @@ impl Bounds {
 
     /// Checks the metadata of a leader's snapshot.
     pub fn snapshot(&self, vote: &Vote, meta: &SnapshotMeta) -> Result<(), OutOfBounds> {
-        let leads = true;
-        self.vote(vote, leads)?;
+        self.leader_vote(vote)?;
         let Some(last) = meta.last_log_id else {
             return Err(self.contradiction("a snapshot of no log entry"));
         };
@@ -164,27 +161,33 @@ impl Bounds {
         &self,
         request: &TransferLeaderRequest<C>,
     ) -> Result<(), OutOfBounds> {
-        let leads = true;
-        self.vote(request.from_leader(), leads)?;
+        self.leader_vote(request.from_leader())?;
         request.last_log_id().map_or(Ok(()), |last| self.log_id(*last, request.from_leader()))
     }
 
-    /// Checks that a vote is the sender's own, and that it is a leader's vote if `leads` and a
-    /// candidate's otherwise.
-    fn vote(&self, vote: &Vote, leads: bool) -> Result<(), OutOfBounds> {
-        if vote.leader_id.voted_for != self.from {
-            return Err(OutOfBounds::NotTheSender {
-                from: self.from,
-                of: vote.leader_id.voted_for,
-            });
-        }
-        if vote.committed != leads {
-            return Err(self.contradiction(match leads {
-                true => "a leader's message with the vote of a candidate",
-                false => "a candidate's message with the vote of a leader",
-            }));
+    fn leader_vote(&self, vote: &Vote) -> Result<(), OutOfBounds> {
+        self.own_vote(vote)?;
+        if !vote.committed {
+            return Err(self.contradiction("a leader's message with the vote of a candidate"));
         }
         self.term(vote.leader_id.term)
+    }
+
+    fn candidate_vote(&self, vote: &Vote) -> Result<(), OutOfBounds> {
+        self.own_vote(vote)?;
+        if vote.committed {
+            return Err(self.contradiction("a candidate's message with the vote of a leader"));
+        }
+        self.term(vote.leader_id.term)
+    }
+
+    fn own_vote(&self, vote: &Vote) -> Result<(), OutOfBounds> {
+        let of = vote.leader_id.voted_for;
+        if of == self.from {
+            Ok(())
+        } else {
+            Err(OutOfBounds::NotTheSender { from: self.from, of })
+        }
     }
 
     /// Checks a log id. No log holds an entry of a later term than its leader's.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use jam_proto::ids::ContentHash;
 use tokio::time::sleep;
 
+use super::lifecycle::Grace;
 use super::store::lock;
 use super::{Blobs, SongError};
 
@@ -38,7 +39,6 @@ impl Blobs {
     /// Removes expired uploads and uncommitted songs every `SWEEP_INTERVAL`. In between, it checks
     /// the songs that the log has just forgotten.
     pub(super) async fn collect_garbage(&self) {
-        let skips_grace = false;
         loop {
             // The wait comes first, because a file's age is measured by the wall clock, and a start
             // with a wrong date must delete nothing.
@@ -49,7 +49,7 @@ impl Blobs {
                     () = &mut next_sweep => break,
                     () = self.wake_gc.notified() => {
                         let forgotten = std::mem::take(&mut *self.forgotten());
-                        self.drop_uncommitted(forgotten.into_iter().collect(), skips_grace).await;
+                        self.drop_uncommitted(forgotten.into_iter().collect(), Grace::Day).await;
                     }
                 }
             }
@@ -58,17 +58,17 @@ impl Blobs {
                 tracing::error!(%error, "could not look for uploads that have expired");
             }
             self.cache.expire_deletions();
-            self.drop_uncommitted(self.store.all_held(), skips_grace).await;
+            self.drop_uncommitted(self.store.all_held(), Grace::Day).await;
         }
     }
 
     /// Removes those of these songs that are not committed and that nothing has relied on within a
     /// day. They are forgotten songs, or uploads that found no quorum and whose clients never came
-    /// back. `skips_grace` shortens the day's wait, as in `Store::remove_uncommitted`.
+    /// back. `grace` may shorten the day's wait.
     ///
     /// A copy here may be part of a majority whose commit this node has not applied yet, so the
     /// node first catches up with the log.
-    pub(super) async fn drop_uncommitted(&self, mut songs: Vec<ContentHash>, skips_grace: bool) {
+    pub(super) async fn drop_uncommitted(&self, mut songs: Vec<ContentHash>, grace: Grace) {
         songs.retain(|id| self.cluster.blob(id).is_none());
         if songs.is_empty() {
             return;
@@ -79,7 +79,7 @@ impl Blobs {
         }
 
         for id in songs {
-            match self.remove_with_packs(id, skips_grace).await {
+            match self.remove_with_packs(id, grace).await {
                 Ok(true) => {
                     self.metrics.collected();
                     tracing::info!(song = %id, "removed a song that the cluster does not have");
@@ -93,15 +93,11 @@ impl Blobs {
     }
 
     /// Removes an uncommitted song and its packs, and returns whether it removed the song.
-    async fn remove_with_packs(
-        &self,
-        id: ContentHash,
-        skips_grace: bool,
-    ) -> Result<bool, SongError> {
+    async fn remove_with_packs(&self, id: ContentHash, grace: Grace) -> Result<bool, SongError> {
         let cluster = self.cluster.clone();
         let is_committed = move || cluster.blob(&id).is_some();
         let now = self.world.clock.wall();
-        let removed = self.store.remove_uncommitted(id, now, skips_grace, is_committed).await?;
+        let removed = self.store.remove_uncommitted(id, now, grace, is_committed).await?;
 
         // A pack outlasts the eviction of its song.
         if removed || (self.is_cache() && self.length(&id).is_none()) {

@@ -15,6 +15,13 @@ use jam_world::{File, Open};
 use super::lock::LockKind;
 use super::store::{Copied, Store, has_expired, has_hash};
 
+/// How long a copy that is not committed stays: a day, or only while its commit is pending.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Grace {
+    Day,
+    WhilePending,
+}
+
 /// What is wrong with a copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Damage {
@@ -178,17 +185,15 @@ impl Store {
         now: SystemTime,
         is_committed: impl Fn() -> bool + Send + 'static,
     ) -> io::Result<bool> {
-        let skips_grace = false;
-        self.remove_uncommitted(id, now, skips_grace, is_committed).await
+        self.remove_uncommitted(id, now, Grace::Day, is_committed).await
     }
 
-    /// As [`Store::remove_left`]. With `skips_grace`, it does not wait a day, but only for a
-    /// pending commit.
+    /// As [`Store::remove_left`], with the choice of how long to wait.
     pub(super) async fn remove_uncommitted(
         self: &Arc<Self>,
         id: ContentHash,
         now: SystemTime,
-        skips_grace: bool,
+        grace: Grace,
         is_committed: impl Fn() -> bool + Send + 'static,
     ) -> io::Result<bool> {
         let lock = self.lock_blob(id, LockKind::Song).await;
@@ -198,7 +203,7 @@ impl Store {
             let Some(copy) = store.copy(&id) else { return Ok(false) };
 
             let is_old = store.is_abandoned(&id) && has_expired(&store.disk().look(&path)?, now);
-            let may_remove = is_old || (skips_grace && !store.is_pending(&id));
+            let may_remove = is_old || (grace == Grace::WhilePending && !store.is_pending(&id));
             if !may_remove || is_committed() {
                 return Ok(false);
             }

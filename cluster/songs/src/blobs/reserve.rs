@@ -7,6 +7,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
 use super::Blobs;
+use super::lifecycle::Grace;
 use super::store::lock;
 
 const RESERVE_BYTES_MAX: u64 = 2 << 30;
@@ -104,7 +105,6 @@ impl Blobs {
     #[doc(hidden)]
     pub async fn remove_released(&self) {
         let released = lock(&self.released).iter().copied().collect();
-        let skips_grace = true;
-        self.drop_uncommitted(released, skips_grace).await;
+        self.drop_uncommitted(released, Grace::WhilePending).await;
     }
 }

@@ -244,10 +244,8 @@ impl Rebalancer {
     /// Asks a member whether it is ready to vote. Returns `None` on any failure.
     async fn ask(&self, member: &Member, applied_min: u64) -> Option<ReadinessReply> {
         let links = self.forwarder.links();
-        let has_voter_timeouts = false;
-        // The channel has the longer timeouts of a learner, since a slow answer must not be taken
-        // for a lost machine.
-        let channel = links.to_member(&self.group.peer_address(member), has_voter_timeouts).ok()?;
+        // A slow answer must not be taken for a lost machine.
+        let channel = links.to_distant(&self.group.peer_address(member)).ok()?;
         let mut request = links.request(ReadinessRequest { applied_min });
         self.group.sign(member.id, request.metadata_mut()).ok()?;
 

@@ -73,10 +73,13 @@ impl Group {
 
     /// Raises the level ahead of this leader's `ClockEpoch`, if all members allow that now.
     pub(crate) async fn raise_level_before_epoch(&self) -> Result<(), RaiseError> {
-        let force = false;
-        let level = self.allowed_level(force).await?;
+        let level = self.unanimous_level().await?;
         self.propose_epoch(Op::RaiseLevel(RaiseLevel { level: level.0 }), PROPOSE_TIMEOUT).await?;
         Ok(())
+    }
+
+    async fn unanimous_level(&self) -> Result<FeatureLevel, RaiseError> {
+        self.allowed_level(false).await
     }
 
     async fn allowed_level(&self, force: bool) -> Result<FeatureLevel, RaiseError> {
@@ -110,8 +113,7 @@ pub async fn raise_when_allowed(group: Group) {
         if !may_rise || !group.status().leads_with_lease {
             continue;
         }
-        let force = false;
-        let raised = async { Ok(group.raise_to(group.allowed_level(force).await?).await?) };
+        let raised = async { Ok(group.raise_to(group.unanimous_level().await?).await?) };
         match raised.await {
             Ok(level) => tracing::info!(%level, "the cluster's feature level rises"),
             Err(RaiseError::Held(held)) if last_logged.as_ref() != Some(&held) => {

@@ -124,8 +124,7 @@ async fn fetch(
     asked: FetchChunksRequest,
 ) -> Result<ChunkList, ApiError> {
     let links = changes.forwarder.links();
-    let has_voter_timeouts = false;
-    let mut voter = LiveRelayClient::new(links.to_member(address, has_voter_timeouts)?);
+    let mut voter = LiveRelayClient::new(links.to_distant(address)?);
     let reply = timeout(POLL_HOLD + CALL_TIMEOUT, voter.fetch(links.request(asked))).await;
     let reply = reply.map_err(|_| ApiError::Unknown)?;
     reply.map(|response| response.into_inner()).map_err(|status| classify(&status))
