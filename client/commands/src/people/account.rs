@@ -53,8 +53,16 @@ pub(super) async fn forget_login(options: &Options) -> Result<(), Failure> {
 }
 
 /// Reads what the cluster knows about the caller.
-pub(super) async fn me(options: &Options, with_rooms: bool) -> Result<MeReply, Failure> {
-    let request = MeRequest { user: options.user()?, with_rooms };
+pub(super) async fn me(options: &Options) -> Result<MeReply, Failure> {
+    ask_me(options, MeRequest { user: options.user()?, with_rooms: false }).await
+}
+
+/// As [`me`], with the caller's rooms.
+pub(super) async fn me_with_rooms(options: &Options) -> Result<MeReply, Failure> {
+    ask_me(options, MeRequest { user: options.user()?, with_rooms: true }).await
+}
+
+async fn ask_me(options: &Options, request: MeRequest) -> Result<MeReply, Failure> {
     ask(options, "the login check", async |mut node| node.me(request.clone()).await).await
 }
 

@@ -84,8 +84,7 @@ async fn forget_device(options: &Options, word: &str) -> Result<(), Failure> {
 /// The caller's devices: this one first, and then the most recently seen.
 async fn own_devices(options: &Options) -> Result<Vec<Device>, Failure> {
     require_login(options)?;
-    let with_rooms = false;
-    let mut devices = me(options, with_rooms).await?.devices;
+    let mut devices = me(options).await?.devices;
     devices.sort_by_key(|device| std::cmp::Reverse((device.is_this, device.seen_unix)));
     Ok(devices)
 }

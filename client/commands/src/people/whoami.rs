@@ -16,8 +16,7 @@ pub struct WhoamiArgs;
 impl Run for WhoamiArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
-        let with_rooms = false;
-        let person = me(options, with_rooms).await?.person.unwrap_or_default();
+        let person = me(options).await?.person.unwrap_or_default();
         options.output().show(|| person_json(&person), || person_text(&person));
         Ok(())
     }

@@ -89,8 +89,7 @@ impl Service<'_> {
     pub(super) async fn begin_import(&mut self, file: &Path) -> Result<Import, Failure> {
         let records = Records::of(self.options)?;
         let mut owned = Vec::new();
-        let public = false;
-        for list in self.playlists(public, "", Page::default()).await? {
+        for list in self.own_playlists().await? {
             if list.role == "owner" && !list.smart {
                 let record = records.read(&row_of(&list).id);
                 owned.push(OwnedPlaylist { list, record });

@@ -212,6 +212,11 @@ impl<'a> Service<'a> {
         Ok(all)
     }
 
+    /// All playlists of the user, including those that others share with them.
+    pub async fn own_playlists(&mut self) -> Result<Vec<Playlist>, Failure> {
+        self.playlists(false, "", Page::default()).await
+    }
+
     pub async fn playlists(
         &mut self,
         public: bool,

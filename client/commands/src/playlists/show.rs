@@ -127,8 +127,7 @@ impl Service<'_> {
 pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
     let mut service = Service::open(options, Output::silent()).await?;
     let whole = Page::default();
-    let public = false;
-    let lists = match service.playlists(public, "", whole).await {
+    let lists = match service.own_playlists().await {
         // A node of an earlier release stores none.
         Err(failure) if failure.code() == ErrorCode::Unimplemented => return Ok(()),
         lists => lists?,

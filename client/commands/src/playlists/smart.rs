@@ -8,7 +8,7 @@ use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{Playlist, SaveSmartPlaylistRequest, SmartRule};
 
-use super::args::{ImportArgs, Page, SmartArgs, Which};
+use super::args::{ImportArgs, SmartArgs, Which};
 use super::import::read_file;
 use super::names::is_id_or_link;
 use super::rules;
@@ -74,8 +74,7 @@ impl Service<'_> {
     /// Finds a smart playlist of the user by its whole name. It warns if a new one would share its
     /// name with another playlist.
     async fn find_own_smart(&mut self, name: &str) -> Result<Option<Playlist>, Failure> {
-        let public = false;
-        let mut lists = self.playlists(public, "", Page::default()).await?;
+        let mut lists = self.own_playlists().await?;
         lists.retain(|list| smart::is_same_name(&row_of(list).title, name));
         if !lists.is_empty() && lists.iter().all(|list| list.rules.is_none()) {
             self.output.warn(&format!(

@@ -92,8 +92,7 @@ impl<'a> Listing<'a> {
         if table.is_empty() {
             self.output.remark(if_empty);
         } else {
-            let has_heading = false;
-            self.output.show(|| Value::Null, || colour::lines(table, has_heading));
+            self.output.show(|| Value::Null, || colour::lines(table));
         }
     }
 }

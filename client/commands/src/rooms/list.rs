@@ -68,11 +68,10 @@ impl Run for RoomsArgs {
             return Ok(());
         }
 
-        let has_heading = true;
         match (all, found) {
             (0, _) => output.remark("no rooms yet; `jam create NAME` makes one"),
             (_, 0) => output.remark("no room matches; `jam rooms` lists all"),
-            _ => output.show(|| Value::Null, || colour::lines(&room_table(&rooms), has_heading)),
+            _ => output.show(|| Value::Null, || colour::with_heading(&room_table(&rooms))),
         }
         if rooms.len() < found {
             output.remark(&format!("and {} more", found - rooms.len()));

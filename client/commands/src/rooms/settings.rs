@@ -122,10 +122,9 @@ async fn show(options: &Options, room: Option<&String>, output: Output) -> Resul
         library_settings.extend(open_sources::setting(&room));
     }
 
-    let has_heading = true;
     output.show(
         || room_json(&view, &library_settings),
-        || colour::lines(&room_text(&view, &library_settings), has_heading),
+        || colour::with_heading(&room_text(&view, &library_settings)),
     );
     warn_of_old_players(&view, output);
     Ok(())

@@ -59,10 +59,9 @@ impl Run for StatusArgs {
                 if order.as_ref().is_some_and(|order| order.missed_times > 0) {
                     output.warn(text::MISSED_TIME);
                 }
-                let has_heading = true;
                 output.show(
                     || with_age(status_json(&view, order.as_ref(), &details), is_stale, stale_ms),
-                    || colour::lines(&status_text(&view, order.as_ref(), &details), has_heading),
+                    || colour::with_heading(&status_text(&view, order.as_ref(), &details)),
                 );
             }
         }

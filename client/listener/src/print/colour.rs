@@ -19,11 +19,14 @@ pub fn line(line: &str) -> String {
     coloured(style, line)
 }
 
-/// Colours each line according to its mark. With `has_heading`, the first line is a heading.
-pub fn lines(text: &str, has_heading: bool) -> String {
-    let lines = text.lines().enumerate().map(|(index, text)| match index {
-        0 if has_heading => coloured(HEADING, text),
-        _ => line(text),
-    });
-    lines.collect::<Vec<_>>().join("\n")
+/// Colours each line according to its mark.
+pub fn lines(text: &str) -> String {
+    text.lines().map(line).collect::<Vec<_>>().join("\n")
+}
+
+/// As [`lines`], for a text whose first line is a heading.
+pub fn with_heading(text: &str) -> String {
+    let mut lines = text.lines();
+    let heading = lines.next().map(|heading| coloured(HEADING, heading));
+    heading.into_iter().chain(lines.map(line)).collect::<Vec<_>>().join("\n")
 }

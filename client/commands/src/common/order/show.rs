@@ -33,6 +33,12 @@ struct Line<'a> {
     cells: Vec<String>,
 }
 
+/// How much of the order a table lists.
+enum Extent {
+    Whole,
+    Partial,
+}
+
 impl<'a> OrderPrinter<'a> {
     pub fn new(view: &'a View, order: &'a OrderPage) -> Self {
         Self { view, order, remarks: Remarks::of(view, Some(order)) }
@@ -67,8 +73,7 @@ impl<'a> OrderPrinter<'a> {
             ];
             Line { section, cells }
         });
-        let is_partial = false;
-        self.table(lines.collect(), is_partial)
+        self.table(lines.collect(), Extent::Whole)
     }
 
     /// A table of these queue entries, which also says how many more songs each section has.
@@ -94,8 +99,7 @@ impl<'a> OrderPrinter<'a> {
             ];
             Line { section, cells }
         });
-        let is_partial = true;
-        self.table(lines.collect(), is_partial)
+        self.table(lines.collect(), Extent::Partial)
     }
 
     pub fn json(&self, row: &OrderRow, is_current: bool) -> Value {
@@ -138,8 +142,9 @@ impl<'a> OrderPrinter<'a> {
     }
 
     /// Lays out all lines as one table, so that the columns of all sections line up, and puts the
-    /// headings between them. With `is_partial`, it also counts the songs that are not listed.
-    fn table(&self, lines: Vec<Line<'_>>, is_partial: bool) -> String {
+    /// headings between them. It also counts the songs that a partial table leaves out.
+    fn table(&self, lines: Vec<Line<'_>>, extent: Extent) -> String {
+        let is_partial = matches!(extent, Extent::Partial);
         let order = self.order;
         let (sections, cells): (Vec<&str>, Vec<Vec<String>>) =
             lines.into_iter().map(|line| (line.section, line.cells)).unzip();

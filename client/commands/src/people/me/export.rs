@@ -9,7 +9,7 @@ use serde::de::IgnoredAny;
 use serde_json::json;
 
 use crate::library::regions;
-use crate::people::account::me;
+use crate::people::account::me_with_rooms;
 use crate::people::calls::person_json;
 use crate::people::devices::device_json;
 use crate::people::{app_passwords, invites};
@@ -69,9 +69,8 @@ async fn read(options: &Options) -> Result<String, Failure> {
 /// Assembles the export here, for nodes without the `DataExport` service. New data belongs in that
 /// service, not here.
 async fn export_from_older_node(options: &Options) -> Result<(), Failure> {
-    let with_rooms = true;
     let MeReply { person, devices, roles, uploads, rooms, is_cut, play_queue } =
-        me(options, with_rooms).await?;
+        me_with_rooms(options).await?;
 
     let mut all = person_json(&person.unwrap_or_default());
     all["devices"] = devices.iter().map(device_json).collect();
