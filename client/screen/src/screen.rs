@@ -68,25 +68,22 @@ impl Screen {
     /// this process in its foreground, because a terminal stops a background process that changes
     /// its mode.
     pub fn open(output: Output, headless: bool) -> Self {
-        let is_full = false;
-        Self::begin(output, !headless && is_for_terminal(output), is_full)
+        let may_be_live = !headless && is_for_terminal(output);
+        Self { output, may_be_live, is_full: false, sink: Sink::Closed }.begin()
     }
 
     /// Opens the full screen. Call it only if [`can_be_full`] allows it.
     pub(crate) fn open_full(output: Output) -> Self {
-        let may_be_live = true;
-        let is_full = true;
-        Self::begin(output, may_be_live, is_full)
+        Self { output, may_be_live: true, is_full: true, sink: Sink::Closed }.begin()
     }
 
-    fn begin(output: Output, may_be_live: bool, is_full: bool) -> Self {
-        let mut screen = Self { output, may_be_live, is_full, sink: Sink::Closed };
+    fn begin(mut self) -> Self {
         if let Some(simulated) = Simulated::current() {
-            screen.sink = Sink::Simulated(simulated);
-        } else if !screen.try_go_live() {
-            screen.sink = Sink::Lines(lines(output));
+            self.sink = Sink::Simulated(simulated);
+        } else if !self.try_go_live() {
+            self.sink = Sink::Lines(lines(self.output));
         }
-        screen
+        self
     }
 
     /// Whether there is a live block, or the full screen.

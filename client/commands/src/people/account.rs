@@ -57,12 +57,7 @@ pub(super) async fn me(options: &Options) -> Result<MeReply, Failure> {
     ask_me(options, MeRequest { user: options.user()?, with_rooms: false }).await
 }
 
-/// As [`me`], with the caller's rooms.
-pub(super) async fn me_with_rooms(options: &Options) -> Result<MeReply, Failure> {
-    ask_me(options, MeRequest { user: options.user()?, with_rooms: true }).await
-}
-
-async fn ask_me(options: &Options, request: MeRequest) -> Result<MeReply, Failure> {
+pub(super) async fn ask_me(options: &Options, request: MeRequest) -> Result<MeReply, Failure> {
     ask(options, "the login check", async |mut node| node.me(request.clone()).await).await
 }
 

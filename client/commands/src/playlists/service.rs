@@ -212,7 +212,7 @@ impl<'a> Service<'a> {
         Ok(all)
     }
 
-    /// All playlists of the user, including those that others share with them.
+    /// All playlists that the user owns, edits or follows.
     pub async fn own_playlists(&mut self) -> Result<Vec<Playlist>, Failure> {
         self.playlists(false, "", Page::default()).await
     }

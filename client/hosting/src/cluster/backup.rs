@@ -17,7 +17,7 @@ use jam_listener::print::output::Output;
 use jam_listener::print::text::{self, count};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Kind;
-use jam_proto::wire::v1::NoteBackupRequest;
+use jam_proto::wire::v1::{BackupStateRequest, NoteBackupRequest};
 use jam_world::system;
 use serde_json::{Value, json};
 
@@ -84,8 +84,7 @@ async fn back_up(
     }
 
     let mut cluster = options.find_for_operator().await?;
-    let whole_log = false;
-    let state = download::state(&mut cluster, whole_log).await?;
+    let state = download::state(&mut cluster, BackupStateRequest { whole_log: false }).await?;
     let (path, contents) = match (to, key) {
         (BackupPlace::Path(path), Some(key)) => {
             let written =

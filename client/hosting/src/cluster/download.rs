@@ -20,14 +20,13 @@ const SONGS_PER_CALL: usize = 1000;
 /// A busy node may take this long to encode a large state.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Downloads the replicated state. For `whole_log`, see [`BackupStateRequest`].
+/// Downloads the replicated state.
 pub(crate) async fn state(
     cluster: &mut ClusterConnection,
-    whole_log: bool,
+    request: BackupStateRequest,
 ) -> Result<State, Failure> {
-    let asked = cluster.ask("the cluster's state", async |client, _| {
-        client.cluster().backup_state(BackupStateRequest { whole_log }).await
-    });
+    let asked = cluster
+        .ask("the cluster's state", async |client, _| client.cluster().backup_state(request).await);
     let mut pieces = asked.await?;
 
     let mut reader = StateReader::default();

@@ -11,7 +11,7 @@ use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::text::count;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::wire::v1::NodeReport;
+use jam_proto::wire::v1::{BackupStateRequest, NodeReport};
 
 use super::survey::Survey;
 use super::{backup, download};
@@ -57,8 +57,8 @@ pub(crate) async fn last_state(
     cluster: &mut ClusterConnection,
 ) -> Result<(State, NodeReport), Failure> {
     let survey = Survey::take(cluster).await?;
-    let whole_log = true;
-    let state = download::state(cluster, whole_log).await.map_err(with_token_advice)?;
+    let request = BackupStateRequest { whole_log: true };
+    let state = download::state(cluster, request).await.map_err(with_token_advice)?;
 
     let asked = survey.members().into_iter().find(|member| member.node.place == state.head.place);
     let own = asked.and_then(|member| member.report).cloned().unwrap_or_default();

@@ -19,6 +19,7 @@ use jam_listener::options::Options;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorKind;
 use jam_proto::shard::Shard;
+use jam_proto::wire::v1::BackupStateRequest;
 use jam_world::{World, replace_secret, system};
 use prost::Message;
 use serde_json::json;
@@ -259,8 +260,7 @@ async fn write(
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let fetch = async {
             let mut cluster = admin.find_for_operator().await?;
-            let whole_log = false;
-            download::state(&mut cluster, whole_log).await
+            download::state(&mut cluster, BackupStateRequest { whole_log: false }).await
         };
         let state = runtime.map_err(cannot_run)?.block_on(fetch)?;
 

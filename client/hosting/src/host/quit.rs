@@ -62,8 +62,7 @@ async fn settle_party(
 ) {
     let admin = &node::admin(local, &folder.path);
     if folder.state().is_friend() {
-        let ends_party = false;
-        leave(admin, ends_party, is_by_hand).await;
+        leave(admin, LeaveClusterRequest { ends_party: false }, is_by_hand).await;
         return friends::end_party(admin, folder, now).await;
     }
 
@@ -97,8 +96,7 @@ async fn settle_party(
         return friends::end_party(admin, folder, now).await;
     }
     if ends {
-        let ends_party = true;
-        leave(admin, ends_party, is_by_hand).await;
+        leave(admin, LeaveClusterRequest { ends_party: true }, is_by_hand).await;
         return friends::end_party(admin, folder, now).await;
     }
 
@@ -144,9 +142,9 @@ async fn pause(local: &Options, folder: &Folder) -> Result<(), Failure> {
 
 /// Hands back the votes. If somebody is at the terminal, this waits for songs that are still being
 /// copied, since they can interrupt that.
-async fn leave(admin: &Options, ends_party: bool, is_by_hand: bool) {
+async fn leave(admin: &Options, request: LeaveClusterRequest, is_by_hand: bool) {
     loop {
-        let reply = request_leave(admin, None, ends_party).await;
+        let reply = request_leave(admin, None, request).await;
         if !(reply.is_waiting && is_by_hand && prompt::is_attended(admin)) {
             return report_votes(admin, &reply).await;
         }
@@ -166,9 +164,9 @@ pub(super) async fn report_votes(admin: &Options, reply: &LeaveClusterReply) {
 pub(super) async fn request_leave(
     admin: &Options,
     open: Option<ClusterConnection>,
-    ends_party: bool,
+    request: LeaveClusterRequest,
 ) -> LeaveClusterReply {
-    call_leave(admin, open, ends_party).await.unwrap_or_else(|failure| {
+    call_leave(admin, open, request).await.unwrap_or_else(|failure| {
         let summary = format!("The votes may not have moved: {failure}");
         LeaveClusterReply { summary, ..Default::default() }
     })
@@ -177,7 +175,7 @@ pub(super) async fn request_leave(
 async fn call_leave(
     admin: &Options,
     open: Option<ClusterConnection>,
-    ends_party: bool,
+    request: LeaveClusterRequest,
 ) -> Result<LeaveClusterReply, Failure> {
     let mut cluster = match open {
         Some(cluster) => cluster,
@@ -185,6 +183,5 @@ async fn call_leave(
     };
     cluster.allow_slow_answers();
     cluster.extend(LEAVE_TIMEOUT);
-    let request = LeaveClusterRequest { ends_party };
     cluster.ask("the votes", async |node, _| node.failover().leave(request).await).await
 }

@@ -4,12 +4,12 @@ use jam_listener::error::{Failure, malformed};
 use jam_listener::options::Options;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::data_export_client::DataExportClient;
-use jam_proto::wire::v1::{DataExportRequest, MeReply};
+use jam_proto::wire::v1::{DataExportRequest, MeReply, MeRequest};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
 use crate::library::regions;
-use crate::people::account::me_with_rooms;
+use crate::people::account::ask_me;
 use crate::people::calls::person_json;
 use crate::people::devices::device_json;
 use crate::people::{app_passwords, invites};
@@ -69,8 +69,9 @@ async fn read(options: &Options) -> Result<String, Failure> {
 /// Assembles the export here, for nodes without the `DataExport` service. New data belongs in that
 /// service, not here.
 async fn export_from_older_node(options: &Options) -> Result<(), Failure> {
+    let request = MeRequest { user: options.user()?, with_rooms: true };
     let MeReply { person, devices, roles, uploads, rooms, is_cut, play_queue } =
-        me_with_rooms(options).await?;
+        ask_me(options, request).await?;
 
     let mut all = person_json(&person.unwrap_or_default());
     all["devices"] = devices.iter().map(device_json).collect();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
-use jam_proto::wire::v1::ResumeMachineRequest;
+use jam_proto::wire::v1::{LeaveClusterRequest, ResumeMachineRequest};
 use mpris_server::zbus::{self, Connection, OwnedFd, Proxy};
 use tokio::time::{sleep, timeout};
 
@@ -49,8 +49,8 @@ pub(super) async fn follow(admin: &Options) -> zbus::Result<()> {
             has_left = true;
             // logind waits only a few seconds. The call is awaited even so, or it could reach the
             // node after the one that undoes it.
-            let ends_party = false;
-            let reply = quit::request_leave(admin, open.clone(), ends_party).await;
+            let request = LeaveClusterRequest { ends_party: false };
+            let reply = quit::request_leave(admin, open.clone(), request).await;
             quit::report_votes(admin, &reply).await;
             drop(lock.take());
         } else if lock.is_none() {
