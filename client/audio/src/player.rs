@@ -57,8 +57,7 @@ impl Player {
         config: PlayerConfig,
         inputs: PlayerInputs,
     ) -> Result<Self, AudioError> {
-        let waits_for_output = false;
-        Self::begin(world, config, inputs, waits_for_output)
+        Self::begin(world, config, inputs, false)
     }
 
     /// Like [`Player::start`], but a missing output is only reported in [`PlayerStatus::trouble`],
@@ -69,8 +68,7 @@ impl Player {
         config: PlayerConfig,
         inputs: PlayerInputs,
     ) -> Result<Self, AudioError> {
-        let waits_for_output = true;
-        Self::begin(world, config, inputs, waits_for_output)
+        Self::begin(world, config, inputs, true)
     }
 
     /// Opens the output and starts the player's thread. With `waits`, an output that is missing for

@@ -162,8 +162,7 @@ impl Listener {
         config: ListenerConfig,
         nodes: Arc<NodeDirectory>,
     ) -> Result<Self, Failure> {
-        let waits_for_output = false;
-        Self::start_with_output(config, nodes, waits_for_output)
+        Self::start_with_output(config, nodes, false)
     }
 
     /// As [`Self::start_with_directory`]. With `waits_for_output`, an output that does not exist

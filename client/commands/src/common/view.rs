@@ -21,8 +21,7 @@ pub struct View {
 impl View {
     /// Reads the current room, as a majority confirms it.
     pub async fn of(target: &mut Target) -> Result<Self, Failure> {
-        let is_stale = false;
-        Self::read(target, is_stale).await
+        Self::read(target, false).await
     }
 
     /// Makes a view of a room that this process follows, without a request.

@@ -247,8 +247,7 @@ impl Speaker {
     /// Gives the sound of this room to a speaker, which may be this one. With `also`, the others
     /// keep playing.
     pub fn send(&mut self, id: &str, also: bool) {
-        let take_over = false;
-        self.send_or_take_over(id, also, take_over);
+        self.send_or_take_over(id, also, false);
     }
 
     /// As [`Self::send`]. With `take_over`, it interrupts somebody else who is using that speaker.

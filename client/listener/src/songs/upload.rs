@@ -80,8 +80,7 @@ pub async fn have(
     cluster: &mut ClusterConnection,
     id: TrackId,
 ) -> Result<wire::HaveReply, Failure> {
-    let as_own = false;
-    have_as(cluster, id, as_own).await
+    have_as(cluster, id, false).await
 }
 
 fn request_as<T>(message: T, as_own: bool) -> tonic::Request<T> {

@@ -190,15 +190,13 @@ impl Line {
     /// Hands a piece to the connection. The returned bytes hold `share` until the connection drops
     /// them.
     pub fn give(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
-        let may_stall = false;
-        self.track(bytes, share, may_stall)
+        self.track(bytes, share, false)
     }
 
     /// Like [`Self::give`], but for audio, which a client may leave unread for long. A paused
     /// player does so.
     pub fn give_sound(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
-        let may_stall = true;
-        self.track(bytes, share, may_stall)
+        self.track(bytes, share, true)
     }
 
     /// Wraps a stream of audio chunks of at most `most` bytes each. A chunk is read only once there

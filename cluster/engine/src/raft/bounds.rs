@@ -183,11 +183,10 @@ impl Bounds {
 
     fn own_vote(&self, vote: &Vote) -> Result<(), OutOfBounds> {
         let of = vote.leader_id.voted_for;
-        if of == self.from {
-            Ok(())
-        } else {
-            Err(OutOfBounds::NotTheSender { from: self.from, of })
+        if of != self.from {
+            return Err(OutOfBounds::NotTheSender { from: self.from, of });
         }
+        Ok(())
     }
 
     /// Checks a log id. No log holds an entry of a later term than its leader's.

@@ -14,7 +14,7 @@ use crate::shard::Core;
 use crate::shard::features::View;
 
 impl<'a> View<'a> {
-    /// As [`Self::viewer`], where somebody without a login does not count as an operator.
+    /// Returns what a person may see. Somebody without a login does not count as an operator.
     pub fn personal_viewer(self, person: Option<PersonId>, room: Option<&RoomCode>) -> Viewer {
         self.viewer(person, false, room)
     }
@@ -108,8 +108,7 @@ impl<'a> View<'a> {
         selection: Selection,
         is_ordered: bool,
     ) -> Vec<Member<'a>> {
-        let includes_unreachable = false;
-        self.members_with(viewer, selection, is_ordered, includes_unreachable)
+        self.members_with(viewer, selection, is_ordered, false)
     }
 
     /// Whether an item counts as a member of a selection, which a missing one does not. With
@@ -159,8 +158,7 @@ impl<'a> View<'a> {
         selection: Selection,
         is_shuffled: bool,
     ) -> Vec<Member<'a>> {
-        let includes_unreachable = false;
-        self.members_to_play_with(viewer, selection, is_shuffled, includes_unreachable)
+        self.members_to_play_with(viewer, selection, is_shuffled, false)
     }
 
     /// Like [`Self::members_to_play`], with the choice that [`Self::is_member`] describes.

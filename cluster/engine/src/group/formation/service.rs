@@ -98,10 +98,8 @@ impl Peer for PeerService {
             let replacement = handle.state.read().shard.replacement(caller_id);
             // A Raft id that is already in the membership is offered only to the data folder that
             // holds it.
-            let is_free = |raft_id: &u64| {
-                handle
-                    .node(*raft_id)
-                    .is_none_or(|node| node.incarnation[..] == hello.incarnation[..])
+            let is_free = |id: &u64| {
+                handle.node(*id).is_none_or(|node| node.incarnation[..] == hello.incarnation[..])
             };
             reply.replacement = replacement.filter(is_free).unwrap_or(0);
             reply.place_is_taken = handle.has_place(caller_id);

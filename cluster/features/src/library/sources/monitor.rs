@@ -164,6 +164,5 @@ fn online(group: &Group) -> Vec<Source> {
 }
 
 fn set_offline(source: &Source) -> Op {
-    let online = false;
-    set_source(&source.name, source.node, source.node, online)
+    set_source(&source.name, source.node, source.node, false)
 }
