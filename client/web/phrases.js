@@ -1,5 +1,5 @@
 // Words the node's texts in the visitor's language. The node sends each as a phrase, an id with named values, beside
-// its English. See cluster/engine/src/error/phrase.rs.
+// its English. See proto/src/phrase.rs.
 
 import { NAMES } from './phrases/names.js';
 import { locale, paragraph, t } from './ui/language.js';

@@ -5,6 +5,7 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::Repeat;
 use crate::ids::{EntryId, Revision, RoomCode, SessionId, TrackId};
+use crate::phrase::{Phrase, Phrased};
 use crate::rules::{MemberChange, Setting};
 use crate::time::{Flicks, SharedTime};
 
@@ -262,6 +263,35 @@ impl Rejection {
         Self::Other { code, message: message.into() }
     }
 
+    /// A rejection that the web app words itself.
+    #[doc(hidden)]
+    pub fn phrased(code: ErrorCode, message: Phrased) -> Self {
+        Self::other(code.with_phrase(Some(message.phrase)), message.english)
+    }
+
+    /// Returns `None` if the page words it by its code, or never shows it.
+    #[doc(hidden)]
+    pub fn phrase(&self) -> Option<Phrase> {
+        Some(match self {
+            Self::EntryCurrent(_) => Phrase::new("entry_current"),
+            Self::PastEnd { .. } => Phrase::new("past_end"),
+            Self::TooShort => Phrase::new("too_short"),
+            Self::QueueFull { limit } => Phrase::new("queue_full").with("limit", limit),
+            Self::RoomsFull { .. } | Self::StateFull { .. } => Phrase::new("server_limit"),
+            Self::Other { code, .. } => return code.phrase(),
+            Self::RoomUnknown(_)
+            | Self::RoomExists(_)
+            | Self::EntryUnknown(_)
+            | Self::NotCurrent { .. }
+            | Self::AlreadySkipped(_)
+            | Self::NoHistory
+            | Self::TrackGone(_)
+            | Self::SessionExpired
+            | Self::Stale { .. }
+            | Self::NumberReused(_) => return None,
+        })
+    }
+
     /// The stable code for programs.
     pub fn code(&self) -> ErrorCode {
         match self {
@@ -281,7 +311,7 @@ impl Rejection {
             Self::SessionExpired => ErrorCode::SessionExpired,
             Self::Stale { .. } => ErrorCode::Stale,
             Self::NumberReused(_) => ErrorCode::NumberReused,
-            Self::Other { code, .. } => code.clone(),
+            Self::Other { code, .. } => code.with_phrase(None),
         }
     }
 
@@ -297,7 +327,7 @@ impl Rejection {
 
 impl From<Denial> for Rejection {
     fn from(denial: Denial) -> Self {
-        Self::Other { code: denial.code(), message: denial.to_string() }
+        Self::other(denial.code().with_phrase(denial.phrase()), denial.to_string())
     }
 }
 

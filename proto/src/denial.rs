@@ -2,6 +2,7 @@
 
 use crate::error_code::ErrorCode;
 use crate::limits::{COUNTED_ENTRIES_MAX, OWN_INVITES_MAX};
+use crate::phrase::Phrase;
 use crate::rules::Role;
 use crate::settings::Cap;
 
@@ -126,6 +127,69 @@ impl Denial {
     /// Whether evicting an idle guest could let the request through.
     pub fn is_for_lack_of_space(&self) -> bool {
         matches!(self.cap(), Some(Cap::Guests | Cap::Members))
+    }
+
+    /// Returns `None` if the page words it by its code, or never shows it.
+    #[doc(hidden)]
+    pub fn phrase(self) -> Option<Phrase> {
+        Some(match self {
+            Self::NeedsAccount => Phrase::new("needs_account"),
+            Self::NeedsOperator => Phrase::new("needs_operator"),
+            Self::NeedsInvite => Phrase::new("needs_invite"),
+            Self::Banned => Phrase::new("banned"),
+            Self::NeedsRole(Role::Listener) => Phrase::new("needs_member"),
+            Self::NeedsRole(Role::Guest) => Phrase::new("needs_guest"),
+            Self::NeedsRole(Role::Dj) => Phrase::new("needs_dj"),
+            Self::NeedsRole(Role::Owner) => Phrase::new("needs_owner"),
+            Self::NotInInvite => Phrase::new("not_in_invite"),
+            Self::NotOwnSong => Phrase::new("not_own_song"),
+            Self::OwnerStays => Phrase::new("owner_stays"),
+            Self::UnbanFirst => Phrase::new("unban_first"),
+            Self::PrivateNeedsLogins => Phrase::new("private_needs_logins"),
+            Self::TooManyWaiting(count) => Phrase::new("too_many_waiting").with("count", &count),
+            Self::TooLongToCount => Phrase::new("queue_full").with("limit", &COUNTED_ENTRIES_MAX),
+            Self::OverQuota(..) => Phrase::new("over_quota"),
+            Self::ListensOnly => Phrase::new("listens_only"),
+            Self::Stolen => Phrase::new("login_copied"),
+            Self::Claimed => Phrase::new("claimed"),
+            Self::LastOperator => Phrase::new("last_operator"),
+            Self::OwnAccount => Phrase::new("own_account"),
+            Self::TooManyInvites => Phrase::new("too_many_invites").with("limit", &OWN_INVITES_MAX),
+            Self::HostsMachine => Phrase::new("hosts_machine"),
+            Self::AccountLocked => Phrase::new("account_locked"),
+            Self::Full("songs in a playlist", limit) => {
+                Phrase::new("playlist_full").with("limit", &limit)
+            }
+            Self::Full("playlists of one person", limit) => {
+                Phrase::new("playlists_full").with("limit", &limit)
+            }
+            Self::Full("smart playlists of one person", limit) => {
+                Phrase::new("smart_playlists_full").with("limit", &limit)
+            }
+            Self::Full("times in a schedule", limit) => {
+                Phrase::new("schedule_full").with("limit", &limit)
+            }
+            Self::Full("stations of one account", limit) => {
+                Phrase::new("stations_full").with("limit", &limit)
+            }
+            Self::Full(..) => return self.cap().map(|_| Phrase::new("server_limit")),
+            Self::NeedsLogin
+            | Self::NeedsNode
+            | Self::NotInvited
+            | Self::RoomClosed
+            | Self::OnePersonalRoom
+            | Self::TokenExpired
+            | Self::Behind
+            | Self::LoggedOut
+            | Self::Superseded
+            | Self::WrongPassword
+            | Self::NameTaken
+            | Self::InviteVoid
+            | Self::PersonUnknown
+            | Self::RoomUnknown
+            | Self::TrackGone
+            | Self::OtherCluster => return None,
+        })
     }
 
     /// The stable code for programs.

@@ -5,6 +5,10 @@
 //! [`Rejection`](crate::command::Rejection), whose code is also from this list. `jam --json` prints
 //! these codes, and some of its own. `docs/reference/errors.md` lists them all.
 
+use std::cmp::Ordering;
+
+use crate::phrase::Phrase;
+
 /// The metadata of a gRPC status that holds the code.
 pub const METADATA_KEY: &str = "jam-error";
 
@@ -24,12 +28,16 @@ macro_rules! error_codes {
     (@grpc $grpc:ident) => { tonic::Code::$grpc };
     ($($(#[doc = $about:literal])+ $name:ident = $text:literal, $kind:ident $(, $grpc:ident)?;)+) => {
         /// Why something was not done, for programs. The texts are a contract and never change.
-        #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        #[derive(Clone, Debug)]
         pub enum ErrorCode {
             $($(#[doc = $about])+ $name,)+
             /// A code from a newer node, which this version does not know. Nodes use new codes only
             /// for refusals.
             Other(Box<str>),
+            /// A code with the phrase of its message, because the released error types can't get
+            /// a field for it. It equals the plain code, which their `code` methods return.
+            #[doc(hidden)]
+            Phrased(Box<ErrorCode>, Box<Phrase>),
         }
 
         impl ErrorCode {
@@ -38,6 +46,7 @@ macro_rules! error_codes {
                 match self {
                     $(Self::$name => $text,)+
                     Self::Other(text) => text,
+                    Self::Phrased(code, _) => code.as_str(),
                 }
             }
 
@@ -46,6 +55,7 @@ macro_rules! error_codes {
                 match self {
                     $(Self::$name => ErrorKind::$kind,)+
                     Self::Other(_) => ErrorKind::Refused,
+                    Self::Phrased(code, _) => code.kind(),
                 }
             }
 
@@ -56,6 +66,7 @@ macro_rules! error_codes {
                 match self {
                     $(Self::$name => error_codes!(@grpc $($grpc)?),)+
                     Self::Other(_) => tonic::Code::Unknown,
+                    Self::Phrased(code, _) => code.grpc(),
                 }
             }
         }
@@ -251,6 +262,42 @@ error_codes! {
     Unwritten = "unwritten", Refused;
 }
 
+impl ErrorCode {
+    #[doc(hidden)]
+    pub fn with_phrase(&self, phrase: Option<Phrase>) -> Self {
+        let plain = if let Self::Phrased(code, _) = self { (**code).clone() } else { self.clone() };
+        match phrase {
+            Some(phrase) => Self::Phrased(Box::new(plain), Box::new(phrase)),
+            None => plain,
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn phrase(&self) -> Option<Phrase> {
+        if let Self::Phrased(_, phrase) = self { Some((**phrase).clone()) } else { None }
+    }
+}
+
+impl PartialEq for ErrorCode {
+    fn eq(&self, other: &Self) -> bool {
+        self.as_str() == other.as_str()
+    }
+}
+
+impl Eq for ErrorCode {}
+
+impl PartialOrd for ErrorCode {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for ErrorCode {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.as_str().cmp(other.as_str())
+    }
+}
+
 impl std::fmt::Display for ErrorCode {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.write_str(self.as_str())
@@ -276,6 +323,10 @@ impl ErrorCode {
         // Parsing cannot fail: known codes are ASCII, and any other code was read from metadata.
         if let Ok(text) = self.as_str().parse() {
             status.metadata_mut().insert(METADATA_KEY, text);
+        }
+        if let Some(phrase) = self.phrase() {
+            let value = tonic::metadata::BinaryMetadataValue::from_bytes(&phrase.to_wire());
+            status.metadata_mut().insert_bin(crate::phrase::METADATA_KEY, value);
         }
         status
     }

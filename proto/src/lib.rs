@@ -103,6 +103,9 @@ pub mod loudness;
 pub mod op_info;
 pub mod order;
 pub mod people;
+#[doc(hidden)]
+#[allow(missing_docs, reason = "it is public only for the node's crates")]
+pub mod phrase;
 pub mod place;
 #[cfg(feature = "planted")]
 pub mod planted;

@@ -23,6 +23,7 @@ use crate::error_code::ErrorCode;
 use crate::ids::EntryId;
 use crate::library::radio::Station;
 use crate::limits::QUEUE_ENTRIES_MAX;
+use crate::phrase;
 use crate::wire::log::v1::{Excerpt, Placement, RequestGroup};
 
 /// The play order of one room.
@@ -439,7 +440,10 @@ impl Order {
 impl Rejection {
     /// No song with this row id or entry number is waiting.
     pub fn row_unknown(row: &dyn std::fmt::Display) -> Self {
-        let message = format!("{row} is not waiting in this room; `jam queue --all` shows what is");
-        Self::other(ErrorCode::EntryUnknown, message)
+        let message = phrase!(
+            not_waiting,
+            "{row} is not waiting in this room; `jam queue --all` shows what is"
+        );
+        Self::phrased(ErrorCode::EntryUnknown, message)
     }
 }

@@ -14,6 +14,7 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::PersonId;
+use crate::phrase;
 use crate::wire::log::v1::{AccountSpeakers, SpeakersSnapshot, StoredHouseSpeaker};
 use crate::wire::v1::Speaker;
 
@@ -145,9 +146,12 @@ impl AccountSpeakers {
     }
 
     pub(crate) fn expect_mut(&mut self, id: &str) -> Result<&mut Speaker, Rejection> {
-        let gone = "that speaker is not running any more; `jam speakers` lists the others";
+        let gone = phrase!(
+            speaker_gone,
+            "that speaker is not running any more; `jam speakers` lists the others"
+        );
         let found = self.speakers.iter_mut().find(|speaker| speaker.id == id);
-        found.ok_or_else(|| Rejection::other(ErrorCode::Invalid, gone))
+        found.ok_or_else(|| Rejection::phrased(ErrorCode::Invalid, gone))
     }
 
     /// Checks that the speaker `id` may sound in addition to the others that do.
@@ -156,10 +160,12 @@ impl AccountSpeakers {
             return Ok(());
         }
 
-        let message = format!(
-            "this cluster lets {cap} of your devices sound at once; move the sound instead of adding a speaker"
+        let message = phrase!(
+            speaker_cap,
+            "this cluster lets {count} of your devices sound at once; move the sound instead of adding a speaker",
+            count = cap
         );
-        Err(Rejection::other(ErrorCode::Limit, message))
+        Err(Rejection::phrased(ErrorCode::Limit, message))
     }
 
     /// Silences the speakers that exceed the cap, starting with those that have sounded longest.

@@ -6,6 +6,7 @@ has at least those keys, so another object with the same key does not hide a rem
 
 import re
 from collections.abc import Iterator
+from pathlib import Path
 
 from source_names import PARTS, STRING, rust_source
 
@@ -53,6 +54,9 @@ def objects(part: str) -> list[set[str]]:
         found.append(set(serde_keys(text, start.end(), start[1])))
     if part == "cluster":
         found += exported(rust_source("proto"))
+        # The node writes a phrase as JSON, but jam-proto declares it.
+        phrase = re.sub(r"//.*", "", Path("proto/src/phrase.rs").read_text())
+        found += [set(serde_keys(phrase, start.end(), start[1])) for start in re.finditer(SERDE_TYPE, phrase)]
     return [keys for keys in found if keys]
 
 

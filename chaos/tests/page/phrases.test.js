@@ -1,4 +1,4 @@
-// The node's table of phrases, checked against the node's source and the page's texts.
+// The node's phrases, checked against the page's texts.
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -16,23 +16,30 @@ const NOT_SHOWN = `not_leader slow_watcher peer_token token_expired node_replace
   backup_unusable not_confirmed audio local unwritten`.split(/\s+/);
 /** For these, "Something went wrong. Try again." says it all. */
 const GENERAL = ['internal', 'unknown', 'changed'];
+/** Errors that only `jam` or another node meets, or that the page words by their code or by a stored pattern. */
+const UNPHRASED_ERRORS_MAX = 251;
 
 globalThis.jamLanguage = {
   locale: 'de',
   idOf: (key) => key,
-  texts: { 'Technical detail: {{text}}': 'Technisch: {{text}}' },
+  texts: {
+    'Technical detail: {{text}}': 'Technisch: {{text}}',
+    'It waits for {{machine}} to come back.': '{{machine}} muss erst zurückkommen.',
+    'New arrivals': 'Neuzugänge',
+  },
 };
 const { loadPhrases, parseWorded, word } = await import('../../../client/web/phrases.js');
 const { NAMES } = await import('../../../client/web/phrases/names.js');
 const { RARE, SUMMARIES } = await import('../../../client/web/phrases/rare.js');
 const { explain, FAILURES } = await import('../../../client/web/texts.js');
+const { listTitle } = await import('../../../client/web/state/list-titles.js');
 const { failureOf } = await import('../../../client/web/net/failure.js');
 
 const read = (path) => readFileSync(join(ROOT, path), 'utf8');
-const lines = read('cluster/engine/src/error/phrases.txt').matchAll(/^(\w+) = (.*)$/gm);
+const lines = read('cluster/api/src/calls/phrases/stored.txt').matchAll(/^(\w+) = (.*)$/gm);
 const patterns = [...lines].map(([, id, pattern]) => ({ id, pattern }));
 
-/** The lines of Rust in a folder that have a string, without tests. Strings that span lines are joined. */
+/** The Rust in a folder, without tests and comments. Strings that span lines are joined. */
 function sourceIn(folder) {
   const sources = readdirSync(join(ROOT, folder), { withFileTypes: true }).map((entry) => {
     const path = join(folder, entry.name);
@@ -41,40 +48,78 @@ function sourceIn(folder) {
     if (!entry.name.endsWith('.rs')) return '';
     const [code] = read(path).split('#[cfg(test)]\nmod tests {');
     const lines = code.replace(/\\\n\s*/g, '').split('\n');
-    return lines.filter((line) => line.includes('"') && !line.trimStart().startsWith('//')).join('\n');
+    return lines.filter((line) => !line.trimStart().startsWith('//')).join('\n');
   });
   return sources.join('\n');
 }
 
+const source = ['proto', 'cluster', 'client/bridge'].map(sourceIn).join('\n');
+
+/** The phrases that the node makes, each with the names of its values. */
+function madePhrases() {
+  const byMacro = [...source.matchAll(/phrase!\(\s*(\w+),\s*"(?:[^"\\]|\\.)*"((?:[^()]|\([^()]*\))*)\)/g)];
+  const byHand = [...source.matchAll(/Phrase::new\("(?!other")(\w+)"\)((?:\s*\.with\([^()]*\))*)/g)];
+  const namesIn = (text, pattern) => [...text.matchAll(pattern)].map(([, name]) => name);
+  return [
+    ...byMacro.map(([, id, rest]) => ({ id, names: namesIn(rest, /,\s*(\w+)/g) })),
+    ...byHand.map(([, id, rest]) => ({ id, names: namesIn(rest, /\.with\("(\w+)"/g) })),
+  ];
+}
+
 test('a rare text replaces the English once it has loaded', async () => {
   const why = { id: 'other', values: { text: 'os error 5' } };
-  const source = { problem: 'English', problem_phrase: { id: 'unreadable_file', values: {}, why } };
+  const folder = { problem: 'English', problem_phrase: { id: 'unreadable_file', values: {}, why } };
   const newer = { problem: 'English', problem_phrase: { id: 'of_a_newer_node', values: {} } };
   const mix = { title: 'English', title_phrase: { id: 'daily_mix_number', values: { count: '2' } } };
 
-  const { value, loading } = parseWorded(JSON.stringify([source, newer, mix]));
+  const { value, loading } = parseWorded(JSON.stringify([folder, newer, mix]));
   assert.equal(value[2].title, 'Daily mix 2');
   await loading;
   assert.equal(value[0].problem, "It can't be read. Technisch: os error 5");
   assert.equal(value[1].problem, 'English');
 });
 
-test('the node still writes what each pattern expects', () => {
-  const source = ['proto', 'cluster', 'client/bridge'].map(sourceIn).join('\n');
-  const pieces = patterns.flatMap(({ pattern }) => pattern.split(/\{\w*\}|\|/).map((piece) => piece.trim()));
-  const gone = pieces.filter((piece) => piece.length >= PIECE_CHARS_MIN && !source.includes(piece));
+test('the names of a machine and of a playlist are not translated', async () => {
+  await loadPhrases();
+  const machine = { waits_for: 'English', waits_for_phrase: { id: 'come_back', values: { machine: 'Tom and Ann' } } };
+  const playlist = { title: 'New arrivals' };
+  const mix = { title: 'New arrivals', title_phrase: { id: 'new_arrivals', values: {} } };
+
+  const { value } = parseWorded(JSON.stringify([machine, playlist, mix]));
+  assert.equal(value[0].waits_for, 'Tom and Ann muss erst zurückkommen.');
+  assert.equal(listTitle(value[1].title), 'New arrivals');
+  assert.equal(listTitle(value[2].title), 'Neuzugänge');
+});
+
+test('a new error has a phrase', () => {
+  const plain = source.match(/Rejection::other\(|ApiError::(Invalid|Limit|Forbidden|Unavailable)\(/g);
+  const advice = 'Make the error with `phrase!`. If the page cannot meet it, raise UNPHRASED_ERRORS_MAX to';
+  assert.ok(plain.length <= UNPHRASED_ERRORS_MAX, `${advice} ${plain.length}.`);
+});
+
+test('the node still writes what each pattern expects, unless it makes that phrase itself', () => {
+  const made = new Set(madePhrases().map(({ id }) => id));
+  const needed = patterns.filter(({ id }) => !made.has(id));
+  const pieces = needed.flatMap(({ pattern }) => pattern.split(/\{\w*\}|\|/).map((piece) => piece.trim()));
+  const strings = source.split('\n').filter((line) => line.includes('"'));
+  const isWritten = (piece) => strings.some((line) => line.includes(piece));
+  const gone = pieces.filter((piece) => piece.length >= PIECE_CHARS_MIN && !isWritten(piece));
   assert.deepEqual(gone, []);
 });
 
 test('each phrase has a text that uses only its values, and each text has a phrase', async () => {
   await loadPhrases();
-  for (const { id, pattern } of patterns) {
-    const names = [...pattern.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
+  const stored = patterns.map(({ id, pattern }) => ({
+    id,
+    names: [...pattern.matchAll(/\{(\w+)\}/g)].map(([, name]) => name),
+  }));
+  const phrases = [...stored, ...madePhrases()];
+  for (const { id, names } of phrases) {
     const values = Object.fromEntries(names.map((name) => [name, '7']));
     assert.doesNotMatch(`${word({ id, values })}`, /undefined|NaN|\{\{/, id);
   }
 
-  const unused = Object.keys({ ...NAMES, ...RARE }).filter((id) => !patterns.some((line) => line.id === id));
+  const unused = Object.keys({ ...NAMES, ...RARE }).filter((id) => !phrases.some((phrase) => phrase.id === id));
   assert.deepEqual(unused, []);
 });
 

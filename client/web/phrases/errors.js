@@ -1,5 +1,5 @@
 // Why the node refuses a request.
-// The keys are the ids in cluster/engine/src/error/phrases.txt.
+// The keys are the ids of the node's phrases.
 
 import { plural, t } from '../ui/language.js';
 

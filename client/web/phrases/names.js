@@ -1,5 +1,5 @@
 // The titles, names and reasons for picks that the node makes. The first view needs them.
-// The keys are the ids in cluster/engine/src/error/phrases.txt.
+// The keys are the ids of the node's phrases.
 
 import { t } from '../ui/language.js';
 

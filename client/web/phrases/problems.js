@@ -1,5 +1,5 @@
 // What is wrong with a file, a station, a service, a weekly time or a server.
-// The keys are the ids in cluster/engine/src/error/phrases.txt.
+// The keys are the ids of the node's phrases.
 
 import { plural, t } from '../ui/language.js';
 

@@ -5,9 +5,10 @@
 //! with [`Call::of`], and [`routes`] serves nothing that is not declared.
 
 pub mod gzip;
+pub mod http_error;
 pub mod json;
 pub mod paths;
-mod phrases;
+pub mod phrases;
 pub mod routes;
 #[cfg(test)]
 mod tests;

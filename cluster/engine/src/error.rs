@@ -1,5 +1,3 @@
-//! The errors that clients see, over gRPC and HTTP.
+//! The errors that clients see.
 
 pub mod api_error;
-pub mod http_error;
-pub mod phrase;

@@ -26,7 +26,7 @@
 //! | `metrics` | Prometheus metrics and labels for logs |
 //! | `disk` | The data folder: its identity, free space and temporary files |
 //! | `task` | Asynchronous work: CPU accounting, batching, fairness and request ids |
-//! | `error` | The errors that clients see, over gRPC and HTTP |
+//! | `error` | The errors that clients see |
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 

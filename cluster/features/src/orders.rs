@@ -17,6 +17,7 @@ use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::ItemId;
 use jam_proto::order::RowId;
+use jam_proto::phrase;
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::wire::log::v1::change_order::Kind;
 use jam_proto::wire::log::v1::{Caller, ChangeOrder, MoveRow, library_change};
@@ -121,7 +122,11 @@ impl Order for OrderService {
             }
             return Ok(Response::new(reply));
         }
-        Err(ApiError::Unavailable("the list keeps changing; try again".to_owned()).into())
+        Err(ApiError::phrased(
+            ErrorCode::Unavailable,
+            phrase!(list_changed, "the list keeps changing; try again"),
+        )
+        .into())
     }
 }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::phrase;
 use jam_proto::wire::peer::v1::approval_step::Kind;
 use jam_proto::wire::peer::v1::{Applicant, Approval, ApprovalStep};
 use tokio::time::Instant;
@@ -114,8 +115,9 @@ impl Table {
         }
 
         if approval.is_declined {
-            return Err(ApiError::Forbidden(
-                "the request was declined on the other device".to_owned(),
+            return Err(ApiError::phrased(
+                ErrorCode::Forbidden,
+                phrase!(code_declined, "the request was declined on the other device"),
             ));
         }
         Ok(approval.clone())
@@ -147,9 +149,14 @@ fn is_offer(key: &str) -> bool {
 pub fn parse_code(typed: &str) -> Result<String, ApiError> {
     let letters = typed.replace(|letter: char| !letter.is_alphanumeric(), "").to_ascii_uppercase();
     if letters.len() != CODE_LETTERS || !letters.bytes().all(|byte| ALPHABET.contains(&byte)) {
-        return Err(ApiError::Invalid(format!(
-            "a code has {CODE_LETTERS} letters, without vowels or digits; check it on the other device"
-        )));
+        return Err(ApiError::phrased(
+            ErrorCode::Invalid,
+            phrase!(
+                code_malformed,
+                "a code has {count} letters, without vowels or digits; check it on the other device",
+                count = CODE_LETTERS
+            ),
+        ));
     }
     Ok(with_hyphen(letters))
 }
@@ -160,8 +167,8 @@ fn with_hyphen(mut letters: String) -> String {
 }
 
 fn code_expired() -> ApiError {
-    let message = "this code has expired or was already used; get a new one".to_owned();
-    ApiError::Relayed { grpc: ErrorCode::InviteVoid.grpc(), code: ErrorCode::InviteVoid, message }
+    let message = phrase!(code_expired, "this code has expired or was already used; get a new one");
+    ApiError::phrased(ErrorCode::InviteVoid, message)
 }
 
 #[cfg(test)]

@@ -4,7 +4,9 @@
 use caseless::Caseless;
 use jam_engine::error::api_error::ApiError;
 use jam_proto::author::FORGOTTEN_NAME;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::check_user_name;
+use jam_proto::phrase;
 use jam_proto::wire::log::v1::Name;
 use unicode_normalization::UnicodeNormalization;
 use unicode_security::{GeneralSecurityProfile, RestrictionLevel, RestrictionLevelDetection};
@@ -19,16 +21,21 @@ pub fn parse(typed: &str) -> Result<Name, ApiError> {
     let shown = normalize(typed);
     check_user_name(&shown)?;
 
-    let invalid = |why: String| Err(ApiError::Invalid(why));
+    let invalid = |why| Err(ApiError::phrased(ErrorCode::Invalid, why));
     let letters: String = shown.chars().filter(|letter| *letter != ' ').map(common_han).collect();
     if let Some(odd) = letters.chars().find(|letter| !letter.identifier_allowed()) {
         let odd = odd.escape_debug();
-        return invalid(format!(
-            "a name can't contain emoji or other special characters (found '{odd}'); use letters, digits, spaces and - _ . '"
+        return invalid(phrase!(
+            name_characters,
+            "a name can't contain emoji or other special characters (found '{character}'); use letters, digits, spaces and - _ . '",
+            character = odd
         ));
     }
     if !letters.as_str().check_restriction_level(RestrictionLevel::HighlyRestrictive) {
-        return invalid("a name can't mix scripts, such as Latin and Cyrillic; use one".to_owned());
+        return invalid(phrase!(
+            name_scripts,
+            "a name can't mix scripts, such as Latin and Cyrillic; use one"
+        ));
     }
 
     let folded = fold(&shown);
@@ -37,7 +44,11 @@ pub fn parse(typed: &str) -> Result<Name, ApiError> {
     let mut skeletons = vec![skeleton(&folded), skeleton(&skeleton(&shown))];
     skeletons.dedup();
     if [FORGOTTEN_NAME, "the cluster"].iter().any(|own| skeletons.contains(&skeleton(own))) {
-        return invalid(format!("Jam uses the name '{shown}' itself; choose another one"));
+        return invalid(phrase!(
+            name_reserved,
+            "Jam uses the name '{name}' itself; choose another one",
+            name = shown
+        ));
     }
     Ok(Name { shown, folded, skeletons })
 }

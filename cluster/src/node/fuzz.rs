@@ -1,9 +1,10 @@
 //! Invariants of the node's private parsers, for any input. The fuzz targets call these checks.
 
-use jam_engine::error::api_error::ApiError;
-use jam_engine::error::phrase::{self, Kind, Phrase};
+use jam_api::calls::phrases::header;
+use jam_api::calls::phrases::stored::{self, Kind};
 use jam_features::library::catalog::{Query, check_rules};
 use jam_people::parse_code;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{BrowseRequest, SmartRules};
 use prost::Message;
 use serde_json::{Value, json};
@@ -27,7 +28,7 @@ pub fn list_query(bytes: &[u8]) {
             assert!(arrangement.rating_min <= RATING_MAX);
             assert!(arrangement.year_max == 0 || arrangement.year_min <= arrangement.year_max);
         }
-        Err(error) => assert!(matches!(error, ApiError::Invalid(_))),
+        Err(error) => assert_eq!(error.code(), ErrorCode::Invalid),
     }
 }
 
@@ -41,7 +42,7 @@ pub fn smart_rules(bytes: &[u8]) {
             assert!(rules.limit <= SONGS_MAX);
         }
         Err(error) => {
-            assert!(matches!(error, ApiError::Invalid(_)));
+            assert_eq!(error.code(), ErrorCode::Invalid);
             assert!(!error.to_string().contains(char::is_control));
         }
     }
@@ -54,23 +55,23 @@ pub fn device_code(typed: &str) {
             assert_eq!(code.replace(|letter: char| letter.is_ascii_uppercase(), "X"), "XXXX-XXXX");
             assert_eq!(parse_code(&code.to_ascii_lowercase()), Ok(code));
         }
-        Err(error) => assert!(matches!(error, ApiError::Invalid(_))),
+        Err(error) => assert_eq!(error.code(), ErrorCode::Invalid),
     }
 }
 
 /// A phrase holds only parts of its text, and a header carries it unchanged in printable ASCII.
 pub fn phrases(text: &str) {
-    let kinds =
-        [Kind::Message, Kind::Wait, Kind::Pick, Kind::Title, Kind::Likes, Kind::Radio, Kind::Name];
+    let kinds = [Kind::Message, Kind::Pick, Kind::Title, Kind::Likes, Kind::Radio, Kind::Name];
     for kind in kinds {
-        assert!(bytes_of_values(&json!(Phrase::of(kind, text)), text) <= text.len());
+        assert!(bytes_of_values(&json!(stored::phrase_of(kind, text)), text) <= text.len());
     }
 
-    let Some(header) = phrase::header(text) else { return };
+    let Some(phrase) = stored::find(Kind::Message, text) else { return };
+    let Some(header) = header(&phrase) else { return };
     assert!(header.len() <= PHRASE_HEADER_BYTES_MAX);
     assert!(header.as_bytes().iter().all(|byte| (b' '..=b'~').contains(byte)));
     let carried: Value = serde_json::from_slice(header.as_bytes()).expect("a header is JSON");
-    assert_eq!(carried, json!(Phrase::find(Kind::Message, text)));
+    assert_eq!(carried, json!(phrase));
 }
 
 /// Sums the values of a phrase and of those within it, and checks that `text` has each.

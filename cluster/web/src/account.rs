@@ -6,9 +6,9 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::Extensions;
+use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
-use jam_engine::error::http_error::HttpError;
-use jam_engine::error::phrase::{Kind, Phrase};
+use jam_api::calls::phrases::stored::{self, Kind};
 use jam_proto::wire::v1::accounts_server::Accounts;
 use jam_proto::wire::v1::forget_request::Who;
 use jam_proto::wire::v1::{self as wire, Done, purpose};
@@ -124,7 +124,7 @@ fn me(me: &wire::MeReply) -> Value {
         json!({
             "id": hex::encode(&device.id),
             "name": device.name,
-            "name_phrase": Phrase::find(Kind::Name, &device.name),
+            "name_phrase": stored::find(Kind::Name, &device.name),
             "seen_unix": device.seen_unix,
             "is_this": device.is_this,
         })

@@ -7,15 +7,17 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::{Extensions, HeaderMap};
+use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
+use jam_api::calls::phrases::stored;
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
-use jam_engine::error::phrase::{self, Phrase};
 use jam_people::Directory;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::PersonId;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Purpose, Role};
+use jam_proto::phrase;
 use jam_proto::wire::log::v1::{Admit, people_change};
 use jam_proto::wire::peer::v1::approval_step::Kind;
 use jam_proto::wire::peer::v1::{Applicant, ApprovalStep};
@@ -116,8 +118,11 @@ pub async fn approval(
         let confirmed = entry.applicant.as_ref().filter(|applicant| {
             applicant.name == name && entry.code == code && applicant.is_wall == wall.is_some()
         });
-        let mismatch = "the confirmation does not match the device that is waiting; start again";
-        let applicant = confirmed.ok_or_else(|| ApiError::Invalid(mismatch.to_owned()))?;
+        let mismatch = phrase!(
+            code_mismatch,
+            "the confirmation does not match the device that is waiting; start again"
+        );
+        let applicant = confirmed.ok_or_else(|| ApiError::phrased(ErrorCode::Invalid, mismatch))?;
 
         if let Some(wall) = wall {
             let path = wall_path(directory, &wall)?;
@@ -132,7 +137,7 @@ pub async fn approval(
             "name": applicant.name,
             // The page sends `name` back, and shows this in its own language.
             "label": applicant.name,
-            "label_phrase": Phrase::find(phrase::Kind::Name, &applicant.name),
+            "label_phrase": stored::find(stored::Kind::Name, &applicant.name),
             "code": entry.code,
             "is_wall": applicant.is_wall,
             "address": applicant.address,

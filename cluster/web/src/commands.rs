@@ -1,9 +1,8 @@
 //! A page's commands, on their way into the `Rooms` service.
 
+use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::call;
 use jam_api::services::rooms::RoomsService;
-use jam_engine::error::http_error::HttpError;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::command::Kind;
 use jam_proto::wire::v1::rooms_server::Rooms;
@@ -160,8 +159,8 @@ impl Ask {
         };
         let is_traced = false;
         let reply = rooms.apply(&visitor.admitted.who, request, is_traced).await?;
-        if let Some(wire::Rejection { code, message, .. }) = reply.rejection {
-            return Err(HttpError { code: ErrorCode::from(code.as_str()), message, wait_ms: None });
+        if let Some(rejection) = reply.rejection {
+            return Err(rejection.into());
         }
 
         let entry = (reply.entry > 0).then_some(reply.entry);

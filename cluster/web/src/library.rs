@@ -7,11 +7,11 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::{Extensions, HeaderMap, header};
+use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
+use jam_api::calls::phrases::stored::{self, Kind};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
-use jam_engine::error::phrase::{Kind, Phrase};
 use jam_features::library::catalog::extras::known_to;
 use jam_people::Requester;
 use jam_proto::ids::{PersonId, RoomCode, TrackId};
@@ -54,7 +54,7 @@ pub async fn rooms(
             json!({
                 "room": code.to_string(),
                 "name": room.name(),
-                "name_phrase": Phrase::find(Kind::Name, room.name()),
+                "name_phrase": stored::find(Kind::Name, room.name()),
                 "owner": room.owner().map(Person::from),
                 "personal": room.settings().is_on(Switch::Personal),
                 "playing": room.is_sounding() && playing.has_sound(),

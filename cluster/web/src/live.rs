@@ -1,7 +1,8 @@
 //! A room's live sound as a page sees it.
 
-use jam_engine::error::phrase::{Kind, Phrase};
+use jam_api::calls::phrases::stored::{self, Kind};
 use jam_proto::live::{Hold, Live};
+use jam_proto::phrase::Phrase;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::FailedLive;
 use serde::Serialize;
@@ -48,7 +49,7 @@ impl From<&Live> for LiveView {
 impl From<&FailedLive> for LiveFailure {
     fn from(failed: &FailedLive) -> Self {
         let at_ns = SharedTime(failed.at).as_nanos();
-        let problem_phrase = Phrase::of(Kind::Message, &failed.problem);
+        let problem_phrase = stored::phrase_of(Kind::Message, &failed.problem);
         Self { name: failed.name.clone(), problem: failed.problem.clone(), problem_phrase, at_ns }
     }
 }

@@ -6,12 +6,14 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::{Extensions, HeaderMap};
+use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
 use jam_people::Directory;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::people::{Actor, Denial, Person};
+use jam_proto::phrase;
 use jam_proto::wire::log::v1::people_change::Kind;
 use jam_proto::wire::v1::accounts_server::Accounts;
 use jam_proto::wire::v1::{Done, SetPasswordRequest};
@@ -127,12 +129,15 @@ fn describe(web: &Web, person: &Person, asks_password: bool) -> Value {
 fn explain(error: ApiError) -> ApiError {
     let why = match error {
         ApiError::Denied(Denial::NameTaken) => {
-            "another account is linked to this login; unlink or delete that account first"
+            phrase!(
+                linked_elsewhere,
+                "another account is linked to this login; unlink or delete that account first"
+            )
         }
         ApiError::Denied(Denial::WrongPassword) => {
-            "set a password first, or you could not log in again"
+            phrase!(password_first, "set a password first, or you could not log in again")
         }
         other => return other,
     };
-    ApiError::Forbidden(why.to_owned())
+    ApiError::phrased(ErrorCode::Forbidden, why)
 }

@@ -1,9 +1,9 @@
 //! Parts of the messages on a page's sockets. The room itself is in `view`.
 
-use jam_engine::error::http_error::HttpError;
-use jam_engine::error::phrase::{Kind, Phrase};
+use jam_api::calls::http_error::HttpError;
 use jam_proto::author::Author;
 use jam_proto::error_code::ErrorKind;
+use jam_proto::phrase::Phrase;
 use serde::Serialize;
 
 /// A person, as a room names them.
@@ -32,13 +32,14 @@ pub struct Failure {
 }
 
 impl From<HttpError> for Failure {
-    fn from(HttpError { code, message, wait_ms }: HttpError) -> Self {
+    fn from(error: HttpError) -> Self {
+        let phrase = error.phrase();
+        let HttpError { code, message, wait_ms } = error;
         let outcome = match code.kind() {
             ErrorKind::Refused => "refused",
             ErrorKind::Retryable => "later",
             ErrorKind::Unknown => "unknown",
         };
-        let phrase = Phrase::find(Kind::Message, &message);
         Self { code: code.to_string(), message, outcome, wait_ms, phrase }
     }
 }

@@ -6,12 +6,12 @@ use axum::response::Response;
 use axum::routing::post;
 use bytes::Bytes;
 use http::Extensions;
+use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
 use jam_api::calls::paths;
+use jam_api::calls::phrases::stored::{self, Kind};
 use jam_api::calls::routes::HttpRoutes;
 use jam_api::services::cluster::ClusterService;
-use jam_engine::error::http_error::HttpError;
-use jam_engine::error::phrase::{Kind, Phrase};
 use jam_proto::place;
 use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::{
@@ -35,8 +35,9 @@ pub fn router(cluster: ClusterService) -> HttpRoutes<()> {
 }
 
 async fn failover(State(cluster): State<ClusterService>) -> Response {
-    let reply = cluster.rebalancer().survival().await;
-    let machines = reply.machines.iter().map(|machine| {
+    let survival = cluster.rebalancer().survival().await;
+    let reply = &survival.reply;
+    let machines = reply.machines.iter().zip(&survival.waits_for).map(|(machine, waits_for)| {
         json!({
             "node": machine.node,
             "name": machine.name,
@@ -44,15 +45,14 @@ async fn failover(State(cluster): State<ClusterService>) -> Response {
             "is_hosts": machine.is_hosts,
             "survives_loss": machine.survives_loss,
             "waits_for": machine.waits_for,
-            "waits_for_phrase": Phrase::of(Kind::Wait, &machine.waits_for),
+            "waits_for_phrase": waits_for,
         })
     });
 
-    let overview = reply.overview.iter().map(|sentence| Phrase::of(Kind::Wait, sentence));
     respond(&json!({
         "machines": Value::from_iter(machines),
         "overview": reply.overview,
-        "overview_phrase": overview.collect::<Vec<_>>(),
+        "overview_phrase": survival.overview,
         "has_quorum": reply.has_quorum,
     }))
 }
@@ -75,7 +75,7 @@ async fn status(
     Ok(respond(&json!({
         "nodes": Value::from_iter(nodes),
         "split_warning": status.split_warning,
-        "split_warning_phrase": Phrase::of(Kind::Message, &status.split_warning),
+        "split_warning_phrase": stored::phrase_of(Kind::Message, &status.split_warning),
     })))
 }
 

@@ -9,13 +9,15 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::{Extensions, HeaderMap, header};
+use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
 use jam_api::config::oidc::Oidc;
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
 use jam_oidc::{Attempt, Error};
+use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Denial;
+use jam_proto::phrase;
 use jam_proto::wire::log::v1::{Admit, Identity};
 use serde::Deserialize;
 use serde_json::json;
@@ -124,22 +126,31 @@ fn report(web: &Web, error: &Error) -> ApiError {
     if web.oidc_log_limit.allows(Instant::now()) {
         tracing::warn!(?error, "a login through the OpenID Connect provider failed");
     }
-    let what = match error {
-        Error::Rejected(_) => "this login could not be verified; start again",
-        _ => "the login provider is unavailable; try again later",
+    let advice = "or ask an operator to check the server's log";
+    let why = match error {
+        Error::Rejected(_) => {
+            phrase!(not_verified, "this login could not be verified; start again, {advice}")
+        }
+        _ => phrase!(provider_down, "the login provider is unavailable; try again later, {advice}"),
     };
-    ApiError::Forbidden(format!("{what}, or ask an operator to check the server's log"))
+    ApiError::phrased(ErrorCode::Forbidden, why)
 }
 
 fn explain_refusal(error: ApiError) -> ApiError {
     let why = match error {
         ApiError::Denied(Denial::NeedsInvite) => {
-            "no account here is linked to this login; log in with your password or ask for an invitation, then link it on the account page"
+            phrase!(
+                not_linked,
+                "no account here is linked to this login; log in with your password or ask for an invitation, then link it on the account page"
+            )
         }
         ApiError::Denied(Denial::WrongPassword) => {
-            "this account is locked because its machine was removed; ask an operator for a reset link"
+            phrase!(
+                login_locked,
+                "this account is locked because its machine was removed; ask an operator for a reset link"
+            )
         }
         other => return other,
     };
-    ApiError::Forbidden(why.to_owned())
+    ApiError::phrased(ErrorCode::Forbidden, why)
 }

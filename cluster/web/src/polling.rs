@@ -12,13 +12,15 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use http::{Extensions, header};
+use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{encode, parse};
 use jam_api::server::{RemoteAddress, Tasks};
 use jam_api::services::admission::PendingAdmission;
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
 use jam_engine::net::send_budget::Line;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::PersonId;
+use jam_proto::phrase;
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::timeout;
@@ -168,8 +170,9 @@ impl Mailboxes {
 
         let own = entries.values().filter(|it| it.person.is_some() && it.person == entry.person);
         if own.count() >= SOCKETS_PER_PERSON_MAX {
-            let why = "you have too many pages open at this node; close some";
-            return Err(ApiError::Unavailable(why.to_owned()));
+            let why =
+                phrase!(too_many_pages, "you have too many pages open at this node; close some");
+            return Err(ApiError::phrased(ErrorCode::Unavailable, why));
         }
 
         let id: SocketId = rand::random();

@@ -6,11 +6,10 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::Extensions;
+use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
 use jam_people::Requester;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::ids::RoomCode;
 use jam_proto::playing::listed;
@@ -81,9 +80,7 @@ pub async fn create(
 
     let is_traced = false;
     match web.rooms.apply(&Requester::of(&extensions), request, is_traced).await?.rejection {
-        Some(wire::Rejection { code, message, .. }) => {
-            Err(HttpError { code: ErrorCode::from(code.as_str()), message, wait_ms: None })
-        }
+        Some(rejection) => Err(rejection.into()),
         None => Ok(respond(&json!({"room": room}))),
     }
 }

@@ -15,15 +15,17 @@ use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use http::{Extensions, StatusCode};
+use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{VERSION, encode, parse};
 use jam_api::server::{RemoteAddress, Tasks};
 use jam_api::services::admission::{Admitted, PendingAdmission};
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
 use jam_engine::group::drain;
 use jam_engine::net::send_budget::Line;
 use jam_proto::author::Author;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, check_user_name};
+use jam_proto::phrase;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::time::timeout;
@@ -62,9 +64,11 @@ impl Visitor {
     ) -> Result<Self, ApiError> {
         let First::Hello { version, token, room, user, changes } = parse(&hello)?;
         if version != VERSION {
-            let other =
-                format!("this node speaks version {VERSION} of the web API; load the page again");
-            return Err(ApiError::Invalid(other));
+            let other = phrase!(
+                other_version,
+                "this node speaks version {VERSION} of the web API; load the page again"
+            );
+            return Err(ApiError::phrased(ErrorCode::Invalid, other));
         }
 
         let admitted = admission.authenticate(&token)?;

@@ -7,9 +7,10 @@ mod you;
 
 use std::collections::BTreeMap;
 
-use jam_engine::error::phrase::{Kind, Phrase};
-use jam_features::library::rows::{list_title, shown_id};
+use jam_api::calls::phrases::stored::{self, Kind};
+use jam_features::library::rows::{is_named, list_title, shown_id};
 use jam_proto::event::{Entry, Repeat};
+use jam_proto::phrase::Phrase;
 use jam_proto::playing::Playing;
 use jam_proto::room::{self, LastAction, Room};
 use jam_proto::shard::Shard;
@@ -95,9 +96,10 @@ impl ListView {
 
         let list = order.list()?;
         let title = list_title(shard, room.code(), list);
+        let kind = if is_named(&list.plan.selection) { Kind::Likes } else { Kind::Title };
         Some(Self {
             id: shown_id(&list.plan.selection),
-            title_phrase: Phrase::find(Kind::Title, &title),
+            title_phrase: stored::find(kind, &title),
             title,
             shuffle: list.seed != 0,
             entries: own.map(|entry| entry.id.0).collect(),
@@ -161,7 +163,7 @@ impl RoomView {
             revision: room.revision().0,
             stamp_ns: stamp.map(SharedTime::as_nanos),
             name: room.name().to_owned(),
-            name_phrase: Phrase::find(Kind::Name, room.name()),
+            name_phrase: stored::find(Kind::Name, room.name()),
             spans: Spans::of(shard, room, now),
             entries: entries.iter().map(|entry| EntryView::of(shard, room, entry)).collect(),
             entries_total: room.queue_len_at(at),
@@ -217,7 +219,7 @@ impl EntryView {
             has_cover: cover.is_some(),
             added_by: (&entry.added_by).into(),
             note: note.map(str::to_owned),
-            note_phrase: note.and_then(|note| Phrase::of_note(note, &entry.added_by.to_string())),
+            note_phrase: note.and_then(|note| stored::of_note(note, &entry.added_by.to_string())),
         }
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::{Item, Regions, SourceId};
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
+use crate::phrase;
 
 /// The rules that keep a viewer from some songs of the sources that they have access to. The
 /// default restricts nothing.
@@ -65,21 +66,31 @@ impl Restriction<'_> {
     /// The rejection that explains why the song with this title is not available.
     pub fn refuse(&self, title: &str) -> Rejection {
         let reason = match self {
-            Self::Explicit => "is tagged explicit, and this room excludes explicit songs; \
-                               choose another song, or ask the room's owner"
-                .to_owned(),
-            Self::Account { allowed, region } => format!(
-                "is not available in your region ({region}), only in {allowed}; choose another song"
+            Self::Explicit => phrase!(
+                explicit,
+                "'{title}' is tagged explicit, and this room excludes explicit songs; \
+                 choose another song, or ask the room's owner"
             ),
-            Self::Room { allowed, region } => format!(
-                "is not available in this room's region ({region}), only in {allowed}; choose another song"
+            Self::Account { allowed, region } => phrase!(
+                own_region,
+                "'{title}' is not available in your region ({region}), only in {regions}; choose another song",
+                region,
+                regions = allowed
             ),
-            Self::NoRegion { allowed } => format!(
-                "is available only in {allowed}, and you have no region; \
-                 an operator can give your account or the room one with `jam region`"
+            Self::Room { allowed, region } => phrase!(
+                room_region,
+                "'{title}' is not available in this room's region ({region}), only in {regions}; choose another song",
+                region,
+                regions = allowed
+            ),
+            Self::NoRegion { allowed } => phrase!(
+                no_region,
+                "'{title}' is available only in {regions}, and you have no region; \
+                 an operator can give your account or the room one with `jam region`",
+                regions = allowed
             ),
         };
 
-        Rejection::other(ErrorCode::Restricted, format!("'{title}' {reason}"))
+        Rejection::phrased(ErrorCode::Restricted, reason)
     }
 }

@@ -13,6 +13,7 @@ use crate::author::Author;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::library::{ItemId, Selection, shuffle_rank};
+use crate::phrase;
 use crate::wire::log::v1::{Excerpt, ListMove, ListPlan};
 
 /// Songs after the position in an excerpt. It is more than are ever queued, with a margin for skips
@@ -340,8 +341,11 @@ impl List {
     pub(crate) fn move_before(&mut self, key: u32, before: u32) -> Result<(), Rejection> {
         expect_fewer(self.moves.len(), MOVES_MAX, "moved in")?;
         if key == self.position {
-            let message = "the list goes on from this song, so it stays; move the others";
-            return Err(Rejection::other(ErrorCode::Invalid, message));
+            let message = phrase!(
+                list_anchor,
+                "the list goes on from this song, so it stays; move the others"
+            );
+            return Err(Rejection::phrased(ErrorCode::Invalid, message));
         }
 
         // A song that goes ahead of one in the next pass belongs to that pass.
@@ -405,7 +409,9 @@ fn expect_fewer(count: usize, limit: usize, done: &str) -> Result<(), Rejection>
     if count < limit {
         return Ok(());
     }
-    let message =
-        format!("{limit} songs can be {done} a playing list; save it as a playlist, and edit that");
-    Err(Rejection::other(ErrorCode::Limit, message))
+    let message = phrase!(
+        list_edits,
+        "{limit} songs can be {done} a playing list; save it as a playlist, and edit that"
+    );
+    Err(Rejection::phrased(ErrorCode::Limit, message))
 }

@@ -10,6 +10,7 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{DeviceId, PersonId, check_text};
 use crate::limits::USER_NAME_BYTES_MAX;
+use crate::phrase;
 use crate::wire::log::v1::StoredAppPassword;
 
 /// App passwords of one account. A login by token is compared with each of them.
@@ -124,9 +125,11 @@ impl People {
         let new = AppPassword::from_wire(new)?;
         let own = self.app_passwords_of(person);
         if own.iter().any(|old| old.name == new.name) || self.of_device(new.id).is_some() {
-            let message =
-                "you already have an app password of this name; revoke it, or choose another name";
-            return Err(Rejection::other(ErrorCode::NameTaken, message));
+            let message = phrase!(
+                app_password_name,
+                "you already have an app password of this name; revoke it, or choose another name"
+            );
+            return Err(Rejection::phrased(ErrorCode::NameTaken, message));
         }
         if own.len() >= APP_PASSWORDS_MAX {
             return Err(Denial::Full("app passwords", APP_PASSWORDS_MAX).into());

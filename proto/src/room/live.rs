@@ -11,6 +11,7 @@ use crate::event::EventKind;
 use crate::ids::EntryId;
 use crate::level::FeatureLevel;
 use crate::live::{Change, Hold, Kind, Live};
+use crate::phrase;
 use crate::time::SharedTime;
 
 impl Room {
@@ -93,12 +94,18 @@ impl Room {
             Command::Vote { .. } => Err(Rejection::NotCurrent { current: Some(live.stream) }),
 
             Command::Back { .. } => {
-                let message = "live sound has no previous song; skip it to return to the queue";
-                Err(Rejection::other(ErrorCode::Invalid, message))
+                let message = phrase!(
+                    live_no_previous,
+                    "live sound has no previous song; skip it to return to the queue"
+                );
+                Err(Rejection::phrased(ErrorCode::Invalid, message))
             }
             _ => {
-                let message = "live sound has no positions; skip it to return to the queue";
-                Err(Rejection::other(ErrorCode::Invalid, message))
+                let message = phrase!(
+                    live_no_positions,
+                    "live sound has no positions; skip it to return to the queue"
+                );
+                Err(Rejection::phrased(ErrorCode::Invalid, message))
             }
         }
     }

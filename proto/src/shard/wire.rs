@@ -255,7 +255,13 @@ impl Session {
             };
             stored.number = last.number;
             stored.payload = payload.encode_to_vec();
-            stored.reply = last.reply.to_wire().encode_to_vec();
+
+            // The stored state must be the same on nodes whose release has no phrases.
+            let mut reply = last.reply.to_wire();
+            if let Some(rejection) = &mut reply.rejection {
+                rejection.phrase.clear();
+            }
+            stored.reply = reply.encode_to_vec();
         }
         stored
     }

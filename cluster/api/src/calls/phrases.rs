@@ -1,10 +1,37 @@
-//! The fields of JSON replies that hold the node's English, which the web app words itself.
+//! Puts phrases into HTTP responses, so that the web app can word the node's English itself.
+
+pub mod stored;
 
 use bytes::Bytes;
-use jam_engine::error::phrase::{Kind, annotate};
-use serde_json::Value;
+use http::HeaderValue;
+use jam_features::library::rows::is_named;
+use jam_proto::library::Selection;
+use jam_proto::phrase::Phrase;
+use serde_json::{Value, json};
 
+use self::stored::Kind;
 use super::json::encode;
+
+/// The response header that holds the phrase of an error, as JSON.
+pub const HEADER: &str = "jam-phrase";
+/// Proxies reject responses with some 4 KiB of headers.
+const HEADER_BYTES_MAX: usize = 1500;
+
+/// The value of [`HEADER`].
+pub fn header(phrase: &Phrase) -> Option<HeaderValue> {
+    let mut ascii = String::new();
+    for unit in json!(phrase).to_string().encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(byte @ b' '..=b'~') => ascii.push(char::from(byte)),
+            _ => ascii.push_str(&format!("\\u{unit:04x}")),
+        }
+    }
+
+    if ascii.len() > HEADER_BYTES_MAX {
+        return None;
+    }
+    HeaderValue::from_str(&ascii).ok()
+}
 
 /// Adds the phrases to the encoded reply of the call at `route`.
 pub(super) fn add_phrases(route: &str, encoded: Bytes) -> Bytes {
@@ -20,6 +47,46 @@ pub(super) fn add_phrases(route: &str, encoded: Bytes) -> Bytes {
     encode(&reply)
 }
 
+/// Adds `FIELD_phrase` beside each text at `path` that has a phrase. A path is the names of fields
+/// joined by dots, and passes through arrays.
+fn annotate(reply: &mut Value, path: &str, kind: Kind) {
+    if let Value::Array(items) = reply {
+        for item in items {
+            annotate(item, path, kind);
+        }
+        return;
+    }
+    if let Some((field, rest)) = path.split_once('.') {
+        if let Some(inner) = reply.get_mut(field) {
+            annotate(inner, rest, kind);
+        }
+        return;
+    }
+
+    let Some(text) = reply.get(path).and_then(Value::as_str) else { return };
+    let phrase = match path {
+        "note" => stored::of_note(text, reply["by"].as_str().unwrap_or_default()),
+        _ if holds_name(reply, path, kind) => stored::find(Kind::Likes, text),
+        _ => stored::phrase_of(kind, text),
+    };
+    if let Some(phrase) = phrase {
+        reply[format!("{path}_phrase")] = json!(phrase);
+    }
+}
+
+/// Whether a field holds the name of a playlist, an album or the like.
+fn holds_name(object: &Value, field: &str, kind: Kind) -> bool {
+    match (field, object["id"].as_str()) {
+        ("title", Some(id)) => kind == Kind::Title && is_named(id),
+        ("list_title", _) => object["list"]
+            .as_str()
+            .and_then(Selection::parse)
+            .is_some_and(|list| list != Selection::Library),
+        _ => object[format!("{field}_is_name")].as_bool() == Some(true),
+    }
+}
+
+/// The fields of a call's reply that hold stored English.
 fn fields_of(route: &str) -> &'static [(&'static str, Kind)] {
     let call = route.strip_prefix("/web/api/").and_then(|call| call.split_once('/'));
     match call.unwrap_or_default() {
@@ -61,5 +128,66 @@ fn fields_of(route: &str) -> &'static [(&'static str, Kind)] {
         ("Speakers", "PersonalRoom") => &[("name", Kind::Name)],
         ("Stations", "Save") => &[("warning", Kind::Message)],
         _ => &[],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn annotated(call: &str, reply: &Value) -> Value {
+        let encoded = add_phrases(&format!("/web/api/{call}"), encode(reply));
+        serde_json::from_slice(&encoded).expect("JSON")
+    }
+
+    #[test]
+    fn a_playlist_with_the_title_of_a_mix_has_no_phrase() {
+        let title = "New arrivals";
+        let order = json!({
+            "list": {"id": "", "title": title},
+            "rows": [{"group_title": title, "group_title_is_name": true}],
+            "played": [{"list": title, "list_is_name": true}],
+            "radio": title,
+            "radio_is_name": true,
+        });
+        assert_eq!(annotated("Order/Show", &order), order);
+
+        let queued = json!({
+            "title": title,
+            "title_is_name": true,
+            "replaced": "Kitchen radio",
+            "replaced_is_name": true,
+        });
+        assert_eq!(annotated("Library/Queue", &queued), queued);
+
+        let mix = json!({"list": {"id": "mix-0000000000000001", "title": title}});
+        assert_eq!(annotated("Order/Show", &mix)["list"]["title_phrase"]["id"], "new_arrivals");
+    }
+
+    #[test]
+    fn only_the_notes_of_picks_are_annotated() {
+        let mut reply = json!({"current": null, "rows": [
+            {"by": "radio", "note": "More Funk, for the people here"},
+            {"by": "Ann", "note": "More cowbell"},
+        ]});
+        annotate(&mut reply, "current.note", Kind::Pick);
+        annotate(&mut reply, "rows.note", Kind::Pick);
+
+        let phrase = json!({"id": "pick_genre_people", "values": {"genre": "Funk"}});
+        let expected = json!({"current": null, "rows": [
+            {"by": "radio", "note": "More Funk, for the people here", "note_phrase": phrase},
+            {"by": "Ann", "note": "More cowbell"},
+        ]});
+        assert_eq!(reply, expected);
+    }
+
+    #[test]
+    fn a_header_carries_any_name() {
+        let phrase = Phrase::new("not_playlist_owner").with("name", &"Zoë 🎵");
+        let header = header(&phrase).expect("a short phrase");
+        assert!(header.as_bytes().is_ascii());
+
+        let phrase: Value = serde_json::from_slice(header.as_bytes()).expect("JSON");
+        assert_eq!(phrase["values"]["name"], "Zoë 🎵");
     }
 }

@@ -10,7 +10,6 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::{Extensions, HeaderMap};
-use jam_engine::error::http_error::HttpError;
 use jam_features::JsonCall;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use serde::Serialize;
@@ -19,6 +18,7 @@ use tonic::service::RoutesBuilder;
 use tonic::{Request, Status};
 
 use super::gzip;
+use super::http_error::HttpError;
 use super::json::{call, encode, parse, respond_encoded};
 use super::paths::Route;
 use super::phrases::add_phrases;

@@ -14,6 +14,7 @@ use jam_proto::ids::{InviteId, TrackId};
 use jam_proto::level::FeatureLevel;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Denial, Invite, Person, Purpose};
+use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::people_change::Kind;
 use jam_proto::wire::v1::accounts_server::Accounts;
@@ -71,8 +72,11 @@ impl Accounts for AccountsService {
         let person =
             self.directory.group.read(own_account).ok_or(ApiError::from(Denial::LoggedOut))?;
         if person.password.is_empty() {
-            let message = "this account has no password yet; set one on the web app's account page";
-            return Err(ErrorCode::WrongPassword.status(message));
+            let message = phrase!(
+                no_password,
+                "this account has no password yet; set one on the web app's account page"
+            );
+            return Err(ApiError::phrased(ErrorCode::WrongPassword, message).into());
         }
 
         match self.directory.check_password(&person.name.folded, &request.old, from).await {

@@ -18,8 +18,6 @@ use axum::response::{IntoResponse, Response};
 use futures_util::FutureExt;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
-use jam_engine::error::phrase;
 use jam_engine::net::credential::{CERTIFIED_PLACE_KEY, LogLimit, PEER_TOKEN_KEY, PeerTokens};
 use jam_engine::net::peers::FORWARDED_KEY;
 use jam_engine::task::request::RequestIds;
@@ -41,6 +39,8 @@ use self::rules::{PeerRule, PeerToken, RequestFacts, authorize};
 use self::token::Token;
 use super::access_log;
 use super::grpc_timeout;
+use crate::calls::http_error::HttpError;
+use crate::calls::phrases::{self, stored};
 use crate::calls::{Call, Rights};
 use crate::config::origins::{self, HostNames, WebOrigins, has_grpc_content};
 use crate::config::{Access, Exceptions, legacy};
@@ -432,8 +432,9 @@ fn connection_limit_error() -> ApiError {
 fn text_response(status: StatusCode, message: &str) -> Response {
     let mut response = Response::new(Body::from(format!("{message}\n")));
     *response.status_mut() = status;
-    if let Some(value) = phrase::header(message) {
-        response.headers_mut().insert(phrase::HEADER, value);
+    let phrase = stored::find(stored::Kind::Message, message);
+    if let Some(value) = phrase.as_ref().and_then(phrases::header) {
+        response.headers_mut().insert(phrases::HEADER, value);
     }
     if status == StatusCode::METHOD_NOT_ALLOWED {
         // Only the services refuse a method here.

@@ -50,7 +50,7 @@ impl Failover for FailoverService {
         &self,
         _: Request<ShowFailoverRequest>,
     ) -> Result<Response<ShowFailoverReply>, Status> {
-        Ok(Response::new(self.rebalancer.survival().await))
+        Ok(Response::new(self.rebalancer.survival().await.reply))
     }
 
     async fn leave(

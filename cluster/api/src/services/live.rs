@@ -7,11 +7,11 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use http::{Extensions, header};
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
 use jam_features::live::relay::Relay;
 use jam_people::Requester;
 use jam_proto::wire::v1::FetchChunksRequest;
 
+use crate::calls::http_error::HttpError;
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
 

@@ -7,21 +7,23 @@ use axum::routing::post;
 use bytes::Bytes;
 use http::{Extensions, StatusCode};
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
 use jam_engine::task::on_runtime::in_own_task;
 use jam_features::changes::browsing_viewer;
 use jam_features::library::sources::lyrics_to_wire;
 use jam_people::Requester;
 use jam_proto::command::Rejection;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::library::{ATTACHED_LYRICS, Selection};
 use jam_proto::people::Denial;
+use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::lyrics_server::Lyrics;
 use jam_proto::wire::v1::{AttachLyricsRequest, LyricsRequest, SongLyrics, Track};
 use tonic::{Request, Response, Status};
 
 use super::sources::SourcesService;
+use crate::calls::http_error::HttpError;
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
 
@@ -107,9 +109,11 @@ impl SourcesService {
             if stored == lyrics {
                 return Ok(lyrics);
             }
-            let message =
-                "only the account that uploaded a song, or an operator, may change its lyrics";
-            return Err(ApiError::Forbidden(message.to_owned()));
+            let message = phrase!(
+                not_uploader,
+                "only the account that uploaded a song, or an operator, may change its lyrics"
+            );
+            return Err(ApiError::phrased(ErrorCode::Forbidden, message));
         }
 
         self.sources.store_lyrics(id, ATTACHED_LYRICS, &lyrics).await?;

@@ -11,17 +11,19 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use http::{Extensions, HeaderMap, Uri, header};
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
 use jam_engine::task::on_runtime::in_own_task;
 use jam_features::library::catalog::CatalogService;
 use jam_features::playlists::PlaylistService;
 use jam_features::playlists::files::{ImportFile, PlaylistFiles};
+use jam_proto::error_code::ErrorCode;
 use jam_proto::limits::REQUEST_BYTES_MAX;
+use jam_proto::phrase;
 use percent_encoding::percent_decode;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::admission::token::{bearer, presented};
+use crate::calls::http_error::HttpError;
 use crate::calls::json::{parse, respond};
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
@@ -74,8 +76,9 @@ async fn import(
     expect_size(length.and_then(|length| length.parse().ok()).unwrap_or(0))?;
 
     let Ok(Ok(turn)) = timeout(TURN_TIMEOUT, services.turns.clone().acquire_owned()).await else {
-        let message = "this node is busy with other imports; try again in a minute";
-        return Err(ApiError::Unavailable(message.to_owned()).into());
+        let message =
+            phrase!(imports_busy, "this node is busy with other imports; try again in a minute");
+        return Err(ApiError::phrased(ErrorCode::Unavailable, message).into());
     };
     let bytes = timeout(RECEIVE_TIMEOUT, receive(body)).await;
     let bytes = bytes.map_err(|_| too_slow("sending it", RECEIVE_TIMEOUT))??;

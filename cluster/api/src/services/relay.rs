@@ -10,7 +10,6 @@ use futures_util::StreamExt;
 use http::request::Parts;
 use http::{Method, StatusCode, header};
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
 use jam_engine::net::prefix::RemoteAddress;
 use jam_engine::net::send_budget::Lines;
 use jam_features::changes::{Changes, viewer};
@@ -23,6 +22,7 @@ use jam_proto::wire::log::v1::ItemDetails;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::http::{Range, parse_range};
+use crate::calls::http_error::HttpError;
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
 

@@ -7,7 +7,6 @@ use axum::response::IntoResponse;
 use axum::routing::get;
 use http::{Extensions, HeaderMap, StatusCode, Uri, header};
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
 use jam_engine::task::on_runtime::in_own_task;
 use jam_features::changes::{Changes, browsing_viewer, viewer};
 use jam_features::library::sources::{Sources, folder_change, summarize};
@@ -28,6 +27,7 @@ use jam_proto::wire::v1::{
 };
 use tonic::{Request, Response, Status};
 
+use crate::calls::http_error::HttpError;
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
 

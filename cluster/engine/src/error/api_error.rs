@@ -7,6 +7,7 @@ use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::{InvalidName, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::people::Denial;
+use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::shard::Outcome;
 use tonic::{Code, Status};
 
@@ -150,6 +151,26 @@ impl ApiError {
         Self::Internal(format!("the log answered with {outcome:?}, which is a bug"))
     }
 
+    /// An error that the web app words itself.
+    #[doc(hidden)]
+    pub fn phrased(code: ErrorCode, message: Phrased) -> Self {
+        Rejection::phrased(code, message).into()
+    }
+
+    /// The code, with the phrase of the message if it has one.
+    #[doc(hidden)]
+    pub fn phrased_code(&self) -> ErrorCode {
+        self.code().with_phrase(match self {
+            Self::Denied(denial) => denial.phrase(),
+            Self::Relayed { code, .. } => code.phrase(),
+            Self::SessionsFull(_) => Some(Phrase::new("server_limit")),
+            Self::LevelNeeded { command, .. } => {
+                Some(Phrase::new(&format!("{command}_needs_level")))
+            }
+            _ => None,
+        })
+    }
+
     /// Returns whether the request may have been applied, and whether a retry may help.
     pub fn kind(&self) -> ErrorKind {
         self.code().kind()
@@ -192,14 +213,14 @@ impl ApiError {
             Self::SlowWatcher => ErrorCode::SlowWatcher,
             Self::Behind(_) => ErrorCode::Behind,
             Self::Internal(_) => ErrorCode::Internal,
-            Self::Relayed { code, .. } => code.clone(),
+            Self::Relayed { code, .. } => code.with_phrase(None),
         }
     }
 }
 
 impl From<ApiError> for Status {
     fn from(refusal: ApiError) -> Self {
-        let code = refusal.code();
+        let code = refusal.phrased_code();
         let grpc = match refusal {
             ApiError::Relayed { grpc, .. } => grpc,
             _ => code.grpc(),
@@ -214,7 +235,7 @@ impl From<ApiError> for Status {
 
 impl From<Rejection> for ApiError {
     fn from(rejection: Rejection) -> Self {
-        let code = rejection.code();
+        let code = rejection.code().with_phrase(rejection.phrase());
         let grpc = Some(code.grpc()).filter(|grpc| *grpc != Code::Unknown);
         Self::Relayed {
             grpc: grpc.unwrap_or(Code::FailedPrecondition),
@@ -226,13 +247,17 @@ impl From<Rejection> for ApiError {
 
 impl From<InvalidName> for ApiError {
     fn from(error: InvalidName) -> Self {
-        Self::Invalid(error.to_string())
+        Malformed::from(error).into()
     }
 }
 
 impl From<Malformed> for ApiError {
     fn from(error: Malformed) -> Self {
-        Self::Invalid(error.to_string())
+        let rejection = Rejection::from(error);
+        match rejection.phrase() {
+            Some(_) => rejection.into(),
+            None => Self::Invalid(rejection.to_string()),
+        }
     }
 }
 

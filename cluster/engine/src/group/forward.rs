@@ -264,8 +264,8 @@ impl Forwarder {
             };
 
             let now = Instant::now();
-            let is_over = match &refusal {
-                ApiError::Unavailable(_) if !*lost => now >= unavailable_until,
+            let is_over = match refusal.code() {
+                ErrorCode::Unavailable if !*lost => now >= unavailable_until,
                 _ => now >= deadline,
             };
             if let Some(refusal) = self.final_error(refusal, *lost, is_over) {

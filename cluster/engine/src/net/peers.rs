@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jam_link::{Address, ChannelPool, KeepAlive, Options};
 use jam_proto::error_code::{ErrorCode, never_sent};
+use jam_proto::phrase::Phrase;
 use jam_world::World;
 use tonic::metadata::MetadataValue;
 use tonic::transport::Channel;
@@ -155,7 +156,9 @@ pub fn is_forwarded<T>(request: &Request<T>) -> bool {
 /// may have executed the request.
 pub fn classify(status: &Status) -> ApiError {
     match ErrorCode::of(status) {
-        Some(code) => classify_code(status.code(), code, status.message()),
+        Some(code) => {
+            classify_code(status.code(), code.with_phrase(Phrase::of(status)), status.message())
+        }
         None if never_sent(status) => ApiError::NoQuorum,
         None if status.code() == Code::Unimplemented => {
             ApiError::Unavailable("the leader runs another version of jamd".to_owned())
@@ -164,7 +167,7 @@ pub fn classify(status: &Status) -> ApiError {
     }
 }
 
-/// As [`classify`], for an error that came with a stable code.
+/// As [`classify`], for an error that came with a stable code. One with a phrase is relayed.
 pub fn classify_code(grpc: Code, code: ErrorCode, message: &str) -> ApiError {
     match code {
         ErrorCode::NotLeader => ApiError::NotLeader,

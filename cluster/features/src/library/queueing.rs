@@ -18,6 +18,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{GroupKind, Item, ItemId, ItemState, Selection, Viewer, in_play_order};
+use jam_proto::phrase;
 use jam_proto::playlists::{LIKES, User};
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::time::SharedTime;
@@ -134,7 +135,9 @@ impl Queueing {
         let plan = move || {
             let mut start = Start::of(&state, &members, &planning_viewer, &request, now_unix)?;
             if start.is_list && earlier_answer.is_none() {
-                start.reply.replaced = playing_from(&state, &room, now).unwrap_or_default();
+                let replaced = playing_from(&state, &room, now).unwrap_or_default();
+                start.reply.replaced = replaced.text;
+                start.reply.replaced_is_name = replaced.is_name;
             }
             Ok::<_, ApiError>(start)
         };
@@ -245,7 +248,10 @@ pub(crate) fn not_queued(error: ApiError) -> ApiError {
 }
 
 fn still_copying() -> ApiError {
-    ApiError::Unavailable("the song is still being copied to the nodes; try again".to_owned())
+    ApiError::phrased(
+        ErrorCode::Unavailable,
+        phrase!(still_copying, "the song is still being copied to the nodes; try again"),
+    )
 }
 
 impl Start {
@@ -350,6 +356,7 @@ impl Start {
                 following: members.len() as u32 - 1,
                 unavailable: with_state(|state| !state.is_playable()).count() as u32,
                 title: plan.title.clone(),
+                title_is_name: rows::is_named(&plan.selection),
                 ..QueueReply::default()
             },
         })
@@ -381,15 +388,26 @@ fn not_in(
     reason.unwrap_or_else(|| Rejection::item_unknown(&format_args!("such song{within}")))
 }
 
+#[derive(Default)]
+pub(crate) struct Title {
+    pub text: String,
+    /// See [`rows::is_named`].
+    pub is_name: bool,
+}
+
 /// The title of a room's list or radio.
-pub(crate) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<String> {
+pub(crate) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<Title> {
     let station = state.library().radio().room(room).and_then(|radio| radio.station.as_ref());
     if let Some(station) = station {
-        return Some(format!("{} radio", station.title));
+        return Some(Title { text: format!("{} radio", station.title), is_name: false });
     }
 
     let order = state.orders().order_at(state.view(), room, now)?;
-    Some(rows::list_title(state, room, order.list()?))
+    let list = order.list()?;
+    Some(Title {
+        text: rows::list_title(state, room, list),
+        is_name: rows::is_named(&list.plan.selection),
+    })
 }
 
 /// Parses an id from a request.
@@ -451,15 +469,18 @@ fn explain_unplayable(state: &Shard, item: &Item, subject: &str) -> Result<(), R
     let why = match state.state_of(item) {
         ItemState::Copied | ItemState::Indexed => return Ok(()),
         ItemState::Offline => {
-            "its music folder or server is offline, or its file can't be read now; choose another song, or try again when that is back"
+            phrase!(
+                source_offline,
+                "{subject} has no copy on the nodes, and its music folder or server is offline, or its file can't be read now; choose another song, or try again when that is back"
+            )
         }
         ItemState::Missing => {
-            "its file is missing or damaged; choose another song, or put the file back"
+            phrase!(
+                file_missing,
+                "{subject} has no copy on the nodes, and its file is missing or damaged; choose another song, or put the file back"
+            )
         }
     };
 
-    Err(Rejection::other(
-        ErrorCode::NotCopied,
-        format!("{subject} has no copy on the nodes, and {why}"),
-    ))
+    Err(Rejection::phrased(ErrorCode::NotCopied, why))
 }

@@ -120,6 +120,11 @@ pub fn list_title(state: &Shard, room: &RoomCode, list: &List) -> String {
     playlist_of(state, room, list).map_or(&list.plan.title, |playlist| &playlist.name).clone()
 }
 
+/// Whether the title of a selection is a name that people have given, and not the node's own words.
+pub fn is_named(selection: &str) -> bool {
+    !matches!(Selection::parse(selection), Some(Selection::Library | Selection::Mix(_)))
+}
+
 /// The playlist that a room's list plays, if it is one and its author can still read it.
 pub(super) fn playlist_of<'a>(
     state: &'a Shard,

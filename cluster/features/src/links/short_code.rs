@@ -12,6 +12,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Purpose};
+use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::LinkKind;
 
@@ -46,12 +47,11 @@ impl Links {
             }
         }
 
-        Err(ApiError::Relayed {
-            grpc: ErrorCode::InviteVoid.grpc(),
-            code: ErrorCode::InviteVoid,
-            message: "this code is wrong or has expired; type the one that the wall shows now"
-                .to_owned(),
-        })
+        let message = phrase!(
+            wall_code,
+            "this code is wrong or has expired; type the one that the wall shows now"
+        );
+        Err(ApiError::phrased(ErrorCode::InviteVoid, message))
     }
 
     fn period(&self) -> i64 {

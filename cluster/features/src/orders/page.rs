@@ -81,6 +81,7 @@ impl View {
             picks: order.picks.len() as u32,
             list: whole.map(|list| describe(list, rows::list_title(&self.state, code, list))),
             radio: station.map(|station| station.title.clone()).unwrap_or_default(),
+            radio_is_name: station.is_some_and(|station| rows::is_named(&station.seed)),
             can_undo_clear: self.state.evenings().can_undo_clear(self.state.orders(), code),
             can_restore_requests: self.state.owns_requests(),
             can_restore_lists: self.state.level() >= FeatureLevel::CONTROLS,
@@ -165,7 +166,15 @@ impl View {
         let state = &self.state;
         let origin =
             state.evenings().origin_of(state.core(), state.orders(), self.room.code(), entry);
-        PlayedEntry { entry: entry.id.0, requested: !origin.by.is_empty(), list: origin.list }
+        // The history stores only titles, so this is known just for the list that still plays.
+        let list = self.order.list().filter(|list| list.plan.title == origin.list);
+        let list_is_name = list.is_some_and(|list| rows::is_named(&list.plan.selection));
+        PlayedEntry {
+            entry: entry.id.0,
+            requested: !origin.by.is_empty(),
+            list: origin.list,
+            list_is_name,
+        }
     }
 
     fn may_schedule(&self) -> bool {
@@ -230,6 +239,7 @@ impl View {
             upvoted: row.upvotes.iter().any(|voter| User::of(voter) == self.user),
             group: row.group,
             group_title: group.map(|group| group.title.clone()).unwrap_or_default(),
+            group_title_is_name: group.is_some_and(|group| rows::is_named(&group.selection)),
             note: entry.and_then(|entry| self.room.note(entry.id)).unwrap_or_default().to_owned(),
             after_ms: None,
             round: None,

@@ -15,6 +15,8 @@ use jam_import::lists::{first_batch, fits_request, found_ids, with_plain_path};
 use jam_import::names;
 use jam_import::ratings::{Export, Marked, Subject};
 use jam_people::Requester;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::phrase;
 use jam_proto::wire::v1::catalog_server::Catalog;
 use jam_proto::wire::v1::playlists_server::Playlists;
 use jam_proto::wire::v1::{GetRequest, IdentifyRequest, ListedSong, Row, SearchRequest};
@@ -50,8 +52,9 @@ impl PlaylistFiles {
     pub fn admit_import(&self) -> Result<(), ApiError> {
         let who = Requester::of(&self.extensions);
         if who.is_guest()? {
-            let message = "playlists and likes need an account; ask the host for one";
-            return Err(ApiError::Forbidden(message.to_owned()));
+            let message =
+                phrase!(needs_account, "playlists and likes need an account; ask the host for one");
+            return Err(ApiError::phrased(ErrorCode::Forbidden, message));
         }
         self.playlists.changes.people.limits.library.take(who.person())
     }

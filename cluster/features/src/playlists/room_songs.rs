@@ -10,6 +10,7 @@ use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::library::ItemId;
 use jam_proto::limits::{HISTORY_ENTRIES_MAX, OPERATION_BYTES_MAX};
 use jam_proto::order::Row;
+use jam_proto::phrase;
 use jam_proto::playing::{Ability, Kind, listed};
 use jam_proto::playlists::BATCH_MAX;
 use jam_proto::time::{Flicks, SharedTime};
@@ -76,12 +77,15 @@ pub(super) fn of(
     }
 
     if songs.entries.is_empty() && songs.items.is_empty() {
-        let message = if is_evening {
-            "this room has played nothing yet; save its queue instead"
+        let rejection = if is_evening {
+            let message =
+                phrase!(nothing_played, "this room has played nothing yet; save its queue instead");
+            Rejection::phrased(ErrorCode::NoSongs, message)
         } else {
-            "this room's queue is empty; --evening saves what it has played"
+            let message = "this room's queue is empty; --evening saves what it has played";
+            Rejection::other(ErrorCode::NoSongs, message)
         };
-        return Err(Rejection::other(ErrorCode::NoSongs, message).into());
+        return Err(rejection.into());
     }
     Ok(songs)
 }

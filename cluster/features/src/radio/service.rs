@@ -118,10 +118,12 @@ impl Recommender {
 
         let entry: EntryId = answer.decode();
         let reply = changes.group.read(|state| describe(state, &viewer, &code, entry, item));
+        let replaced = replaced.unwrap_or_default();
         Ok(QueueReply {
             entry: entry.0,
             revision: answer.revision,
-            replaced: replaced.unwrap_or_default(),
+            replaced: replaced.text,
+            replaced_is_name: replaced.is_name,
             ..reply.unwrap_or_default()
         })
     }

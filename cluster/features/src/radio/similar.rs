@@ -7,6 +7,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::{Group, GroupKind, Item, ItemId, Selection, Viewer};
+use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_recommend::{Model, Taste};
 
@@ -60,9 +61,12 @@ pub(super) fn seeds(
 
     if items.is_empty() {
         let unknown = || match seed {
-            Selection::Track(_) => Rejection::other(
+            Selection::Track(_) => Rejection::phrased(
                 ErrorCode::ItemUnknown,
-                "only songs of the library have recommendations; `jam library share` puts your upload there",
+                phrase!(
+                    no_recommendations,
+                    "only songs of the library have recommendations; `jam library share` puts your upload there"
+                ),
             ),
             _ => Rejection::item_unknown(&format_args!("songs in `{seed}`")),
         };
@@ -71,8 +75,11 @@ pub(super) fn seeds(
 
     items.retain(|item| !state.library().is_spoken(item.id));
     if items.is_empty() {
-        let message = "episodes and audiobooks have no recommendations; choose some music";
-        return Err(ApiError::Invalid(message.to_owned()));
+        let message = phrase!(
+            spoken_word,
+            "episodes and audiobooks have no recommendations; choose some music"
+        );
+        return Err(ApiError::phrased(ErrorCode::Invalid, message));
     }
 
     let step = items.len().div_ceil(SEEDS_MAX);

@@ -71,7 +71,10 @@ fn a_qr_code_serves_one_device_until_it_is_declined_or_expires() -> Result<(), A
     assert_eq!(leader.poll("onlooker", OFFER), Err(code_expired()));
 
     leader.ask("ann", OFFER, Kind::Decline(true))?;
-    assert!(matches!(leader.poll("phone", OFFER), Err(ApiError::Forbidden(_))));
+    assert_eq!(
+        leader.poll("phone", OFFER).map_err(|error| error.code()),
+        Err(ErrorCode::Forbidden)
+    );
     assert_eq!(leader.ask("ann", OFFER, Kind::Show(true)), Err(code_expired()));
     Ok(())
 }

@@ -21,6 +21,7 @@ use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind, Repeat};
 use crate::ids::{RoomCode, check_user_name};
 use crate::level::FeatureLevel;
+use crate::phrase;
 use crate::rules::Role;
 use crate::shard::answers::Proposal;
 use crate::shard::{Applied, Core, Times};
@@ -106,8 +107,11 @@ impl Evenings {
         if !self.are_requests_closed(code) {
             return Ok(());
         }
-        let message = "requests are closed, because the last song was called; a DJ can open them with `jam last-song --cancel`";
-        Err(Rejection::other(ErrorCode::NotAllowed, message))
+        let message = phrase!(
+            requests_closed,
+            "requests are closed, because the last song was called; a DJ can open them with `jam last-song --cancel`"
+        );
+        Err(Rejection::phrased(ErrorCode::NotAllowed, message))
     }
 
     /// Whether a room's last clear can be undone.
@@ -161,8 +165,8 @@ impl Evenings {
         let Act { code, by, times } = act;
         let order = cx.orders().order_at(cx.view(), code, times.audible);
         if order.is_some_and(|order| order.is_switching()) {
-            let message = "the next song is about to begin; try again";
-            return Err(Rejection::other(ErrorCode::Unavailable, message));
+            let message = phrase!(song_begins, "the next song is about to begin; try again");
+            return Err(Rejection::phrased(ErrorCode::Unavailable, message));
         }
 
         let repeat = cx.rooms[code].repeat().to_wire();

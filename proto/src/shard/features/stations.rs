@@ -17,6 +17,7 @@ use crate::ids::{check_text, check_user_name};
 use crate::level::FeatureLevel;
 use crate::live::{NAME_BYTES_MAX, URL_BYTES_MAX};
 use crate::people;
+use crate::phrase;
 use crate::shard::Core;
 use crate::shard::answers::Sender;
 use crate::wire::log::v1 as log;
@@ -158,8 +159,12 @@ fn edit(list: &mut SavedStations, changes: &log::StationEdit) -> Result<(), Reje
     let duplicate =
         list.stations.iter().find(|other| other.url == station.url && other.id != station.id);
     if let Some(other) = duplicate {
-        let message = format!("this address is saved as {} already; edit that station", other.name);
-        return Err(Rejection::other(ErrorCode::Invalid, message));
+        let message = phrase!(
+            station_saved,
+            "this address is saved as {name} already; edit that station",
+            name = other.name
+        );
+        return Err(Rejection::phrased(ErrorCode::Invalid, message));
     }
     list.stations[at] = station;
     Ok(())

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::wire::peer::v1::ReadinessReply;
 
 /// The members that may vote, as one of them sees them.
@@ -51,15 +53,19 @@ impl Candidate {
     }
 
     /// What it has to do before it is ready, as in "waits for …".
-    pub fn next_step(&self) -> String {
-        let step = match self.report {
-            None => "to come back".to_owned(),
-            Some(report) if report.is_stalled => "to get a working disk".to_owned(),
-            Some(report) if report.songs_missing == 0 => "to catch up".to_owned(),
-            Some(report) if report.songs_missing == 1 => "to copy 1 song".to_owned(),
-            Some(report) => format!("to copy {} songs", report.songs_missing),
+    pub fn next_step(&self) -> Phrased {
+        let machine = &self.name;
+        let Some(report) = self.report else {
+            return phrase!(come_back, "{machine} to come back", machine);
         };
-        format!("{} {step}", self.name)
+        match report.songs_missing {
+            _ if report.is_stalled => {
+                phrase!(working_disk, "{machine} to get a working disk", machine)
+            }
+            0 => phrase!(catch_up, "{machine} to catch up", machine),
+            1 => phrase!(copy_songs, "{machine} to copy 1 song", machine, count = 1),
+            count => phrase!(copy_songs, "{machine} to copy {count} songs", machine, count),
+        }
     }
 
     /// Whether it is a voter that never loses its vote: the host's, or a jamd service.
@@ -112,7 +118,7 @@ pub(super) fn choose(machines: &[Candidate], applied_min: u64) -> Result<Vec<&Ca
     };
     let catching_up =
         later.iter().filter(|machine| machine.is_working() && !machine.is_ready(applied_min));
-    let steps: Vec<String> = catching_up.map(|machine| machine.next_step()).collect();
+    let steps: Vec<String> = catching_up.map(|machine| machine.next_step().english).collect();
     Err(Kept { because: format!("the party waits for {}", steps.join(" and ")), is_waiting: true })
 }
 

@@ -8,21 +8,23 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Forwarder, Leader, RequestKind};
 use jam_engine::group::shard::{Group, Member};
 use jam_engine::net::peers::classify;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::peer::v1::votes_client::VotesClient;
 use jam_proto::wire::peer::v1::votes_server::Votes;
 use jam_proto::wire::peer::v1::{
     ReadinessReply, ReadinessRequest, RebalanceReply, RebalanceRequest,
 };
+use jam_proto::wire::v1::InspectRequest;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
-use jam_proto::wire::v1::{InspectRequest, ShowFailoverReply};
 use jam_songs::blobs::Blobs;
 use jam_world::World;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Request, Response, Status};
 
 use super::plan::{self, Candidate, Kept, Survey};
-use super::survival;
+use super::survival::{self, Survival};
 use crate::config::node_file::FOUNDER;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -153,10 +155,13 @@ impl Rebalancer {
 
         let chosen = plan::choose(&survey.machines, applied).map_err(|kept| {
             let node = survey.own;
-            ApiError::Invalid(format!(
-                "node {node} is the last voter, and must stay, because {}; start or add another machine, and try again",
-                kept.because
-            ))
+            let because = kept.because;
+            let message = phrase!(
+                last_voter,
+                "node {node} is the last voter, and must stay, because {because}; start or add another machine, and try again",
+                node
+            );
+            ApiError::phrased(ErrorCode::Invalid, message)
         })?;
 
         let voters = Vec::from_iter(chosen.iter().map(|machine| machine.raft_id));
@@ -165,7 +170,7 @@ impl Rebalancer {
     }
 
     /// Asks all members, and describes which of them the party could lose.
-    pub async fn survival(&self) -> ShowFailoverReply {
+    pub async fn survival(&self) -> Survival {
         let survey = self.survey(0, |_| true).await;
         survival::describe(&survey)
     }

@@ -6,10 +6,10 @@ use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use http::{StatusCode, Uri, header};
 use jam_engine::error::api_error::ApiError;
-use jam_engine::error::http_error::HttpError;
 
 use super::audio::{error_response, invalid_path, parse_hash, parse_rendition};
 use super::{Pages, parse_track, set_header, text_response};
+use crate::calls::http_error::HttpError;
 
 /// How long a cache may remember a check, and so keep serving a deleted song.
 const CHECK_SECS_MAX: i64 = 60;

@@ -3,6 +3,7 @@
 use jam_proto::command::Reply;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::level::FeatureLevel;
+use jam_proto::phrase::Phrase;
 use jam_proto::shard::Outcome;
 use jam_proto::wire::peer::v1::answer::Answer as Wire;
 use jam_proto::wire::peer::v1::{Answer, Refused, SessionAnswer};
@@ -38,6 +39,10 @@ pub fn to_wire(proposed: Result<Outcome, ApiError>) -> Answer {
                 grpc_code: status.code() as i32,
                 code: ErrorCode::of(&status).map_or_else(String::new, |code| code.to_string()),
                 message: status.message().to_owned(),
+                phrase: Phrase::of(&status)
+                    .map(|phrase| phrase.to_wire())
+                    .unwrap_or_default()
+                    .into(),
             })
         }
     };
@@ -68,8 +73,9 @@ pub fn from_wire(answer: Answer) -> Result<Outcome, ApiError> {
         Wire::Level(level) => Outcome::Level(FeatureLevel(level)),
         Wire::People(_) => Outcome::People(Ok(())),
         Wire::Nothing(_) => Outcome::Nothing,
-        Wire::Refused(Refused { grpc_code, code, message }) => {
-            return Err(classify_code(Code::from_i32(grpc_code), code.as_str().into(), &message));
+        Wire::Refused(Refused { grpc_code, code, message, phrase }) => {
+            let code = ErrorCode::from(code.as_str()).with_phrase(Phrase::from_wire(&phrase));
+            return Err(classify_code(Code::from_i32(grpc_code), code, &message));
         }
     })
 }
@@ -80,6 +86,19 @@ mod tests {
     use jam_proto::command::Rejection;
     use jam_proto::ids::{EntryId, Revision};
     use jam_proto::time::SharedTime;
+
+    #[test]
+    fn a_forwarded_error_keeps_its_phrase() {
+        for code in [ErrorCode::Forbidden, ErrorCode::Unavailable] {
+            let message = jam_proto::phrase!(blocked, "ask {name}", name = "Tom and Ann");
+            let sent = ApiError::phrased(code.clone(), message.clone());
+            let received = from_wire(to_wire(Err(sent))).expect_err("a refusal");
+
+            assert_eq!(received.code(), code);
+            assert_eq!(received.to_string(), "ask Tom and Ann");
+            assert_eq!(Phrase::of(&Status::from(received)), Some(message.phrase));
+        }
+    }
 
     #[test]
     fn answers_survive_a_round_trip() {

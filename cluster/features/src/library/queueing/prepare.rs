@@ -6,6 +6,7 @@ use jam_people::Requester;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::{ItemId, Viewer};
+use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::QueueItem;
 use jam_proto::wire::log::v1::library_change::Kind;
@@ -52,8 +53,12 @@ impl Queueing {
 
         let state = self.changes.current().await?;
         let track = state.item_for(&viewer, id)?.current_track();
-        let gone =
-            || ApiError::Unavailable("the song's file is being changed; try again".to_owned());
+        let gone = || {
+            ApiError::phrased(
+                ErrorCode::Unavailable,
+                phrase!(still_copying, "the song's file is being changed; try again"),
+            )
+        };
         Ok(PrepareReply { track: track.ok_or_else(gone)?.to_wire(), preparing: None })
     }
 

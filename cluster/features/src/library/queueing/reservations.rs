@@ -14,6 +14,7 @@ use jam_proto::command::Rejection;
 use jam_proto::denial::Denial;
 use jam_proto::ids::RoomCode;
 use jam_proto::library::{ItemId, ItemState};
+use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -85,11 +86,13 @@ impl Queueing {
                 Ok(())
             }
             Err(denial @ Denial::TooManyWaiting(limit)) if reserved > 0 => {
-                let message = format!(
-                    "a guest may have {limit} waiting here, with the songs that were copied for \
-                     them; add those first, or try again in a few minutes"
+                let message = phrase!(
+                    too_many_waiting,
+                    "a guest may have {count} waiting here, with the songs that were copied for \
+                     them; add those first, or try again in a few minutes",
+                    count = limit
                 );
-                Err(Rejection::other(denial.code(), message).into())
+                Err(Rejection::phrased(denial.code(), message).into())
             }
             // No limit applies, or the request's own dry run reports the refusal.
             Ok(false) | Err(_) => Ok(()),

@@ -10,6 +10,7 @@ use jam_proto::ids::{RoomCode, check_text};
 use jam_proto::library::{Item, ItemId, Selection, Viewer};
 use jam_proto::limits::{QUEUE_ENTRIES_MAX, TAG_BYTES_MAX};
 use jam_proto::order::{List, Order, RowId, Slot};
+use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{
@@ -22,6 +23,7 @@ use super::{
 };
 use crate::library::catalog::Query;
 use crate::library::members::Members;
+use crate::library::rows::is_named;
 
 /// Plans a request for several songs. `queue` names the room, and says when the songs are to play.
 pub(super) fn start(
@@ -132,6 +134,7 @@ fn start_of_list(
             following: songs.len().saturating_sub(1) as u32,
             unavailable: (songs.len() - playable.len()) as u32,
             title: list.plan.title.clone(),
+            title_is_name: is_named(&list.plan.selection),
             ..QueueReply::default()
         },
     })
@@ -154,8 +157,11 @@ fn expect_offered(
     if first.is_some_and(|item| is_withheld(item))
         || (all.is_empty() && state.library().items().any(|item| is_withheld(item)))
     {
-        let why = "this room has guests, so this list leaves out restricted and dropped sources; add the song or its album, or have the owner run `jam room open-sources NAME`";
-        return Err(Rejection::other(ErrorCode::Restricted, why).into());
+        let why = phrase!(
+            sources_closed,
+            "this room has guests, so this list leaves out restricted and dropped sources; add the song or its album, or have the owner run `jam room open-sources NAME`"
+        );
+        return Err(Rejection::phrased(ErrorCode::Restricted, why).into());
     }
     Ok(())
 }
@@ -180,9 +186,14 @@ fn plan(request: &QueueRequest) -> Result<ListPlan, ApiError> {
     }
     if request.ids.len() > List::CHOSEN_MAX {
         let limit = List::CHOSEN_MAX;
-        return Err(ApiError::Limit(format!(
-            "name {limit} songs at most, or put them into a playlist"
-        )));
+        return Err(ApiError::phrased(
+            ErrorCode::Limit,
+            phrase!(
+                too_many_songs,
+                "name {limit} songs at most, or put them into a playlist",
+                limit
+            ),
+        ));
     }
 
     let items: Option<Vec<u32>> =

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_engine::error::api_error::ApiError;
 use jam_engine::task::poll;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, SourceId};
@@ -60,7 +60,7 @@ impl Sources {
                 let began = Instant::now();
                 match self.copy_for(item, Purpose::Ahead).await {
                     Ok(_) => {}
-                    Err(ApiError::Unavailable(_)) => compared_at = None,
+                    Err(error) if error.code() == ErrorCode::Unavailable => compared_at = None,
                     Err(error) => {
                         tracing::warn!(song = %item, %error, "could not copy a changed file");
                         unplayable.insert(file);

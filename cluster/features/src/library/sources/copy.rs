@@ -18,6 +18,7 @@ use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, SourceId};
 use jam_proto::limits::CHUNK_BYTES_MAX;
+use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{ItemDetails, SetCopy, VerifiedCopy, folder_change};
@@ -108,7 +109,13 @@ impl Sources {
         let copy = {
             let mut running = lock(&self.copies);
             if running.len() >= RUNNING_MAX && !running.contains_key(&item) {
-                return Err(unavailable("too many songs are being copied; try again in a moment"));
+                return Err(ApiError::phrased(
+                    ErrorCode::Unavailable,
+                    phrase!(
+                        still_copying,
+                        "too many songs are being copied; try again in a moment"
+                    ),
+                ));
             }
 
             let this = self.clone();
@@ -122,8 +129,11 @@ impl Sources {
             running.entry(item).or_insert_with(start).clone()
         };
 
-        let slow = "the song is still being copied from its folder; try again in a moment";
-        timeout(WAIT, copy).await.map_err(|_| unavailable(slow))?
+        let slow = phrase!(
+            still_copying,
+            "the song is still being copied from its folder; try again in a moment"
+        );
+        timeout(WAIT, copy).await.map_err(|_| ApiError::phrased(ErrorCode::Unavailable, slow))?
     }
 
     /// A file that was retagged or moved since the last scan is found by another scan.
@@ -164,7 +174,10 @@ impl Sources {
                 Err(Failure::Unplayable(reason)) => return Err(unplayable(&song, &reason)),
             }
         }
-        Err(unavailable("the song's file is being changed; try again in a moment"))
+
+        let message =
+            phrase!(still_copying, "the song's file is being changed; try again in a moment");
+        Err(ApiError::phrased(ErrorCode::Unavailable, message))
     }
 
     /// An item's existing copy, if it must be compared with the file and can still be read.
@@ -404,10 +417,15 @@ pub(super) fn locate(state: &Shard, id: ItemId) -> Result<Location, ApiError> {
             "'{}' has no copy, and is in the dropped folder '{}'; start with that folder again",
             song.title, source.name
         ))),
-        Some((_, source)) => Err(unavailable(format!(
-            "the source '{}' is offline, and '{}' has no copy; try again when it is back",
-            source.name, song.title
-        ))),
+        Some((_, source)) => Err(ApiError::phrased(
+            ErrorCode::Unavailable,
+            phrase!(
+                source_offline,
+                "the source '{name}' is offline, and '{title}' has no copy; try again when it is back",
+                name = source.name,
+                title = song.title
+            ),
+        )),
         None => Err(unplayable(&song, "its file is missing or damaged")),
     }
 }
@@ -417,7 +435,13 @@ fn unavailable(reason: impl ToString) -> ApiError {
 }
 
 fn still_replicating() -> ApiError {
-    unavailable("the song is still being copied to the nodes; try again in a moment")
+    ApiError::phrased(
+        ErrorCode::Unavailable,
+        phrase!(
+            still_copying,
+            "the song is still being copied to the nodes; try again in a moment"
+        ),
+    )
 }
 
 fn unplayable(song: &ItemDetails, reason: &str) -> ApiError {

@@ -9,6 +9,8 @@ use jam_engine::net::peers;
 use jam_link::{ChannelPool, KeepAlive};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::ItemId;
+use jam_proto::phrase;
+use jam_proto::phrase::Phrase;
 use jam_proto::wire::peer::v1::source_files_client::SourceFilesClient;
 use jam_proto::wire::peer::v1::source_files_server::{SourceFiles, SourceFilesServer};
 use jam_proto::wire::peer::v1::{
@@ -64,15 +66,20 @@ pub(super) async fn answer<T>(
     let answer = timeout(within, call).await.map_err(|_| no_answer(node))?;
     answer.map(Response::into_inner).map_err(|status| match ErrorCode::of(&status) {
         Some(ErrorCode::UnsupportedSong | ErrorCode::ItemUnknown) => peers::classify(&status),
+        Some(ErrorCode::Unavailable) if Phrase::of(&status).is_some() => peers::classify(&status),
         Some(_) => ApiError::Unavailable(status.message().to_owned()),
         None => no_answer(node),
     })
 }
 
 fn no_answer(node: u64) -> ApiError {
-    ApiError::Unavailable(format!(
-        "node {node}, which has the music folder, does not answer; try again when it is back"
-    ))
+    ApiError::phrased(
+        ErrorCode::Unavailable,
+        phrase!(
+            source_offline,
+            "node {node}, which has the music folder, does not answer; try again when it is back"
+        ),
+    )
 }
 
 pub struct Service(Arc<Sources>);

@@ -11,6 +11,7 @@ use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::{RoomCode, TrackId};
 use crate::level::FeatureLevel;
 use crate::order::Row;
+use crate::phrase;
 use crate::shard::Times;
 use crate::shard::features::{Act, View};
 use crate::wire::log::v1::Placement;
@@ -27,9 +28,11 @@ impl RoomOrders {
         let act = Act { code, by: &Author::announcer(), times };
         let mut order = self.order_for(cx.view(), act)?;
         if cx.rooms[code].repeat() == Repeat::One {
-            let message =
-                "this room repeats one song, so nothing plays next; turn repeat off first";
-            return Err(Rejection::other(ErrorCode::Invalid, message));
+            let message = phrase!(
+                repeats,
+                "this room repeats one song, so nothing plays next; turn repeat off first"
+            );
+            return Err(Rejection::phrased(ErrorCode::Invalid, message));
         }
         if order.current.iter().chain(&order.requests).any(|row| announces(row, clip.track)) {
             return Ok(Vec::new());

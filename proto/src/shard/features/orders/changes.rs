@@ -14,6 +14,7 @@ use crate::event::{Album, Event, EventKind};
 use crate::ids::{EntryId, RoomCode, check_user_name};
 use crate::library::ItemId;
 use crate::order::{Order, Row, RowId};
+use crate::phrase;
 use crate::rules::Role;
 use crate::shard::Core;
 use crate::shard::answers::Proposal;
@@ -445,9 +446,9 @@ fn take_excerpt(order: &mut Order, excerpt: Option<&log::Excerpt>) -> Result<(),
 }
 
 fn outdated() -> Rejection {
-    Rejection::other(
+    Rejection::phrased(
         ErrorCode::Unavailable,
-        "somebody changed the list at the same time; try again",
+        phrase!(list_changed, "somebody changed the list at the same time; try again"),
     )
 }
 

@@ -13,6 +13,7 @@ use crate::event::{Event, EventKind};
 use crate::ids::{EntryId, RoomCode};
 use crate::limits::QUEUE_ENTRIES_MAX;
 use crate::order::{Order, Removal, Row, RowId};
+use crate::phrase;
 use crate::rules::Role;
 use crate::shard::Core;
 use crate::shard::features::{Act, View};
@@ -145,8 +146,12 @@ impl RoomOrders {
         id: RowId,
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
-        let unknown =
-            || Rejection::other(ErrorCode::Invalid, "that request was not removed lately");
+        let unknown = || {
+            Rejection::phrased(
+                ErrorCode::Invalid,
+                phrase!(not_removed, "that request was not removed lately"),
+            )
+        };
         let kept = self.removed.get(act.code).ok_or_else(unknown)?;
         let mut row = kept.row(id).ok_or_else(unknown)?;
         let mut order = self.order_for(cx.view(), act)?;
@@ -166,8 +171,9 @@ impl RoomOrders {
             return Err(unknown());
         }
         if matches!(songs::readiness(cx.view(), &row, &cx.rooms[act.code]), Readiness::Gone) {
-            let message = "that song can no longer be played in this room";
-            return Err(Rejection::other(ErrorCode::Invalid, message));
+            let message =
+                phrase!(not_playable_here, "that song can no longer be played in this room");
+            return Err(Rejection::phrased(ErrorCode::Invalid, message));
         }
 
         let at = former_position(&row, kept, &order);

@@ -9,6 +9,7 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::library::{ItemId, Member, PlaylistId, Viewer};
 use crate::people::Kind;
+use crate::phrase;
 use crate::playlists::{Entry, Mark, Playlist, Playlists, Visibility};
 use crate::shard::Core;
 use crate::shard::features::View;
@@ -107,11 +108,12 @@ impl Playlists {
     ) -> Result<&Arc<Playlist>, Rejection> {
         let list = self.playlist_for(view, &edit.user, edit.id)?;
         if list.source.is_some() {
-            let message = format!(
-                "this playlist comes from a Subsonic server; change it there, or copy it with `jam playlist create NAME {}`",
-                edit.id
+            let id = edit.id;
+            let message = phrase!(
+                subsonic_playlist,
+                "this playlist comes from a Subsonic server; change it there, or copy it with `jam playlist create NAME {id}`"
             );
-            return Err(Rejection::other(ErrorCode::Forbidden, message));
+            return Err(Rejection::phrased(ErrorCode::Forbidden, message));
         }
         Ok(list)
     }
@@ -127,11 +129,12 @@ impl Playlists {
             return Err(Rejection::likes_are_fixed());
         }
         if !list.has_member(&edit.user) {
-            let message = format!(
-                "you are not an editor of this playlist; ask {} to make you one",
-                view.name_of(&list.owner)
+            let message = phrase!(
+                not_editor,
+                "you are not an editor of this playlist; ask {name} to make you one",
+                name = view.name_of(&list.owner)
             );
-            return Err(Rejection::other(ErrorCode::Forbidden, message));
+            return Err(Rejection::phrased(ErrorCode::Forbidden, message));
         }
         Ok(list)
     }
@@ -140,9 +143,12 @@ impl Playlists {
     pub(super) fn expect_owner(&self, view: View<'_>, edit: &Edit) -> Result<&Playlist, Rejection> {
         let owner = &self.expect_editable(view, edit)?.owner;
         if *owner != edit.user {
-            let message =
-                format!("only the owner of a playlist may do this; ask {}", view.name_of(owner));
-            return Err(Rejection::other(ErrorCode::Forbidden, message));
+            let message = phrase!(
+                not_playlist_owner,
+                "only the owner of a playlist may do this; ask {name}",
+                name = view.name_of(owner)
+            );
+            return Err(Rejection::phrased(ErrorCode::Forbidden, message));
         }
         self.expect_editor(view, edit)
     }

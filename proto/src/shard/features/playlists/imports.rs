@@ -16,6 +16,7 @@ use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::level::FeatureLevel;
 use crate::library::{Group, ItemId};
+use crate::phrase;
 use crate::playlists::{
     IMPORT_BATCH_MAX, Imported, MARKS_MAX, Mark, Marked, Playlists, RATINGS_MAX, Ratings, Subject,
 };
@@ -268,8 +269,11 @@ fn advance(
         run = log::ImportRun { id: batch.run, number, ..log::ImportRun::default() };
     }
     if batch.run != run.id {
-        let message = "another import of yours has begun meanwhile; let it end, or import again";
-        return Err(Rejection::other(ErrorCode::Changed, message));
+        let message = phrase!(
+            other_import,
+            "another import of yours has begun meanwhile; let it end, or import again"
+        );
+        return Err(Rejection::phrased(ErrorCode::Changed, message));
     }
 
     if batch.batch < run.batches {

@@ -9,6 +9,7 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::check_text;
 use crate::level::FeatureLevel;
+use crate::phrase;
 use crate::playlists::{Mark, Playlist, Playlists};
 use crate::shard::{Applied, Core, Times};
 use crate::wire::log::v1 as log;
@@ -86,8 +87,12 @@ impl Playlists {
         access::expect_person(core, user)?;
         if self.blocks(user, sender) {
             let name = core.name_of(user);
-            let message = format!("you can't follow or invite {name}; only they can change that");
-            return Err(Rejection::other(ErrorCode::Forbidden, message));
+            let message = phrase!(
+                blocked,
+                "you can't follow or invite {name}; only they can change that",
+                name
+            );
+            return Err(Rejection::phrased(ErrorCode::Forbidden, message));
         }
         Ok(())
     }

@@ -14,6 +14,7 @@ use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::library::{PlaylistId, Selection};
 use crate::people::{Person, may_invite};
+use crate::phrase;
 use crate::playlists::{EDITORS_MAX, INBOX_SECS, Playlists, Visibility};
 use crate::rules::Role;
 use crate::settings::Cap;
@@ -265,11 +266,12 @@ impl Playlists {
         } else {
             let own = all.iter().filter(|old| old.sender == new.sender).count();
             if own >= FROM_ONE_SENDER_MAX || all.len() >= INVITATIONS_MAX {
-                let message = format!(
-                    "an inbox holds {INVITATIONS_MAX} invitations, and {FROM_ONE_SENDER_MAX} from one person; send {} a link instead",
-                    cx.name_of(to)
+                let message = phrase!(
+                    inbox_full,
+                    "an inbox holds {INVITATIONS_MAX} invitations, and {FROM_ONE_SENDER_MAX} from one person; send {name} a link instead",
+                    name = cx.name_of(to)
                 );
-                return Err(Rejection::other(ErrorCode::Limit, message));
+                return Err(Rejection::phrased(ErrorCode::Limit, message));
             }
             self.expect_records(1, [])?;
             all.push(new);
@@ -311,7 +313,10 @@ impl Playlists {
                 // A notice is valid only while its recipient is an editor, and an invitation only
                 // while they are not.
                 if list.has_member(to) != invitation.granted {
-                    return Err(invalid("they are an editor of this playlist already"));
+                    return Err(Rejection::phrased(
+                        ErrorCode::Invalid,
+                        phrase!(editor_already, "they are an editor of this playlist already"),
+                    ));
                 }
             }
 
@@ -319,7 +324,13 @@ impl Playlists {
                 if self.playlist_for(view, &sender, id)?.visibility == Visibility::Private
                     || self.playlist_for(view, to, id).is_err()
                 {
-                    return Err(invalid("they can't follow this playlist; share it by link first"));
+                    return Err(Rejection::phrased(
+                        ErrorCode::Invalid,
+                        phrase!(
+                            share_first,
+                            "they can't follow this playlist; share it by link first"
+                        ),
+                    ));
                 }
             }
         }

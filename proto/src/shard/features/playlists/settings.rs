@@ -12,6 +12,7 @@ use crate::error_code::ErrorCode;
 use crate::ids::check_text;
 use crate::library::PlaylistId;
 use crate::people::Kind;
+use crate::phrase;
 use crate::playlists::{
     DESCRIPTION_BYTES_MAX, EDITORS_MAX, Mark, NAME_BYTES_MAX, OWN_PLAYLISTS_MAX, PLAYLISTS_MAX,
     Playlist, Playlists, Visibility,
@@ -181,9 +182,14 @@ pub(super) fn described(
         let has_control_chars =
             text.chars().any(|character| character.is_control() && character != '\n');
         if text.len() > DESCRIPTION_BYTES_MAX || has_control_chars {
-            return Err(invalid(format!(
-                "a description may have {DESCRIPTION_BYTES_MAX} bytes and no control characters"
-            )));
+            return Err(Rejection::phrased(
+                ErrorCode::Invalid,
+                phrase!(
+                    long_description,
+                    "a description may have {limit} bytes and no control characters",
+                    limit = DESCRIPTION_BYTES_MAX
+                ),
+            ));
         }
         list.description.clone_from(text);
     }

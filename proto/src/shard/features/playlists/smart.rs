@@ -10,6 +10,7 @@ use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
+use crate::phrase;
 use crate::playlists::{Playlist, Playlists};
 use crate::wire::log::v1 as log;
 
@@ -31,10 +32,11 @@ impl Playlists {
     ) -> Result<(), Rejection> {
         let rules = save.rules.as_ref().ok_or(Malformed::Missing("the rules"))?;
         if rules.encoded_len() > RULES_BYTES_MAX {
-            let message = format!(
+            let message = phrase!(
+                too_many_rules,
                 "the rules of a playlist may have {RULES_BYTES_MAX} bytes; use fewer or shorter ones"
             );
-            return Err(Rejection::other(ErrorCode::Limit, message));
+            return Err(Rejection::phrased(ErrorCode::Limit, message));
         }
 
         let settings = save.settings.clone().unwrap_or_default();

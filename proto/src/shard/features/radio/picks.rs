@@ -14,6 +14,7 @@ use crate::ids::{EntryId, RoomCode, check_text, check_user_name};
 use crate::library::radio::{Radio, Station};
 use crate::library::{ItemId, Viewer};
 use crate::limits::NOTE_CHARS_MAX;
+use crate::phrase;
 use crate::rules::Role;
 use crate::shard::answers::Proposal;
 use crate::shard::features::evenings::Evenings;
@@ -101,8 +102,9 @@ fn expect_pick(
         view.expect_role(code, by, Role::Dj)?;
         evenings.expect_requests_open(code)?;
         if view.rooms[code].repeat() == Repeat::All {
-            let message = "this room repeats its queue; run `jam repeat off` first";
-            return Err(Rejection::other(ErrorCode::Invalid, message));
+            let message =
+                phrase!(repeats, "this room repeats its queue; run `jam repeat off` first");
+            return Err(Rejection::phrased(ErrorCode::Invalid, message));
         }
         return Ok(view.guest_access.automatic_viewer(view, by.id(), code));
     }

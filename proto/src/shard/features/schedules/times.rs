@@ -10,6 +10,7 @@ use crate::ids::check_text;
 use crate::level::FeatureLevel;
 use crate::library::Selection;
 use crate::limits::TAG_BYTES_MAX;
+use crate::phrase;
 use crate::shard::Core;
 use crate::shard::features::Act;
 use crate::shard::features::export::Value;
@@ -139,7 +140,10 @@ impl StoredTime {
 /// Validates a time. The node has already checked that its zone exists.
 fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
     if time.days.is_empty() || time.days.iter().any(|day| !(1..=7).contains(day)) {
-        return Err(invalid("choose at least one day; 1 is Monday, and 7 is Sunday"));
+        return Err(Rejection::phrased(
+            ErrorCode::Invalid,
+            phrase!(choose_day, "choose at least one day; 1 is Monday, and 7 is Sunday"),
+        ));
     }
     if time.minute >= MINUTES_PER_DAY {
         return Err(invalid("the time must be from 00:00 to 23:59"));
@@ -154,7 +158,10 @@ fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
         let is_known = Selection::parse(&time.list).is_some()
             || (level >= FeatureLevel::SCHEDULED && time.has_station_or_mix());
         if !is_known {
-            return Err(invalid("choose the music that this time starts"));
+            return Err(Rejection::phrased(
+                ErrorCode::Invalid,
+                phrase!(choose_music, "choose the music that this time starts"),
+            ));
         }
         check_text("the title of a list", TAG_BYTES_MAX, &time.list_title)
             .map_err(Malformed::from)?;
@@ -162,9 +169,10 @@ fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
 
     match time.volume {
         Some(volume) if volume > VOLUME_MAX => Err(invalid("the volume must be from 0 to 100")),
-        Some(_) if time.speakers.is_empty() => {
-            Err(invalid("choose the speakers that this volume is for"))
-        }
+        Some(_) if time.speakers.is_empty() => Err(Rejection::phrased(
+            ErrorCode::Invalid,
+            phrase!(choose_speakers, "choose the speakers that this volume is for"),
+        )),
         _ => Ok(()),
     }
 }

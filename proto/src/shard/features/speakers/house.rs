@@ -20,6 +20,7 @@ use crate::command::Rejection;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode};
+use crate::phrase;
 use crate::shard::{Applied, Core, Times};
 use crate::speakers::{SPEAKERS_MAX, Speakers};
 use crate::wire::log::v1::speakers_change::Kind;
@@ -144,8 +145,11 @@ impl Speakers {
         let holder = record.holder();
         let takes_back = change.stop && person != holder;
         if takes_back && person != record.owner_id() {
-            let message = "only this speaker's owner and the person who uses it may stop it";
-            return Err(Rejection::other(ErrorCode::NotAllowed, message));
+            let message = phrase!(
+                speaker_not_yours,
+                "only this speaker's owner and the person who uses it may stop it"
+            );
+            return Err(Rejection::phrased(ErrorCode::NotAllowed, message));
         }
 
         let adjust = Kind::Adjust(AdjustSpeakerRequest { speaker, ..change.clone() });
@@ -264,8 +268,13 @@ fn restore_speaker(core: &Core, record: &mut StoredHouseSpeaker, row: &mut Speak
 
 fn refusal_while_busy(core: &Core, record: &StoredHouseSpeaker) -> Rejection {
     let user = view::speaker_user_name(core, record.holder());
-    let message = format!("{user} is using {}; ask for it again to take it over", record.name);
-    Rejection::other(ErrorCode::NotAllowed, message)
+    let message = phrase!(
+        speaker_in_use,
+        "{name} is using {speaker}; ask for it again to take it over",
+        name = user,
+        speaker = record.name
+    );
+    Rejection::phrased(ErrorCode::NotAllowed, message)
 }
 
 /// Moves a speaker to another person or room, where it is silent until it is ready.

@@ -1,35 +1,25 @@
-//! Names the node's English texts, so that the web app can word them in its user's language.
-//!
-//! Many of these texts are stored in the log or relayed by other nodes, as plain strings. So they
-//! are matched against `phrases.txt` where they leave for a page, not tagged where they are made.
+//! Finds the phrases of texts that exist only in English: those in the replicated state, and those
+//! from nodes of earlier releases. Any other message gets its phrase where it is made.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use http::HeaderValue;
 use jam_proto::author::{AUTOPLAY, RADIO};
-use serde::Serialize;
-use serde_json::{Value, json};
+use jam_proto::phrase::Phrase;
 
-/// The response header that holds the phrase of an error, as JSON.
-pub const HEADER: &str = "jam-phrase";
-/// Proxies reject responses with some 4 KiB of headers.
-const HEADER_BYTES_MAX: usize = 1500;
 /// This also bounds how deep phrases nest.
 const TEXT_BYTES_MAX: usize = 2000;
 
-static PATTERNS: LazyLock<Vec<Pattern>> = LazyLock::new(|| parse(include_str!("phrases.txt")));
+static PATTERNS: LazyLock<Vec<Pattern>> = LazyLock::new(|| parse(include_str!("stored.txt")));
 
 /// What a text is. Each kind has its own patterns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// An error, a problem or a notice.
     Message,
-    /// What a cluster waits for.
-    Wait,
     /// Why a song was picked.
     Pick,
-    /// The title of a list.
+    /// The title of a mix or of the whole library.
     Title,
     /// The title of a playlist, which is a person's own text unless it is their liked songs.
     Likes,
@@ -39,90 +29,24 @@ pub enum Kind {
     Name,
 }
 
-/// A text as an id with named values.
-#[derive(Debug, PartialEq, Serialize)]
-pub struct Phrase {
-    id: &'static str,
-    values: BTreeMap<String, String>,
-    /// The phrase that precedes this one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    before: Option<Box<Phrase>>,
-    /// The phrase that follows this one, usually its cause.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    why: Option<Box<Phrase>>,
-}
-
-impl Phrase {
-    /// Returns `None` if no pattern matches.
-    pub fn find(kind: Kind, text: &str) -> Option<Self> {
-        if text.len() > TEXT_BYTES_MAX {
-            return None;
-        }
-        let mut patterns = PATTERNS.iter().filter(|pattern| pattern.kind == kind);
-        patterns.find_map(|pattern| pattern.apply(text))
-    }
-
-    /// Like [`Self::find`], but an unknown diagnostic becomes the phrase `other`. The page marks it
-    /// as a technical detail.
-    pub fn of(kind: Kind, text: &str) -> Option<Self> {
-        let found = Self::find(kind, text);
-        let is_diagnostic = matches!(kind, Kind::Message | Kind::Wait) && !text.is_empty();
-        if found.is_some() || !is_diagnostic {
-            return found;
-        }
-
-        let values = BTreeMap::from([("text".to_owned(), text.to_owned())]);
-        Some(Self { id: "other", values, before: None, why: None })
-    }
-
-    /// The phrase of a queue entry's note, which has one only if the node has picked the song.
-    pub fn of_note(note: &str, added_by: &str) -> Option<Self> {
-        if [RADIO, AUTOPLAY].contains(&added_by) { Self::find(Kind::Pick, note) } else { None }
-    }
-}
-
-/// The value of [`HEADER`] for an error's message.
-pub fn header(message: &str) -> Option<HeaderValue> {
-    let json = json!(Phrase::find(Kind::Message, message)?).to_string();
-
-    let mut ascii = String::new();
-    for unit in json.encode_utf16() {
-        match u8::try_from(unit) {
-            Ok(byte @ b' '..=b'~') => ascii.push(char::from(byte)),
-            _ => ascii.push_str(&format!("\\u{unit:04x}")),
-        }
-    }
-
-    if ascii.len() > HEADER_BYTES_MAX {
+/// Returns `None` if no pattern matches.
+pub fn find(kind: Kind, text: &str) -> Option<Phrase> {
+    if text.len() > TEXT_BYTES_MAX {
         return None;
     }
-    HeaderValue::from_str(&ascii).ok()
+    let mut patterns = PATTERNS.iter().filter(|pattern| pattern.kind == kind);
+    patterns.find_map(|pattern| pattern.apply(text))
 }
 
-/// Adds `FIELD_phrase` beside each text at `path` that has a phrase. A path is the names of fields
-/// joined by dots, and passes through arrays.
-pub fn annotate(reply: &mut Value, path: &str, kind: Kind) {
-    if let Value::Array(items) = reply {
-        for item in items {
-            annotate(item, path, kind);
-        }
-        return;
-    }
-    if let Some((field, rest)) = path.split_once('.') {
-        if let Some(inner) = reply.get_mut(field) {
-            annotate(inner, rest, kind);
-        }
-        return;
-    }
+/// Like [`find`], but an unknown message becomes [`Phrase::other`].
+pub fn phrase_of(kind: Kind, text: &str) -> Option<Phrase> {
+    let is_diagnostic = kind == Kind::Message && !text.is_empty();
+    find(kind, text).or_else(|| is_diagnostic.then(|| Phrase::other(text)))
+}
 
-    let Some(text) = reply.get(path).and_then(Value::as_str) else { return };
-    let phrase = match path {
-        "note" => Phrase::of_note(text, reply["by"].as_str().unwrap_or_default()),
-        _ => Phrase::of(kind, text),
-    };
-    if let Some(phrase) = phrase {
-        reply[format!("{path}_phrase")] = json!(phrase);
-    }
+/// The phrase of a queue entry's note, which has one only if the node has picked the song.
+pub fn of_note(note: &str, added_by: &str) -> Option<Phrase> {
+    if [RADIO, AUTOPLAY].contains(&added_by) { find(Kind::Pick, note) } else { None }
 }
 
 struct Pattern {
@@ -176,10 +100,10 @@ impl Pattern {
         }
 
         values.remove("");
-        let mut nested = |name: &str| Phrase::of(self.kind, &values.remove(name)?).map(Box::new);
+        let mut nested = |name: &str| phrase_of(self.kind, &values.remove(name)?).map(Box::new);
         let before = nested("before");
         let why = nested("why");
-        Some(Phrase { id: self.id, values, before, why })
+        Some(Phrase { id: self.id.to_owned(), values, before, why })
     }
 }
 
@@ -200,7 +124,6 @@ fn parse(table: &'static str) -> Vec<Pattern> {
     for line in table.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         match line {
             "[message]" => kind = Kind::Message,
-            "[wait]" => kind = Kind::Wait,
             "[pick]" => kind = Kind::Pick,
             "[title]" => kind = Kind::Title,
             "[likes]" => kind = Kind::Likes,
@@ -220,22 +143,25 @@ fn parse(table: &'static str) -> Vec<Pattern> {
 #[cfg(test)]
 mod tests {
     use jam_proto::people::{Denial, Role};
+    use serde_json::{Value, json};
 
     use super::*;
 
     fn message(text: &str) -> Value {
-        json!(Phrase::of(Kind::Message, text))
+        json!(phrase_of(Kind::Message, text))
     }
 
     #[test]
-    fn denials_that_share_a_code_have_their_own_phrases() {
-        assert_eq!(message(&Denial::Banned.to_string())["id"], "banned");
-        assert_eq!(message(&Denial::NeedsOperator.to_string())["id"], "needs_operator");
-        assert_eq!(message(&Denial::NeedsRole(Role::Dj).to_string())["id"], "needs_dj");
-        assert_eq!(
-            message(&Denial::TooManyWaiting(3).to_string()),
-            json!({"id": "too_many_waiting", "values": {"count": "3"}})
-        );
+    fn a_denial_from_an_earlier_release_gets_the_phrase_of_this_one() {
+        for denial in [
+            Denial::Banned,
+            Denial::NeedsOperator,
+            Denial::NeedsRole(Role::Dj),
+            Denial::TooManyWaiting(3),
+            Denial::Full("songs in a playlist", 7),
+        ] {
+            assert_eq!(message(&denial.to_string()), json!(denial.phrase()));
+        }
     }
 
     #[test]
@@ -259,8 +185,8 @@ mod tests {
                 text += &slot.followed_by;
             }
 
-            let found = Phrase::find(pattern.kind, &text).map(|phrase| phrase.id);
-            assert_eq!(found, Some(pattern.id), "{text}");
+            let found = find(pattern.kind, &text).map(|phrase| phrase.id);
+            assert_eq!(found.as_deref(), Some(pattern.id), "{text}");
         }
     }
 
@@ -290,32 +216,5 @@ mod tests {
         );
         assert_eq!(phrase["why"]["id"], "private_host_at_node");
         assert_eq!(phrase["why"]["values"], json!({"host": "nas.lan:8000", "node": "3 (cat)"}));
-    }
-
-    #[test]
-    fn only_the_notes_of_picks_are_annotated() {
-        let mut reply = json!({"current": null, "rows": [
-            {"by": "radio", "note": "More Funk, for the people here"},
-            {"by": "Ann", "note": "More cowbell"},
-        ]});
-        annotate(&mut reply, "current.note", Kind::Pick);
-        annotate(&mut reply, "rows.note", Kind::Pick);
-
-        let phrase = json!({"id": "pick_genre_people", "values": {"genre": "Funk"}});
-        let expected = json!({"current": null, "rows": [
-            {"by": "radio", "note": "More Funk, for the people here", "note_phrase": phrase},
-            {"by": "Ann", "note": "More cowbell"},
-        ]});
-        assert_eq!(reply, expected);
-    }
-
-    #[test]
-    fn a_header_carries_any_name() {
-        let header = header("only the owner of a playlist may do this; ask Zoë 🎵");
-        let header = header.expect("a known message");
-        assert!(header.as_bytes().is_ascii());
-
-        let phrase: Value = serde_json::from_slice(header.as_bytes()).expect("JSON");
-        assert_eq!(phrase["values"]["name"], "Zoë 🎵");
     }
 }

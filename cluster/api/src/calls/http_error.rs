@@ -3,15 +3,18 @@
 
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode};
+use jam_engine::error::api_error::{ApiError, WAIT_KEY};
 use jam_proto::error_code::{ErrorCode, ErrorKind, METADATA_KEY};
+use jam_proto::phrase::Phrase;
+use jam_proto::wire::v1::Rejection;
 use tonic::{Code, Status};
 
-use crate::error::api_error::{ApiError, WAIT_KEY};
-use crate::error::phrase;
+use super::phrases::{self, stored};
 
 /// Why a request has no result, from whichever part of the node.
 #[derive(Clone, Debug)]
 pub struct HttpError {
+    /// It may carry a phrase, so compare it with `==`.
     pub code: ErrorCode,
     pub message: String,
     /// How long to wait before a retry, if that is known.
@@ -19,6 +22,11 @@ pub struct HttpError {
 }
 
 impl HttpError {
+    /// The phrase that the error was made with, or else that of a node which sends none.
+    pub fn phrase(&self) -> Option<Phrase> {
+        self.code.phrase().or_else(|| stored::find(stored::Kind::Message, &self.message))
+    }
+
     /// Returns the HTTP status. 429 and 503 may be retried, 504 may have been applied, and all
     /// others are refusals.
     fn status(&self) -> StatusCode {
@@ -37,8 +45,9 @@ impl HttpError {
 impl From<Status> for HttpError {
     fn from(status: Status) -> Self {
         let wait = status.metadata().get(WAIT_KEY).and_then(|wait| wait.to_str().ok());
+        let code = ErrorCode::of(&status).unwrap_or(ErrorCode::Internal);
         Self {
-            code: ErrorCode::of(&status).unwrap_or(ErrorCode::Internal),
+            code: code.with_phrase(Phrase::of(&status)),
             message: status.message().to_owned(),
             wait_ms: wait.and_then(|wait| wait.parse().ok()),
         }
@@ -47,7 +56,14 @@ impl From<Status> for HttpError {
 
 impl From<ApiError> for HttpError {
     fn from(error: ApiError) -> Self {
-        Self { code: error.code(), message: error.to_string(), wait_ms: error.wait_ms() }
+        Self { code: error.phrased_code(), message: error.to_string(), wait_ms: error.wait_ms() }
+    }
+}
+
+impl From<Rejection> for HttpError {
+    fn from(Rejection { code, message, phrase, .. }: Rejection) -> Self {
+        let code = ErrorCode::from(code.as_str()).with_phrase(Phrase::from_wire(&phrase));
+        Self { code, message, wait_ms: None }
     }
 }
 
@@ -61,8 +77,8 @@ impl IntoResponse for HttpError {
         if let Some(wait_ms) = self.wait_ms {
             headers.insert(WAIT_KEY, wait_ms.into());
         }
-        if let Some(value) = phrase::header(&self.message) {
-            headers.insert(phrase::HEADER, value);
+        if let Some(value) = self.phrase().as_ref().and_then(phrases::header) {
+            headers.insert(phrases::HEADER, value);
         }
         response
     }

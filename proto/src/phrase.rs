@@ -1,0 +1,120 @@
+//! Names a message by an id and values, so that the web app can word it in its user's language.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use prost::Message;
+use serde::Serialize;
+
+/// The metadata of a gRPC status that holds the phrase.
+pub const METADATA_KEY: &str = "jam-phrase-bin";
+
+/// Makes a [`Phrased`] from an id, an English format string, and the values that the page gets.
+///
+/// A value is `name` or `name = expression`, and the format string may use it as `{name}`. Each id
+/// needs a wording in `client/web/phrases`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! phrase {
+    ($id:ident, $english:literal $(, $name:ident $(= $value:expr)?)* $(,)?) => {{
+        $($(let $name = &$value;)?)*
+        $crate::phrase::Phrased {
+            english: format!($english),
+            phrase: $crate::phrase::Phrase::new(stringify!($id))$(.with(stringify!($name), &$name))*,
+        }
+    }};
+}
+
+/// A message as an id with named values.
+#[derive(Clone, PartialEq, Eq, Message, Serialize)]
+pub struct Phrase {
+    #[prost(string, tag = "1")]
+    pub id: String,
+    #[prost(btree_map = "string, string", tag = "2")]
+    pub values: BTreeMap<String, String>,
+    /// The phrase that precedes this one.
+    #[prost(message, optional, boxed, tag = "3")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub before: Option<Box<Phrase>>,
+    /// The phrase that follows this one, usually its cause.
+    #[prost(message, optional, boxed, tag = "4")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub why: Option<Box<Phrase>>,
+}
+
+impl Phrase {
+    pub fn new(id: &str) -> Self {
+        Self { id: id.to_owned(), ..Self::default() }
+    }
+
+    pub fn with(mut self, name: &str, value: &dyn fmt::Display) -> Self {
+        self.values.insert(name.to_owned(), value.to_string());
+        self
+    }
+
+    /// An English text that has no wording. The page marks it as a technical detail.
+    pub fn other(text: &str) -> Self {
+        Self::new("other").with("text", &text)
+    }
+
+    /// Returns `None` if the sender has given no phrase, or a malformed one.
+    pub fn from_wire(bytes: &[u8]) -> Option<Self> {
+        Self::decode(bytes).ok().filter(|phrase| !phrase.id.is_empty())
+    }
+
+    pub fn to_wire(&self) -> Vec<u8> {
+        self.encode_to_vec()
+    }
+
+    /// The phrase that a status carries.
+    #[cfg(feature = "rpc")]
+    pub fn of(status: &tonic::Status) -> Option<Self> {
+        Self::from_wire(&status.metadata().get_bin(METADATA_KEY)?.to_bytes().ok()?)
+    }
+}
+
+/// A message in English, with its phrase.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Phrased {
+    pub english: String,
+    pub phrase: Phrase,
+}
+
+impl Phrased {
+    /// Lets the page say `before` first.
+    pub fn after(mut self, before: Self) -> Self {
+        self.phrase.before = Some(Box::new(before.phrase));
+        self
+    }
+
+    /// Lets the page say `why` last.
+    pub fn because(mut self, why: Self) -> Self {
+        self.phrase.why = Some(Box::new(why.phrase));
+        self
+    }
+}
+
+impl fmt::Display for Phrased {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&self.english)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::command::Rejection;
+    use crate::error_code::ErrorCode;
+
+    #[test]
+    fn a_rejection_keeps_its_phrase_on_the_wire_and_equals_one_without() {
+        let message = phrase!(not_playlist_owner, "ask {name}", name = "Tom and Ann");
+        let sent = Rejection::phrased(ErrorCode::Forbidden, message);
+        let received = Rejection::from_wire(&sent.to_wire());
+
+        let phrase = received.phrase().expect("a phrase");
+        assert_eq!(phrase.id, "not_playlist_owner");
+        assert_eq!(phrase.values["name"], "Tom and Ann");
+        assert!(matches!(received.code(), ErrorCode::Forbidden));
+        assert_eq!(received, Rejection::other(ErrorCode::Forbidden, "ask Tom and Ann"));
+    }
+}
