@@ -23,7 +23,7 @@ use crate::error_code::ErrorCode;
 use crate::ids::EntryId;
 use crate::library::radio::Station;
 use crate::limits::QUEUE_ENTRIES_MAX;
-use crate::phrase;
+use crate::reject;
 use crate::wire::log::v1::{Excerpt, Placement, RequestGroup};
 
 /// The play order of one room.
@@ -440,10 +440,9 @@ impl Order {
 impl Rejection {
     /// No song with this row id or entry number is waiting.
     pub fn row_unknown(row: &dyn std::fmt::Display) -> Self {
-        let message = phrase!(
-            not_waiting,
+        reject!(
+            EntryUnknown::not_waiting,
             "{row} is not waiting in this room; `jam queue --all` shows what is"
-        );
-        Self::phrased(ErrorCode::EntryUnknown, message)
+        )
     }
 }

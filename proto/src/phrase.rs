@@ -25,6 +25,18 @@ macro_rules! phrase {
     }};
 }
 
+/// Makes a rejection from `Code::id`, where `Code` is an error code, and the rest of a [`phrase!`].
+#[doc(hidden)]
+#[macro_export]
+macro_rules! reject {
+    ($code:ident::$id:ident, $($message:tt)+) => {
+        $crate::command::Rejection::phrased(
+            $crate::error_code::ErrorCode::$code,
+            $crate::phrase!($id, $($message)+),
+        )
+    };
+}
+
 /// A message as an id with named values.
 #[derive(Clone, PartialEq, Eq, Message, Serialize)]
 pub struct Phrase {

@@ -12,9 +12,8 @@ use imbl::OrdMap;
 use self::house::House;
 use crate::command::Rejection;
 use crate::convert::Malformed;
-use crate::error_code::ErrorCode;
 use crate::ids::PersonId;
-use crate::phrase;
+use crate::reject;
 use crate::wire::log::v1::{AccountSpeakers, SpeakersSnapshot, StoredHouseSpeaker};
 use crate::wire::v1::Speaker;
 
@@ -146,12 +145,14 @@ impl AccountSpeakers {
     }
 
     pub(crate) fn expect_mut(&mut self, id: &str) -> Result<&mut Speaker, Rejection> {
-        let gone = phrase!(
-            speaker_gone,
-            "that speaker is not running any more; `jam speakers` lists the others"
-        );
+        let gone = || {
+            reject!(
+                Invalid::speaker_gone,
+                "that speaker is not running any more; `jam speakers` lists the others"
+            )
+        };
         let found = self.speakers.iter_mut().find(|speaker| speaker.id == id);
-        found.ok_or_else(|| Rejection::phrased(ErrorCode::Invalid, gone))
+        found.ok_or_else(gone)
     }
 
     /// Checks that the speaker `id` may sound in addition to the others that do.
@@ -160,12 +161,11 @@ impl AccountSpeakers {
             return Ok(());
         }
 
-        let message = phrase!(
-            speaker_cap,
+        Err(reject!(
+            Limit::speaker_cap,
             "this cluster lets {count} of your devices sound at once; move the sound instead of adding a speaker",
             count = cap
-        );
-        Err(Rejection::phrased(ErrorCode::Limit, message))
+        ))
     }
 
     /// Silences the speakers that exceed the cap, starting with those that have sounded longest.

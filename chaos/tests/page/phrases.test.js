@@ -57,7 +57,8 @@ const source = ['proto', 'cluster', 'client/bridge'].map(sourceIn).join('\n');
 
 /** The phrases that the node makes, each with the names of its values. */
 function madePhrases() {
-  const byMacro = [...source.matchAll(/phrase!\(\s*(\w+),\s*"(?:[^"\\]|\\.)*"((?:[^()]|\([^()]*\))*)\)/g)];
+  const macro = /(?:phrase|reject|refuse)!\(\s*(?:\w+::)?(\w+),\s*"(?:[^"\\]|\\.)*"((?:[^()]|\([^()]*\))*)\)/g;
+  const byMacro = [...source.matchAll(macro)];
   const byHand = [...source.matchAll(/Phrase::new\("(?!other")(\w+)"\)((?:\s*\.with\([^()]*\))*)/g)];
   const namesIn = (text, pattern) => [...text.matchAll(pattern)].map(([, name]) => name);
   return [

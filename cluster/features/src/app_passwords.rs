@@ -11,13 +11,12 @@ mod secret;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_people::Requester;
 use jam_proto::answer::Id;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::check_text;
 use jam_proto::limits::USER_NAME_BYTES_MAX;
 use jam_proto::people::{self, AppPassword, Denial};
-use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{Caller, StoredAppPassword};
@@ -62,11 +61,12 @@ impl AppPasswords {
         who: &Requester,
         asked: AppPasswordsRequest,
     ) -> Result<AppPasswordsReply, ApiError> {
-        let no_account = phrase!(
-            needs_account,
-            "app passwords belong to an account; run `jam login` or `jam register`"
-        );
-        let no_account = || ApiError::phrased(ErrorCode::Forbidden, no_account.clone());
+        let no_account = || {
+            refuse!(
+                Forbidden::needs_account,
+                "app passwords belong to an account; run `jam login` or `jam register`"
+            )
+        };
         let id = who.person().ok_or_else(no_account)?;
         self.changes.people.limits.account.take(Some(id))?;
 

@@ -8,6 +8,7 @@ pub mod removed;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_people::Requester;
 use jam_proto::answer::Count;
 use jam_proto::author::User;
@@ -17,7 +18,6 @@ use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::ItemId;
 use jam_proto::order::RowId;
-use jam_proto::phrase;
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::wire::log::v1::change_order::Kind;
 use jam_proto::wire::log::v1::{Caller, ChangeOrder, MoveRow, library_change};
@@ -122,11 +122,7 @@ impl Order for OrderService {
             }
             return Ok(Response::new(reply));
         }
-        Err(ApiError::phrased(
-            ErrorCode::Unavailable,
-            phrase!(list_changed, "the list keeps changing; try again"),
-        )
-        .into())
+        Err(refuse!(Unavailable::list_changed, "the list keeps changing; try again").into())
     }
 }
 

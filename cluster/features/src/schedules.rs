@@ -8,15 +8,14 @@ pub mod run;
 mod view;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_people::Requester;
 use jam_proto::answer::Id;
 use jam_proto::author::{Author, User};
 use jam_proto::command::Rejection;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
-use jam_proto::phrase;
 use jam_proto::playlists::LIKES;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_schedule::Kind;
@@ -191,11 +190,10 @@ fn former_owners_music(state: &Shard, code: &RoomCode, id: u64) -> Result<String
     if is_of_library || list == wire::WeeklyTime::DAILY_MIX {
         return Ok(list.to_owned());
     }
-    let advice = phrase!(
-        former_owners_music,
+    Err(refuse!(
+        Invalid::former_owners_music,
         "this time plays the former owner's own music; remove it, and set a new one"
-    );
-    Err(ApiError::phrased(ErrorCode::Invalid, advice))
+    ))
 }
 
 fn author(who: &Requester, user: &str) -> Result<Author, ApiError> {

@@ -16,13 +16,12 @@ mod sender;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_fetch::address;
 use jam_people::Requester;
 use jam_proto::answer::Id;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::PersonId;
 use jam_proto::level::FeatureLevel;
-use jam_proto::phrase;
 use jam_proto::plays::scrobbling::{LASTFM_URL, LISTENBRAINZ_URL, Scrobbler};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::scrobbling_change::Kind;
@@ -207,15 +206,14 @@ impl ScrobblingService {
 /// Awaits a call to a service with a timeout, and turns its failure into an error for the person
 /// who waits.
 async fn checked<T>(call: impl Future<Output = Result<T, Failure>>) -> Result<T, ApiError> {
-    let silent = phrase!(
-        service_silent,
-        "the service does not answer; check its address, or try again later"
-    );
     match timeout(CHECK_TIMEOUT, call).await {
         Ok(Ok(answer)) => Ok(answer),
         Ok(Err(Failure::Fetch(error))) => Err(refusal(error)),
         Ok(Err(failure)) => Err(ApiError::Invalid(failure.to_string())),
-        Err(_) => Err(ApiError::phrased(ErrorCode::Invalid, silent)),
+        Err(_) => Err(refuse!(
+            Invalid::service_silent,
+            "the service does not answer; check its address, or try again later"
+        )),
     }
 }
 
@@ -238,12 +236,9 @@ fn parse_token(what: &str, text: &str) -> Result<String, ApiError> {
     let token = text.trim();
     let fits = (1..=TOKEN_BYTES_MAX).contains(&token.len());
     if !(fits && token.bytes().all(|byte| byte.is_ascii_graphic())) {
-        return Err(ApiError::phrased(
-            ErrorCode::Invalid,
-            phrase!(
-                token_malformed,
-                "the {what} must have 1 to {TOKEN_BYTES_MAX} ASCII characters and no spaces; copy it again"
-            ),
+        return Err(refuse!(
+            Invalid::token_malformed,
+            "the {what} must have 1 to {TOKEN_BYTES_MAX} ASCII characters and no spaces; copy it again"
         ));
     }
     Ok(token.to_owned())

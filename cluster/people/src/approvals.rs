@@ -8,8 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::error_code::ErrorCode;
-use jam_proto::phrase;
+use jam_engine::refuse;
 use jam_proto::wire::peer::v1::approval_step::Kind;
 use jam_proto::wire::peer::v1::{Applicant, Approval, ApprovalStep};
 use tokio::time::Instant;
@@ -115,9 +114,9 @@ impl Table {
         }
 
         if approval.is_declined {
-            return Err(ApiError::phrased(
-                ErrorCode::Forbidden,
-                phrase!(code_declined, "the request was declined on the other device"),
+            return Err(refuse!(
+                Forbidden::code_declined,
+                "the request was declined on the other device"
             ));
         }
         Ok(approval.clone())
@@ -149,13 +148,10 @@ fn is_offer(key: &str) -> bool {
 pub fn parse_code(typed: &str) -> Result<String, ApiError> {
     let letters = typed.replace(|letter: char| !letter.is_alphanumeric(), "").to_ascii_uppercase();
     if letters.len() != CODE_LETTERS || !letters.bytes().all(|byte| ALPHABET.contains(&byte)) {
-        return Err(ApiError::phrased(
-            ErrorCode::Invalid,
-            phrase!(
-                code_malformed,
-                "a code has {count} letters, without vowels or digits; check it on the other device",
-                count = CODE_LETTERS
-            ),
+        return Err(refuse!(
+            Invalid::code_malformed,
+            "a code has {count} letters, without vowels or digits; check it on the other device",
+            count = CODE_LETTERS
         ));
     }
     Ok(with_hyphen(letters))
@@ -167,8 +163,7 @@ fn with_hyphen(mut letters: String) -> String {
 }
 
 fn code_expired() -> ApiError {
-    let message = phrase!(code_expired, "this code has expired or was already used; get a new one");
-    ApiError::phrased(ErrorCode::InviteVoid, message)
+    refuse!(InviteVoid::code_expired, "this code has expired or was already used; get a new one")
 }
 
 #[cfg(test)]

@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use argon2::{Argon2, PasswordHasher, PasswordVerifier};
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_engine::task::on_runtime::in_own_task;
-use jam_proto::error_code::ErrorCode;
-use jam_proto::phrase;
 use jam_world::World;
 use prometheus::IntCounter;
 use tokio::sync::{Mutex, Semaphore};
@@ -64,14 +63,11 @@ impl Passwords {
     /// Hashes a new password, and returns its PHC string.
     pub async fn hash(&self, password: &str) -> Result<String, ApiError> {
         if password.chars().count() < CHARS_MIN || password.len() > BYTES_MAX {
-            return Err(ApiError::phrased(
-                ErrorCode::Invalid,
-                phrase!(
-                    short_password,
-                    "a password must have at least {count} characters, and at most {limit} bytes",
-                    count = CHARS_MIN,
-                    limit = BYTES_MAX
-                ),
+            return Err(refuse!(
+                Invalid::short_password,
+                "a password must have at least {count} characters, and at most {limit} bytes",
+                count = CHARS_MIN,
+                limit = BYTES_MAX
             ));
         }
 

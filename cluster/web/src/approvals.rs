@@ -12,12 +12,11 @@ use jam_api::calls::json::{call, parse, respond};
 use jam_api::calls::phrases::stored;
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_people::Directory;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::PersonId;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Purpose, Role};
-use jam_proto::phrase;
 use jam_proto::wire::log::v1::{Admit, people_change};
 use jam_proto::wire::peer::v1::approval_step::Kind;
 use jam_proto::wire::peer::v1::{Applicant, ApprovalStep};
@@ -118,11 +117,13 @@ pub async fn approval(
         let confirmed = entry.applicant.as_ref().filter(|applicant| {
             applicant.name == name && entry.code == code && applicant.is_wall == wall.is_some()
         });
-        let mismatch = phrase!(
-            code_mismatch,
-            "the confirmation does not match the device that is waiting; start again"
-        );
-        let applicant = confirmed.ok_or_else(|| ApiError::phrased(ErrorCode::Invalid, mismatch))?;
+        let mismatch = || {
+            refuse!(
+                Invalid::code_mismatch,
+                "the confirmation does not match the device that is waiting; start again"
+            )
+        };
+        let applicant = confirmed.ok_or_else(mismatch)?;
 
         if let Some(wall) = wall {
             let path = wall_path(directory, &wall)?;

@@ -3,13 +3,12 @@
 
 use http::{Extensions, HeaderMap, header};
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_people::Requester;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::DeviceId;
 use jam_proto::limits::DEVICE_IDLE_SECS_MAX;
 use jam_proto::people::secrets::RefreshToken;
 use jam_proto::people::{Actor, Denial, Kind, Person};
-use jam_proto::phrase;
 
 use super::Web;
 
@@ -50,11 +49,14 @@ impl Caller {
     /// Required for whatever adds a way into the account, so that a stolen access token cannot
     /// become a lasting login.
     pub fn expect_cookie(&self) -> Result<(), ApiError> {
-        let why = phrase!(
-            needs_cookie,
-            "this needs the browser's login cookie; reload the page at the address where you logged in, and try again"
-        );
-        if self.has_cookie { Ok(()) } else { Err(ApiError::phrased(ErrorCode::Forbidden, why)) }
+        if self.has_cookie {
+            Ok(())
+        } else {
+            Err(refuse!(
+                Forbidden::needs_cookie,
+                "this needs the browser's login cookie; reload the page at the address where you logged in, and try again"
+            ))
+        }
     }
 }
 

@@ -18,9 +18,8 @@ use jam_api::server::{RemoteAddress, Tasks};
 use jam_api::services::admission::PendingAdmission;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::net::send_budget::Line;
-use jam_proto::error_code::ErrorCode;
+use jam_engine::refuse;
 use jam_proto::ids::PersonId;
-use jam_proto::phrase;
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::timeout;
@@ -170,9 +169,10 @@ impl Mailboxes {
 
         let own = entries.values().filter(|it| it.person.is_some() && it.person == entry.person);
         if own.count() >= SOCKETS_PER_PERSON_MAX {
-            let why =
-                phrase!(too_many_pages, "you have too many pages open at this node; close some");
-            return Err(ApiError::phrased(ErrorCode::Unavailable, why));
+            return Err(refuse!(
+                Unavailable::too_many_pages,
+                "you have too many pages open at this node; close some"
+            ));
         }
 
         let id: SocketId = rand::random();

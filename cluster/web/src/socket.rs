@@ -22,10 +22,9 @@ use jam_api::services::admission::{Admitted, PendingAdmission};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::drain;
 use jam_engine::net::send_budget::Line;
+use jam_engine::refuse;
 use jam_proto::author::Author;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, check_user_name};
-use jam_proto::phrase;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::time::timeout;
@@ -64,11 +63,10 @@ impl Visitor {
     ) -> Result<Self, ApiError> {
         let First::Hello { version, token, room, user, changes } = parse(&hello)?;
         if version != VERSION {
-            let other = phrase!(
-                other_version,
+            return Err(refuse!(
+                Invalid::other_version,
                 "this node speaks version {VERSION} of the web API; load the page again"
-            );
-            return Err(ApiError::phrased(ErrorCode::Invalid, other));
+            ));
         }
 
         let admitted = admission.authenticate(&token)?;

@@ -11,7 +11,7 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::PersonId;
-use crate::phrase;
+use crate::reject;
 use crate::wire::log::v1 as log;
 
 const NAME_BYTES_MAX: usize = 16;
@@ -38,12 +38,11 @@ impl Regions {
                 && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
         };
         if !names.iter().all(is_valid) {
-            let message = phrase!(
-                region_name,
+            return Err(reject!(
+                Invalid::region_name,
                 "a region has 1 to {limit} ASCII letters, digits or hyphens, such as DE or US-CA",
                 limit = NAME_BYTES_MAX
-            );
-            return Err(Rejection::phrased(ErrorCode::Invalid, message));
+            ));
         }
 
         Ok(Self::from_wire(&Vec::from_iter(names).join(",")))

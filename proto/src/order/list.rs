@@ -11,9 +11,8 @@ use imbl::OrdSet;
 use super::{Row, RowId};
 use crate::author::Author;
 use crate::command::Rejection;
-use crate::error_code::ErrorCode;
 use crate::library::{ItemId, Selection, shuffle_rank};
-use crate::phrase;
+use crate::reject;
 use crate::wire::log::v1::{Excerpt, ListMove, ListPlan};
 
 /// Songs after the position in an excerpt. It is more than are ever queued, with a margin for skips
@@ -341,11 +340,10 @@ impl List {
     pub(crate) fn move_before(&mut self, key: u32, before: u32) -> Result<(), Rejection> {
         expect_fewer(self.moves.len(), MOVES_MAX, "moved in")?;
         if key == self.position {
-            let message = phrase!(
-                list_anchor,
+            return Err(reject!(
+                Invalid::list_anchor,
                 "the list goes on from this song, so it stays; move the others"
-            );
-            return Err(Rejection::phrased(ErrorCode::Invalid, message));
+            ));
         }
 
         // A song that goes ahead of one in the next pass belongs to that pass.
@@ -409,9 +407,8 @@ fn expect_fewer(count: usize, limit: usize, done: &str) -> Result<(), Rejection>
     if count < limit {
         return Ok(());
     }
-    let message = phrase!(
-        list_edits,
+    Err(reject!(
+        Limit::list_edits,
         "{limit} songs can be {done} a playing list; save it as a playlist, and edit that"
-    );
-    Err(Rejection::phrased(ErrorCode::Limit, message))
+    ))
 }

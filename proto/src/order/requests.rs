@@ -12,7 +12,7 @@ use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::library::shuffle_rank;
 use crate::limits::COUNTED_ENTRIES_MAX;
-use crate::phrase;
+use crate::reject;
 use crate::wire::log::v1::Placement;
 
 impl Order {
@@ -119,8 +119,10 @@ impl Order {
         let is_moved =
             |row: &&Row| row.item == item && row.by == *by && row.placement == Placement::Pinned;
         let Some(request) = self.requests.iter().filter(is_moved).map(|row| row.id).max() else {
-            let message = phrase!(not_waiting, "that song is no longer among your requests");
-            return Err(Rejection::phrased(ErrorCode::Invalid, message));
+            return Err(reject!(
+                Invalid::not_waiting,
+                "that song is no longer among your requests"
+            ));
         };
 
         self.take_request(request);
@@ -142,18 +144,15 @@ impl Order {
     ) -> Result<usize, Rejection> {
         let refuse = |message: &str| Rejection::other(ErrorCode::Invalid, message);
         let Some(row) = self.requests.iter_mut().find(|row| row.id == id) else {
-            return Err(Rejection::phrased(
-                ErrorCode::Invalid,
-                phrase!(
-                    upvote_request,
-                    "only a waiting request can be upvoted; add the song to request it"
-                ),
+            return Err(reject!(
+                Invalid::upvote_request,
+                "only a waiting request can be upvoted; add the song to request it"
             ));
         };
         if row.by == *by {
-            return Err(Rejection::phrased(
-                ErrorCode::Invalid,
-                phrase!(upvote_own, "this is your own request; only others can upvote it"),
+            return Err(reject!(
+                Invalid::upvote_own,
+                "this is your own request; only others can upvote it"
             ));
         }
         if row.by.is_announcement() {

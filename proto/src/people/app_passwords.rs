@@ -7,10 +7,9 @@ use super::person::Kind;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::error_code::ErrorCode;
 use crate::ids::{DeviceId, PersonId, check_text};
 use crate::limits::USER_NAME_BYTES_MAX;
-use crate::phrase;
+use crate::reject;
 use crate::wire::log::v1::StoredAppPassword;
 
 /// App passwords of one account. A login by token is compared with each of them.
@@ -125,11 +124,10 @@ impl People {
         let new = AppPassword::from_wire(new)?;
         let own = self.app_passwords_of(person);
         if own.iter().any(|old| old.name == new.name) || self.of_device(new.id).is_some() {
-            let message = phrase!(
-                app_password_name,
+            return Err(reject!(
+                NameTaken::app_password_name,
                 "you already have an app password of this name; revoke it, or choose another name"
-            );
-            return Err(Rejection::phrased(ErrorCode::NameTaken, message));
+            ));
         }
         if own.len() >= APP_PASSWORDS_MAX {
             return Err(Denial::Full("app passwords", APP_PASSWORDS_MAX).into());

@@ -6,12 +6,11 @@ use std::sync::Arc;
 use super::{Action, Room, Votes};
 use crate::author::Author;
 use crate::command::{Command, Rejection};
-use crate::error_code::ErrorCode;
 use crate::event::EventKind;
 use crate::ids::EntryId;
 use crate::level::FeatureLevel;
 use crate::live::{Change, Hold, Kind, Live};
-use crate::phrase;
+use crate::reject;
 use crate::time::SharedTime;
 
 impl Room {
@@ -93,20 +92,14 @@ impl Room {
             }
             Command::Vote { .. } => Err(Rejection::NotCurrent { current: Some(live.stream) }),
 
-            Command::Back { .. } => {
-                let message = phrase!(
-                    live_no_previous,
-                    "live sound has no previous song; skip it to return to the queue"
-                );
-                Err(Rejection::phrased(ErrorCode::Invalid, message))
-            }
-            _ => {
-                let message = phrase!(
-                    live_no_positions,
-                    "live sound has no positions; skip it to return to the queue"
-                );
-                Err(Rejection::phrased(ErrorCode::Invalid, message))
-            }
+            Command::Back { .. } => Err(reject!(
+                Invalid::live_no_previous,
+                "live sound has no previous song; skip it to return to the queue"
+            )),
+            _ => Err(reject!(
+                Invalid::live_no_positions,
+                "live sound has no positions; skip it to return to the queue"
+            )),
         }
     }
 

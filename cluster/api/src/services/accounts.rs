@@ -7,14 +7,13 @@ mod invites;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_features::links::Links;
 use jam_people::{Directory, Requester, names};
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{InviteId, TrackId};
 use jam_proto::level::FeatureLevel;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Denial, Invite, Person, Purpose};
-use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::people_change::Kind;
 use jam_proto::wire::v1::accounts_server::Accounts;
@@ -72,11 +71,11 @@ impl Accounts for AccountsService {
         let person =
             self.directory.group.read(own_account).ok_or(ApiError::from(Denial::LoggedOut))?;
         if person.password.is_empty() {
-            let message = phrase!(
-                no_password,
+            return Err(refuse!(
+                WrongPassword::no_password,
                 "this account has no password yet; set one on the web app's account page"
-            );
-            return Err(ApiError::phrased(ErrorCode::WrongPassword, message).into());
+            )
+            .into());
         }
 
         match self.directory.check_password(&person.name.folded, &request.old, from).await {

@@ -7,16 +7,15 @@ use axum::routing::post;
 use bytes::Bytes;
 use http::{Extensions, StatusCode};
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_engine::task::on_runtime::in_own_task;
 use jam_features::changes::browsing_viewer;
 use jam_features::library::sources::lyrics_to_wire;
 use jam_people::Requester;
 use jam_proto::command::Rejection;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::library::{ATTACHED_LYRICS, Selection};
 use jam_proto::people::Denial;
-use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::lyrics_server::Lyrics;
 use jam_proto::wire::v1::{AttachLyricsRequest, LyricsRequest, SongLyrics, Track};
@@ -109,11 +108,10 @@ impl SourcesService {
             if stored == lyrics {
                 return Ok(lyrics);
             }
-            let message = phrase!(
-                not_uploader,
+            return Err(refuse!(
+                Forbidden::not_uploader,
                 "only the account that uploaded a song, or an operator, may change its lyrics"
-            );
-            return Err(ApiError::phrased(ErrorCode::Forbidden, message));
+            ));
         }
 
         self.sources.store_lyrics(id, ATTACHED_LYRICS, &lyrics).await?;

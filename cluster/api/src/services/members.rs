@@ -6,11 +6,10 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::shard::Member;
+use jam_engine::refuse;
 use jam_link::Address;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
-use jam_proto::phrase;
 use jam_proto::shard::{Outcome, Shard, VACANT};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{AddNode, RemoveNode};
@@ -285,21 +284,19 @@ fn check_remaining(
     titles: impl Fn(&[Vec<u8>]) -> Vec<String>,
 ) -> Result<(), ApiError> {
     if voters.is_empty() {
-        return Err(ApiError::phrased(
-            ErrorCode::Invalid,
-            phrase!(last_voter, "node {node} is the last voter, and must stay", node = node_id),
+        return Err(refuse!(
+            Invalid::last_voter,
+            "node {node} is the last voter, and must stay",
+            node = node_id
         ));
     }
     if 2 * reports.len() <= voters.len() {
-        return Err(ApiError::phrased(
-            ErrorCode::NodeSilent,
-            phrase!(
-                no_majority_without,
-                "without node {node} only {count} of {total} voters would answer, which is not a majority; start the others first",
-                node = node_id,
-                count = reports.len(),
-                total = voters.len()
-            ),
+        return Err(refuse!(
+            NodeSilent::no_majority_without,
+            "without node {node} only {count} of {total} voters would answer, which is not a majority; start the others first",
+            node = node_id,
+            count = reports.len(),
+            total = voters.len()
         ));
     }
     if force {
@@ -321,14 +318,11 @@ fn check_remaining(
 
         // If another voter has all songs, this one only needs time to copy them.
         if reports.iter().any(|report| report.songs_missing == 0) {
-            return Err(ApiError::phrased(
-                ErrorCode::TooFewCopies,
-                phrase!(
-                    copying_songs,
-                    "node {node} lacks songs that it needs as a voter, and is copying them; nothing was changed. Try again shortly, or \
+            return Err(refuse!(
+                TooFewCopies::copying_songs,
+                "node {node} lacks songs that it needs as a voter, and is copying them; nothing was changed. Try again shortly, or \
                      go on with fewer copies with --force",
-                    node = other
-                ),
+                node = other
             ));
         }
 

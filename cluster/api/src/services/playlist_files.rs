@@ -11,13 +11,12 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use http::{Extensions, HeaderMap, Uri, header};
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_engine::task::on_runtime::in_own_task;
 use jam_features::library::catalog::CatalogService;
 use jam_features::playlists::PlaylistService;
 use jam_features::playlists::files::{ImportFile, PlaylistFiles};
-use jam_proto::error_code::ErrorCode;
 use jam_proto::limits::REQUEST_BYTES_MAX;
-use jam_proto::phrase;
 use percent_encoding::percent_decode;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -76,9 +75,11 @@ async fn import(
     expect_size(length.and_then(|length| length.parse().ok()).unwrap_or(0))?;
 
     let Ok(Ok(turn)) = timeout(TURN_TIMEOUT, services.turns.clone().acquire_owned()).await else {
-        let message =
-            phrase!(imports_busy, "this node is busy with other imports; try again in a minute");
-        return Err(ApiError::phrased(ErrorCode::Unavailable, message).into());
+        return Err(refuse!(
+            Unavailable::imports_busy,
+            "this node is busy with other imports; try again in a minute"
+        )
+        .into());
     };
     let bytes = timeout(RECEIVE_TIMEOUT, receive(body)).await;
     let bytes = bytes.map_err(|_| too_slow("sending it", RECEIVE_TIMEOUT))??;

@@ -14,6 +14,14 @@ use tonic::{Code, Status};
 /// The metadata key that says after how many milliseconds to retry.
 pub const WAIT_KEY: &str = "jam-wait-ms";
 
+/// Like [`jam_proto::reject!`], but makes an [`ApiError`].
+#[macro_export]
+macro_rules! refuse {
+    ($($message:tt)+) => {
+        $crate::error::api_error::ApiError::from(jam_proto::reject!($($message)+))
+    };
+}
+
 /// Why a request has no result. [`Self::kind`] says whether it may have changed something.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ApiError {

@@ -5,11 +5,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_proto::author::Author;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, check_text};
 use jam_proto::people::Denial;
-use jam_proto::phrase;
 use jam_proto::rules::Role;
 use jam_proto::wire::v1::{Bridge, BridgeList, BridgeOutcome, BridgeReport, ChangeBridgeRequest};
 use prost::Message;
@@ -106,9 +105,9 @@ impl Registry {
             return Err(ApiError::Limit(format!("a change has at most {CHANGE_BYTES_MAX} bytes")));
         }
 
-        let gone = phrase!(bridge_stopped, "this bridge is not running");
+        let gone = || refuse!(Invalid::bridge_stopped, "this bridge is not running");
         let entry = self.0.get_mut(&(caller.room.clone(), change.bridge.clone()));
-        let entry = entry.ok_or_else(|| ApiError::phrased(ErrorCode::Invalid, gone))?;
+        let entry = entry.ok_or_else(gone)?;
         entry.expect_control(caller)?;
         // Abandoned changes do not count against the limit.
         entry.settle(&[]);
@@ -184,9 +183,9 @@ impl Entry {
         if caller.author == self.run_by {
             Ok(())
         } else if self.only_me {
-            Err(ApiError::phrased(
-                ErrorCode::Forbidden,
-                phrase!(bridge_not_yours, "only the person who runs this bridge controls it"),
+            Err(refuse!(
+                Forbidden::bridge_not_yours,
+                "only the person who runs this bridge controls it"
             ))
         } else if caller.role < Role::Owner {
             Err(Denial::NeedsRole(Role::Owner).into())

@@ -17,11 +17,10 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::shard::IdleBackoff;
+use jam_engine::refuse;
 use jam_people::Requester;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::library::{Selection, Viewer};
-use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::catalog_server::Catalog;
 use jam_proto::wire::v1::{GetRequest, ListRequest, Listing, Row, SearchRequest};
@@ -264,9 +263,10 @@ fn row_of(
 
 fn expect_few_words(words: &str) -> Result<(), ApiError> {
     if words.len() > WORDS_BYTES_MAX {
-        let message =
-            phrase!(long_search, "a search may have {WORDS_BYTES_MAX} bytes; use fewer words");
-        return Err(ApiError::phrased(ErrorCode::Invalid, message));
+        return Err(refuse!(
+            Invalid::long_search,
+            "a search may have {WORDS_BYTES_MAX} bytes; use fewer words"
+        ));
     }
     Ok(())
 }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::metrics::choices::Choices;
+use jam_engine::refuse;
 use jam_people::Requester;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
@@ -248,10 +249,7 @@ pub(crate) fn not_queued(error: ApiError) -> ApiError {
 }
 
 fn still_copying() -> ApiError {
-    ApiError::phrased(
-        ErrorCode::Unavailable,
-        phrase!(still_copying, "the song is still being copied to the nodes; try again"),
-    )
+    refuse!(Unavailable::still_copying, "the song is still being copied to the nodes; try again")
 }
 
 impl Start {

@@ -7,12 +7,11 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_people::{code_from_hash, parse_code};
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Purpose};
-use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::LinkKind;
 
@@ -47,11 +46,10 @@ impl Links {
             }
         }
 
-        let message = phrase!(
-            wall_code,
+        Err(refuse!(
+            InviteVoid::wall_code,
             "this code is wrong or has expired; type the one that the wall shows now"
-        );
-        Err(ApiError::phrased(ErrorCode::InviteVoid, message))
+        ))
     }
 
     fn period(&self) -> i64 {

@@ -11,12 +11,11 @@ mod saved;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_import::lists::{first_batch, fits_request, found_ids, with_plain_path};
 use jam_import::names;
 use jam_import::ratings::{Export, Marked, Subject};
 use jam_people::Requester;
-use jam_proto::error_code::ErrorCode;
-use jam_proto::phrase;
 use jam_proto::wire::v1::catalog_server::Catalog;
 use jam_proto::wire::v1::playlists_server::Playlists;
 use jam_proto::wire::v1::{GetRequest, IdentifyRequest, ListedSong, Row, SearchRequest};
@@ -52,9 +51,10 @@ impl PlaylistFiles {
     pub fn admit_import(&self) -> Result<(), ApiError> {
         let who = Requester::of(&self.extensions);
         if who.is_guest()? {
-            let message =
-                phrase!(needs_account, "playlists and likes need an account; ask the host for one");
-            return Err(ApiError::phrased(ErrorCode::Forbidden, message));
+            return Err(refuse!(
+                Forbidden::needs_account,
+                "playlists and likes need an account; ask the host for one"
+            ));
         }
         self.playlists.changes.people.limits.library.take(who.person())
     }

@@ -10,9 +10,9 @@ use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::library::ItemId;
 use jam_proto::limits::{HISTORY_ENTRIES_MAX, OPERATION_BYTES_MAX};
 use jam_proto::order::Row;
-use jam_proto::phrase;
 use jam_proto::playing::{Ability, Kind, listed};
 use jam_proto::playlists::BATCH_MAX;
+use jam_proto::reject;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::SongList;
 
@@ -78,9 +78,10 @@ pub(super) fn of(
 
     if songs.entries.is_empty() && songs.items.is_empty() {
         let rejection = if is_evening {
-            let message =
-                phrase!(nothing_played, "this room has played nothing yet; save its queue instead");
-            Rejection::phrased(ErrorCode::NoSongs, message)
+            reject!(
+                NoSongs::nothing_played,
+                "this room has played nothing yet; save its queue instead"
+            )
         } else {
             let message = "this room's queue is empty; --evening saves what it has played";
             Rejection::other(ErrorCode::NoSongs, message)

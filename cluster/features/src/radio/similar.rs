@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_proto::command::Rejection;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::library::{Group, GroupKind, Item, ItemId, Selection, Viewer};
-use jam_proto::phrase;
+use jam_proto::reject;
 use jam_proto::shard::Shard;
 use jam_recommend::{Model, Taste};
 
@@ -61,12 +61,9 @@ pub(super) fn seeds(
 
     if items.is_empty() {
         let unknown = || match seed {
-            Selection::Track(_) => Rejection::phrased(
-                ErrorCode::ItemUnknown,
-                phrase!(
-                    no_recommendations,
-                    "only songs of the library have recommendations; `jam library share` puts your upload there"
-                ),
+            Selection::Track(_) => reject!(
+                ItemUnknown::no_recommendations,
+                "only songs of the library have recommendations; `jam library share` puts your upload there"
             ),
             _ => Rejection::item_unknown(&format_args!("songs in `{seed}`")),
         };
@@ -75,11 +72,10 @@ pub(super) fn seeds(
 
     items.retain(|item| !state.library().is_spoken(item.id));
     if items.is_empty() {
-        let message = phrase!(
-            spoken_word,
+        return Err(refuse!(
+            Invalid::spoken_word,
             "episodes and audiobooks have no recommendations; choose some music"
-        );
-        return Err(ApiError::phrased(ErrorCode::Invalid, message));
+        ));
     }
 
     let step = items.len().div_ceil(SEEDS_MAX);

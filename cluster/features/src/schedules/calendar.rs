@@ -2,8 +2,7 @@
 //! machine.
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::error_code::ErrorCode;
-use jam_proto::phrase;
+use jam_engine::refuse;
 use jam_proto::wire::log::v1::{StoredSchedule, StoredTime};
 use jam_proto::wire::v1::WeeklyTime;
 use jiff::civil::{Date, Time};
@@ -26,11 +25,13 @@ pub(super) struct Occurrence {
 pub(super) fn zone_name(name: &str) -> Result<String, ApiError> {
     let name = if name.eq_ignore_ascii_case("Etc/UTC") { "UTC" } else { name };
     let known = zone(name).and_then(|zone| zone.iana_name().map(str::to_owned));
-    let advice = phrase!(
-        time_zone,
-        "that is not a known time zone; give a name such as Europe/Berlin or UTC"
-    );
-    known.ok_or_else(|| ApiError::phrased(ErrorCode::Invalid, advice))
+    let advice = || {
+        refuse!(
+            Invalid::time_zone,
+            "that is not a known time zone; give a name such as Europe/Berlin or UTC"
+        )
+    };
+    known.ok_or_else(advice)
 }
 
 /// The occurrences from a week ago to a week ahead that have neither fired nor been missed,

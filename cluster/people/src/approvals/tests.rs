@@ -1,3 +1,4 @@
+use jam_proto::error_code::ErrorCode;
 use super::*;
 
 const OFFER: &str = "00112233445566778899aabbccddeeff";

@@ -16,10 +16,9 @@ use jam_api::services::admission::download_cookie;
 use jam_backup::{Download, Flaw};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::metrics::last_backup;
+use jam_engine::refuse;
 use jam_people::Requester;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Denial;
-use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use serde_json::json;
 use tokio::sync::OwnedSemaphorePermit;
@@ -100,13 +99,10 @@ async fn admit(
 ) -> Result<OwnedSemaphorePermit, ApiError> {
     Caller::of(&operator.web, extensions, headers).await?.expect_cookie()?;
     operator.downloads.clone().try_acquire_owned().map_err(|_| {
-        ApiError::phrased(
-            ErrorCode::Limit,
-            phrase!(
-                backups_busy,
-                "this node is already sending {count} backups; wait for one, or cancel it",
-                count = DOWNLOADS_MAX
-            ),
+        refuse!(
+            Limit::backups_busy,
+            "this node is already sending {count} backups; wait for one, or cancel it",
+            count = DOWNLOADS_MAX
         )
     })
 }

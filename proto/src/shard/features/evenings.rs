@@ -17,11 +17,10 @@ use crate::answer::Effect;
 use crate::author::{Author, User};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
-use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind, Repeat};
 use crate::ids::{RoomCode, check_user_name};
 use crate::level::FeatureLevel;
-use crate::phrase;
+use crate::reject;
 use crate::rules::Role;
 use crate::shard::answers::Proposal;
 use crate::shard::{Applied, Core, Times};
@@ -107,11 +106,10 @@ impl Evenings {
         if !self.are_requests_closed(code) {
             return Ok(());
         }
-        let message = phrase!(
-            requests_closed,
+        Err(reject!(
+            NotAllowed::requests_closed,
             "requests are closed, because the last song was called; a DJ can open them with `jam last-song --cancel`"
-        );
-        Err(Rejection::phrased(ErrorCode::NotAllowed, message))
+        ))
     }
 
     /// Whether a room's last clear can be undone.
@@ -165,8 +163,10 @@ impl Evenings {
         let Act { code, by, times } = act;
         let order = cx.orders().order_at(cx.view(), code, times.audible);
         if order.is_some_and(|order| order.is_switching()) {
-            let message = phrase!(song_begins, "the next song is about to begin; try again");
-            return Err(Rejection::phrased(ErrorCode::Unavailable, message));
+            return Err(reject!(
+                Unavailable::song_begins,
+                "the next song is about to begin; try again"
+            ));
         }
 
         let repeat = cx.rooms[code].repeat().to_wire();

@@ -26,7 +26,7 @@ use crate::ids::{DeviceId, EntryId, RoomCode, check_text, check_user_name};
 use crate::level::FeatureLevel;
 use crate::live::{self, Change, Kind, Live, Station, chunk};
 use crate::people;
-use crate::phrase;
+use crate::reject;
 use crate::room::Room;
 use crate::rules::Role;
 use crate::shard::Core;
@@ -210,9 +210,9 @@ impl LiveRooms {
                 .map_err(Malformed::from)?;
             let scheme = start.url.split_once("://").map(|(scheme, _)| scheme.to_ascii_lowercase());
             if !matches!(scheme.as_deref(), Some("http" | "https")) {
-                return Err(Rejection::phrased(
-                    ErrorCode::Invalid,
-                    phrase!(not_http, "a station's URL must begin with http:// or https://"),
+                return Err(reject!(
+                    Invalid::not_http,
+                    "a station's URL must begin with http:// or https://"
                 ));
             }
         } else if !start.url.is_empty() {

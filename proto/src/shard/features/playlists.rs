@@ -29,8 +29,8 @@ use crate::error_code::ErrorCode;
 use crate::level::FeatureLevel;
 use crate::library::{PlaylistId, Viewer};
 use crate::people;
-use crate::phrase;
 use crate::playlists::{Mark, PLAYLISTS_MAX, Playlists, RECORDS_MAX};
+use crate::reject;
 use crate::shard::answers::{Proposal, Sender};
 use crate::shard::{Applied, Core, Edited, Times};
 use crate::wire::log::v1 as log;
@@ -248,11 +248,10 @@ impl Playlists {
 /// The sender as a user who may have playlists. Guests and people without a name may not.
 fn expect_named(sender: &Sender) -> Result<User, Rejection> {
     if sender.kind == Some(people::Kind::Guest) {
-        let message = phrase!(
-            needs_account,
+        return Err(reject!(
+            Forbidden::needs_account,
             "playlists and likes need an account; run `jam register`, or ask the host for one"
-        );
-        return Err(Rejection::phrased(ErrorCode::Forbidden, message));
+        ));
     }
     if sender.author.is_empty() {
         return Err(invalid("playlists and likes belong to a person; log in, or pass --user NAME"));

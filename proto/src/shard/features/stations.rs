@@ -17,7 +17,7 @@ use crate::ids::{check_text, check_user_name};
 use crate::level::FeatureLevel;
 use crate::live::{NAME_BYTES_MAX, URL_BYTES_MAX};
 use crate::people;
-use crate::phrase;
+use crate::reject;
 use crate::shard::Core;
 use crate::shard::answers::Sender;
 use crate::wire::log::v1 as log;
@@ -159,12 +159,11 @@ fn edit(list: &mut SavedStations, changes: &log::StationEdit) -> Result<(), Reje
     let duplicate =
         list.stations.iter().find(|other| other.url == station.url && other.id != station.id);
     if let Some(other) = duplicate {
-        let message = phrase!(
-            station_saved,
+        return Err(reject!(
+            Invalid::station_saved,
             "this address is saved as {name} already; edit that station",
             name = other.name
-        );
-        return Err(Rejection::phrased(ErrorCode::Invalid, message));
+        ));
     }
     list.stations[at] = station;
     Ok(())

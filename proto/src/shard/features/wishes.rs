@@ -13,10 +13,9 @@ use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::error_code::ErrorCode;
 use crate::ids::{RoomCode, check_text, check_user_name};
 use crate::level::FeatureLevel;
-use crate::phrase;
+use crate::reject;
 use crate::rules::Role;
 use crate::shard::Core;
 use crate::shard::answers::Sender;
@@ -148,9 +147,10 @@ impl WishLists {
 
         let code = &RoomCode::parse(room).map_err(Malformed::from)?;
         core.expect_role(code, by, Role::Guest)?;
-        let message = phrase!(no_wish_reader, "this room has no owner who could read a wish");
+        let no_wish_reader =
+            || reject!(Invalid::no_wish_reader, "this room has no owner who could read a wish");
         let owner = core.rooms[code].owner().map(User::of);
-        owner.ok_or_else(|| Rejection::phrased(ErrorCode::Invalid, message))
+        owner.ok_or_else(no_wish_reader)
     }
 
     /// Adds a person's wish. If the list has a wish with the same text, their name is added to that
@@ -257,7 +257,8 @@ impl WishLists {
 }
 
 fn full(limit: usize, what: &str) -> Rejection {
-    let message =
-        phrase!(wishes_full, "the limit of {limit} {what} is reached; ask the host to clear some");
-    Rejection::phrased(ErrorCode::Limit, message)
+    reject!(
+        Limit::wishes_full,
+        "the limit of {limit} {what} is reached; ask the host to clear some"
+    )
 }

@@ -16,7 +16,7 @@ use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, check_text};
 use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId, SOURCE_NAME_BYTES_MAX, SOURCES_MAX, Source, SourceId};
-use crate::phrase;
+use crate::reject;
 use crate::shard::Core;
 use crate::shard::answers::Sender;
 use crate::shard::contexts::CoreEditor;
@@ -246,11 +246,10 @@ impl Catalog<'_> {
     fn configure_source(&mut self, change: &log::ConfigureLibrary) -> Result<(), Rejection> {
         let (id, mut source) = self.core.expect_source(change.source)?;
         if change.forget && source.is_online {
-            let message = phrase!(
-                source_online,
+            return Err(reject!(
+                Invalid::source_online,
                 "this source is online; restart its node without its --music or --subsonic flag first"
-            );
-            return Err(Rejection::phrased(ErrorCode::Invalid, message));
+            ));
         }
 
         // A forgotten source can still be configured while it limits any item.

@@ -6,12 +6,11 @@ use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, TrackId};
 use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId};
 use crate::people::Kind;
-use crate::phrase;
+use crate::reject;
 use crate::shard::Core;
 use crate::shard::answers::Sender;
 use crate::shard::features::View;
@@ -79,11 +78,10 @@ impl Catalog<'_> {
             let item = self.core.library.item(id).filter(|item| viewer.sees(item));
             let item = item.ok_or_else(|| Rejection::item_unknown(&id))?;
             if item.uploader != Some(sender.key()) && !sender.operates {
-                let message = phrase!(
-                    not_uploader,
+                return Err(reject!(
+                    Forbidden::not_uploader,
                     "only its uploader or an operator may remove {id}; nothing was removed"
-                );
-                return Err(Rejection::phrased(ErrorCode::Forbidden, message));
+                ));
             }
         }
 
@@ -120,11 +118,10 @@ impl View<'_> {
             }
         };
         if !is_own {
-            let message = phrase!(
-                not_uploader,
+            return Err(reject!(
+                Forbidden::not_uploader,
                 "only its uploader may share a song; if you have the file, run `jam library add FILE` with a login"
-            );
-            return Err(Rejection::phrased(ErrorCode::Forbidden, message));
+            ));
         }
 
         self.song(&track, "").map(drop).ok_or(Rejection::TrackGone(track))

@@ -8,8 +8,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Forwarder, Leader, RequestKind};
 use jam_engine::group::shard::{Group, Member};
 use jam_engine::net::peers::classify;
-use jam_proto::error_code::ErrorCode;
-use jam_proto::phrase;
+use jam_engine::refuse;
 use jam_proto::shard::Shard;
 use jam_proto::wire::peer::v1::votes_client::VotesClient;
 use jam_proto::wire::peer::v1::votes_server::Votes;
@@ -156,12 +155,10 @@ impl Rebalancer {
         let chosen = plan::choose(&survey.machines, applied).map_err(|kept| {
             let node = survey.own;
             let because = kept.because;
-            let message = phrase!(
-                last_voter,
+            refuse!(Invalid::last_voter,
                 "node {node} is the last voter, and must stay, because {because}; start or add another machine, and try again",
                 node
-            );
-            ApiError::phrased(ErrorCode::Invalid, message)
+            )
         })?;
 
         let voters = Vec::from_iter(chosen.iter().map(|machine| machine.raft_id));

@@ -231,8 +231,7 @@ mod tests {
     #[test]
     fn both_voter_sets_need_a_majority_during_a_membership_change() {
         let voter_sets = vec![[1].into(), [1, 2, 3].into()];
-        assert!(
-            !describe(&Survey { own: 1, machines: machines("v v v"), voter_sets }).reply.survives
-        );
+        let survival = describe(&Survey { own: 1, machines: machines("v v v"), voter_sets });
+        assert!(!survival.reply.survives);
     }
 }

@@ -2,11 +2,11 @@
 //! together with uploads.
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_people::Requester;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::{ItemId, Viewer};
-use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::QueueItem;
 use jam_proto::wire::log::v1::library_change::Kind;
@@ -53,12 +53,8 @@ impl Queueing {
 
         let state = self.changes.current().await?;
         let track = state.item_for(&viewer, id)?.current_track();
-        let gone = || {
-            ApiError::phrased(
-                ErrorCode::Unavailable,
-                phrase!(still_copying, "the song's file is being changed; try again"),
-            )
-        };
+        let gone =
+            || refuse!(Unavailable::still_copying, "the song's file is being changed; try again");
         Ok(PrepareReply { track: track.ok_or_else(gone)?.to_wire(), preparing: None })
     }
 

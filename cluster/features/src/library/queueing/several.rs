@@ -3,14 +3,13 @@
 mod filtered;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, check_text};
 use jam_proto::library::{Item, ItemId, Selection, Viewer};
 use jam_proto::limits::{QUEUE_ENTRIES_MAX, TAG_BYTES_MAX};
 use jam_proto::order::{List, Order, RowId, Slot};
-use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{
@@ -157,11 +156,10 @@ fn expect_offered(
     if first.is_some_and(|item| is_withheld(item))
         || (all.is_empty() && state.library().items().any(|item| is_withheld(item)))
     {
-        let why = phrase!(
-            sources_closed,
+        return Err(refuse!(
+            Restricted::sources_closed,
             "this room has guests, so this list leaves out restricted and dropped sources; add the song or its album, or have the owner run `jam room open-sources NAME`"
-        );
-        return Err(Rejection::phrased(ErrorCode::Restricted, why).into());
+        ));
     }
     Ok(())
 }
@@ -186,13 +184,10 @@ fn plan(request: &QueueRequest) -> Result<ListPlan, ApiError> {
     }
     if request.ids.len() > List::CHOSEN_MAX {
         let limit = List::CHOSEN_MAX;
-        return Err(ApiError::phrased(
-            ErrorCode::Limit,
-            phrase!(
-                too_many_songs,
-                "name {limit} songs at most, or put them into a playlist",
-                limit
-            ),
+        return Err(refuse!(
+            Limit::too_many_songs,
+            "name {limit} songs at most, or put them into a playlist",
+            limit
         ));
     }
 

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use futures_util::future::{BoxFuture, Shared};
 use futures_util::{FutureExt, StreamExt, stream};
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_files::names;
 use jam_proto::command::Rejection;
 use jam_proto::convert::cut_tag;
@@ -18,7 +19,6 @@ use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, SourceId};
 use jam_proto::limits::CHUNK_BYTES_MAX;
-use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{ItemDetails, SetCopy, VerifiedCopy, folder_change};
@@ -109,12 +109,9 @@ impl Sources {
         let copy = {
             let mut running = lock(&self.copies);
             if running.len() >= RUNNING_MAX && !running.contains_key(&item) {
-                return Err(ApiError::phrased(
-                    ErrorCode::Unavailable,
-                    phrase!(
-                        still_copying,
-                        "too many songs are being copied; try again in a moment"
-                    ),
+                return Err(refuse!(
+                    Unavailable::still_copying,
+                    "too many songs are being copied; try again in a moment"
                 ));
             }
 
@@ -129,11 +126,12 @@ impl Sources {
             running.entry(item).or_insert_with(start).clone()
         };
 
-        let slow = phrase!(
-            still_copying,
-            "the song is still being copied from its folder; try again in a moment"
-        );
-        timeout(WAIT, copy).await.map_err(|_| ApiError::phrased(ErrorCode::Unavailable, slow))?
+        timeout(WAIT, copy).await.map_err(|_| {
+            refuse!(
+                Unavailable::still_copying,
+                "the song is still being copied from its folder; try again in a moment"
+            )
+        })?
     }
 
     /// A file that was retagged or moved since the last scan is found by another scan.
@@ -175,9 +173,10 @@ impl Sources {
             }
         }
 
-        let message =
-            phrase!(still_copying, "the song's file is being changed; try again in a moment");
-        Err(ApiError::phrased(ErrorCode::Unavailable, message))
+        Err(refuse!(
+            Unavailable::still_copying,
+            "the song's file is being changed; try again in a moment"
+        ))
     }
 
     /// An item's existing copy, if it must be compared with the file and can still be read.
@@ -417,14 +416,11 @@ pub(super) fn locate(state: &Shard, id: ItemId) -> Result<Location, ApiError> {
             "'{}' has no copy, and is in the dropped folder '{}'; start with that folder again",
             song.title, source.name
         ))),
-        Some((_, source)) => Err(ApiError::phrased(
-            ErrorCode::Unavailable,
-            phrase!(
-                source_offline,
-                "the source '{name}' is offline, and '{title}' has no copy; try again when it is back",
-                name = source.name,
-                title = song.title
-            ),
+        Some((_, source)) => Err(refuse!(
+            Unavailable::source_offline,
+            "the source '{name}' is offline, and '{title}' has no copy; try again when it is back",
+            name = source.name,
+            title = song.title
         )),
         None => Err(unplayable(&song, "its file is missing or damaged")),
     }
@@ -435,12 +431,9 @@ fn unavailable(reason: impl ToString) -> ApiError {
 }
 
 fn still_replicating() -> ApiError {
-    ApiError::phrased(
-        ErrorCode::Unavailable,
-        phrase!(
-            still_copying,
-            "the song is still being copied to the nodes; try again in a moment"
-        ),
+    refuse!(
+        Unavailable::still_copying,
+        "the song is still being copied to the nodes; try again in a moment"
     )
 }
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::net::peers;
+use jam_engine::refuse;
 use jam_link::{ChannelPool, KeepAlive};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::ItemId;
-use jam_proto::phrase;
 use jam_proto::phrase::Phrase;
 use jam_proto::wire::peer::v1::source_files_client::SourceFilesClient;
 use jam_proto::wire::peer::v1::source_files_server::{SourceFiles, SourceFilesServer};
@@ -73,12 +73,9 @@ pub(super) async fn answer<T>(
 }
 
 fn no_answer(node: u64) -> ApiError {
-    ApiError::phrased(
-        ErrorCode::Unavailable,
-        phrase!(
-            source_offline,
-            "node {node}, which has the music folder, does not answer; try again when it is back"
-        ),
+    refuse!(
+        Unavailable::source_offline,
+        "node {node}, which has the music folder, does not answer; try again when it is back"
     )
 }
 

@@ -6,12 +6,11 @@ use super::entries::Cause;
 use super::{Context, RoomOrders, songs};
 use crate::author::Author;
 use crate::command::Rejection;
-use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::{RoomCode, TrackId};
 use crate::level::FeatureLevel;
 use crate::order::Row;
-use crate::phrase;
+use crate::reject;
 use crate::shard::Times;
 use crate::shard::features::{Act, View};
 use crate::wire::log::v1::Placement;
@@ -28,11 +27,10 @@ impl RoomOrders {
         let act = Act { code, by: &Author::announcer(), times };
         let mut order = self.order_for(cx.view(), act)?;
         if cx.rooms[code].repeat() == Repeat::One {
-            let message = phrase!(
-                repeats,
+            return Err(reject!(
+                Invalid::repeats,
                 "this room repeats one song, so nothing plays next; turn repeat off first"
-            );
-            return Err(Rejection::phrased(ErrorCode::Invalid, message));
+            ));
         }
         if order.current.iter().chain(&order.requests).any(|row| announces(row, clip.track)) {
             return Ok(Vec::new());

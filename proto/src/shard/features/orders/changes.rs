@@ -9,12 +9,11 @@ use super::{Context, RoomOrders, commands};
 use crate::answer::{Count, Encode, Revised};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
-use crate::error_code::ErrorCode;
 use crate::event::{Album, Event, EventKind};
 use crate::ids::{EntryId, RoomCode, check_user_name};
 use crate::library::ItemId;
 use crate::order::{Order, Row, RowId};
-use crate::phrase;
+use crate::reject;
 use crate::rules::Role;
 use crate::shard::Core;
 use crate::shard::answers::Proposal;
@@ -446,10 +445,7 @@ fn take_excerpt(order: &mut Order, excerpt: Option<&log::Excerpt>) -> Result<(),
 }
 
 fn outdated() -> Rejection {
-    Rejection::phrased(
-        ErrorCode::Unavailable,
-        phrase!(list_changed, "somebody changed the list at the same time; try again"),
-    )
+    reject!(Unavailable::list_changed, "somebody changed the list at the same time; try again")
 }
 
 fn parse_row(row: &str) -> Result<RowId, Rejection> {

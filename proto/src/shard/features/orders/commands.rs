@@ -4,12 +4,11 @@ use super::entries::Cause;
 use super::{Context, RoomOrders, requests, songs};
 use crate::author::Author;
 use crate::command::{Command, Rejection};
-use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
 use crate::ids::EntryId;
 use crate::level::FeatureLevel;
 use crate::order::{Order, RowId};
-use crate::phrase;
+use crate::reject;
 use crate::rules::Role;
 use crate::shard::Core;
 use crate::shard::features::{Act, View};
@@ -263,11 +262,10 @@ impl RoomOrders {
         act: Act<'_>,
     ) -> Result<(Vec<Event>, usize), Rejection> {
         let Some(mut cleared) = self.cleared_order(act.code).cloned() else {
-            let message = phrase!(
-                no_clear,
+            return Err(reject!(
+                NoHistory::no_clear,
                 "there is no clear to undo; another list, a radio or a last song makes it final"
-            );
-            return Err(Rejection::phrased(ErrorCode::NoHistory, message));
+            ));
         };
 
         // Cleared requests are in no queue, so they can't be removed together with a ban.

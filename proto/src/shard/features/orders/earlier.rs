@@ -3,10 +3,9 @@
 use super::entries::Cause;
 use super::{Context, RoomOrders, songs};
 use crate::command::Rejection;
-use crate::error_code::ErrorCode;
 use crate::event::{Entry, Event, EventKind};
 use crate::order::{Order, Row, RowId};
-use crate::phrase;
+use crate::reject;
 use crate::shard::features::{Act, View};
 
 impl RoomOrders {
@@ -56,11 +55,10 @@ impl RoomOrders {
     pub(super) fn expect_no_later_edit(&self, undoes: u64, act: Act<'_>) -> Result<(), Rejection> {
         let kept = self.cleared.get(act.code);
         if undoes != 0 && kept.is_some_and(|kept| kept.kept_at >= undoes) {
-            let message = phrase!(
-                edit_final,
+            return Err(reject!(
+                Invalid::edit_final,
                 "that edit is final, since a list was started or the queue was cleared after it"
-            );
-            return Err(Rejection::phrased(ErrorCode::Invalid, message));
+            ));
         }
         Ok(())
     }
@@ -76,11 +74,10 @@ impl RoomOrders {
         let is_own = order.list.iter().any(|list| list.by == *act.by);
         let kept = self.cleared.get(act.code);
         let Some(replaced) = kept.filter(|kept| kept.is_replaced && is_own).cloned() else {
-            let message = phrase!(
-                no_list,
+            return Err(reject!(
+                Invalid::no_list,
                 "there is no list of yours to take back; another list, a radio or a clear makes it final"
-            );
-            return Err(Rejection::phrased(ErrorCode::Invalid, message));
+            ));
         };
 
         let ends_song = order.current.iter().any(|row| matches!(row.id, RowId::List(_)));

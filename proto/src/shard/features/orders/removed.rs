@@ -8,12 +8,11 @@ use super::songs::{self, Readiness};
 use super::{Context, RoomOrders, requests};
 use crate::author::Author;
 use crate::command::{Command, Rejection};
-use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
 use crate::ids::{EntryId, RoomCode};
 use crate::limits::QUEUE_ENTRIES_MAX;
 use crate::order::{Order, Removal, Row, RowId};
-use crate::phrase;
+use crate::reject;
 use crate::rules::Role;
 use crate::shard::Core;
 use crate::shard::features::{Act, View};
@@ -146,12 +145,7 @@ impl RoomOrders {
         id: RowId,
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
-        let unknown = || {
-            Rejection::phrased(
-                ErrorCode::Invalid,
-                phrase!(not_removed, "that request was not removed lately"),
-            )
-        };
+        let unknown = || reject!(Invalid::not_removed, "that request was not removed lately");
         let kept = self.removed.get(act.code).ok_or_else(unknown)?;
         let mut row = kept.row(id).ok_or_else(unknown)?;
         let mut order = self.order_for(cx.view(), act)?;
@@ -171,9 +165,10 @@ impl RoomOrders {
             return Err(unknown());
         }
         if matches!(songs::readiness(cx.view(), &row, &cx.rooms[act.code]), Readiness::Gone) {
-            let message =
-                phrase!(not_playable_here, "that song can no longer be played in this room");
-            return Err(Rejection::phrased(ErrorCode::Invalid, message));
+            return Err(reject!(
+                Invalid::not_playable_here,
+                "that song can no longer be played in this room"
+            ));
         }
 
         let at = former_position(&row, kept, &order);

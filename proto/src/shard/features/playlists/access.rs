@@ -9,8 +9,8 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::library::{ItemId, Member, PlaylistId, Viewer};
 use crate::people::Kind;
-use crate::phrase;
 use crate::playlists::{Entry, Mark, Playlist, Playlists, Visibility};
+use crate::reject;
 use crate::shard::Core;
 use crate::shard::features::View;
 
@@ -109,11 +109,10 @@ impl Playlists {
         let list = self.playlist_for(view, &edit.user, edit.id)?;
         if list.source.is_some() {
             let id = edit.id;
-            let message = phrase!(
-                subsonic_playlist,
+            return Err(reject!(
+                Forbidden::subsonic_playlist,
                 "this playlist comes from a Subsonic server; change it there, or copy it with `jam playlist create NAME {id}`"
-            );
-            return Err(Rejection::phrased(ErrorCode::Forbidden, message));
+            ));
         }
         Ok(list)
     }
@@ -129,12 +128,11 @@ impl Playlists {
             return Err(Rejection::likes_are_fixed());
         }
         if !list.has_member(&edit.user) {
-            let message = phrase!(
-                not_editor,
+            return Err(reject!(
+                Forbidden::not_editor,
                 "you are not an editor of this playlist; ask {name} to make you one",
                 name = view.name_of(&list.owner)
-            );
-            return Err(Rejection::phrased(ErrorCode::Forbidden, message));
+            ));
         }
         Ok(list)
     }
@@ -143,12 +141,11 @@ impl Playlists {
     pub(super) fn expect_owner(&self, view: View<'_>, edit: &Edit) -> Result<&Playlist, Rejection> {
         let owner = &self.expect_editable(view, edit)?.owner;
         if *owner != edit.user {
-            let message = phrase!(
-                not_playlist_owner,
+            return Err(reject!(
+                Forbidden::not_playlist_owner,
                 "only the owner of a playlist may do this; ask {name}",
                 name = view.name_of(owner)
-            );
-            return Err(Rejection::phrased(ErrorCode::Forbidden, message));
+            ));
         }
         self.expect_editor(view, edit)
     }

@@ -13,13 +13,12 @@ use super::{Context, Edit, Holds, expect_at_most, invalid};
 use crate::answer::Count;
 use crate::author::User;
 use crate::command::Rejection;
-use crate::error_code::ErrorCode;
 use crate::level::FeatureLevel;
 use crate::library::{Group, ItemId};
-use crate::phrase;
 use crate::playlists::{
     IMPORT_BATCH_MAX, Imported, MARKS_MAX, Mark, Marked, Playlists, RATINGS_MAX, Ratings, Subject,
 };
+use crate::reject;
 use crate::shard::Core;
 use crate::wire::log::v1 as log;
 use crate::wire::v1::{ImportRatingsRequest, ImportedRecord};
@@ -269,11 +268,10 @@ fn advance(
         run = log::ImportRun { id: batch.run, number, ..log::ImportRun::default() };
     }
     if batch.run != run.id {
-        let message = phrase!(
-            other_import,
+        return Err(reject!(
+            Changed::other_import,
             "another import of yours has begun meanwhile; let it end, or import again"
-        );
-        return Err(Rejection::phrased(ErrorCode::Changed, message));
+        ));
     }
 
     if batch.batch < run.batches {

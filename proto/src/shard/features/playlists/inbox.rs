@@ -6,11 +6,10 @@ use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::error_code::ErrorCode;
 use crate::ids::check_text;
 use crate::level::FeatureLevel;
-use crate::phrase;
 use crate::playlists::{Mark, Playlist, Playlists};
+use crate::reject;
 use crate::shard::{Applied, Core, Times};
 use crate::wire::log::v1 as log;
 use crate::wire::v1 as wire;
@@ -87,12 +86,11 @@ impl Playlists {
         access::expect_person(core, user)?;
         if self.blocks(user, sender) {
             let name = core.name_of(user);
-            let message = phrase!(
-                blocked,
+            return Err(reject!(
+                Forbidden::blocked,
                 "you can't follow or invite {name}; only they can change that",
                 name
-            );
-            return Err(Rejection::phrased(ErrorCode::Forbidden, message));
+            ));
         }
         Ok(())
     }

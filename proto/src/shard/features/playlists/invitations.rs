@@ -9,13 +9,12 @@ use super::{Context, Edit, expect_at_most, invalid};
 use crate::author::User;
 use crate::command::Rejection;
 use crate::denial::Denial;
-use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::library::{PlaylistId, Selection};
 use crate::people::{Person, may_invite};
-use crate::phrase;
 use crate::playlists::{EDITORS_MAX, INBOX_SECS, Playlists, Visibility};
+use crate::reject;
 use crate::rules::Role;
 use crate::settings::Cap;
 use crate::shard::features::View;
@@ -266,12 +265,11 @@ impl Playlists {
         } else {
             let own = all.iter().filter(|old| old.sender == new.sender).count();
             if own >= FROM_ONE_SENDER_MAX || all.len() >= INVITATIONS_MAX {
-                let message = phrase!(
-                    inbox_full,
+                return Err(reject!(
+                    Limit::inbox_full,
                     "an inbox holds {INVITATIONS_MAX} invitations, and {FROM_ONE_SENDER_MAX} from one person; send {name} a link instead",
                     name = cx.name_of(to)
-                );
-                return Err(Rejection::phrased(ErrorCode::Limit, message));
+                ));
             }
             self.expect_records(1, [])?;
             all.push(new);
@@ -313,9 +311,9 @@ impl Playlists {
                 // A notice is valid only while its recipient is an editor, and an invitation only
                 // while they are not.
                 if list.has_member(to) != invitation.granted {
-                    return Err(Rejection::phrased(
-                        ErrorCode::Invalid,
-                        phrase!(editor_already, "they are an editor of this playlist already"),
+                    return Err(reject!(
+                        Invalid::editor_already,
+                        "they are an editor of this playlist already"
                     ));
                 }
             }
@@ -324,12 +322,9 @@ impl Playlists {
                 if self.playlist_for(view, &sender, id)?.visibility == Visibility::Private
                     || self.playlist_for(view, to, id).is_err()
                 {
-                    return Err(Rejection::phrased(
-                        ErrorCode::Invalid,
-                        phrase!(
-                            share_first,
-                            "they can't follow this playlist; share it by link first"
-                        ),
+                    return Err(reject!(
+                        Invalid::share_first,
+                        "they can't follow this playlist; share it by link first"
                     ));
                 }
             }

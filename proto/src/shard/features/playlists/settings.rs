@@ -12,11 +12,11 @@ use crate::error_code::ErrorCode;
 use crate::ids::check_text;
 use crate::library::PlaylistId;
 use crate::people::Kind;
-use crate::phrase;
 use crate::playlists::{
     DESCRIPTION_BYTES_MAX, EDITORS_MAX, Mark, NAME_BYTES_MAX, OWN_PLAYLISTS_MAX, PLAYLISTS_MAX,
     Playlist, Playlists, Visibility,
 };
+use crate::reject;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
@@ -182,13 +182,10 @@ pub(super) fn described(
         let has_control_chars =
             text.chars().any(|character| character.is_control() && character != '\n');
         if text.len() > DESCRIPTION_BYTES_MAX || has_control_chars {
-            return Err(Rejection::phrased(
-                ErrorCode::Invalid,
-                phrase!(
-                    long_description,
-                    "a description may have {limit} bytes and no control characters",
-                    limit = DESCRIPTION_BYTES_MAX
-                ),
+            return Err(reject!(
+                Invalid::long_description,
+                "a description may have {limit} bytes and no control characters",
+                limit = DESCRIPTION_BYTES_MAX
             ));
         }
         list.description.clone_from(text);

@@ -10,8 +10,8 @@ use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
-use crate::phrase;
 use crate::playlists::{Playlist, Playlists};
+use crate::reject;
 use crate::wire::log::v1 as log;
 
 /// The maximum encoded size of one playlist's rules. This is enough for 200 rules on artists.
@@ -32,11 +32,10 @@ impl Playlists {
     ) -> Result<(), Rejection> {
         let rules = save.rules.as_ref().ok_or(Malformed::Missing("the rules"))?;
         if rules.encoded_len() > RULES_BYTES_MAX {
-            let message = phrase!(
-                too_many_rules,
+            return Err(reject!(
+                Limit::too_many_rules,
                 "the rules of a playlist may have {RULES_BYTES_MAX} bytes; use fewer or shorter ones"
-            );
-            return Err(Rejection::phrased(ErrorCode::Limit, message));
+            ));
         }
 
         let settings = save.settings.clone().unwrap_or_default();

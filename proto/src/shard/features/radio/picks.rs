@@ -8,13 +8,12 @@ use crate::answer::Revised;
 use crate::author::{AUTOPLAY, Author, RADIO, User};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
-use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind, Repeat};
 use crate::ids::{EntryId, RoomCode, check_text, check_user_name};
 use crate::library::radio::{Radio, Station};
 use crate::library::{ItemId, Viewer};
 use crate::limits::NOTE_CHARS_MAX;
-use crate::phrase;
+use crate::reject;
 use crate::rules::Role;
 use crate::shard::answers::Proposal;
 use crate::shard::features::evenings::Evenings;
@@ -102,9 +101,10 @@ fn expect_pick(
         view.expect_role(code, by, Role::Dj)?;
         evenings.expect_requests_open(code)?;
         if view.rooms[code].repeat() == Repeat::All {
-            let message =
-                phrase!(repeats, "this room repeats its queue; run `jam repeat off` first");
-            return Err(Rejection::phrased(ErrorCode::Invalid, message));
+            return Err(reject!(
+                Invalid::repeats,
+                "this room repeats its queue; run `jam repeat off` first"
+            ));
         }
         return Ok(view.guest_access.automatic_viewer(view, by.id(), code));
     }

@@ -6,11 +6,10 @@ use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::error_code::ErrorCode;
 use crate::ids::{EntryId, RoomCode, TrackId, check_text};
 use crate::limits::{REPEATED_SECS_MIN, TAG_BYTES_MAX};
 use crate::live::{Kind, Live};
-use crate::phrase;
+use crate::reject;
 use crate::room::Room;
 use crate::shard::features::Act;
 use crate::shard::features::evenings::Evenings;
@@ -80,11 +79,10 @@ impl Schedules {
 
         clip.every_minutes = asked.every_minutes.unwrap_or(clip.every_minutes);
         if clip.every_minutes > EVERY_MINUTES_MAX {
-            let message = phrase!(
-                clip_interval,
+            return Err(reject!(
+                Invalid::clip_interval,
                 "an announcement repeats at least once in 24 hours; choose a shorter interval"
-            );
-            return Err(Rejection::phrased(ErrorCode::Invalid, message));
+            ));
         }
 
         if asked.next || asked.every_minutes.is_some() {
@@ -119,11 +117,10 @@ impl Schedules {
 
         let lengths = Flicks::from_secs(REPEATED_SECS_MIN)..=Flicks::from_secs(CLIP_SECS_MAX);
         if !lengths.contains(&song.length()) {
-            let message = phrase!(
-                clip_length,
+            return Err(reject!(
+                Invalid::clip_length,
                 "an announcement lasts from one second to two minutes; choose another clip"
-            );
-            return Err(Rejection::phrased(ErrorCode::Invalid, message));
+            ));
         }
         if self.schedule_mut(act.code).clips.len() >= CLIPS_MAX {
             return Err(Denial::Full("announcements in a room", CLIPS_MAX).into());

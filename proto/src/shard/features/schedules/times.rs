@@ -10,7 +10,7 @@ use crate::ids::check_text;
 use crate::level::FeatureLevel;
 use crate::library::Selection;
 use crate::limits::TAG_BYTES_MAX;
-use crate::phrase;
+use crate::reject;
 use crate::shard::Core;
 use crate::shard::features::Act;
 use crate::shard::features::export::Value;
@@ -140,9 +140,9 @@ impl StoredTime {
 /// Validates a time. The node has already checked that its zone exists.
 fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
     if time.days.is_empty() || time.days.iter().any(|day| !(1..=7).contains(day)) {
-        return Err(Rejection::phrased(
-            ErrorCode::Invalid,
-            phrase!(choose_day, "choose at least one day; 1 is Monday, and 7 is Sunday"),
+        return Err(reject!(
+            Invalid::choose_day,
+            "choose at least one day; 1 is Monday, and 7 is Sunday"
         ));
     }
     if time.minute >= MINUTES_PER_DAY {
@@ -158,10 +158,7 @@ fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
         let is_known = Selection::parse(&time.list).is_some()
             || (level >= FeatureLevel::SCHEDULED && time.has_station_or_mix());
         if !is_known {
-            return Err(Rejection::phrased(
-                ErrorCode::Invalid,
-                phrase!(choose_music, "choose the music that this time starts"),
-            ));
+            return Err(reject!(Invalid::choose_music, "choose the music that this time starts"));
         }
         check_text("the title of a list", TAG_BYTES_MAX, &time.list_title)
             .map_err(Malformed::from)?;
@@ -169,10 +166,9 @@ fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
 
     match time.volume {
         Some(volume) if volume > VOLUME_MAX => Err(invalid("the volume must be from 0 to 100")),
-        Some(_) if time.speakers.is_empty() => Err(Rejection::phrased(
-            ErrorCode::Invalid,
-            phrase!(choose_speakers, "choose the speakers that this volume is for"),
-        )),
+        Some(_) if time.speakers.is_empty() => {
+            Err(reject!(Invalid::choose_speakers, "choose the speakers that this volume is for"))
+        }
         _ => Ok(()),
     }
 }

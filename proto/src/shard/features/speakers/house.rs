@@ -20,7 +20,7 @@ use crate::command::Rejection;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode};
-use crate::phrase;
+use crate::reject;
 use crate::shard::{Applied, Core, Times};
 use crate::speakers::{SPEAKERS_MAX, Speakers};
 use crate::wire::log::v1::speakers_change::Kind;
@@ -145,11 +145,10 @@ impl Speakers {
         let holder = record.holder();
         let takes_back = change.stop && person != holder;
         if takes_back && person != record.owner_id() {
-            let message = phrase!(
-                speaker_not_yours,
+            return Err(reject!(
+                NotAllowed::speaker_not_yours,
                 "only this speaker's owner and the person who uses it may stop it"
-            );
-            return Err(Rejection::phrased(ErrorCode::NotAllowed, message));
+            ));
         }
 
         let adjust = Kind::Adjust(AdjustSpeakerRequest { speaker, ..change.clone() });
@@ -268,13 +267,12 @@ fn restore_speaker(core: &Core, record: &mut StoredHouseSpeaker, row: &mut Speak
 
 fn refusal_while_busy(core: &Core, record: &StoredHouseSpeaker) -> Rejection {
     let user = view::speaker_user_name(core, record.holder());
-    let message = phrase!(
-        speaker_in_use,
+    reject!(
+        NotAllowed::speaker_in_use,
         "{name} is using {speaker}; ask for it again to take it over",
         name = user,
         speaker = record.name
-    );
-    Rejection::phrased(ErrorCode::NotAllowed, message)
+    )
 }
 
 /// Moves a speaker to another person or room, where it is silent until it is ready.

@@ -3,9 +3,8 @@
 use std::ops::RangeInclusive;
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::error_code::ErrorCode;
+use jam_engine::refuse;
 use jam_proto::library::{Group, GroupKind, Selection};
-use jam_proto::phrase;
 use jam_proto::playlists::STARS_MAX;
 use jam_proto::wire::log::v1::ListPlan;
 use jam_proto::wire::v1::{Arrangement, ListRequest};
@@ -240,11 +239,10 @@ impl Filter {
     /// Parses and validates the filter of a list: its words, rating, genre and years.
     fn parse(arrangement: &Arrangement) -> Result<Self, ApiError> {
         let too_long = || {
-            let message = phrase!(
-                long_search,
+            Err(refuse!(
+                Invalid::long_search,
                 "a filter may have {WORDS_MAX} words and {WORDS_BYTES_MAX} bytes; use fewer words"
-            );
-            Err(ApiError::phrased(ErrorCode::Invalid, message))
+            ))
         };
         if arrangement.words.len() > WORDS_BYTES_MAX {
             return too_long();
@@ -269,8 +267,10 @@ impl Filter {
             (min, 0) => Some(min..=u32::MAX),
             (min, max) if min <= max => Some(min.max(1)..=max),
             _ => {
-                let message = phrase!(year_order, "the first year must not be after the last");
-                return Err(ApiError::phrased(ErrorCode::Invalid, message));
+                return Err(refuse!(
+                    Invalid::year_order,
+                    "the first year must not be after the last"
+                ));
             }
         };
         Ok(Self {

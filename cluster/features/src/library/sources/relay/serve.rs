@@ -6,11 +6,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::library::{ItemId, SourceId};
-use jam_proto::phrase;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::peer::v1::{SoundChunk, SoundRequest};
@@ -275,10 +275,7 @@ fn temporary(reason: impl ToString) -> Failure {
 }
 
 pub(super) fn changing() -> ApiError {
-    ApiError::phrased(
-        ErrorCode::Unavailable,
-        phrase!(still_copying, "the song's file is being changed; try again in a moment"),
-    )
+    refuse!(Unavailable::still_copying, "the song's file is being changed; try again in a moment")
 }
 
 fn explain(failure: Failure) -> ApiError {

@@ -6,7 +6,7 @@ use crate::author::Author;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::ids::{DeviceId, PersonId, RoomCode, TrackId};
-use crate::phrase;
+use crate::reject;
 use crate::room::Room;
 use crate::shard::Core;
 use crate::speakers::Speakers;
@@ -118,12 +118,14 @@ impl Speakers {
         person: PersonId,
         id: &str,
     ) -> Result<&StoredHouseSpeaker, Rejection> {
-        let message = phrase!(
-            speaker_not_shared,
-            "this speaker is not shared with you (any more); ask its owner"
-        );
+        let speaker_not_shared = || {
+            reject!(
+                NotAllowed::speaker_not_shared,
+                "this speaker is not shared with you (any more); ask its owner"
+            )
+        };
         let record = self.house.get(id).filter(|record| record.users().any(|user| user == person));
-        record.ok_or_else(|| Rejection::phrased(ErrorCode::NotAllowed, message))
+        record.ok_or_else(speaker_not_shared)
     }
 
     /// A house speaker's entry in its holder's list, or `None` if it is not running.

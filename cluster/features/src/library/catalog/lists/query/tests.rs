@@ -1,4 +1,4 @@
-use jam_engine::error::api_error::ApiError;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::library::{Group, GroupKind};
 use jam_proto::wire::v1::Arrangement;
 use proptest::prelude::*;
@@ -66,7 +66,7 @@ proptest! {
         let arrangement = Arrangement { order, genre, words, ..Arrangement::default() };
 
         let parsed = Query::parse(&kind, &within, &role, &arrangement);
-        let is_invalid = matches!(parsed, Err(ApiError::Invalid(_)));
+        let is_invalid = matches!(&parsed, Err(error) if error.code() == ErrorCode::Invalid);
         prop_assert!(is_invalid);
     }
 }
