@@ -50,6 +50,13 @@ const REMEMBERED_NS: i64 = 500_000_000;
 const CLOCKS_EVERY_NS: i64 = 50_000_000;
 const STALL_NS: i64 = 500_000_000;
 
+/// What to do if the output is missing at the start.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum MissingOutput {
+    Fail,
+    Wait,
+}
+
 impl Player {
     /// Opens the output and starts to play.
     pub fn start(
@@ -57,7 +64,7 @@ impl Player {
         config: PlayerConfig,
         inputs: PlayerInputs,
     ) -> Result<Self, AudioError> {
-        Self::begin(world, config, inputs, false)
+        Self::begin(world, config, inputs, MissingOutput::Fail)
     }
 
     /// Like [`Player::start`], but a missing output is only reported in [`PlayerStatus::trouble`],
@@ -68,16 +75,15 @@ impl Player {
         config: PlayerConfig,
         inputs: PlayerInputs,
     ) -> Result<Self, AudioError> {
-        Self::begin(world, config, inputs, true)
+        Self::begin(world, config, inputs, MissingOutput::Wait)
     }
 
-    /// Opens the output and starts the player's thread. With `waits`, an output that is missing for
-    /// now is not an error.
+    /// Opens the output and starts the player's thread.
     fn begin(
         world: &World,
         config: PlayerConfig,
         inputs: PlayerInputs,
-        waits: bool,
+        missing_output: MissingOutput,
     ) -> Result<Self, AudioError> {
         let shared = Arc::new(Shared {
             volume: AtomicU32::new(config.volume.to_bits()),
@@ -94,6 +100,7 @@ impl Player {
         });
 
         let urgent = config.urgent;
+        let waits = missing_output == MissingOutput::Wait;
         let start = || Playing::start(world.clone(), config, inputs, shared.clone(), waits);
         // A sound system can fail in many ways, and some of them are panics.
         let started = catch_unwind(AssertUnwindSafe(start));

@@ -39,7 +39,8 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Fuse};
 use jam_audio::live::StreamKey;
 use jam_audio::{
-    ClockView, Player, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus, SongSource,
+    AudioError, ClockView, Player, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus,
+    SongSource,
 };
 use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
@@ -50,6 +51,7 @@ use jam_proto::quality::Quality;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1 as wire;
+use jam_world::World;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -162,16 +164,22 @@ impl Listener {
         config: ListenerConfig,
         nodes: Arc<NodeDirectory>,
     ) -> Result<Self, Failure> {
-        Self::start_with_output(config, nodes, false)
+        Self::launch(config, nodes, Player::start)
     }
 
-    /// As [`Self::start_with_directory`]. With `waits_for_output`, an output that does not exist
-    /// yet is no error.
+    /// As [`Self::start_with_directory`], but an output that does not exist yet is no error.
     #[doc(hidden)]
-    pub fn start_with_output(
+    pub fn start_or_wait(
         config: ListenerConfig,
         nodes: Arc<NodeDirectory>,
-        waits_for_output: bool,
+    ) -> Result<Self, Failure> {
+        Self::launch(config, nodes, Player::start_or_wait)
+    }
+
+    fn launch(
+        config: ListenerConfig,
+        nodes: Arc<NodeDirectory>,
+        start_player: fn(&World, PlayerConfig, PlayerInputs) -> Result<Player, AudioError>,
     ) -> Result<Self, Failure> {
         let world = config.dialer.world().clone();
         let (reporter, news) = Reporter::new();
@@ -207,7 +215,6 @@ impl Listener {
         });
 
         let inputs = PlayerInputs { room: room.clone(), clock: view.clone(), songs: songs.clone() };
-        let start_player = if waits_for_output { Player::start_or_wait } else { Player::start };
         let player = start_player(&world, config.player, inputs)
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
 

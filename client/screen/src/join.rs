@@ -318,8 +318,9 @@ impl Session<'_> {
         is_returning: bool,
     ) -> Result<Listener, Failure> {
         let room = config.room.clone();
-        let mut listener =
-            Listener::start_with_output(config, cluster.directory(), waits_for_output)?;
+        let start =
+            if waits_for_output { Listener::start_or_wait } else { Listener::start_with_directory };
+        let mut listener = start(config, cluster.directory())?;
         listener.player().set_channel(channel);
 
         // A claim has a real thread, for which simulated time would not wait.

@@ -12,7 +12,7 @@ use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use serde_json::{Value, json};
 
-use super::view::View;
+use super::view::{Freshness, View};
 
 /// What all that look at a room take.
 #[derive(Args, Debug, Clone)]
@@ -34,7 +34,8 @@ impl View {
         output: Output,
     ) -> Result<Self, Failure> {
         let is_new_default = target.replaces_default();
-        let result = Self::read(target, args.stale).await;
+        let freshness = if args.stale { Freshness::Stale } else { Freshness::Confirmed };
+        let result = Self::read(target, freshness).await;
         let view = result.map_err(|failure| match (args.stale, failure.code()) {
             (true, ErrorCode::RoomUnknown) => Failure::refused(
                 ErrorCode::RoomUnknown,
@@ -58,7 +59,7 @@ impl View {
     pub(crate) async fn of_or_stale(target: &mut Target) -> Result<Self, Failure> {
         match Self::of(target).await {
             // Without a majority, accept the answering node's own state, which may be stale.
-            Err(failure) if lacks_majority(&failure) => Self::read(target, true).await,
+            Err(failure) if lacks_majority(&failure) => Self::read(target, Freshness::Stale).await,
             view => view,
         }
     }

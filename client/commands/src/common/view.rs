@@ -18,10 +18,18 @@ pub struct View {
     pub(crate) reply: wire::StatusReply,
 }
 
+#[derive(Clone, Copy)]
+pub(crate) enum Freshness {
+    /// As a majority confirms it.
+    Confirmed,
+    /// As the answering node has it, without asking another.
+    Stale,
+}
+
 impl View {
     /// Reads the current room, as a majority confirms it.
     pub async fn of(target: &mut Target) -> Result<Self, Failure> {
-        Self::read(target, false).await
+        Self::read(target, Freshness::Confirmed).await
     }
 
     /// Makes a view of a room that this process follows, without a request.
@@ -30,18 +38,16 @@ impl View {
         Self { room: room.clone(), reply }
     }
 
-    /// Reads the room. With `is_stale`, the answering node uses its own state and asks no other
-    /// node.
-    pub(crate) async fn read(target: &mut Target, is_stale: bool) -> Result<Self, Failure> {
+    /// Reads the room.
+    pub(crate) async fn read(target: &mut Target, freshness: Freshness) -> Result<Self, Failure> {
         let code = target.room.as_str();
         let reply = target
             .cluster
             .ask("the room's status", async |node, _| {
                 let request = wire::StatusRequest { room: code.to_owned() };
-                if is_stale {
-                    node.rooms().stale_status(request).await
-                } else {
-                    node.rooms().status(request).await
+                match freshness {
+                    Freshness::Stale => node.rooms().stale_status(request).await,
+                    Freshness::Confirmed => node.rooms().status(request).await,
                 }
             })
             .await?;

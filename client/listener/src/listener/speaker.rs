@@ -247,20 +247,24 @@ impl Speaker {
     /// Gives the sound of this room to a speaker, which may be this one. With `also`, the others
     /// keep playing.
     pub fn send(&mut self, id: &str, also: bool) {
-        self.send_or_take_over(id, also, false);
+        self.send_with(id, wire::SendSoundRequest { also, ..Default::default() });
     }
 
-    /// As [`Self::send`]. With `take_over`, it interrupts somebody else who is using that speaker.
+    /// As [`Self::send`], but it interrupts somebody else who is using that speaker.
     #[doc(hidden)]
-    pub fn send_or_take_over(&mut self, id: &str, also: bool, take_over: bool) {
+    pub fn take_over(&mut self, id: &str, also: bool) {
+        self.send_with(id, wire::SendSoundRequest { also, take_over: true, ..Default::default() });
+    }
+
+    fn send_with(&mut self, id: &str, options: wire::SendSoundRequest) {
         self.has_input = true;
         if id == self.id() {
-            self.handoff.take_when_ready = Some(also);
+            self.handoff.take_when_ready = Some(options.also);
         } else {
             let speaker = id.to_owned();
             let room = self.handoff.own.room.clone();
             let request = request_id();
-            let send = wire::SendSoundRequest { speaker, room, also, request, take_over };
+            let send = wire::SendSoundRequest { speaker, room, request, ..options };
             self.waiting.push_back(Request::Send(send));
         }
     }

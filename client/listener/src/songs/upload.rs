@@ -80,12 +80,25 @@ pub async fn have(
     cluster: &mut ClusterConnection,
     id: TrackId,
 ) -> Result<wire::HaveReply, Failure> {
-    have_as(cluster, id, false).await
+    have_as(cluster, id, Claim::None).await
 }
 
-fn request_as<T>(message: T, as_own: bool) -> tonic::Request<T> {
+/// Whether the sender wants to count as the song's uploader.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Claim {
+    None,
+    Own,
+}
+
+impl Claim {
+    fn of(song: &Prepared) -> Self {
+        if song.as_own { Self::Own } else { Self::None }
+    }
+}
+
+fn request_as<T>(message: T, claim: Claim) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
-    if as_own {
+    if claim == Claim::Own {
         request.metadata_mut().insert(AS_OWN_METADATA, MetadataValue::from_static("1"));
     }
     request
@@ -107,10 +120,10 @@ fn supply_tags(metadata: &mut MetadataMap, tags: &Tags) {
 async fn have_as(
     cluster: &mut ClusterConnection,
     id: TrackId,
-    as_own: bool,
+    claim: Claim,
 ) -> Result<wire::HaveReply, Failure> {
     let ask = cluster.ask("whether the cluster has the song", async |node, _| {
-        node.songs().have(request_as(wire::HaveRequest { id: id.to_wire() }, as_own)).await
+        node.songs().have(request_as(wire::HaveRequest { id: id.to_wire() }, claim)).await
     });
     ask.await
 }
@@ -234,7 +247,7 @@ impl Upload<'_> {
         cluster: &mut ClusterConnection,
         patience: Duration,
     ) -> Result<Attempt, Failure> {
-        let have = have_as(cluster, self.song.id, self.song.as_own).await?;
+        let have = have_as(cluster, self.song.id, Claim::of(self.song)).await?;
         if let Some(track) = have.track {
             (self.progress)(Stage::Sent(self.song.file.size()));
             let bytes_sent = self.bytes_sent();
@@ -264,7 +277,7 @@ impl Upload<'_> {
         .await;
         let chunks = chunks.map_err(|error| self.cannot_read(error))?;
 
-        let mut request = request_as(chunks, self.song.as_own);
+        let mut request = request_as(chunks, Claim::of(self.song));
         supply_tags(request.metadata_mut(), &self.song.supplied);
         if cover.is_some() {
             request.metadata_mut().insert(COVER_METADATA, MetadataValue::from_static("1"));

@@ -112,7 +112,8 @@ fn apply_action(speaker: &mut Speaker, action: Action, id: String, take_over: bo
         Action::Softer => volume.lower(),
         Action::Mute => volume.toggle_mute(),
         Action::Remove => return speaker.stop(&id),
-        _ => return speaker.send_or_take_over(&id, action == Action::Add, take_over),
+        _ if take_over => return speaker.take_over(&id, action == Action::Add),
+        _ => return speaker.send(&id, action == Action::Add),
     }
     speaker.set_level(id, Level { volume: volume.percent, is_muted: volume.is_muted });
 }

@@ -86,11 +86,16 @@ pub struct Line {
 struct UnsentPiece {
     number: u64,
     since: Instant,
-    /// Whether the client may leave the piece unread indefinitely, as long as no other connection
-    /// needs the budget.
-    may_stall: bool,
+    content: Content,
     /// Aborts the response that the piece belongs to.
     response: Option<AbortHandle>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Content {
+    Message,
+    /// The client may leave it unread for as long as no other connection needs the budget.
+    Sound,
 }
 
 #[derive(Clone, Debug)]
@@ -190,13 +195,13 @@ impl Line {
     /// Hands a piece to the connection. The returned bytes hold `share` until the connection drops
     /// them.
     pub fn give(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
-        self.track(bytes, share, false)
+        self.track(bytes, share, Content::Message)
     }
 
     /// Like [`Self::give`], but for audio, which a client may leave unread for long. A paused
     /// player does so.
     pub fn give_sound(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
-        self.track(bytes, share, true)
+        self.track(bytes, share, Content::Sound)
     }
 
     /// Wraps a stream of audio chunks of at most `most` bytes each. A chunk is read only once there
@@ -219,12 +224,12 @@ impl Line {
         self.give_sound(bytes, share)
     }
 
-    fn track(self: &Arc<Self>, bytes: Bytes, share: Share, may_stall: bool) -> Bytes {
+    fn track(self: &Arc<Self>, bytes: Bytes, share: Share, content: Content) -> Bytes {
         let response = abort::current_handle();
         // The number is taken under the lock, because a piece finds its entry by binary search.
         let mut unsent = lock(&self.unsent);
         let number = self.next.fetch_add(1, Ordering::Relaxed);
-        unsent.push_back(UnsentPiece { number, since: Instant::now(), may_stall, response });
+        unsent.push_back(UnsentPiece { number, since: Instant::now(), content, response });
         Bytes::from_owner(Piece { bytes, number, connection: self.clone(), _share: share })
     }
 
@@ -233,7 +238,7 @@ impl Line {
         let is_contended = self.all.is_used_up() || self.shared.is_used_up();
         let timeout = if is_contended { STUCK_CONTENDED_TIMEOUT } else { STUCK_TIMEOUT };
         let is_stuck = |piece: &&UnsentPiece| {
-            (is_contended || !piece.may_stall) && now >= piece.since + timeout
+            (is_contended || piece.content != Content::Sound) && now >= piece.since + timeout
         };
         let unsent = lock(&self.unsent);
         let responses: Vec<_> =

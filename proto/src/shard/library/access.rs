@@ -13,6 +13,13 @@ use crate::people::Kind;
 use crate::shard::Core;
 use crate::shard::features::View;
 
+/// Whether a missing song counts as a member of a selection if its file is expected back.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::shard) enum Unreachable {
+    Excluded,
+    Included,
+}
+
 impl<'a> View<'a> {
     /// Returns what a person may see. Somebody without a login does not count as an operator.
     pub fn personal_viewer(self, person: Option<PersonId>, room: Option<&RoomCode>) -> Viewer {
@@ -108,29 +115,28 @@ impl<'a> View<'a> {
         selection: Selection,
         is_ordered: bool,
     ) -> Vec<Member<'a>> {
-        self.members_with(viewer, selection, is_ordered, false)
+        self.members_with(viewer, selection, is_ordered, Unreachable::Excluded)
     }
 
-    /// Whether an item counts as a member of a selection, which a missing one does not. With
-    /// `includes_unreachable`, a missing item counts too if its file is expected back.
-    pub(in crate::shard) fn is_member(self, item: &Item, includes_unreachable: bool) -> bool {
+    /// Whether an item counts as a member of a selection.
+    pub(in crate::shard) fn is_member(self, item: &Item, unreachable: Unreachable) -> bool {
         self.state_of(item) != ItemState::Missing
-            || (includes_unreachable && self.core.library.is_unreachable(item.id))
+            || (unreachable == Unreachable::Included && self.core.library.is_unreachable(item.id))
     }
 
-    /// Like [`Self::members`], with the choice that [`Self::is_member`] describes.
+    /// Like [`Self::members`], with a choice about unreachable songs.
     pub(in crate::shard) fn members_with(
         self,
         viewer: &Viewer,
         selection: Selection,
         is_ordered: bool,
-        includes_unreachable: bool,
+        unreachable: Unreachable,
     ) -> Vec<Member<'a>> {
         let is_seen = |item: &&Arc<Item>| viewer.sees(item);
         let mut items: Vec<_> = match selection {
             Selection::Mix(id) => return self.core.library.radio.mix_members(self, viewer, id),
             Selection::Playlist(id) => {
-                return self.playlists.playlist_members(self, viewer, id, includes_unreachable);
+                return self.playlists.playlist_members(self, viewer, id, unreachable);
             }
             Selection::Library => self.core.library.items().filter(is_seen).collect(),
             Selection::Group(group) => self.core.library.items_in(group).filter(is_seen).collect(),
@@ -140,7 +146,7 @@ impl<'a> View<'a> {
             }
         };
 
-        items.retain(|item| self.is_member(item, includes_unreachable));
+        items.retain(|item| self.is_member(item, unreachable));
         self.keep_best_encodings(&mut items);
         if is_ordered {
             sort_by_album(&mut items);
@@ -158,18 +164,18 @@ impl<'a> View<'a> {
         selection: Selection,
         is_shuffled: bool,
     ) -> Vec<Member<'a>> {
-        self.members_to_play_with(viewer, selection, is_shuffled, false)
+        self.members_to_play_with(viewer, selection, is_shuffled, Unreachable::Excluded)
     }
 
-    /// Like [`Self::members_to_play`], with the choice that [`Self::is_member`] describes.
+    /// Like [`Self::members_to_play`], with a choice about unreachable songs.
     pub(in crate::shard) fn members_to_play_with(
         self,
         viewer: &Viewer,
         selection: Selection,
         is_shuffled: bool,
-        includes_unreachable: bool,
+        unreachable: Unreachable,
     ) -> Vec<Member<'a>> {
-        let mut members = self.members_with(viewer, selection, !is_shuffled, includes_unreachable);
+        let mut members = self.members_with(viewer, selection, !is_shuffled, unreachable);
         if selection == Selection::Library {
             members.retain(|member| !self.core.library.is_dropped(member.item));
         }

@@ -117,7 +117,9 @@ impl Claim {
             Some((_, source)) => (source.name.clone(), source.node),
             None => (free_name(&library, &folder.settings.name), 0),
         };
-        let mut claim = set_source(&name, reader, node, is_readable);
+        let set =
+            SetSource { name: name.clone(), node, online: is_readable, if_node: Some(reader) };
+        let mut claim = operation(NO_CALLER, Kind::SetSource(set));
         if state.level() >= FeatureLevel::HOUSEHOLD {
             let predecessor = match found {
                 Some(_) => 0,
@@ -239,8 +241,8 @@ fn settled(id: SourceId, source: &Source, node: u64, is_readable: bool) -> Optio
 
 /// The operation applies only while the node `reader` reads the source. With a `reader` of 0, it
 /// applies only while no source has this name.
-pub(super) fn set_source(name: &str, reader: u64, node: u64, online: bool) -> Op {
-    let set = SetSource { name: name.to_owned(), node, online, if_node: Some(reader) };
+pub(super) fn set_offline(name: &str, reader: u64, node: u64) -> Op {
+    let set = SetSource { name: name.to_owned(), node, online: false, if_node: Some(reader) };
     operation(NO_CALLER, Kind::SetSource(set))
 }
 

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Sources;
 use super::batch::folder_change;
-use super::claim::set_source;
+use super::claim::set_offline;
 use super::folder::Folder;
 use super::monitor::{INTERVAL, RETRY_FIRST};
 use crate::changes::NO_CALLER;
@@ -106,17 +106,16 @@ impl Sources {
 
         let unread =
             sources().filter(|source| source.node == node && self.reader_of(source).is_none());
-        let online = false;
         let drop = |source: &Source| {
             let name = source.name.clone();
             if state.level() < FeatureLevel::HOUSEHOLD {
-                source.is_online.then(|| set_source(&name, node, node, online))
+                source.is_online.then(|| set_offline(&name, node, node))
             } else if source.is_dropped || source.is_restored && self.folders.is_empty() {
                 None
             } else if source.is_restored && had_other_id {
-                Some(set_source(&name, node, 0, online))
+                Some(set_offline(&name, node, 0))
             } else {
-                let set = SetSource { name, node, online, if_node: Some(node) };
+                let set = SetSource { name, node, online: false, if_node: Some(node) };
                 Some(folder_change(NO_CALLER, Kind::Drop(set)))
             }
         };
@@ -126,7 +125,7 @@ impl Sources {
         let is_read_here = |source: &Source| self.folders.iter().any(|folder| folder.reads(source));
         let orphans =
             sources().filter(|source| is_orphan(source, &node_ids) && !is_read_here(source));
-        let release = |source: &Source| set_source(&source.name, source.node, 0, online);
+        let release = |source: &Source| set_offline(&source.name, source.node, 0);
 
         unread.filter_map(drop).chain(orphans.map(release)).collect()
     }

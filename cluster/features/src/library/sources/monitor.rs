@@ -9,11 +9,10 @@ use jam_engine::group::shard::Group;
 use jam_engine::task::poll;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::library::Source;
-use jam_proto::wire::log::v1::log_entry::Op;
 use tokio::time::{sleep, timeout, timeout_at};
 
 use super::Sources;
-use super::claim::{Claim, Role, set_source};
+use super::claim::{Claim, Role, set_offline};
 use super::folder::Folder;
 use super::notifications::Scope;
 use super::root::Target;
@@ -137,7 +136,8 @@ impl Job for MarkSourcesOffline {
 
             let rounds = before.get(&source.name).map_or(1, |rounds| rounds + 1);
             if rounds >= SILENT_ROUNDS {
-                match group.propose(set_offline(&source), INTERVAL).await {
+                let offline = set_offline(&source.name, source.node, source.node);
+                match group.propose(offline, INTERVAL).await {
                     Ok(_) => tracing::warn!(
                         source = source.name,
                         node = source.node,
@@ -161,8 +161,4 @@ fn online(group: &Group) -> Vec<Source> {
             .cloned()
             .collect()
     })
-}
-
-fn set_offline(source: &Source) -> Op {
-    set_source(&source.name, source.node, source.node, false)
 }

@@ -15,6 +15,7 @@ use crate::order::{List, Order, Row, RowId, Slot};
 use crate::room::Room;
 use crate::shard::Core;
 use crate::shard::features::{Act, View};
+use crate::shard::library::access::Unreachable;
 use crate::time::{Flicks, SharedTime};
 
 /// Whether a row can get a queue entry.
@@ -69,16 +70,18 @@ impl RoomOrders {
         // A list that has begun must not end while its disk is disconnected, so it keeps the songs
         // whose files are expected back. The list of the whole library never ends anyway.
         let waits = list.id != 0 && !list.is_automatic();
+        let unreachable = if waits { Unreachable::Included } else { Unreachable::Excluded };
         let Some(selection) = Selection::parse(&list.plan.selection) else {
             // The list consists of songs that were chosen one by one.
             let chosen = (1..).zip(&list.plan.items).filter_map(|(key, id)| {
                 let item = view.song_for(viewer, ItemId(*id)).ok()?;
-                view.is_member(item, waits).then(|| Slot::new(key, item.id))
+                view.is_member(item, unreachable).then(|| Slot::new(key, item.id))
             });
             return chosen.collect();
         };
 
-        let members = view.members_to_play_with(viewer, selection, !is_ordered, waits).into_iter();
+        let members =
+            view.members_to_play_with(viewer, selection, !is_ordered, unreachable).into_iter();
         members.map(|member| Slot::new(member.key as u32, member.item.id)).collect()
     }
 

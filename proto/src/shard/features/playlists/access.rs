@@ -13,6 +13,7 @@ use crate::playlists::{Entry, Mark, Playlist, Playlists, Visibility};
 use crate::reject;
 use crate::shard::Core;
 use crate::shard::features::View;
+use crate::shard::library::access::Unreachable;
 
 impl Playlists {
     /// A playlist that a person may read. The refusal does not reveal whether the playlist exists.
@@ -68,21 +69,20 @@ impl Playlists {
         own.chain(mirrors).collect()
     }
 
-    /// The entries of a playlist that a viewer can play. With `waits`, this includes the missing
-    /// songs whose files are expected back.
+    /// The entries of a playlist that a viewer can play.
     pub(in crate::shard) fn playlist_members<'a>(
         &self,
         view: View<'a>,
         viewer: &Viewer,
         id: PlaylistId,
-        waits: bool,
+        unreachable: Unreachable,
     ) -> Vec<Member<'a>> {
         let Some(list) = self.playlist_seen_by(view, viewer, id) else { return Vec::new() };
 
         let member = |entry: &Entry| {
             let item = view.song_for(viewer, entry.item).ok()?;
             let item = view.playable_encoding(viewer, item);
-            view.is_member(item, waits).then_some(Member { key: entry.id.into(), item })
+            view.is_member(item, unreachable).then_some(Member { key: entry.id.into(), item })
         };
         list.entries.iter().filter_map(member).collect()
     }
