@@ -266,7 +266,16 @@ impl Rejection {
     /// A rejection that the web app words itself.
     #[doc(hidden)]
     pub fn phrased(code: ErrorCode, message: Phrased) -> Self {
-        Self::other(code.with_phrase(Some(message.phrase)), message.english)
+        Self::other(code.with_phrase(message.phrase.worded()), message.english)
+    }
+
+    /// Released functions remove the phrase, because their callers may match on the field `code`.
+    #[doc(hidden)]
+    pub fn with_phrase(mut self, phrase: Option<Phrase>) -> Self {
+        if let Self::Other { code, .. } = &mut self {
+            *code = code.with_phrase(phrase);
+        }
+        self
     }
 
     /// Returns `None` if the page words it by its code, or never shows it.
@@ -322,6 +331,12 @@ impl Rejection {
     /// gets the same one.
     pub fn is_by_session(&self) -> bool {
         matches!(self, Self::SessionExpired | Self::Stale { .. } | Self::NumberReused(_))
+    }
+}
+
+impl Reply {
+    pub(crate) fn remove_phrase(&mut self) {
+        self.rejection = self.rejection.take().map(|rejection| rejection.with_phrase(None));
     }
 }
 

@@ -4,7 +4,6 @@ use std::cmp::Ordering;
 use std::{array, fmt};
 
 use crate::limits;
-use crate::phrase::Phrase;
 
 /// The code of a room, which people pass on to let others in. It is unguessable, since anybody who
 /// knows it may listen and edit.
@@ -82,16 +81,6 @@ pub enum InvalidName {
         /// The actual length in bytes.
         got: usize,
     },
-}
-
-impl InvalidName {
-    pub(crate) fn phrase(&self) -> Option<Phrase> {
-        match self {
-            Self::RoomCode(_) => Some(Phrase::new("room_code")),
-            Self::Text { limit, .. } => Some(Phrase::new("text_length").with("limit", limit)),
-            _ => None,
-        }
-    }
 }
 
 impl RoomCode {

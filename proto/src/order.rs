@@ -433,13 +433,17 @@ impl Order {
     }
 
     pub(crate) fn expect_row(&self, id: RowId) -> Result<Row, Rejection> {
-        self.row(id).ok_or_else(|| Rejection::row_unknown(&id))
+        self.row(id).ok_or_else(|| Rejection::not_waiting(&id))
     }
 }
 
 impl Rejection {
     /// No song with this row id or entry number is waiting.
     pub fn row_unknown(row: &dyn std::fmt::Display) -> Self {
+        Self::not_waiting(row).with_phrase(None)
+    }
+
+    pub(crate) fn not_waiting(row: &dyn std::fmt::Display) -> Self {
         reject!(
             EntryUnknown::not_waiting,
             "{row} is not waiting in this room; `jam queue --all` shows what is"

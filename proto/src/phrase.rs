@@ -69,6 +69,11 @@ impl Phrase {
         Self::new("other").with("text", &text)
     }
 
+    /// Returns `None` for [`Self::other`]. The page words such an error by its code.
+    pub fn worded(self) -> Option<Self> {
+        (self.id != "other").then_some(self)
+    }
+
     /// Returns `None` if the sender has given no phrase, or a malformed one.
     pub fn from_wire(bytes: &[u8]) -> Option<Self> {
         Self::decode(bytes).ok().filter(|phrase| !phrase.id.is_empty())
@@ -114,19 +119,28 @@ impl fmt::Display for Phrased {
 
 #[cfg(test)]
 mod tests {
+    use super::Phrase;
     use crate::command::Rejection;
     use crate::error_code::ErrorCode;
+    use crate::library::Regions;
 
     #[test]
-    fn a_rejection_keeps_its_phrase_on_the_wire_and_equals_one_without() {
-        let message = phrase!(not_playlist_owner, "ask {name}", name = "Tom and Ann");
-        let sent = Rejection::phrased(ErrorCode::Forbidden, message);
-        let received = Rejection::from_wire(&sent.to_wire());
+    fn only_the_wire_form_of_a_rejection_has_its_phrase() {
+        let sent = reject!(Forbidden::not_playlist_owner, "ask {name}", name = "Tom and Ann");
+        let wire = sent.to_wire();
+        let phrase = Phrase::from_wire(&wire.phrase).expect("a phrase");
+        assert_eq!(phrase, Phrase::new("not_playlist_owner").with("name", &"Tom and Ann"));
 
-        let phrase = received.phrase().expect("a phrase");
-        assert_eq!(phrase.id, "not_playlist_owner");
-        assert_eq!(phrase.values["name"], "Tom and Ann");
-        assert!(matches!(received.code(), ErrorCode::Forbidden));
-        assert_eq!(received, Rejection::other(ErrorCode::Forbidden, "ask Tom and Ann"));
+        let received = Rejection::from_wire(&wire);
+        assert!(matches!(received, Rejection::Other { code: ErrorCode::Forbidden, .. }));
+        assert_eq!(received, sent);
+    }
+
+    #[test]
+    fn released_functions_return_plain_codes() {
+        let refused = Regions::parse("a b");
+        assert!(matches!(refused, Err(Rejection::Other { code: ErrorCode::Invalid, .. })));
+        let unknown = Rejection::row_unknown(&7);
+        assert!(matches!(unknown, Rejection::Other { code: ErrorCode::EntryUnknown, .. }));
     }
 }

@@ -181,6 +181,16 @@ impl Shard {
     /// nothing, on every node. The caller stops at an entry above the level of its build: see
     /// [`crate::level::check_entry`].
     pub fn apply(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
+        let mut applied = self.apply_phrased(term, entry);
+        if let Outcome::Command(reply) = &mut applied.outcome {
+            reply.remove_phrase();
+        }
+        applied
+    }
+
+    /// Like [`Self::apply`], but a rejection keeps its phrase.
+    #[doc(hidden)]
+    pub fn apply_phrased(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
         let times = self.stamp(term, entry);
         self.features.playlists.expire_trash(&mut CoreEditor(&mut self.core), times.aged);
         let sources_before =

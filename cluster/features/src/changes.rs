@@ -98,7 +98,7 @@ impl Changes {
         let now = self.clock.now().0;
         let level = level::needed(&op).0;
         let entry = LogEntry { proposed_stamp: now, proposed_effective: now, level, op: Some(op) };
-        answer(&state.apply(state.epoch().term, &entry).outcome)
+        answer(&state.apply_phrased(state.epoch().term, &entry).outcome)
     }
 
     /// Commits a client's operation. One that would be refused is not proposed, so it writes

@@ -231,7 +231,7 @@ fn group_contents<'a>(
     items.extend(missing.filter(|item| state.stand_in(viewer, item).is_none()));
 
     let first = items.first().ok_or_else(|| {
-        let reason = state.restriction_in(viewer, Selection::Group(group));
+        let reason = state.view().restriction_in(viewer, Selection::Group(group));
         reason.unwrap_or_else(|| Rejection::item_unknown(&id))
     })?;
     let title = title_of(state.library().resolve(group), first.details());

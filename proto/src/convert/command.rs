@@ -7,7 +7,6 @@ use crate::error_code::ErrorCode;
 use crate::event::Repeat;
 use crate::ids::{EntryId, Revision, RoomCode, SessionId, TrackId, check_room_name, check_text};
 use crate::limits;
-use crate::phrase::Phrase;
 use crate::rules::{MemberChange, Setting};
 use crate::time::Flicks;
 use crate::wire::log::v1 as log;
@@ -189,8 +188,7 @@ impl Reply {
 
 impl From<Malformed> for Rejection {
     fn from(malformed: Malformed) -> Self {
-        let phrase = if let Malformed::Name(name) = &malformed { name.phrase() } else { None };
-        Self::other(ErrorCode::Invalid.with_phrase(phrase), malformed.to_string())
+        Self::other(ErrorCode::Invalid, malformed.to_string())
     }
 }
 
@@ -199,8 +197,7 @@ impl Rejection {
     /// invalid, becomes [`Self::Other`] and keeps its code and its message.
     pub fn from_wire(rejection: &wire::Rejection) -> Self {
         let code = ErrorCode::from(rejection.code.as_str());
-        let phrased = code.with_phrase(Phrase::from_wire(&rejection.phrase));
-        let other = || Self::other(phrased.clone(), rejection.message.clone());
+        let other = || Self::other(code.clone(), rejection.message.clone());
         let room = RoomCode::parse(&rejection.room).ok();
         let limit = usize::try_from(rejection.limit).unwrap_or(usize::MAX);
 

@@ -29,6 +29,18 @@ impl Room {
         song: Option<Arc<Song>>,
         effective_at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
+        let judged = self.judge_phrased(level, command, by, song, effective_at);
+        judged.map_err(|rejection| rejection.with_phrase(None))
+    }
+
+    pub(crate) fn judge_phrased(
+        &self,
+        level: FeatureLevel,
+        command: &Command,
+        by: &Author,
+        song: Option<Arc<Song>>,
+        effective_at: SharedTime,
+    ) -> Result<Option<EventKind>, Rejection> {
         if let Some(live) = self.live()
             && self.is_about_live(command)
         {

@@ -263,7 +263,7 @@ impl Shard {
     /// excludes the item. It does not reveal whether an item exists that the viewer has no access
     /// to.
     pub fn item_for(&self, viewer: &Viewer, id: ItemId) -> Result<&Arc<Item>, Rejection> {
-        self.view().item_for(viewer, id)
+        self.view().item_for(viewer, id).map_err(|rejection| rejection.with_phrase(None))
     }
 
     /// Another file of the same recording, for an item that is gone or can't be played now.
@@ -393,6 +393,6 @@ impl Shard {
     /// Returns the rejection for the first song of a selection that regions or a room's rules keep
     /// from a viewer.
     pub fn restriction_in(&self, viewer: &Viewer, selection: Selection) -> Option<Rejection> {
-        self.view().restriction_in(viewer, selection)
+        self.view().restriction_in(viewer, selection).map(|rejection| rejection.with_phrase(None))
     }
 }

@@ -202,7 +202,10 @@ impl Sessions {
     }
 
     /// Records an admitted command and its reply.
-    pub fn settle(&mut self, request: RoomCommand, reply: Reply, stamp: SharedTime) {
+    pub fn settle(&mut self, request: RoomCommand, mut reply: Reply, stamp: SharedTime) {
+        // A snapshot has no phrases, and a restored replica must equal this one.
+        reply.remove_phrase();
+
         let RoomCommand { session: id, number, room, command } = request;
         let Some(session) = self.by_id.get_mut(&id) else { return };
         let used_before = session.used;

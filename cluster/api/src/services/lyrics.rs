@@ -72,7 +72,7 @@ impl SourcesService {
         match Selection::parse(&request.id) {
             Some(Selection::Song(id)) => {
                 let viewer = browsing_viewer(&state, who, &request.room)?;
-                let item = state.item_for(&viewer, id)?.clone();
+                let item = state.view().item_for(&viewer, id)?.clone();
                 in_own_task(async move { sources.lyrics_of_item(&state, &item).await }).await
             }
             Some(Selection::Track(track)) => {

@@ -100,7 +100,7 @@ impl RelayService {
         request: &Parts,
     ) -> Result<Response, ApiError> {
         let state = self.changes.read().await;
-        let item = state.item_for(&viewer(&state, who, "")?, item)?.clone();
+        let item = state.view().item_for(&viewer(&state, who, "")?, item)?.clone();
         let song = item.details();
         let original = self.sources.open_sound(&state, &item).await?;
         let sound = encode(original, &song, wanted).await?;

@@ -89,7 +89,7 @@ impl SourcesService {
             Some(Selection::Song(id)) => {
                 let state = self.changes.read().await;
                 let viewer = browsing_viewer(&state, who, &request.room)?;
-                let item = state.item_for(&viewer, id)?.clone();
+                let item = state.view().item_for(&viewer, id)?.clone();
                 in_own_task(async move { sources.cover_of_item(&state, &item, size).await }).await
             }
             Some(Selection::Track(track)) => {

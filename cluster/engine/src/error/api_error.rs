@@ -255,17 +255,13 @@ impl From<Rejection> for ApiError {
 
 impl From<InvalidName> for ApiError {
     fn from(error: InvalidName) -> Self {
-        Malformed::from(error).into()
+        Self::Invalid(error.to_string())
     }
 }
 
 impl From<Malformed> for ApiError {
     fn from(error: Malformed) -> Self {
-        let rejection = Rejection::from(error);
-        match rejection.phrase() {
-            Some(_) => rejection.into(),
-            None => Self::Invalid(rejection.to_string()),
-        }
+        Self::Invalid(error.to_string())
     }
 }
 

@@ -169,7 +169,7 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
             let mut done = AppliedEntry::new(term, index, payload);
             done.events.reserve(decoded.len());
             for operation in &decoded {
-                let applied = state.shard.apply(term, operation);
+                let applied = state.shard.apply_phrased(term, operation);
                 if let Outcome::Track(track) = &applied.outcome {
                     done.songs.push(SongChange::Needed(track.clone()));
                 }

@@ -221,7 +221,7 @@ impl Catalog for CatalogService {
             if rows.is_empty()
                 && request.ids.len() == 1
                 && let Some(id) = ids.next()
-                && let Some(rejection) = state.restriction_in(&viewer, id)
+                && let Some(rejection) = state.view().restriction_in(&viewer, id)
             {
                 return Err(rejection);
             }

@@ -370,7 +370,7 @@ fn starts_list(request: &QueueRequest, selection: Option<Selection>) -> bool {
 /// request names.
 fn no_songs(state: &Shard, viewer: &Viewer, selection: Option<Selection>) -> Rejection {
     let Some(selection) = selection else { return Rejection::item_unknown(&"such songs") };
-    let reason = state.restriction_in(viewer, selection);
+    let reason = state.view().restriction_in(viewer, selection);
     reason.unwrap_or_else(|| Rejection::item_unknown(&format_args!("songs in `{selection}`")))
 }
 
@@ -382,7 +382,7 @@ fn not_in(
     selection: Option<Selection>,
 ) -> Rejection {
     let within = selection.map(|selection| format!(" in `{selection}`")).unwrap_or_default();
-    let reason = song.and_then(|id| state.restriction_in(viewer, Selection::Song(id)));
+    let reason = song.and_then(|id| state.view().restriction_in(viewer, Selection::Song(id)));
     reason.unwrap_or_else(|| Rejection::item_unknown(&format_args!("such song{within}")))
 }
 

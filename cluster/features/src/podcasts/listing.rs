@@ -69,7 +69,7 @@ impl Reader {
                     Vec::from_iter(state.spoken_item_of(&self.person, track))
                 }
                 Selection::Song(id) => {
-                    let item = state.item_for(&self.viewer, id)?;
+                    let item = state.view().item_for(&self.viewer, id)?;
                     if library.is_spoken(item.id) { vec![item] } else { Vec::new() }
                 }
                 Selection::Group(show) => self.listed(library.items_in(show).collect()),

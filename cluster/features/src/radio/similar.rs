@@ -48,7 +48,7 @@ pub(super) fn seeds(
 ) -> Result<Vec<Arc<Item>>, ApiError> {
     let is_ordered = false;
     let mut items: Vec<&Arc<Item>> = match seed {
-        Selection::Song(id) => vec![state.item_for(viewer, id)?],
+        Selection::Song(id) => vec![state.view().item_for(viewer, id)?],
         Selection::Track(track) => {
             state.library().items_of(track).filter(|item| state.may_use(viewer, item)).collect()
         }
@@ -67,7 +67,7 @@ pub(super) fn seeds(
             ),
             _ => Rejection::item_unknown(&format_args!("songs in `{seed}`")),
         };
-        return Err(state.restriction_in(viewer, seed).unwrap_or_else(unknown).into());
+        return Err(state.view().restriction_in(viewer, seed).unwrap_or_else(unknown).into());
     }
 
     items.retain(|item| !state.library().is_spoken(item.id));

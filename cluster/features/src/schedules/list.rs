@@ -87,7 +87,7 @@ impl ScheduledMusic {
                 }
                 // As a list of one, a song replaces what the room has played before.
                 Selection::Song(id) => {
-                    request.title = cut_tag(state.item_for(&viewer, id)?.details().title);
+                    request.title = cut_tag(state.view().item_for(&viewer, id)?.details().title);
                     request.ids.push(time.list.clone());
                 }
                 _ => request.id.clone_from(&time.list),

@@ -94,11 +94,7 @@ impl<'a> View<'a> {
     /// Returns an item that a viewer may use. A rejection names the region or the room's rule that
     /// excludes the item. It does not reveal whether an item exists that the viewer has no access
     /// to.
-    pub(in crate::shard) fn item_for(
-        self,
-        viewer: &Viewer,
-        id: ItemId,
-    ) -> Result<&'a Arc<Item>, Rejection> {
+    pub fn item_for(self, viewer: &Viewer, id: ItemId) -> Result<&'a Arc<Item>, Rejection> {
         let item = self.core.library.item(id).filter(|item| self.has_access(viewer, item));
         let item = item.ok_or_else(|| Rejection::item_unknown(&id))?;
         match viewer.scope.limits.on_item(item) {

@@ -33,11 +33,7 @@ impl View<'_> {
 
     /// Returns the rejection for the first song of a selection that regions or a room's rules keep
     /// from a viewer.
-    pub(in crate::shard) fn restriction_in(
-        self,
-        viewer: &Viewer,
-        selection: Selection,
-    ) -> Option<Rejection> {
+    pub fn restriction_in(self, viewer: &Viewer, selection: Selection) -> Option<Rejection> {
         let is_ordered = false;
         let members = self.members(&viewer.unlimited(), selection, is_ordered);
         members.iter().find_map(|member| self.item_for(viewer, member.item.id).err())

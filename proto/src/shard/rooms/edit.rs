@@ -55,7 +55,9 @@ impl RoomEditor<'_> {
             Command::Member { person, change } => {
                 Ok(room.validate_member(person, *change, self.core.settings.cap(Cap::Members))?)
             }
-            command => room.judge(self.core.level, command, user, song, times.effective_in(room)),
+            command => {
+                room.judge_phrased(self.core.level, command, user, song, times.effective_in(room))
+            }
         };
 
         // Live sound has the first claim on a command, then an order, and then the plain queue.
@@ -122,8 +124,13 @@ impl RoomEditor<'_> {
         let room = self.core.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
         let next = matches!(position, Position::Next);
         let command = Command::Enqueue { track: song.track, next, title: String::new() };
-        let validated =
-            room.judge(self.core.level, &command, by, Some(song), times.effective_in(room))?;
+        let validated = room.judge_phrased(
+            self.core.level,
+            &command,
+            by,
+            Some(song),
+            times.effective_in(room),
+        )?;
         let Some(EventKind::Enqueued { entry, before }) = validated else {
             unreachable!("an enqueue that is not refused makes an entry")
         };

@@ -87,7 +87,7 @@ impl Browse for CatalogService {
 
         let state = self.changes.read().await;
         let viewer = browsing_viewer(&state, &requester, &request.room)?;
-        let id = state.item_for(&viewer, id).map_err(ApiError::from)?.id;
+        let id = state.view().item_for(&viewer, id).map_err(ApiError::from)?.id;
 
         let items = encodings::all(&state, id).filter_map(|id| state.item_for(&viewer, id).ok());
         let files = items.map(|item| song_file(&state, &viewer, item)).collect();

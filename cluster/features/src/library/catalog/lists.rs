@@ -122,7 +122,9 @@ impl Lists {
                 Some(kind) => {
                     generation.groups.row(state, viewer, Group { kind, key: listed.id })?
                 }
-                None => rows::song(state, state.item_for(viewer, ItemId(listed.id as u32)).ok()?),
+                None => {
+                    rows::song(state, state.view().item_for(viewer, ItemId(listed.id as u32)).ok()?)
+                }
             };
             let entry = if playlist.is_some() { listed.key } else { 0 };
             Some(BrowseEntry {

@@ -220,7 +220,9 @@ impl Searcher {
     fn row(&mut self, state: &Shard, viewer: &Viewer, extras: &[Row], hit: &Hit) -> Option<Row> {
         let key = hit.id.key;
         let row = match KINDS[usize::from(hit.id.kind)] {
-            Kind::Song => rows::song(state, state.item_for(viewer, ItemId(key as u32)).ok()?),
+            Kind::Song => {
+                rows::song(state, state.view().item_for(viewer, ItemId(key as u32)).ok()?)
+            }
             Kind::Extra => extras.get(key as usize)?.clone(),
             Kind::Group(kind) => self.groups.row(state, viewer, Group { kind, key })?,
         };

@@ -52,7 +52,7 @@ impl Queueing {
         }
 
         let state = self.changes.current().await?;
-        let track = state.item_for(&viewer, id)?.current_track();
+        let track = state.view().item_for(&viewer, id)?.current_track();
         let gone =
             || refuse!(Unavailable::still_copying, "the song's file is being changed; try again");
         Ok(PrepareReply { track: track.ok_or_else(gone)?.to_wire(), preparing: None })

@@ -449,5 +449,5 @@ fn outdated() -> Rejection {
 }
 
 fn parse_row(row: &str) -> Result<RowId, Rejection> {
-    RowId::parse(row).ok_or_else(|| Rejection::row_unknown(&"that row"))
+    RowId::parse(row).ok_or_else(|| Rejection::not_waiting(&"that row"))
 }
