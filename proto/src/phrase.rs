@@ -98,6 +98,16 @@ pub struct Phrased {
 }
 
 impl Phrased {
+    pub fn new(english: impl fmt::Display, phrase: Phrase) -> Self {
+        Self { english: english.to_string(), phrase }
+    }
+
+    /// See [`Phrase::other`].
+    pub fn other(english: impl fmt::Display) -> Self {
+        let english = english.to_string();
+        Self { phrase: Phrase::other(&english), english }
+    }
+
     /// Lets the page say `before` first.
     pub fn after(mut self, before: Self) -> Self {
         self.phrase.before = Some(Box::new(before.phrase));

@@ -6,6 +6,7 @@ use jam_fetch::Error;
 use jam_people::Requester;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Denial;
+use jam_proto::phrase::{Phrase, Phrased};
 use tonic::Code;
 
 /// Refuses guests. Every call that takes an address for a node to fetch checks this first.
@@ -18,13 +19,35 @@ pub fn expect_may_fetch(who: &Requester) -> Result<(), ApiError> {
 
 /// Converts a failed fetch to the error that the caller gets.
 pub fn refusal(error: Error) -> ApiError {
-    let message = error.to_string();
     let (grpc, code) = match error {
-        Error::NotHttp | Error::LongUrl | Error::Invalid(_) => return ApiError::Invalid(message),
+        Error::NotHttp | Error::LongUrl | Error::Invalid(_) => {
+            (Code::InvalidArgument, ErrorCode::Invalid)
+        }
         Error::Private { .. } => (Code::PermissionDenied, ErrorCode::PrivateHost),
         Error::Unreachable { .. } | Error::Status { .. } => {
             (Code::FailedPrecondition, ErrorCode::FetchFailed)
         }
     };
-    ApiError::Relayed { grpc, code, message }
+    let Phrased { english, phrase } = phrased(&error);
+    ApiError::Relayed { grpc, code: code.with_phrase(phrase.worded()), message: english }
+}
+
+pub(crate) fn phrased(error: &Error) -> Phrased {
+    let message = |phrase| Phrased::new(error, phrase);
+    match error {
+        Error::NotHttp => message(Phrase::new("not_http")),
+        Error::Private { host, machine } => message(match machine.strip_prefix("node ") {
+            Some(node) => {
+                Phrase::new("private_host_at_node").with("host", host).with("node", &node)
+            }
+            None => Phrase::new("private_host").with("host", host),
+        }),
+        Error::Unreachable { host, why } => {
+            message(Phrase::new("fetch_failed").with("host", host)).because(Phrased::other(why))
+        }
+        Error::Status { host, status, .. } => {
+            message(Phrase::new("http_status").with("host", host).with("status", status))
+        }
+        Error::LongUrl | Error::Invalid(_) => Phrased::other(error),
+    }
 }

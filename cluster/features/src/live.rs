@@ -16,12 +16,14 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::live::Kind;
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::wire::log::v1::change_live::Kind as Change;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{Caller, ChangeLive, StartLive, library_change};
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::live_server::Live;
-use tonic::{Code, Request, Response, Status};
+use tonic::{Request, Response, Status};
 
 use self::relay::Relay;
 use self::station_client::probe;
@@ -105,7 +107,7 @@ async fn start(
         changes.compute(move || own_changes.try_out(state, trial)).await??;
 
         let url = address::parse(&start.url).map_err(refusal)?;
-        let announced = probe::name(fetcher, &url).await.map_err(|why| unplayable(&why))?;
+        let announced = probe::name(fetcher, &url).await.map_err(unplayable)?;
         if !is_named {
             start.name = match saved.into_iter().find(|station| station.url == url.as_str()) {
                 Some(station) => station.name,
@@ -118,9 +120,9 @@ async fn start(
     Ok(answer.decode::<EntryId>().0)
 }
 
-fn unplayable(why: &str) -> ApiError {
-    let message = format!("the station can't be played: {why}");
-    ApiError::Relayed { grpc: Code::FailedPrecondition, code: ErrorCode::FetchFailed, message }
+pub(crate) fn unplayable(why: Phrased) -> ApiError {
+    let message = phrase!(station_unplayable, "the station can't be played: {why}");
+    ApiError::phrased(ErrorCode::FetchFailed, message.because(why))
 }
 
 /// Counts the request against the caller's limit, and checks that the cluster knows live sound.

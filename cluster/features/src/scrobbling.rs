@@ -20,6 +20,7 @@ use jam_engine::refuse;
 use jam_fetch::address;
 use jam_people::Requester;
 use jam_proto::answer::Id;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::PersonId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::plays::scrobbling::{LASTFM_URL, LISTENBRAINZ_URL, Scrobbler};
@@ -209,7 +210,7 @@ async fn checked<T>(call: impl Future<Output = Result<T, Failure>>) -> Result<T,
     match timeout(CHECK_TIMEOUT, call).await {
         Ok(Ok(answer)) => Ok(answer),
         Ok(Err(Failure::Fetch(error))) => Err(refusal(error)),
-        Ok(Err(failure)) => Err(ApiError::Invalid(failure.to_string())),
+        Ok(Err(failure)) => Err(ApiError::phrased(ErrorCode::Invalid, failure.phrased())),
         Err(_) => Err(refuse!(
             Invalid::service_silent,
             "the service does not answer; check its address, or try again later"

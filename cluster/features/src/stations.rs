@@ -9,8 +9,10 @@ use jam_fetch::{Fetcher, Url, address};
 use jam_people::Requester;
 use jam_proto::answer::Count;
 use jam_proto::author::User;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::live::URL_BYTES_MAX;
+use jam_proto::phrase;
 use jam_proto::wire::log::v1::change_stations::Kind;
 use jam_proto::wire::log::v1::{
     Caller, ChangeStations, NewStations, SavedStation, StationEdit, library_change,
@@ -22,6 +24,7 @@ use tonic::{Request, Response, Status};
 
 use crate::changes::{Changes, operation};
 use crate::fetching::{expect_may_fetch, refusal};
+use crate::live::station_client::connect::list_problem;
 use crate::live::station_client::probe;
 
 type Reply<T> = Result<Response<T>, Status>;
@@ -57,7 +60,7 @@ impl Stations for StationService {
         let mut probed = Ok(String::new());
         if asked.check {
             expect_may_fetch(&who)?;
-            probed = probe::name(&self.fetcher, &url).await;
+            probed = probe::name(&self.fetcher, &url).await.map_err(|why| why.english);
         }
 
         let mut station = self.new_station(&url, probed.as_deref().unwrap_or_default());
@@ -89,7 +92,10 @@ impl Stations for StationService {
             .decode(&asked.file)
             .map_err(|_| ApiError::Invalid("send the file in base64".to_owned()))?;
         let list = self.changes.compute(move || jam_files::stations::parse(&bytes)).await?;
-        let list = list.map_err(|why| ApiError::Invalid(format!("can't use this file: {why}")))?;
+        let list = list.map_err(list_problem).map_err(|why| {
+            let message = phrase!(bad_station_file, "can't use this file: {why}");
+            ApiError::phrased(ErrorCode::Invalid, message.because(why))
+        })?;
 
         let mut stations = Vec::new();
         for listed in &list.stations {

@@ -12,6 +12,7 @@ use jam_api::calls::paths;
 use jam_api::calls::phrases::stored::{self, Kind};
 use jam_api::calls::routes::HttpRoutes;
 use jam_api::services::cluster::ClusterService;
+use jam_proto::phrase::Phrase;
 use jam_proto::place;
 use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::{
@@ -72,10 +73,15 @@ async fn status(
             "is_edge": place::is_edge(node.id),
         })
     });
+    let split_phrase = match status.split_hosts.as_str() {
+        "" => stored::phrase_of(Kind::Message, &status.split_warning),
+        hosts if status.is_replaced => Some(Phrase::new("cluster_replaced").with("hosts", &hosts)),
+        hosts => Some(Phrase::new("cluster_split").with("hosts", &hosts)),
+    };
     Ok(respond(&json!({
         "nodes": Value::from_iter(nodes),
         "split_warning": status.split_warning,
-        "split_warning_phrase": stored::phrase_of(Kind::Message, &status.split_warning),
+        "split_warning_phrase": split_phrase,
     })))
 }
 

@@ -15,6 +15,8 @@ use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, Version, header};
 use jam_engine::raft::status::Member;
 use jam_link::upgrade;
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 
 /// The prefix of the paths of all gRPC services.
 const RPC_PATHS: &str = "/jam.";
@@ -149,20 +151,23 @@ pub fn check<B>(
     request: &Request<B>,
     names: &HostNames,
     origins: impl FnOnce() -> Vec<String>,
-) -> Result<(), (StatusCode, String)> {
+) -> Result<(), (StatusCode, Phrased)> {
     if let Some(origin) = request.headers().get(header::ORIGIN)
         && !is_for_apps(request.uri().path())
     {
         if !is_for_pages(request.uri().path()) {
             let message = "this endpoint is not for web pages: a request with an Origin is refused";
-            return Err((StatusCode::FORBIDDEN, message.to_owned()));
+            return Err((StatusCode::FORBIDDEN, Phrased::other(message)));
         }
 
         let origin = origin.to_str().unwrap_or_default();
         let origins = origins();
         if !is_among(origin, &origins) && !is_same_origin(request, origin, &origins) {
-            let message = "the requesting page's origin is not allowed; if it belongs to this cluster, add it to jamd --web-origins";
-            return Err((StatusCode::FORBIDDEN, message.to_owned()));
+            let message = phrase!(
+                foreign_origin,
+                "the requesting page's origin is not allowed; if it belongs to this cluster, add it to jamd --web-origins"
+            );
+            return Err((StatusCode::FORBIDDEN, message));
         }
     }
 
@@ -205,10 +210,10 @@ fn is_among(origin: &str, origins: &[String]) -> bool {
 }
 
 /// Refuses a request to a gRPC service that is not a gRPC call.
-fn check_rpc<B>(request: &Request<B>) -> Result<(), (StatusCode, String)> {
+fn check_rpc<B>(request: &Request<B>) -> Result<(), (StatusCode, Phrased)> {
     if request.method() != Method::POST {
         let message = "this is a gRPC service: it requires POST";
-        return Err((StatusCode::METHOD_NOT_ALLOWED, message.to_owned()));
+        return Err((StatusCode::METHOD_NOT_ALLOWED, Phrased::other(message)));
     }
 
     let has_streams = request.version() == Version::HTTP_2 || upgrade::is_requested(request);
@@ -218,7 +223,7 @@ fn check_rpc<B>(request: &Request<B>) -> Result<(), (StatusCode, String)> {
 
     let message =
         "this is a gRPC service: it requires HTTP/2 with the content type application/grpc";
-    Err((StatusCode::UNSUPPORTED_MEDIA_TYPE, message.to_owned()))
+    Err((StatusCode::UNSUPPORTED_MEDIA_TYPE, Phrased::other(message)))
 }
 
 /// Whether the content type is gRPC's own, and not `application/grpc-web`, which browsers can send.
@@ -230,7 +235,7 @@ pub fn has_grpc_content(headers: &HeaderMap) -> bool {
 
 /// Requires that the request names a host, and that all hosts in its headers and its URI are
 /// allowed.
-fn check_host<B>(request: &Request<B>, names: &HostNames) -> Result<(), (StatusCode, String)> {
+fn check_host<B>(request: &Request<B>, names: &HostNames) -> Result<(), (StatusCode, Phrased)> {
     // A header that can't be parsed becomes `None`, and is refused.
     let host_headers = request.headers().get_all(header::HOST).into_iter();
     let from_headers = host_headers.map(|host| Authority::try_from(host.as_bytes()).ok());
@@ -241,9 +246,12 @@ fn check_host<B>(request: &Request<B>, names: &HostNames) -> Result<(), (StatusC
         return Ok(());
     }
 
-    let message = "this node does not know the host name in the request; use its IP address, or start jamd \
-                   or `jam host` with --public-url http://NAME:PORT";
-    Err((StatusCode::MISDIRECTED_REQUEST, message.to_owned()))
+    let message = phrase!(
+        unknown_host,
+        "this node does not know the host name in the request; use its IP address, or start jamd \
+                   or `jam host` with --public-url http://NAME:PORT"
+    );
+    Err((StatusCode::MISDIRECTED_REQUEST, message))
 }
 
 #[cfg(test)]

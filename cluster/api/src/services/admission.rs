@@ -25,6 +25,7 @@ use jam_link::TOKEN_TAKEN_HEADER;
 use jam_people::Directory;
 use jam_proto::people::Denial;
 use jam_proto::people::rights::Principal;
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::{Shard, VACANT};
 use tokio::time::{Instant, sleep};
 use tonic::Status;
@@ -40,7 +41,7 @@ use self::token::Token;
 use super::access_log;
 use super::grpc_timeout;
 use crate::calls::http_error::HttpError;
-use crate::calls::phrases::{self, stored};
+use crate::calls::phrases;
 use crate::calls::{Call, Rights};
 use crate::config::origins::{self, HostNames, WebOrigins, has_grpc_content};
 use crate::config::{Access, Exceptions, legacy};
@@ -333,7 +334,7 @@ async fn check_origin<F: Future<Output = Response>>(
 /// turn among those of its connection.
 async fn admit_and_serve<F: Future<Output = Response>>(
     admission: &Arc<Admission>,
-    origin_check: Result<(), (StatusCode, String)>,
+    origin_check: Result<(), (StatusCode, Phrased)>,
     mut request: Request,
     caller: Caller,
     next: impl FnOnce(Request, Call) -> F,
@@ -347,7 +348,7 @@ async fn admit_and_serve<F: Future<Output = Response>>(
     set_certified_node_id(request.headers_mut(), &caller);
 
     let (who, admitted) = match origin_check {
-        Err((status, message)) => (Who::Stranger, Err(text_response(status, &message))),
+        Err((status, message)) => (Who::Stranger, Err(text_response(status, message))),
         // A browser sends a preflight request without its token, to ask whether it may send one.
         Ok(()) if request.method() == Method::OPTIONS => (Who::Stranger, Err(origins::preflight())),
         Ok(()) => match admission.authorize(&request, &call, &caller) {
@@ -421,7 +422,7 @@ fn set_certified_node_id(headers: &mut HeaderMap, caller: &Caller) {
 }
 
 fn not_found() -> Response {
-    text_response(StatusCode::NOT_FOUND, "there is nothing under this path")
+    text_response(StatusCode::NOT_FOUND, Phrased::other("there is nothing under this path"))
 }
 
 fn connection_limit_error() -> ApiError {
@@ -429,11 +430,10 @@ fn connection_limit_error() -> ApiError {
     ApiError::Unavailable(message.to_owned())
 }
 
-fn text_response(status: StatusCode, message: &str) -> Response {
+fn text_response(status: StatusCode, message: Phrased) -> Response {
     let mut response = Response::new(Body::from(format!("{message}\n")));
     *response.status_mut() = status;
-    let phrase = stored::find(stored::Kind::Message, message);
-    if let Some(value) = phrase.as_ref().and_then(phrases::header) {
+    if let Some(value) = message.phrase.worded().as_ref().and_then(phrases::header) {
         response.headers_mut().insert(phrases::HEADER, value);
     }
     if status == StatusCode::METHOD_NOT_ALLOWED {

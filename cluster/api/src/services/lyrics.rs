@@ -11,11 +11,14 @@ use jam_engine::refuse;
 use jam_engine::task::on_runtime::in_own_task;
 use jam_features::changes::browsing_viewer;
 use jam_features::library::sources::lyrics_to_wire;
+use jam_files::lyrics::LyricsError;
 use jam_people::Requester;
 use jam_proto::command::Rejection;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::library::{ATTACHED_LYRICS, Selection};
 use jam_proto::people::Denial;
+use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::lyrics_server::Lyrics;
 use jam_proto::wire::v1::{AttachLyricsRequest, LyricsRequest, SongLyrics, Track};
@@ -99,7 +102,13 @@ impl SourcesService {
         who.expect_hear(id).await?;
 
         let parsed = self.changes.compute(move || jam_files::lyrics::Lyrics::parse(&text)).await?;
-        let lyrics = lyrics_to_wire(parsed.map_err(|error| ApiError::Invalid(error.to_string()))?);
+        let lyrics = lyrics_to_wire(parsed.map_err(|error| {
+            let phrase = match error {
+                LyricsError::TooLong => Phrase::new("long_lyrics"),
+                LyricsError::NotText => Phrase::new("lyrics_not_text"),
+            };
+            ApiError::phrased(ErrorCode::Invalid, Phrased::new(error, phrase))
+        })?);
 
         let track = state.track(&id).ok_or(Denial::TrackGone)?;
         if !may_attach(&state, who, id, track) {

@@ -121,8 +121,12 @@ async fn receive(body: Body) -> Result<Vec<u8>, ApiError> {
 
 fn expect_size(bytes: usize) -> Result<(), ApiError> {
     if bytes > FILE_BYTES_MAX {
-        let mebibytes = FILE_BYTES_MAX >> 20;
-        return Err(ApiError::Limit(format!("it is larger than {mebibytes} MiB; split it")));
+        let limit = FILE_BYTES_MAX >> 20;
+        return Err(refuse!(
+            Limit::list_too_large,
+            "it is larger than {limit} MiB; split it",
+            limit
+        ));
     }
     Ok(())
 }

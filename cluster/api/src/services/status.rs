@@ -72,6 +72,7 @@ impl ClusterService {
             level: self.group.read(|shard| shard.level().0),
             is_level_held: self.group.read(|shard| shard.is_level_held()),
             split_warning: split.text,
+            split_hosts: split.hosts,
             is_replaced: split.is_replaced,
             answered_by: status.id,
             nodes: nodes.collect(),
@@ -115,6 +116,7 @@ fn merge(
         own.level = own.level.max(answer.level);
         if own.split_warning.is_empty() || (answer.is_replaced && !own.is_replaced) {
             own.split_warning = answer.split_warning;
+            own.split_hosts = answer.split_hosts;
             own.is_replaced = answer.is_replaced;
         }
     }

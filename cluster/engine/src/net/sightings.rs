@@ -19,6 +19,8 @@ const SIGHTINGS_MAX: usize = 8;
 pub struct Warning {
     /// Empty if there is no split.
     pub text: String,
+    /// Where the other cluster runs.
+    pub hosts: String,
     /// The other cluster is the newer one.
     pub is_replaced: bool,
 }
@@ -80,7 +82,7 @@ impl Sightings {
                  will not reach that one. If its host confirms that, get a token there with `jam cluster invite`, then quit \
                  Jam here and run {join}."
             );
-            return Warning { text, is_replaced: true };
+            return Warning { text, hosts, is_replaced: true };
         }
         let Some(hosts) = self.older.describe(now) else { return Warning::default() };
         let text = format!(
@@ -88,7 +90,7 @@ impl Sightings {
              not reach this one. If you know its machines, run `jam cluster invite` here for each, then quit Jam there and \
              run {join}."
         );
-        Warning { text, is_replaced: false }
+        Warning { text, hosts, is_replaced: false }
     }
 }
 

@@ -6,7 +6,6 @@ use jam_engine::error::api_error::ApiError;
 use jam_fetch::{Fetcher, address};
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
@@ -15,11 +14,11 @@ use jam_proto::wire::log::v1::ChangeOrder;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::WeeklyTime;
 use tokio::time::timeout;
-use tonic::Code;
 
 use crate::fetching::refusal;
 use crate::library::queueing::Queueing;
 use crate::live::station_client::probe;
+use crate::live::unplayable;
 use crate::radio::Recommender;
 
 /// A slow name server must not hold up the list of times.
@@ -91,11 +90,7 @@ impl ScheduledMusic {
             // The station is tried first. Once the time has fired, a station that is down would not
             // count as a miss, and nobody would try it again.
             let url = address::parse(&station.url).map_err(refusal)?;
-            probe::name(&self.fetcher, &url).await.map_err(|why| ApiError::Relayed {
-                grpc: Code::FailedPrecondition,
-                code: ErrorCode::FetchFailed,
-                message: format!("the station can't be played: {why}"),
-            })?;
+            probe::name(&self.fetcher, &url).await.map_err(unplayable)?;
             return changes.commit(op(None)).await.map(drop);
         }
 

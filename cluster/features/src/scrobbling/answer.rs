@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use jam_fetch::{Fetcher, Request, Response};
+use jam_proto::phrase;
+use jam_proto::phrase::{Phrase, Phrased};
 use serde_json::Value;
 
 const BODY_BYTES_MAX: usize = 64 << 10;
@@ -24,7 +26,7 @@ pub(super) enum Failure {
     #[error(transparent)]
     Fetch(#[from] jam_fetch::Error),
     #[error("{0}")]
-    Unavailable(String),
+    Unavailable(Phrased),
     /// It holds the wait that the service asks for, or zero.
     #[error("the service's rate limit is reached; it will take more later")]
     Limited(Duration),
@@ -37,6 +39,20 @@ pub(super) enum Failure {
     TokenLost,
     #[error("{0}")]
     Rejected(String),
+}
+
+impl Failure {
+    pub fn phrased(&self) -> Phrased {
+        let phrase = match self {
+            Self::Unavailable(why) => return why.clone(),
+            Self::Limited(_) => Phrase::new("service_limited"),
+            Self::Internal => Phrase::new("service_down"),
+            Self::Refused(_) => Phrase::new("token_refused"),
+            Self::TokenLost => Phrase::new("token_lost"),
+            Self::Fetch(_) | Self::Rejected(_) => return Phrased::other(self),
+        };
+        Phrased::new(self, phrase)
+    }
 }
 
 #[derive(Default)]
@@ -72,11 +88,14 @@ impl Answer {
         match self.status {
             status::TOO_MANY_REQUESTS => Failure::Limited(self.wait),
             status::INTERNAL_SERVER_ERROR => Failure::Internal,
-            status if status > status::INTERNAL_SERVER_ERROR => {
-                Failure::Unavailable(format!("the service is unavailable (HTTP status {status})"))
-            }
-            status => Failure::Unavailable(format!(
-                "the server does not answer as a scrobbling service does (HTTP status {status}); check its address"
+            status if status > status::INTERNAL_SERVER_ERROR => Failure::Unavailable(phrase!(
+                service_down,
+                "the service is unavailable (HTTP status {status})"
+            )),
+            status => Failure::Unavailable(phrase!(
+                not_scrobbler,
+                "the server does not answer as a scrobbling service does (HTTP status {status}); check its address",
+                status
             )),
         }
     }

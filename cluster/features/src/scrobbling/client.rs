@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jam_fetch::Fetcher;
 use jam_proto::author::Author;
 use jam_proto::ids::PersonId;
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{
     Listen, ScrobblingChange, SealedSecret, StoredScrobbler, library_change, scrobbling_change,
@@ -53,7 +54,7 @@ impl ScrobbleClient {
     pub(super) async fn lastfm(&self, state: &Shard) -> Result<LastFm, Failure> {
         let missing = || {
             let why = "this server has no key for Last.fm; an operator can set one with `jam scrobble lastfm-key`";
-            Failure::Unavailable(why.to_owned())
+            Failure::Unavailable(Phrased::other(why))
         };
         let key = state.scrobbling().lastfm_key().ok_or_else(missing)?;
         let secret = self.unseal(key.secret.as_ref(), &key.url).await?.ok_or_else(missing)?;
@@ -68,7 +69,7 @@ impl ScrobbleClient {
     ) -> Result<Option<String>, Failure> {
         let Some(sealed) = sealed else { return Ok(None) };
         let secret = self.passwords.keys.unseal(sealed, url).await;
-        secret.map_err(|error| Failure::Unavailable(error.to_string()))
+        secret.map_err(|error| Failure::Unavailable(Phrased::other(error)))
     }
 }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jam_fetch::{Fetcher, Request, address};
+use jam_proto::phrase;
 use jam_proto::plays::scrobbling::LASTFM_URL;
 use jam_proto::wire::log::v1::Listen;
 use jam_proto::wire::v1::LastFmAuthorization;
@@ -86,9 +87,12 @@ impl LastFm {
 
         match number(&answer.body["error"]) {
             Some(error::TOKEN_NOT_AUTHORIZED) => Ok(None),
-            Some(error::INVALID_TOKEN | error::TOKEN_EXPIRED) => Err(Failure::Unavailable(
-                "the request to Last.fm has expired or was used; connect again".to_owned(),
-            )),
+            Some(error::INVALID_TOKEN | error::TOKEN_EXPIRED) => {
+                Err(Failure::Unavailable(phrase!(
+                    lastfm_expired,
+                    "the request to Last.fm has expired or was used; connect again"
+                )))
+            }
             _ => Err(failure(&answer)),
         }
     }
@@ -177,12 +181,15 @@ fn failure(answer: &Answer) -> Failure {
         Some(error::OPERATION_FAILED) => Failure::Internal,
         Some(error::INVALID_SESSION_KEY) => Failure::Refused(message),
         Some(error::INVALID_API_KEY | error::INVALID_SIGNATURE | error::API_KEY_SUSPENDED) => {
-            Failure::Unavailable(format!(
+            Failure::Unavailable(phrase!(
+                lastfm_key,
                 "the service has refused this server's key or secret ({message}); an operator must run `jam scrobble lastfm-key`"
             ))
         }
         Some(error::RATE_LIMIT_EXCEEDED) => Failure::Limited(answer.wait),
-        Some(_) => Failure::Unavailable(format!("the service is unavailable ({message})")),
+        Some(_) => {
+            Failure::Unavailable(phrase!(service_down, "the service is unavailable ({message})"))
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! The API of ListenBrainz: <https://listenbrainz.readthedocs.io/en/latest/users/api/core.html>.
 
 use jam_fetch::{Fetcher, Request, address};
+use jam_proto::phrase::Phrased;
 use jam_proto::plays::scrobbling::LISTENBRAINZ_URL;
 use jam_proto::wire::log::v1::Listen;
 use serde_json::{Value, json};
@@ -47,9 +48,9 @@ pub(super) async fn submit(
     // An account that is paused, or whose e-mail address is not verified, gets the same status as
     // a wrong token. A new token would not help it.
     Err(match user_of(fetcher, root, token).await {
-        Ok(_) => Failure::Unavailable(format!(
+        Ok(_) => Failure::Unavailable(Phrased::other(format!(
             "the service knows the token, but takes no plays from this account ({reason})"
-        )),
+        ))),
         Err(Failure::Refused(_)) => Failure::Refused(reason),
         Err(other) => other,
     })

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_proto::phrase::Phrased;
 use jam_proto::plays::scrobbling::Scrobbler;
 use jam_proto::wire::log::v1::scrobble_outcome::Kind as Outcome;
 use jam_proto::wire::log::v1::scrobbling_change::Kind;
@@ -139,7 +140,7 @@ impl Attempt {
         });
         if let Err(error) = client.changes.propose(operation(NO_CALLER, change(settle))).await {
             tracing::debug!(%error, "could not store the answer to a listen; it will be sent again");
-            return Err(Failure::Unavailable(error.to_string()));
+            return Err(Failure::Unavailable(Phrased::other(error)));
         }
         result
     }

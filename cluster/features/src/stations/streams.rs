@@ -112,8 +112,9 @@ impl Fetching {
 
             let may_give_up = sender.written_frames() == 0 && started.elapsed() >= GRACE;
             match problem {
-                Problem::Permanent(why) if may_give_up => return why,
+                Problem::Permanent(why) if may_give_up => return why.english,
                 Problem::Permanent(why) | Problem::Temporary(why) => {
+                    let why = why.english;
                     tracing::debug!(stream = station.stream.0, why, "reconnecting to a station");
                     // The advice after the cause is for somebody who has just typed the address.
                     let cause = why.split(';').next().unwrap_or_default();

@@ -1,9 +1,11 @@
 //! Why a song was not stored, fetched or committed.
 
 use jam_engine::disk::space::RoomError;
+use jam_media::Refusal;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{ContentHash, InvalidName};
 use jam_proto::limits::{SONG_BYTES_MAX, TAG_BYTES_MAX};
+use jam_proto::phrase::Phrase;
 use tonic::Status;
 use tonic::metadata::MetadataValue;
 
@@ -58,7 +60,7 @@ pub enum SongError {
     Busy,
     /// The file is not a song that Jam can play correctly.
     #[error("{0}")]
-    Unsupported(#[from] jam_media::Refusal),
+    Unsupported(#[from] Refusal),
     /// Too few nodes hold the song.
     #[error(
         "only {copies} of the {needed} nodes that are needed have the song; what was sent is kept, try again when more nodes are up"
@@ -118,6 +120,26 @@ impl SongError {
         }
     }
 
+    #[doc(hidden)]
+    pub fn phrase(&self) -> Option<Phrase> {
+        Some(match self {
+            Self::TooLarge(_) => Phrase::new("large_song"),
+            Self::Unsupported(refusal) => match refusal {
+                Refusal::EmptyFile => Phrase::new("empty_file"),
+                Refusal::NotAudio => Phrase::new("not_audio"),
+                Refusal::Foreign(format) => Phrase::new("unplayed_format").with("format", format),
+                Refusal::NoAudioTrack | Refusal::NoSound => Phrase::new("no_sound"),
+                Refusal::Truncated(_) => Phrase::new("cut_off"),
+                Refusal::Damaged(_) => Phrase::new("damaged"),
+                Refusal::TooLong { limit_secs } => {
+                    Phrase::new("long_song").with("limit", limit_secs)
+                }
+                _ => return None,
+            },
+            _ => return None,
+        })
+    }
+
     /// Converts the error of a failed write of `needed` bytes.
     pub(crate) fn of_write(error: std::io::Error, needed: u64) -> Self {
         match error.kind() {
@@ -150,7 +172,7 @@ impl From<SongError> for Status {
             return status;
         }
 
-        let mut status = error.code().status(error.to_string());
+        let mut status = error.code().with_phrase(error.phrase()).status(error.to_string());
         if let SongError::Unsupported(refusal) = &error {
             let code = MetadataValue::from_static(refusal.code());
             status.metadata_mut().insert("jam-song-error", code);

@@ -161,7 +161,7 @@ fn overview(survey: &Survey, machines: &[MachineStatus]) -> Vec<Phrased> {
         let mentions_music = false;
         let english = sentence(&names.join(" or "), Some(&alike[0].waits_for), mentions_music);
         // The page shows what each machine waits for instead.
-        Phrased { phrase: Phrase::other(&english), english }
+        Phrased::other(english)
     };
     needed.chunk_by(|a, b| a.waits_for == b.waits_for).map(describe).collect()
 }

@@ -19,6 +19,8 @@ use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, SourceId};
 use jam_proto::limits::CHUNK_BYTES_MAX;
+use jam_proto::phrase;
+use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{ItemDetails, SetCopy, VerifiedCopy, folder_change};
@@ -167,9 +169,9 @@ impl Sources {
                 Err(Failure::Temporary(reason)) => return Err(unavailable(reason)),
                 Err(Failure::CutOff(reason)) => {
                     self.wait_if_arriving(folder, item, &song).await.map_err(unavailable)?;
-                    return Err(unplayable(&song, &reason));
+                    return Err(unplayable(&song, reason));
                 }
-                Err(Failure::Unplayable(reason)) => return Err(unplayable(&song, &reason)),
+                Err(Failure::Unplayable(reason)) => return Err(unplayable(&song, reason)),
             }
         }
 
@@ -222,7 +224,7 @@ impl Sources {
     ) -> ApiError {
         // Without a mark, a file that is permanently denied would block its list forever.
         if !self.marks_unreachable() && error.kind() == ErrorKind::PermissionDenied {
-            return unplayable(song, &format!("its file can't be read: {error}"));
+            return unplayable(song, Phrased::other(format!("its file can't be read: {error}")));
         }
 
         tracing::warn!(song = %item, %error, "could not read a song's file");
@@ -328,7 +330,9 @@ impl Sources {
             Ok(_) => Ok(id),
             Err(SongError::HashMismatch) => Err(Failure::Changed),
             Err(SongError::Unsupported(refusal)) => Err(refusal.into()),
-            Err(error @ SongError::TooLarge(_)) => Err(Failure::Unplayable(error.to_string())),
+            Err(error @ SongError::TooLarge(_)) => {
+                Err(Failure::Unplayable(Phrased::new(error, Phrase::new("large_song"))))
+            }
             Err(error) => Err(Failure::Temporary(error.to_string())),
         }
     }
@@ -422,7 +426,7 @@ pub(super) fn locate(state: &Shard, id: ItemId) -> Result<Location, ApiError> {
             name = source.name,
             title = song.title
         )),
-        None => Err(unplayable(&song, "its file is missing or damaged")),
+        None => Err(unplayable(&song, Phrased::other("its file is missing or damaged"))),
     }
 }
 
@@ -437,7 +441,7 @@ fn still_replicating() -> ApiError {
     )
 }
 
-fn unplayable(song: &ItemDetails, reason: &str) -> ApiError {
-    let message = format!("'{}' can't be played: {reason}", song.title);
-    Rejection::other(ErrorCode::UnsupportedSong, message).into()
+fn unplayable(song: &ItemDetails, reason: Phrased) -> ApiError {
+    let message = phrase!(unplayable, "'{title}' can't be played: {reason}", title = song.title);
+    ApiError::phrased(ErrorCode::UnsupportedSong, message.because(reason))
 }

@@ -8,8 +8,10 @@ use jam_engine::disk::temp_file::TempFile;
 use jam_files::{convert, names};
 use jam_media::{Cover, Details, Refusal, SECTORS_PER_SEC};
 use jam_proto::ids::TrackId;
+use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
 use jam_songs::blobs::Blobs;
+use jam_songs::blobs::SongError;
 use jam_songs::progress::{Progress, Stage};
 use jam_world::{Cursor, File, Open};
 
@@ -45,8 +47,8 @@ pub(super) enum Failure {
     /// The failure is not caused by the file.
     Temporary(String),
     /// The file ends before its song does.
-    CutOff(String),
-    Unplayable(String),
+    CutOff(Phrased),
+    Unplayable(Phrased),
 }
 
 impl Failure {
@@ -74,12 +76,20 @@ impl From<io::Error> for Failure {
     }
 }
 
+fn explain(refusal: Refusal) -> Phrased {
+    let english = convert::explain(&refusal);
+    match SongError::from(refusal).phrase() {
+        Some(phrase) => Phrased { english, phrase },
+        None => Phrased::other(english),
+    }
+}
+
 impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
         match refusal {
             Refusal::Unreadable(_) => Self::Temporary(refusal.to_string()),
-            Refusal::Truncated(_) => Self::CutOff(refusal.to_string()),
-            _ => Self::Unplayable(convert::explain(&refusal)),
+            Refusal::Truncated(_) => Self::CutOff(Phrased::new(&refusal, Phrase::new("cut_off"))),
+            _ => Self::Unplayable(explain(refusal)),
         }
     }
 }

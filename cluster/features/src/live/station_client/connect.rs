@@ -8,6 +8,8 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use jam_fetch::{Fetcher, Request, Response, Url, address};
 use jam_files::stations::{self, StationListError};
+use jam_proto::phrase;
+use jam_proto::phrase::{Phrase, Phrased};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::body::{self, Body};
@@ -22,9 +24,6 @@ pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 /// After this, the next address is asked too. So a dead mirror holds up no other, and a slow one
 /// keeps its whole time.
 const MIRROR_DELAY: Duration = Duration::from_millis(1500);
-
-const NO_STREAM: &str = "its list leads to no stream; use the stream's address";
-const NO_SOUND: &str = "it sends no MP3, AAC or Ogg sound; check the address, or try again later";
 
 pub(crate) struct Stream {
     pub source: Source,
@@ -77,7 +76,7 @@ pub(crate) async fn connect(
     let mut waiting = VecDeque::from([first]);
     let mut asking = FuturesUnordered::new();
     let mut requests = 0;
-    let mut problem = Problem::unplayable(NO_STREAM);
+    let mut problem = no_stream();
 
     loop {
         // A mirror that has stopped still answers at once, so it must not race the others.
@@ -125,13 +124,13 @@ async fn ask(
         failures.forget();
     }
     let Ok(sent) = sent else {
-        return Err(Problem::Temporary("the station does not answer".to_owned()));
+        return Err(Problem::Temporary(phrase!(station_silent, "the station does not answer")));
     };
     let mut response = sent?.success()?;
 
     let mut start = Vec::new();
     let Ok(examined) = timeout_at(deadline, body::examine(&mut response, &mut start)).await else {
-        return Err(Problem::Temporary(NO_SOUND.to_owned()));
+        return Err(Problem::Temporary(no_sound()));
     };
 
     match examined? {
@@ -183,16 +182,18 @@ fn read_list(
         Ok(list) => list,
         Err(StationListError::Hls) => return Ok(List::Hls),
         Err(_) if media_type == "text/html" => {
-            let why = "it is a web page; look there for the station's M3U, PLS or stream link";
-            return Err(Problem::unplayable(why));
+            return Err(Problem::Permanent(phrase!(
+                web_page,
+                "it is a web page; look there for the station's M3U, PLS or stream link"
+            )));
         }
         Err(error) if claims_list || bytes.trim_ascii_start().starts_with(b"<") => {
-            return Err(Problem::unplayable(error));
+            return Err(Problem::Permanent(list_problem(error)));
         }
         Err(_) if body::is_file(response) && !media_type.starts_with("text/") => {
             return Err(file_problem(is_listed));
         }
-        Err(_) => return Err(Problem::unplayable(NO_SOUND)),
+        Err(_) => return Err(Problem::Permanent(no_sound())),
     };
 
     let links = list
@@ -212,10 +213,35 @@ fn read_list(
     Ok(List::Addresses(candidates.take(REQUESTS_MAX).collect()))
 }
 
+/// Words why a file gives no stations.
+pub(crate) fn list_problem(error: StationListError) -> Phrased {
+    let limit = stations::FILE_BYTES_MAX >> 20;
+    let phrase = match error {
+        StationListError::TooLarge => Phrase::new("list_too_large").with("limit", &limit),
+        StationListError::OtherFormat => Phrase::new("not_station_list"),
+        _ => return Phrased::other(error),
+    };
+    Phrased::new(error, phrase)
+}
+
+fn no_stream() -> Problem {
+    Problem::Permanent(phrase!(no_stream, "its list leads to no stream; use the stream's address"))
+}
+
+fn no_sound() -> Phrased {
+    phrase!(
+        station_format,
+        "it sends no MP3, AAC or Ogg sound; check the address, or try again later"
+    )
+}
+
 /// `jam add` takes no list by its address, so it is suggested only for the address that was typed.
 fn file_problem(is_listed: bool) -> Problem {
     match is_listed {
-        true => Problem::unplayable(NO_STREAM),
-        false => Problem::unplayable("the address is a file; `jam add URL` queues files"),
+        true => no_stream(),
+        false => Problem::Permanent(phrase!(
+            address_is_file,
+            "the address is a file; `jam add URL` queues files"
+        )),
     }
 }

@@ -7,6 +7,8 @@ mod variants;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_sender::hls::{self, Demuxer, HlsError, Numbering, Position, Resource, Segment};
 use jam_sender::{Decoding, Sender, has_sound};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -68,7 +70,7 @@ impl Sound {
 impl From<HlsError> for Problem {
     fn from(error: HlsError) -> Self {
         match error {
-            HlsError::Damaged => Self::Temporary(error.to_string()),
+            HlsError::Damaged => Self::Temporary(Phrased::other(error)),
             _ => Self::unplayable(error),
         }
     }
@@ -93,7 +95,7 @@ impl Hls {
             examined: None,
         };
         let mut position = Position::default();
-        let mut problem = Problem::Temporary("its HLS playlist has no segments".to_owned());
+        let mut problem = Problem::Temporary(Phrased::other("its HLS playlist has no segments"));
         for _ in 0..ATTEMPTS {
             let Some(segment) = position.advance(&opened.playlist.media) else { break };
             match opened.fetch(&segment).await.and_then(Sound::checked) {
@@ -134,7 +136,9 @@ impl Hls {
             let decoding = match Decoding::start(sender.feed(), None) {
                 Ok(decoding) => decoding,
                 Err(error) => {
-                    return Problem::Temporary(format!("the node can't start a decoder: {error}"));
+                    return Problem::Temporary(Phrased::other(format!(
+                        "the node can't start a decoder: {error}"
+                    )));
                 }
             };
 
@@ -162,7 +166,10 @@ impl Hls {
                 return Ok(sound);
             }
         }
-        Err(Problem::Temporary("the station's sound can't be decoded".to_owned()))
+        Err(Problem::Temporary(phrase!(
+            station_undecodable,
+            "the station's sound can't be decoded"
+        )))
     }
 
     /// The next sound that has not been played yet.
@@ -207,11 +214,17 @@ impl Hls {
                 return Ok(segment);
             }
             if media.has_ended {
-                return Err(Problem::Temporary("the station has ended its stream".to_owned()));
+                return Err(Problem::Temporary(phrase!(
+                    station_ended,
+                    "the station has ended its stream"
+                )));
             }
             if self.playlist.at > began + history.position.patience(media) {
                 history.failures.record_stop(self.playlist.newest_sequence());
-                return Err(Problem::Temporary("the station sends no sound".to_owned()));
+                return Err(Problem::Temporary(phrase!(
+                    station_no_sound,
+                    "the station sends no sound"
+                )));
             }
 
             sleep_until(self.playlist.at + self.playlist.interval).await;
@@ -260,7 +273,7 @@ impl Hls {
         history.failures.record_slow_link(&self.route, fallback_bandwidth);
         // The station has not stopped, so the next variant need not show that it advances.
         history.followed = None;
-        Err(Problem::Temporary("the station's sound arrives too slowly".to_owned()))
+        Err(Problem::Temporary(phrase!(station_slow, "the station's sound arrives too slowly")))
     }
 
     /// Any failure may pass: a cache answers with 404 until it has a new segment.

@@ -7,6 +7,7 @@ use jam_fetch::{Fetcher, Url};
 use jam_files::stations::readable;
 use jam_media::decode_text;
 use jam_proto::live::{Kind, NAME_BYTES_MAX};
+use jam_proto::phrase::Phrased;
 use jam_sender::{POLL_INTERVAL, Sender};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -21,7 +22,7 @@ const SOUND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns the name that the station announces, which may be long or empty, or the reason why it
 /// does not play.
-pub(crate) async fn name(fetcher: &Fetcher, url: &Url) -> Result<String, String> {
+pub(crate) async fn name(fetcher: &Fetcher, url: &Url) -> Result<String, Phrased> {
     ask(fetcher, url).await.map_err(|problem| match problem {
         Problem::Temporary(why) | Problem::Permanent(why) => why,
     })

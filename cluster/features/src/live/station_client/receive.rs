@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use jam_fetch::Response;
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_sender::{Decoding, Sender};
 use tokio::time::{Instant, sleep};
 
@@ -47,7 +49,7 @@ async fn until_silence(
     tokio::select! {
         problem = decoding => problem,
         () = silence(sender, check_interval) => {
-            Problem::Temporary("the station sends no sound".to_owned())
+            Problem::Temporary(phrase!(station_no_sound, "the station sends no sound"))
         }
     }
 }
@@ -57,7 +59,9 @@ async fn decode(mut response: Response, start: Vec<u8>, sender: &Sender) -> Prob
     let decoding = match Decoding::start(sender.feed(), title_interval(&response)) {
         Ok(decoding) => decoding,
         Err(error) => {
-            return Problem::Temporary(format!("the node can't start a decoder: {error}"));
+            return Problem::Temporary(Phrased::other(format!(
+                "the node can't start a decoder: {error}"
+            )));
         }
     };
 
@@ -66,7 +70,9 @@ async fn decode(mut response: Response, start: Vec<u8>, sender: &Sender) -> Prob
     match (transferred, decoded) {
         (Err(error), _) => error.into(),
         (Ok(()), Err(error)) => Problem::unplayable(error),
-        (Ok(()), Ok(())) => Problem::Temporary("the station closed the connection".to_owned()),
+        (Ok(()), Ok(())) => {
+            Problem::Temporary(phrase!(station_closed, "the station closed the connection"))
+        }
     }
 }
 

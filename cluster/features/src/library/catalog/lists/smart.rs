@@ -15,6 +15,7 @@ use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::author::Author;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::library::{Member, Selection, Viewer};
 use jam_proto::playlists::Playlist;
 use jam_proto::shard::Shard;
@@ -97,7 +98,7 @@ impl SmartLists {
 
 /// Refuses rules that a node can't evaluate, and says why.
 pub fn check_rules(rules: &SmartRules) -> Result<(), ApiError> {
-    Criteria::parse(rules).map(drop).map_err(ApiError::Invalid)
+    Criteria::parse(rules).map(drop).map_err(|why| ApiError::phrased(ErrorCode::Invalid, why))
 }
 
 /// The playlist of a selection, if that is a smart one and the viewer may read it.

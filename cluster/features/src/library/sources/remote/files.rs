@@ -9,6 +9,8 @@ use jam_files::names::PICTURE_BYTES_MAX;
 use jam_media::Cover;
 use jam_proto::ids::TrackId;
 use jam_proto::limits::SONG_BYTES_MAX;
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
 use jam_subsonic::client::{Body, Client, Error};
 use jam_world::{Cursor, File, Open};
@@ -28,7 +30,7 @@ const COVER_TIMEOUT: Duration = Duration::from_secs(5);
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         if matches!(error, Error::NotFound) || outage::is_forbidden(&error) {
-            Self::Unplayable(error.to_string())
+            Self::Unplayable(Phrased::other(error))
         } else {
             temporary(error)
         }
@@ -61,9 +63,10 @@ impl Sources {
         let mut file = created.map_err(temporary)?.map_err(temporary)?;
         while let Some(bytes) = body.read(WRITE_BYTES).await? {
             if body.length().unwrap_or(file.bytes() + bytes.len() as u64) > SONG_BYTES_MAX {
-                return Err(Failure::Unplayable(format!(
-                    "a song may have {} GiB",
-                    SONG_BYTES_MAX >> 30
+                let limit = SONG_BYTES_MAX >> 30;
+                return Err(Failure::Unplayable(phrase!(
+                    large_song,
+                    "a song may have {limit} GiB"
                 )));
             }
             let write = self.changes.compute(move || file.write(&bytes).map(|()| file));
@@ -95,7 +98,7 @@ impl Sources {
             Err(Error::NotFound) if current == Err(Error::NotFound) => Err(Failure::Changed),
             // The server works, and can't read this file. A retry would hold up the songs after it.
             Err(error) if current.is_ok() && outage::is_unreadable(&error) => {
-                Err(Failure::Unplayable(error.to_string()))
+                Err(Failure::Unplayable(Phrased::other(error)))
             }
             body => Ok(body?),
         }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jam_fetch::{Fetcher, Request, Url, address};
+use jam_proto::phrase;
 use jam_sender::hls::{
     self, HlsError, Media, PLAYLIST_BYTES_MAX, Playlist, Resource, SEGMENT_BYTES_MAX,
 };
@@ -82,5 +83,5 @@ pub(super) async fn within<T>(
 }
 
 pub(super) fn no_answer() -> Problem {
-    Problem::Temporary("the station does not answer".to_owned())
+    Problem::Temporary(phrase!(station_silent, "the station does not answer"))
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use chrono::{Datelike, NaiveDate, NaiveTime};
+use jam_proto::phrase;
+use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::playlists::{ENTRIES_MAX, STARS_MAX};
 use jam_proto::wire::v1::{SmartRule, SmartRules};
 use jam_search::fold;
@@ -102,7 +104,7 @@ struct Parser {
 
 impl Criteria {
     /// The error is for the person who wrote the rules.
-    pub fn parse(wire: &SmartRules) -> Result<Self, String> {
+    pub fn parse(wire: &SmartRules) -> Result<Self, Phrased> {
         let mut parser = Parser::default();
         let rules = parser.list(&wire.rules, 0)?;
         let rule = if wire.any && !rules.is_empty() { Rule::Any(rules) } else { Rule::All(rules) };
@@ -111,7 +113,11 @@ impl Criteria {
         let limit = match wire.limit as usize {
             0 => ENTRIES_MAX,
             limit if limit <= ENTRIES_MAX => limit,
-            _ => return Err(format!("the limit may be {ENTRIES_MAX} songs at most")),
+            _ => {
+                return Err(Phrased::other(format!(
+                    "the limit may be {ENTRIES_MAX} songs at most"
+                )));
+            }
         };
         Ok(Self { rule, order, limit, fields: parser.fields })
     }
@@ -133,10 +139,11 @@ impl Criteria {
 
 impl Parser {
     /// Parses the rules of a group that is nested `depth` deep.
-    fn list(&mut self, rules: &[SmartRule], depth: usize) -> Result<Vec<Rule>, String> {
+    fn list(&mut self, rules: &[SmartRule], depth: usize) -> Result<Vec<Rule>, Phrased> {
         self.rules += rules.len();
         if self.rules > RULES_MAX || depth > DEPTH_MAX {
-            return Err(format!(
+            return Err(phrase!(
+                too_many_rules,
                 "a smart playlist may have {RULES_MAX} rules, in groups that nest {DEPTH_MAX} deep; use fewer"
             ));
         }
@@ -144,30 +151,34 @@ impl Parser {
     }
 
     /// Parses a group of rules or a single condition.
-    fn rule(&mut self, rule: &SmartRule, depth: usize) -> Result<Rule, String> {
+    fn rule(&mut self, rule: &SmartRule, depth: usize) -> Result<Rule, Phrased> {
         let has_condition = !rule.operator.is_empty() || !rule.value.is_empty();
         match (rule.field.as_str(), rule.rules.is_empty()) {
             ("all" | "any", true) => {
-                Err("a group has no rules; add one, or remove the group".to_owned())
+                Err(phrase!(empty_group, "a group has no rules; add one, or remove the group"))
             }
             ("all", false) if !has_condition => Ok(Rule::All(self.list(&rule.rules, depth + 1)?)),
             ("any", false) if !has_condition => Ok(Rule::Any(self.list(&rule.rules, depth + 1)?)),
-            (_, false) => {
-                Err("a group has the field `all` or `any`, and no operator or value".to_owned())
-            }
+            (_, false) => Err(Phrased::other(
+                "a group has the field `all` or `any`, and no operator or value",
+            )),
             (name, true) => {
                 condition(self.field(name)?, &rule.operator, &rule.value).map_err(|reason| {
                     let written = format!("{name} {} {}", rule.operator, rule.value);
-                    format!("in the rule {}, {reason}", quoted(&written))
+                    let english = format!("in the rule {}, {reason}", quoted(&written));
+                    Phrased::new(english, Phrase::new("bad_rule"))
                 })
             }
         }
     }
 
-    fn field(&mut self, name: &str) -> Result<Field, String> {
+    fn field(&mut self, name: &str) -> Result<Field, Phrased> {
         let Some(&(_, field)) = FIELDS.iter().find(|(known, _)| *known == name) else {
             let known = FIELDS.map(|(known, _)| known).join(", ");
-            return Err(format!("there is no field {}; use one of {known}", quoted(name)));
+            return Err(Phrased::other(format!(
+                "there is no field {}; use one of {known}",
+                quoted(name)
+            )));
         };
         self.fields.insert(field);
         Ok(field)
@@ -175,9 +186,11 @@ impl Parser {
 
     /// Parses the fields of an order, where a leading `-` means descending. Ties are in album order
     /// if the fields include an artist or the album, and in title order otherwise.
-    fn order(&mut self, names: &[String]) -> Result<Vec<OrderKey>, String> {
+    fn order(&mut self, names: &[String]) -> Result<Vec<OrderKey>, Phrased> {
         if names.len() > ORDER_KEYS_MAX {
-            return Err(format!("an order may have {ORDER_KEYS_MAX} fields; use fewer"));
+            return Err(Phrased::other(format!(
+                "an order may have {ORDER_KEYS_MAX} fields; use fewer"
+            )));
         }
 
         let mut keys = Vec::new();
