@@ -83,7 +83,8 @@
  * @property {number} entries_total
  * @property {NowPlaying | null} [now_playing] An older node sends none.
  * @property {{by: Person[], needed: number}} votes
- * @property {{id: string, title: string, shuffle: boolean, entries: number[]} | null} [list] An older node sends none.
+ * @property {{id: string, title: string, title_kind?: string, shuffle: boolean, entries: number[]} | null} [list] An
+ *   older node sends none.
  * @property {string} repeat
  * @property {Record<string, string>} settings
  * @property {{person: Person, role: string}[]} members

@@ -124,6 +124,11 @@ impl Playlists {
         self.lists.get(&self.collections.get(user)?.likes?)
     }
 
+    #[doc(hidden)]
+    pub fn is_likes(&self, id: PlaylistId) -> bool {
+        self.lists.get(&id).is_some_and(|list| list.is_likes)
+    }
+
     /// Whether a person likes a song.
     pub fn likes(&self, user: &User, item: ItemId) -> bool {
         self.likes_of(user).is_some_and(|likes| likes.entries.contains(item.0))

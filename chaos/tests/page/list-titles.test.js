@@ -6,7 +6,7 @@ import { test } from 'node:test';
 
 const texts = JSON.parse(readFileSync(new URL('../../../client/web/languages/ja.json', import.meta.url), 'utf8'));
 globalThis.jamLanguage = { locale: 'ja', idOf: (key) => key, texts };
-const { listTitle, TITLES } = await import('../../../client/web/state/list-titles.js');
+const { listTitle, rowTitle, TITLES } = await import('../../../client/web/state/list-titles.js');
 const { storedTitle } = await import('../../../client/web/ui/default-names.js');
 
 test('a list is stored in English, and shown in the language of the page', () => {
@@ -20,6 +20,14 @@ test('a list is stored in English, and shown in the language of the page', () =>
 
 test('the title of an album stays as it is', () => {
   for (const title of ['History', 'Songs of Innocence', 'constructor']) assert.equal(listTitle(title), title);
+});
+
+test("a playlist that is named like one of the page's lists keeps its name", () => {
+  for (const title of ['Liked songs', TITLES.top]) {
+    assert.equal(listTitle(title, 'name'), title);
+    assert.equal(rowTitle({ id: 'playlist-1', title }), title);
+    assert.notEqual(rowTitle({ id: '', title }), title);
+  }
 });
 
 test('a list whose row has a translated title is stored in English', () => {

@@ -7,7 +7,7 @@ import { downloadOf, offlineLists, stored } from '../offline/store.js';
 import { changed, events, hooks, nodes, offline, rpc } from '../state/app.js';
 import { seek } from '../state/commands.js';
 import { decks } from '../state/deck.js';
-import { listTitle, TITLES } from '../state/list-titles.js';
+import { rowTitle, TITLES } from '../state/list-titles.js';
 import { enqueue } from '../state/queueing.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
@@ -166,7 +166,7 @@ async function requestHere(row, placement) {
 
   const { queue } = local;
   const added = queue.request(songs, placement.when === 'next');
-  toast(t('Added {{title}}', { title: listTitle(row.title) }), () => {
+  toast(t('Added {{title}}', { title: rowTitle(row) }), () => {
     queue.remove(added);
     changed();
   });

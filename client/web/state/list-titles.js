@@ -37,9 +37,11 @@ const TRANSLATIONS = new Map([
 /**
  * The title of a room's list, in this page's language.
  * @param {string} title
+ * @param {string} [kind] Who has worded it, as the node says. A name stays as it is.
  * @returns {string}
  */
-export function listTitle(title) {
+export function listTitle(title, kind) {
+  if (kind === 'name') return title;
   const after = (/** @type {string} */ prefix) => title.slice(prefix.length);
   if (title.startsWith(TITLES.search)) return t('Search: {{words}}', { words: after(TITLES.search) });
   if (title.startsWith(TITLES.topOf)) return t('Top songs of {{artist}}', { artist: after(TITLES.topOf) });
@@ -49,3 +51,6 @@ export function listTitle(title) {
   }
   return TRANSLATIONS.get(title) ?? title;
 }
+
+/** @param {{id: string, title: string}} row A list without an id is one of the page's own. */
+export const rowTitle = ({ id, title }) => (['', 'library', 'likes'].includes(id) ? listTitle(title) : title);

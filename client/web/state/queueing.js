@@ -7,7 +7,7 @@ import { toast } from '../ui/overlays.js';
 import { nodes } from './app.js';
 import { resolve } from './catalog.js';
 import { command, control } from './commands.js';
-import { listTitle } from './list-titles.js';
+import { listTitle, rowTitle } from './list-titles.js';
 import { ensureRoom } from './new-room.js';
 import { editOrder, findRequest, nullIfLevelNeeded, restorableGroup, showOrder } from './order.js';
 import { rpcWhenPrepared } from './preparing.js';
@@ -135,8 +135,9 @@ async function report(failure, say) {
  * @param {boolean} hasResumed Whether the list has ended a pause, which the undo restores.
  */
 function announce(reply, isNow, limit = '', hasResumed = false) {
-  const title = listTitle(reply.title);
-  const replaced = reply.replaced && reply.replaced !== reply.title ? listTitle(reply.replaced) : '';
+  const title = listTitle(reply.title, reply.title_kind);
+  const replaced =
+    reply.replaced && reply.replaced !== reply.title ? listTitle(reply.replaced, reply.replaced_kind) : '';
   const undo = inThisRoom(async () => {
     await editOrder('undo_list', '', '', reply.revision);
     toast(t('Took back {{title}}', { title }));
@@ -214,7 +215,7 @@ export function inThisRoom(undo) {
  */
 async function requestAll(list, placement) {
   const { row, following = 0, left_out: leftOut = 0 } = await enqueue(list, placement);
-  const title = listTitle(list.title);
+  const title = rowTitle(list);
   const facts = [
     t('Added {{title}}', { title }),
     plural(following + 1, '{{count}} song', '{{count}} songs'),

@@ -23,10 +23,10 @@ export async function startRadio({ id, title, track }) {
   // A song that is played now ends a station, but not a pipe or a capture.
   const waitsForLive = !!visit.live && !(now && visit.live.kind === 'station');
 
-  const { replaced } = await rpc('Radio/Start', { room: code, id, now });
+  const { replaced, replaced_kind: kind } = await rpc('Radio/Start', { room: code, id, now });
   events.dispatchEvent(new Event('room-library'));
 
-  toast(startText(title, listTitle(replaced ?? ''), { now, waitsForLive }));
+  toast(startText(title, listTitle(replaced ?? '', kind), { now, waitsForLive }));
 }
 
 /**

@@ -24,7 +24,7 @@ export const songCount = (order) => order.requests + order.from_list + order.pic
 export function headings({ isWhole, requests, from_list: listed, picks, list, radio }) {
   const all = [
     { section: 'request', title: t('Requests'), count: requests, at: 0 },
-    { section: 'list', title: listHeading(list?.title), count: listed, at: requests },
+    { section: 'list', title: listHeading(list?.title, list?.title_kind), count: listed, at: requests },
     {
       section: 'pick',
       title: radio ? t('Radio from {{title}}', { title: radio }) : t('Autoplay'),
@@ -35,11 +35,11 @@ export function headings({ isWhole, requests, from_list: listed, picks, list, ra
   return all.filter(({ count }) => isWhole && count > 0);
 }
 
-/** @param {string} [title] */
-function listHeading(title) {
+/** @param {string} [title] @param {string} [kind] */
+function listHeading(title, kind) {
   if (!title) return t('Next from the list');
   if (title === HIDDEN_SEARCH) return t('Next from a search');
-  return t('Next from {{title}}', { title: listTitle(title) });
+  return t('Next from {{title}}', { title: listTitle(title, kind) });
 }
 
 /**

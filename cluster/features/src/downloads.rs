@@ -147,7 +147,9 @@ fn page(
         wire::DownloadSong { song: Some(rows::song(state, item)), version: version(item) }
     });
     let revision = format!("{:016x}", short_hash(&ids));
-    Ok(wire::DownloadPage { title, songs: songs.collect(), total: items.len() as u32, revision })
+    let title_kind = rows::kind_of_title(state, &asked.id).to_owned();
+    let total = items.len() as u32;
+    Ok(wire::DownloadPage { title, title_kind, songs: songs.collect(), total, revision })
 }
 
 /// The page of one song that is named by the hash of its file, as a search names an upload that is
@@ -179,7 +181,7 @@ fn track_page(
     } else {
         Vec::new()
     };
-    Ok(wire::DownloadPage { title, songs, total: 1, revision })
+    Ok(wire::DownloadPage { title, songs, total: 1, revision, ..Default::default() })
 }
 
 /// Resolves the id of a download: the caller's likes, a playlist, a song, an album, an artist or a

@@ -8,7 +8,7 @@ mod you;
 use std::collections::BTreeMap;
 
 use jam_api::calls::phrases::stored::{self, Kind};
-use jam_features::library::rows::{is_named, list_title, shown_id};
+use jam_features::library::rows::{kind_of_title, list_title, shown_id, title_kind};
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::phrase::Phrase;
 use jam_proto::playing::Playing;
@@ -80,6 +80,7 @@ struct ListView {
     title: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     title_phrase: Option<Phrase>,
+    title_kind: &'static str,
     shuffle: bool,
     /// Those of `entries` that are from the list.
     entries: Vec<u64>,
@@ -96,10 +97,11 @@ impl ListView {
 
         let list = order.list()?;
         let title = list_title(shard, room.code(), list);
-        let kind = if is_named(&list.plan.selection) { Kind::Likes } else { Kind::Title };
+        let kind = kind_of_title(shard, &list.plan.selection);
         Some(Self {
             id: shown_id(&list.plan.selection),
-            title_phrase: stored::find(kind, &title),
+            title_phrase: stored::find(Kind::Title, &title).filter(|_| kind == title_kind::NODE),
+            title_kind: kind,
             title,
             shuffle: list.seed != 0,
             entries: own.map(|entry| entry.id.0).collect(),

@@ -2,7 +2,7 @@
 
 import { changed, isGuest, nodes } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
-import { listTitle, TITLES } from '../../state/list-titles.js';
+import { TITLES } from '../../state/list-titles.js';
 import { watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h, link, live } from '../../ui/dom.js';
@@ -103,6 +103,7 @@ function originOf({ added_by: by, requested, list }) {
   if (by.id === null && by.name === 'radio') return t('from radio');
   if (by.id === null && by.name === 'autoplay') return t('from autoplay');
   if (!visit.isJam) return '';
-  if (list) return t('from {{title}}', { title: listTitle(list) });
+  // The history stores only the title, which may be a name.
+  if (list) return t('from {{title}}', { title: list });
   return requested ? addedBy(by) : '';
 }

@@ -137,12 +137,12 @@ function songLines(item) {
  * @param {boolean} isWhole
  * @returns {MenuItem}
  */
-function removeGroupItem({ row, song, section, group, group_title: groupTitle }, isWhole) {
+function removeGroupItem({ row, song, section, group, group_title: groupTitle, group_title_kind: kind }, isWhole) {
   const isUploadRequest = isWhole && section === 'request' && song.id.startsWith('track-');
   const isInGroup = group > 0 || (isUploadRequest && song.album);
   if (!isInGroup) return null;
 
-  const title = group > 0 ? listTitle(groupTitle) : (song.album ?? '');
+  const title = group > 0 ? listTitle(groupTitle, kind) : (song.album ?? '');
   const label = title ? t('Remove all of {{title}}', { title }) : t('Remove all of this request');
   return { glyph: 'close', label, run: () => removeGroup(row, title) };
 }

@@ -3,7 +3,6 @@
 import { changed, changes, isGuest, watch } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { command } from '../../state/commands.js';
-import { listTitle } from '../../state/list-titles.js';
 import { liveRow } from '../../state/live.js';
 import { showOrder, waitOf, watchOrder } from '../../state/order.js';
 import { clear, endList, shuffle, undoClear } from '../../state/queue.js';
@@ -237,7 +236,7 @@ function continuation(library, { isWhole, radio }) {
     h(
       'p',
       'setting quiet small',
-      h('span', '', cursorText(h('bdi', '', listTitle(title)), shuffle)),
+      h('span', '', cursorText(h('bdi', '', title), shuffle)),
       visit.isDj && button(t('Stop'), () => attempt(() => changeRoom({ stop_cursor: cursor })), { className: 'plain' }),
     ),
   );

@@ -61,8 +61,8 @@ export function soundOrigin(hidesSearch = () => false) {
   const { current, live, state } = visit;
   if (live) return isYou(live.by) ? t('live, started by you') : t('live, started by {{name}}', { name: live.by.name });
   if (current && state?.list?.entries.includes(current.entry)) {
-    const { title } = state.list;
-    return hidesSearch(title) ? t('from a search') : t('from {{title}}', { title: listTitle(title) });
+    const { title, title_kind: kind } = state.list;
+    return hidesSearch(title) ? t('from a search') : t('from {{title}}', { title: listTitle(title, kind) });
   }
   if (state?.from_list) return '';
   return current && visit.isJam ? addedBy(current.added_by) : '';

@@ -4,9 +4,11 @@ pub mod stored;
 
 use bytes::Bytes;
 use http::HeaderValue;
-use jam_features::library::rows::is_named;
+use jam_features::library::rows::title_kind;
 use jam_proto::library::Selection;
 use jam_proto::phrase::Phrase;
+use jam_proto::playlists::LIKES;
+use jam_proto::wire::v1::WeeklyTime;
 use serde_json::{Value, json};
 
 use self::stored::Kind;
@@ -66,7 +68,8 @@ fn annotate(reply: &mut Value, path: &str, kind: Kind) {
     let Some(text) = reply.get(path).and_then(Value::as_str) else { return };
     let phrase = match path {
         "note" => stored::of_note(text, reply["by"].as_str().unwrap_or_default()),
-        _ if holds_name(reply, path, kind) => stored::find(Kind::Likes, text),
+        _ if kind == Kind::Title && !is_worded_by_node(reply, path) => None,
+        "replaced" if !is_worded_by_node(reply, path) => None,
         _ => stored::phrase_of(kind, text),
     };
     if let Some(phrase) = phrase {
@@ -74,16 +77,16 @@ fn annotate(reply: &mut Value, path: &str, kind: Kind) {
     }
 }
 
-/// Whether a field holds the name of a playlist, an album or the like.
-fn holds_name(object: &Value, field: &str, kind: Kind) -> bool {
-    match (field, object["id"].as_str()) {
-        ("title", Some(id)) => kind == Kind::Title && is_named(id),
-        ("list_title", _) => object["list"]
-            .as_str()
-            .and_then(Selection::parse)
-            .is_some_and(|list| list != Selection::Library),
-        _ => object[format!("{field}_is_name")].as_bool() == Some(true),
+/// Whether a field holds one of the node's own titles. One of unknown origin may be a name.
+fn is_worded_by_node(object: &Value, field: &str) -> bool {
+    if let Some(kind) = object[format!("{field}_kind")].as_str() {
+        return kind == title_kind::NODE;
     }
+
+    let id_field = if field == "list_title" { "list" } else { "id" };
+    let id = object[id_field].as_str().unwrap_or_default();
+    [LIKES, WeeklyTime::DAILY_MIX].contains(&id)
+        || matches!(Selection::parse(id), Some(Selection::Library | Selection::Mix(_)))
 }
 
 /// The fields of a call's reply that hold stored English.
@@ -98,16 +101,15 @@ fn fields_of(route: &str) -> &'static [(&'static str, Kind)] {
             &[("cursors.title", Kind::Title), ("cursors.title", Kind::Radio)]
         }
         ("Live", "Show") => &[("problem", Kind::Message)],
-        ("Offline", "List") => &[("title", Kind::Likes)],
+        ("Offline", "List") => &[("title", Kind::Title)],
         ("Order", "Show") => &[
             ("current.note", Kind::Pick),
             ("rows.note", Kind::Pick),
             ("rows.group_title", Kind::Title),
             ("list.title", Kind::Title),
-            ("played.list", Kind::Title),
             ("radio", Kind::Title),
         ],
-        ("Playlists", "Show") => &[("playlist.row.title", Kind::Likes)],
+        ("Playlists", "Show") => &[("playlist.row.title", Kind::Title)],
         ("Plays", "Record") => &[("notice", Kind::Message)],
         ("Radio", "Mixes") => &[("mixes.title", Kind::Title)],
         ("Radio", "Similar") => &[("songs.reason", Kind::Pick)],
@@ -144,21 +146,26 @@ mod tests {
     fn a_playlist_with_the_title_of_a_mix_has_no_phrase() {
         let title = "New arrivals";
         let order = json!({
-            "list": {"id": "", "title": title},
-            "rows": [{"group_title": title, "group_title_is_name": true}],
-            "played": [{"list": title, "list_is_name": true}],
+            "list": {"id": "", "title": title, "title_kind": "client"},
+            "rows": [{"group_title": title, "group_title_kind": "name"}],
             "radio": title,
-            "radio_is_name": true,
+            "radio_kind": "name",
         });
         assert_eq!(annotated("Order/Show", &order), order);
 
         let queued = json!({
             "title": title,
-            "title_is_name": true,
+            "title_kind": "name",
             "replaced": "Kitchen radio",
-            "replaced_is_name": true,
+            "replaced_kind": "name",
         });
         assert_eq!(annotated("Library/Queue", &queued), queued);
+
+        let schedule = json!({"times": [{"list": "", "list_title": title}]});
+        assert_eq!(annotated("Schedule/Show", &schedule), schedule);
+
+        let likes = json!({"playlist": {"row": {"id": "playlist-1", "title": "Liked songs"}}});
+        assert_eq!(annotated("Playlists/Show", &likes), likes);
 
         let mix = json!({"list": {"id": "mix-0000000000000001", "title": title}});
         assert_eq!(annotated("Order/Show", &mix)["list"]["title_phrase"]["id"], "new_arrivals");

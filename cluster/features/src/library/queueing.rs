@@ -138,7 +138,7 @@ impl Queueing {
             if start.is_list && earlier_answer.is_none() {
                 let replaced = playing_from(&state, &room, now).unwrap_or_default();
                 start.reply.replaced = replaced.text;
-                start.reply.replaced_is_name = replaced.is_name;
+                start.reply.replaced_kind = replaced.kind.to_owned();
             }
             Ok::<_, ApiError>(start)
         };
@@ -354,7 +354,7 @@ impl Start {
                 following: members.len() as u32 - 1,
                 unavailable: with_state(|state| !state.is_playable()).count() as u32,
                 title: plan.title.clone(),
-                title_is_name: rows::is_named(&plan.selection),
+                title_kind: rows::kind_of_title(state, &plan.selection).to_owned(),
                 ..QueueReply::default()
             },
         })
@@ -389,22 +389,23 @@ fn not_in(
 #[derive(Default)]
 pub(crate) struct Title {
     pub text: String,
-    /// See [`rows::is_named`].
-    pub is_name: bool,
+    /// See [`rows::title_kind`].
+    pub kind: &'static str,
 }
 
 /// The title of a room's list or radio.
 pub(crate) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<Title> {
     let station = state.library().radio().room(room).and_then(|radio| radio.station.as_ref());
     if let Some(station) = station {
-        return Some(Title { text: format!("{} radio", station.title), is_name: false });
+        let text = format!("{} radio", station.title);
+        return Some(Title { text, kind: rows::title_kind::NODE });
     }
 
     let order = state.orders().order_at(state.view(), room, now)?;
     let list = order.list()?;
     Some(Title {
         text: rows::list_title(state, room, list),
-        is_name: rows::is_named(&list.plan.selection),
+        kind: rows::kind_of_title(state, &list.plan.selection),
     })
 }
 

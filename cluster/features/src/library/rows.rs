@@ -120,9 +120,24 @@ pub fn list_title(state: &Shard, room: &RoomCode, list: &List) -> String {
     playlist_of(state, room, list).map_or(&list.plan.title, |playlist| &playlist.name).clone()
 }
 
-/// Whether the title of a selection is a name that people have given, and not the node's own words.
-pub fn is_named(selection: &str) -> bool {
-    !matches!(Selection::parse(selection), Some(Selection::Library | Selection::Mix(_)))
+/// Who has worded a title, which says who may translate it.
+pub mod title_kind {
+    pub const NODE: &str = "node";
+    /// The client that has chosen the list's songs.
+    pub const CLIENT: &str = "client";
+    /// People, as for a playlist or an album. Nobody translates it.
+    pub const NAME: &str = "name";
+}
+
+/// The [`title_kind`] of a selection's title.
+pub fn kind_of_title(state: &Shard, selection: &str) -> &'static str {
+    match Selection::parse(selection) {
+        Some(Selection::Library | Selection::Mix(_)) => title_kind::NODE,
+        Some(Selection::Playlist(id)) if state.playlists().is_likes(id) => title_kind::NODE,
+        None if selection == LIKES => title_kind::NODE,
+        None if selection.is_empty() => title_kind::CLIENT,
+        _ => title_kind::NAME,
+    }
 }
 
 /// The playlist that a room's list plays, if it is one and its author can still read it.

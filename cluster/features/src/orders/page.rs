@@ -22,6 +22,7 @@ use jam_proto::wire::v1::{self as wire, OrderPage, OrderRow, PlayedEntry, Playin
 use super::recent::Rest;
 use super::removed;
 use crate::library::rows;
+use crate::library::rows::kind_of_title;
 
 /// Waiting times need the length of every earlier song, so only this many songs of a list have one.
 const TIMED_MAX: usize = 1_000;
@@ -79,9 +80,9 @@ impl View {
             requests: order.requests.len() as u32,
             from_list: rest.map_or(0, |rest| rest.slots.len() as u32),
             picks: order.picks.len() as u32,
-            list: whole.map(|list| describe(list, rows::list_title(&self.state, code, list))),
+            list: whole.map(|list| describe(&self.state, code, list)),
             radio: station.map(|station| station.title.clone()).unwrap_or_default(),
-            radio_is_name: station.is_some_and(|station| rows::is_named(&station.seed)),
+            radio_kind: station.map_or("", |it| kind_of_title(&self.state, &it.seed)).into(),
             can_undo_clear: self.state.evenings().can_undo_clear(self.state.orders(), code),
             can_restore_requests: self.state.owns_requests(),
             can_restore_lists: self.state.level() >= FeatureLevel::CONTROLS,
@@ -166,15 +167,7 @@ impl View {
         let state = &self.state;
         let origin =
             state.evenings().origin_of(state.core(), state.orders(), self.room.code(), entry);
-        // The history stores only titles, so this is known just for the list that still plays.
-        let list = self.order.list().filter(|list| list.plan.title == origin.list);
-        let list_is_name = list.is_some_and(|list| rows::is_named(&list.plan.selection));
-        PlayedEntry {
-            entry: entry.id.0,
-            requested: !origin.by.is_empty(),
-            list: origin.list,
-            list_is_name,
-        }
+        PlayedEntry { entry: entry.id.0, requested: !origin.by.is_empty(), list: origin.list }
     }
 
     fn may_schedule(&self) -> bool {
@@ -239,7 +232,9 @@ impl View {
             upvoted: row.upvotes.iter().any(|voter| User::of(voter) == self.user),
             group: row.group,
             group_title: group.map(|group| group.title.clone()).unwrap_or_default(),
-            group_title_is_name: group.is_some_and(|group| rows::is_named(&group.selection)),
+            group_title_kind: group
+                .map_or("", |it| kind_of_title(&self.state, &it.selection))
+                .into(),
             note: entry.and_then(|entry| self.room.note(entry.id)).unwrap_or_default().to_owned(),
             after_ms: None,
             round: None,
@@ -271,10 +266,11 @@ fn millis(time: Flicks) -> u64 {
     time.as_nanos() as u64 / 1_000_000
 }
 
-fn describe(list: &List, title: String) -> PlayingList {
+fn describe(state: &Shard, room: &RoomCode, list: &List) -> PlayingList {
     PlayingList {
         id: rows::shown_id(&list.plan.selection),
-        title,
+        title: rows::list_title(state, room, list),
+        title_kind: kind_of_title(state, &list.plan.selection).to_owned(),
         by: list.by.to_string(),
         shuffle: list.seed != 0,
         seed: list.seed,

@@ -123,7 +123,7 @@ impl Recommender {
             entry: entry.0,
             revision: answer.revision,
             replaced: replaced.text,
-            replaced_is_name: replaced.is_name,
+            replaced_kind: replaced.kind.to_owned(),
             ..reply.unwrap_or_default()
         })
     }

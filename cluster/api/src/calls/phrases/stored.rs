@@ -19,10 +19,8 @@ pub enum Kind {
     Message,
     /// Why a song was picked.
     Pick,
-    /// The title of a mix or of the whole library.
+    /// The title of a mix, of the liked songs or of the whole library.
     Title,
-    /// The title of a playlist, which is a person's own text unless it is their liked songs.
-    Likes,
     /// The title of a radio.
     Radio,
     /// The name of a room or a device.
@@ -126,7 +124,6 @@ fn parse(table: &'static str) -> Vec<Pattern> {
             "[message]" => kind = Kind::Message,
             "[pick]" => kind = Kind::Pick,
             "[title]" => kind = Kind::Title,
-            "[likes]" => kind = Kind::Likes,
             "[radio]" => kind = Kind::Radio,
             "[name]" => kind = Kind::Name,
             _ => {

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::library::catalog::Query;
 use crate::library::members::Members;
-use crate::library::rows::is_named;
+use crate::library::rows::kind_of_title;
 
 /// Plans a request for several songs. `queue` names the room, and says when the songs are to play.
 pub(super) fn start(
@@ -133,7 +133,7 @@ fn start_of_list(
             following: songs.len().saturating_sub(1) as u32,
             unavailable: (songs.len() - playable.len()) as u32,
             title: list.plan.title.clone(),
-            title_is_name: is_named(&list.plan.selection),
+            title_kind: kind_of_title(state, &list.plan.selection).to_owned(),
             ..QueueReply::default()
         },
     })
