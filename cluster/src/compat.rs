@@ -54,7 +54,7 @@ pub const MOVED_LOG_TARGETS: &[(&str, &str)] = &[
     ("jam_cluster::formation", "jam_cluster::group::formation"),
     ("jam_cluster::forward", "jam_cluster::group::forward"),
     ("jam_cluster::http", "jam_cluster::api::http"),
-    ("jam_cluster::http_error", "jam_cluster::error::http_error"),
+    ("jam_cluster::http_error", "jam_cluster::calls::http_error"),
     ("jam_cluster::identity", "jam_cluster::disk::identity"),
     ("jam_cluster::idle_pause", "jam_cluster::rooms::idle_pause"),
     ("jam_cluster::intake", "jam_cluster::group::drain"),

@@ -334,6 +334,18 @@ impl Rejection {
     }
 }
 
+/// Makes a rejection from `Code::id`, where `Code` is an error code, and the rest of a `phrase!`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! reject {
+    ($code:ident::$id:ident, $($message:tt)+) => {
+        $crate::command::Rejection::phrased(
+            $crate::error_code::ErrorCode::$code,
+            $crate::phrase!($id, $($message)+),
+        )
+    };
+}
+
 impl Reply {
     pub(crate) fn remove_phrase(&mut self) {
         self.rejection = self.rejection.take().map(|rejection| rejection.with_phrase(None));

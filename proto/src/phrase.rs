@@ -25,18 +25,6 @@ macro_rules! phrase {
     }};
 }
 
-/// Makes a rejection from `Code::id`, where `Code` is an error code, and the rest of a [`phrase!`].
-#[doc(hidden)]
-#[macro_export]
-macro_rules! reject {
-    ($code:ident::$id:ident, $($message:tt)+) => {
-        $crate::command::Rejection::phrased(
-            $crate::error_code::ErrorCode::$code,
-            $crate::phrase!($id, $($message)+),
-        )
-    };
-}
-
 /// A message as an id with named values.
 #[derive(Clone, PartialEq, Eq, Message, Serialize)]
 pub struct Phrase {
@@ -136,7 +124,8 @@ mod tests {
 
     #[test]
     fn only_the_wire_form_of_a_rejection_has_its_phrase() {
-        let sent = reject!(Forbidden::not_playlist_owner, "ask {name}", name = "Tom and Ann");
+        let sent =
+            crate::reject!(Forbidden::not_playlist_owner, "ask {name}", name = "Tom and Ann");
         let wire = sent.to_wire();
         let phrase = Phrase::from_wire(&wire.phrase).expect("a phrase");
         assert_eq!(phrase, Phrase::new("not_playlist_owner").with("name", &"Tom and Ann"));
