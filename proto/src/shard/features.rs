@@ -199,3 +199,10 @@ pub(super) enum Position {
     /// `None`: at the end.
     Before(Option<EntryId>),
 }
+
+/// Whether a missing song counts as a member of a selection if its file is expected back.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::shard) enum Unreachable {
+    Excluded,
+    Included,
+}

@@ -1,6 +1,6 @@
 //! Applies changes of the library itself, and keeps tracks pinned while its items need them.
 
-pub(super) mod access;
+mod access;
 mod albums;
 mod copies;
 mod limits;

@@ -11,14 +11,7 @@ use crate::ids::{PersonId, RoomCode, TrackId};
 use crate::library::{Item, ItemId, ItemState, Member, Scope, Selection, Source, Viewer};
 use crate::people::Kind;
 use crate::shard::Core;
-use crate::shard::features::View;
-
-/// Whether a missing song counts as a member of a selection if its file is expected back.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::shard) enum Unreachable {
-    Excluded,
-    Included,
-}
+use crate::shard::features::{Unreachable, View};
 
 impl<'a> View<'a> {
     /// Returns what a person may see. Somebody without a login does not count as an operator.

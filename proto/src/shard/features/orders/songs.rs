@@ -14,8 +14,7 @@ use crate::limits::REPEATED_SECS_MIN;
 use crate::order::{List, Order, Row, RowId, Slot};
 use crate::room::Room;
 use crate::shard::Core;
-use crate::shard::features::{Act, View};
-use crate::shard::library::access::Unreachable;
+use crate::shard::features::{Act, Unreachable, View};
 use crate::time::{Flicks, SharedTime};
 
 /// Whether a row can get a queue entry.

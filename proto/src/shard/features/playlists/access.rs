@@ -12,8 +12,7 @@ use crate::people::Kind;
 use crate::playlists::{Entry, Mark, Playlist, Playlists, Visibility};
 use crate::reject;
 use crate::shard::Core;
-use crate::shard::features::View;
-use crate::shard::library::access::Unreachable;
+use crate::shard::features::{Unreachable, View};
 
 impl Playlists {
     /// A playlist that a person may read. The refusal does not reveal whether the playlist exists.
