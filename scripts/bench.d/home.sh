@@ -38,5 +38,5 @@ bench_party() {
         JAM_BIN=$bin
     fi
     programs
-    JAM_BIN=$bin watched scripts/test.d/isolate --online node chaos/tests/app/party-bench.js --dir "$out" "$@"
+    JAM_BIN=$bin watched scripts/test.d/isolate --online node client/web/tests/app/party-bench.js --dir "$out" "$@"
 }

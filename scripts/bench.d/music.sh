@@ -71,7 +71,7 @@ bench_app() {
     install chromium
     need_puppeteer
     programs
-    JAM_BIN=$bin watched node chaos/tests/app/bench.js ${runs:+"--runs=$runs"} "$@"
+    JAM_BIN=$bin watched node client/web/tests/app/bench.js ${runs:+"--runs=$runs"} "$@"
 }
 
 benchmark phone "a phone's wait for sound on slow links (--kbps A,B), and when its link slows; --beside DIR" --kbps 500 --secs 2
@@ -82,7 +82,7 @@ bench_phone() {
     programs
     for build in "$bin" "${builds[@]}"; do
         printf '%s\n\n' "$("$build/jamd" --version)"
-        JAM_BIN=$build watched node chaos/tests/app/phone-bench.js ${runs:+"--runs=$runs"} "$@"
+        JAM_BIN=$build watched node client/web/tests/app/phone-bench.js ${runs:+"--runs=$runs"} "$@"
     done
 }
 

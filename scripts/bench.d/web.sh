@@ -9,6 +9,6 @@ bench_visit() {
     programs
     for build in "$bin" "${builds[@]}"; do
         printf '%s\n\n' "$("$build/jamd" --version)"
-        JAM_BIN=$build node chaos/tests/app/visit-bench.js ${runs:+"--runs=$runs"} "$@"
+        JAM_BIN=$build node client/web/tests/app/visit-bench.js ${runs:+"--runs=$runs"} "$@"
     done
 }

@@ -21,7 +21,7 @@ select_tests() {
             case $file in
             *.rs) expect_declared "$file"; rust_files+=("$file") ;;
             *.txt) rust_files+=(proto/tests/stories.rs) ;;
-            chaos/tests/page/*) page_files+=("$file") ;;
+            client/web/tests/page/*) page_files+=("$file") ;;
             *) browser_files+=("$file") ;;
             esac
         done

@@ -37,7 +37,7 @@ expect_listed() {
     [ -z "$missing" ] || die "scripts/test.d/$1 names tests that do not exist: $missing"
 }
 
-page_tests() { node --import ./chaos/tests/page/platform.js --test --test-reporter=spec "$@"; }
+page_tests() { node --import ./client/web/tests/page/platform.js --test --test-reporter=spec "$@"; }
 
 # suites JOBS FILE...: runs browser suites, so many at a time. Each prints its output when it has ended.
 suites() {
@@ -54,7 +54,7 @@ skip() {
 stage_packages() { prepare "${stages[@]:?}"; }
 stage_check() { scripts/check --no-clippy; }
 stage_format() { check_format; }
-stage_page() { page_tests chaos/tests/page/*.test.js; }
+stage_page() { page_tests client/web/tests/page/*.test.js; }
 
 stage_build() {
     # Tests run the programs of other packages, which cargo does not build for them.
@@ -202,11 +202,11 @@ stage_app_journey() { suites 1 "$browser_journey"; }
 
 stage_app() {
     local files
-    mapfile -t files < <(printf '%s\n' chaos/tests/app/*.test.js | grep -vxF "$browser_journey")
+    mapfile -t files < <(printf '%s\n' client/web/tests/app/*.test.js | grep -vxF "$browser_journey")
     suites "$(nproc)" "${files[@]}"
 }
 
-stage_daily() { suites 1 chaos/tests/app/daily/*.test.js; }
+stage_daily() { suites 1 client/web/tests/app/daily/*.test.js; }
 stage_subsonic() { JAM_BIN=$bin scripts/test.d/subsonic; }
 stage_views() { JAM_BIN=$bin scripts/test.d/web; }
 stage_demo() { JAM_BIN=$bin scripts/demo --headless; }

@@ -27,4 +27,4 @@ computing='binary(/^(judge|media|model|rules|simulated|stories)$/) | package(jam
 compute_tests="($computing) - ($plan_tests | $realtime_tests)"
 unit_tests="not (binary(/^(commands|nodes|system)$/) | $realtime_tests | $plan_tests | $computing)"
 
-browser_journey=chaos/tests/app/journeys.test.js
+browser_journey=client/web/tests/app/journeys.test.js

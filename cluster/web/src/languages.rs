@@ -34,7 +34,7 @@ fn text_id(key: &str) -> u32 {
 mod tests {
     use super::*;
 
-    /// `chaos/tests/page/language.test.js` expects the same hash.
+    /// `client/web/tests/page/language.test.js` expects the same hash.
     #[test]
     fn a_script_has_the_translations_without_the_english_texts() {
         let made = script(r#"{"Who’s here": "Wer ist \"da\"", "Missing": ""}"#).expect("a script");

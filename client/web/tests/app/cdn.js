@@ -51,7 +51,7 @@ export async function start(flags, env) {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   await trio.start((addresses) => [`--cdn-url=http://127.0.0.1:${server.address().port}`, ...flags(addresses)], env);
   const [{ dir }, port] = [trio, await freePort()];
-  const site = readFileSync(new URL('../../../docs/run/cdn.nginx.conf', import.meta.url), 'utf8')
+  const site = readFileSync(new URL('../../../../docs/run/cdn.nginx.conf', import.meta.url), 'utf8')
     .replaceAll('7790', await freePort())
     .replace(/host(\d)\.example\.net:7701/g, (_, id) => trio.addresses[id - 1])
     .replace('443 ssl http2', `127.0.0.1:${port} backlog=2048`)

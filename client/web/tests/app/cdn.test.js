@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { after, before, test } from 'node:test';
-import { blake3 } from '../../../client/web/sound/blake3.js';
+import { blake3 } from '../../sound/blake3.js';
 import { assertAnonymous, FAULTS, newSong, nginx, relay, served, signedLater, start, stop, trio } from './cdn.js';
 import { until } from './server.js';
 

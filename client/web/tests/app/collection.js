@@ -8,7 +8,7 @@ import { deflateSync, gzipSync } from 'node:zlib';
 
 /** Puts the test collection into `dir`/Music, and returns its manifest. */
 export function copyCollection(dir) {
-  execFileSync(fileURLToPath(new URL('../../../scripts/collection', import.meta.url)), [dir]);
+  execFileSync(fileURLToPath(new URL('../../../../scripts/collection', import.meta.url)), [dir]);
   return JSON.parse(readFileSync(`${dir}/manifest.json`, 'utf8'));
 }
 

@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 
-const APP = new URL('../../../client/web/', import.meta.url);
+const APP = new URL('../../', import.meta.url);
 const read = (name) => readFileSync(new URL(name, APP), 'utf8');
 
 /** The content of a file in client/web/languages. That of `en` lists every text. */

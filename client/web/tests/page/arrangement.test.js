@@ -8,7 +8,7 @@ import {
   fromQuery,
   toPlacement,
   toQuery,
-} from '../../../client/web/views/library/arrangement.js';
+} from '../../views/library/arrangement.js';
 
 const parse = (query, remembered) => fromQuery(new URLSearchParams(query), ['', 'name', 'songs', 'rating'], remembered);
 

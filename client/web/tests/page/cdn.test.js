@@ -1,10 +1,10 @@
-// The page's rules for a CDN. chaos/tests/app/cdn-playing.test.js has a real one.
+// The page's rules for a CDN. client/web/tests/app/cdn-playing.test.js has a real one.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { blake3 } from '../../../client/web/sound/blake3.js';
-import { Cdn } from '../../../client/web/sound/cdn.js';
-import { Rendition } from '../../../client/web/sound/rendition.js';
+import { blake3 } from '../../sound/blake3.js';
+import { Cdn } from '../../sound/cdn.js';
+import { Rendition } from '../../sound/rendition.js';
 
 /** Hashes by input length, computed with the reference implementation. */
 const HASHES = {

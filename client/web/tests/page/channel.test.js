@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { pick } from '../../../client/web/sound/channel.js';
+import { pick } from '../../sound/channel.js';
 
 test('a page plays the chosen channel, and stereo if it does not know the choice', () => {
   const stereo = [Float32Array.of(1, 0), Float32Array.of(0.5, -1)];

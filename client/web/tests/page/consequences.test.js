@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { effectsOfForgetting, effectsOfRemoval } from '../../../client/web/state/consequences.js';
+import { effectsOfForgetting, effectsOfRemoval } from '../../state/consequences.js';
 
 const unused = { items: 1, missing: 0, copied: 0, set_aside: 0, used_by: { playlists: 0, entries: 0, likes: 0 } };
 

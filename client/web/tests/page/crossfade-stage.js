@@ -2,8 +2,8 @@
 
 import { signal, startCluster, wait, world } from './live-stage.js';
 
-const { Nodes } = await import('../../../client/web/net/nodes.js');
-const { Player } = await import('../../../client/web/sound/player.js');
+const { Nodes } = await import('../../net/nodes.js');
+const { Player } = await import('../../sound/player.js');
 
 const RATE = 48_000;
 const SONG_SECS = 60;

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Mixer } from '../../../client/web/sound/mixer.js';
-import { handoverOf } from '../../../client/web/sound/timeline.js';
+import { Mixer } from '../../sound/mixer.js';
+import { handoverOf } from '../../sound/timeline.js';
 import { mixOf, openPage, song } from './crossfade-stage.js';
 import { pass, signal, world, worst } from './live-stage.js';
 

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-const texts = JSON.parse(readFileSync(new URL('../../../client/web/languages/ja.json', import.meta.url), 'utf8'));
+const texts = JSON.parse(readFileSync(new URL('../../languages/ja.json', import.meta.url), 'utf8'));
 globalThis.jamLanguage = { locale: 'ja', idOf: (key) => key, texts };
-const { shownTitle } = await import('../../../client/web/texts.js');
-const { zoneName } = await import('../../../client/web/views/schedules/wording.js');
+const { shownTitle } = await import('../../texts.js');
+const { zoneName } = await import('../../views/schedules/wording.js');
 
 test('a song or a playlist without a name is translated, but an artist’s "Untitled" is not', () => {
   const title = 'Untitled';

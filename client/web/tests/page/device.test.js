@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settled } from 'node:timers/promises';
 
-import { PlayReporter } from '../../../client/web/net/plays.js';
-import { Gate } from '../../../client/web/sound/gate.js';
-import { Speaker } from '../../../client/web/sound/speaker.js';
+import { PlayReporter } from '../../net/plays.js';
+import { Gate } from '../../sound/gate.js';
+import { Speaker } from '../../sound/speaker.js';
 
 globalThis.addEventListener = () => {};
 globalThis.document = { addEventListener() {} };

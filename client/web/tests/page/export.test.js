@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readExport } from '../../../client/web/net/export.js';
+import { readExport } from '../../net/export.js';
 
 test('a part that goes back replaces all parts from its index on', async () => {
   const parts = {

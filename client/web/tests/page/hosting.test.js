@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isHostAlone } from '../../../client/web/state/alone.js';
-import { attendees, isWall, requestsOf } from '../../../client/web/state/attendance.js';
-import { countOthers } from '../../../client/web/state/headcount.js';
-import { termsAfterBan } from '../../../client/web/state/link-terms.js';
-import { addedNumber } from '../../../client/web/state/numbered-name.js';
+import { isHostAlone } from '../../state/alone.js';
+import { attendees, isWall, requestsOf } from '../../state/attendance.js';
+import { countOthers } from '../../state/headcount.js';
+import { termsAfterBan } from '../../state/link-terms.js';
+import { addedNumber } from '../../state/numbered-name.js';
 
 const ANN = { id: 'a1', name: 'Ann' };
 const SAM = { id: 'b2', name: 'Sam' };

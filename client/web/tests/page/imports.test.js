@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { webcrypto } from 'node:crypto';
 import { beforeEach, test } from 'node:test';
-import { keep } from '../../../client/web/kept.js';
-import { previewImport } from '../../../client/web/net/imports.js';
-import { partsOf, savePart } from '../../../client/web/state/imports.js';
-import { listsAmong } from '../../../client/web/state/list-files.js';
-import { addWishes, missingCsv, missingSongs, planWishes } from '../../../client/web/state/missing-songs.js';
+import { keep } from '../../kept.js';
+import { previewImport } from '../../net/imports.js';
+import { partsOf, savePart } from '../../state/imports.js';
+import { listsAmong } from '../../state/list-files.js';
+import { addWishes, missingCsv, missingSongs, planWishes } from '../../state/missing-songs.js';
 
 globalThis.crypto ??= webcrypto;
 beforeEach(() => keep('imports', ''));

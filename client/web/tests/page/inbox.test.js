@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sentence } from '../../../client/web/views/social/wording.js';
+import { sentence } from '../../views/social/wording.js';
 
 const says = (names, item) =>
   sentence({ from: names.map((name) => ({ name })), from_total: names.length, ...item })

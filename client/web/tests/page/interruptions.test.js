@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { interruptedNs } from '../../../client/web/sound/timeline.js';
+import { interruptedNs } from '../../sound/timeline.js';
 
 test('an interruption counts for as long as it overlaps a turn, and a pause does not', () => {
   const spans = [

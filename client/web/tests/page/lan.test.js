@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isOnLan } from '../../../client/web/net/lan.js';
+import { isOnLan } from '../../net/lan.js';
 
 test('only addresses of a home network need its Wi-Fi', () => {
   const home = ['192.168.1.5', '10.0.0.2', '172.31.0.9', '169.254.3.4', '[fd12::1]', 'jam-3f9c.local', 'laptop'];

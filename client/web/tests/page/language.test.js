@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 
-const APP = new URL('../../../client/web/', import.meta.url);
+const APP = new URL('../../', import.meta.url);
 
 /** Runs choose-language.js in a browser with these languages. The texts have not loaded yet. */
 function choose(languages, override = null) {

@@ -21,9 +21,9 @@ const resolve = `(name, context, next) => next(name === './opus.js' ? ${JSON.str
 register(asUrl(`export const resolve = ${resolve};`));
 
 globalThis.location = { origin: 'http://home' };
-const { Nodes } = await import('../../../client/web/net/nodes.js');
-const { Songs } = await import('../../../client/web/sound/songs.js');
-const { positionAt, spanAt } = await import('../../../client/web/sound/timeline.js');
+const { Nodes } = await import('../../net/nodes.js');
+const { Songs } = await import('../../sound/songs.js');
+const { positionAt, spanAt } = await import('../../sound/timeline.js');
 
 /** Each song is named by a letter. */
 export const song = (track, renditions = [24, 96, 160], secs = 240) => ({

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-const texts = JSON.parse(readFileSync(new URL('../../../client/web/languages/ja.json', import.meta.url), 'utf8'));
+const texts = JSON.parse(readFileSync(new URL('../../languages/ja.json', import.meta.url), 'utf8'));
 globalThis.jamLanguage = { locale: 'ja', idOf: (key) => key, texts };
-const { listTitle, rowTitle, TITLES } = await import('../../../client/web/state/list-titles.js');
-const { storedTitle } = await import('../../../client/web/ui/default-names.js');
+const { listTitle, rowTitle, TITLES } = await import('../../state/list-titles.js');
+const { storedTitle } = await import('../../ui/default-names.js');
 
 test('a list is stored in English, and shown in the language of the page', () => {
   for (const start of Object.values(TITLES)) {

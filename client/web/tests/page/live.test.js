@@ -5,10 +5,10 @@ import { test } from 'node:test';
 
 import { chunkBytes, pass, startCluster, world, worst } from './live-stage.js';
 
-const { parseChunks } = await import('../../../client/web/net/live.js');
-const { Nodes } = await import('../../../client/web/net/nodes.js');
-const { withLive } = await import('../../../client/web/sound/live.js');
-const { Player } = await import('../../../client/web/sound/player.js');
+const { parseChunks } = await import('../../net/live.js');
+const { Nodes } = await import('../../net/nodes.js');
+const { withLive } = await import('../../sound/live.js');
+const { Player } = await import('../../sound/player.js');
 
 /** A shift by one frame, 0.02 ms, is off by twice as much. */
 const EXACT = 0.01;

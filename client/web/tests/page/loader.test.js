@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Loader } from '../../../client/web/loader.js';
-import { FILES_URL, isOutdated, loadFailure } from '../../../client/web/net/version.js';
+import { Loader } from '../../loader.js';
+import { FILES_URL, isOutdated, loadFailure } from '../../net/version.js';
 
 const FOLDER = 'http://home/music/web/app/0123456789abcdef/';
 

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { ITEMS_MAX, LocalQueue } from '../../../client/web/local/queue.js';
-import { answer } from '../../../client/web/offline/catalog.js';
+import { ITEMS_MAX, LocalQueue } from '../../local/queue.js';
+import { answer } from '../../offline/catalog.js';
 
 const songs = (letters) => [...letters].map((id) => ({ id }));
 const queueOf = (letters, index) =>

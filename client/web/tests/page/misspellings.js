@@ -1,8 +1,8 @@
 // Mistakes that tsc must refuse, each after its correct form. `scripts/lint` checks this file with the page; nothing runs it.
 
-import { nodes, rpc } from '../../../client/web/state/app.js';
-import { catalog } from '../../../client/web/state/catalog.js';
-import { command, connectedRoom, control } from '../../../client/web/state/commands.js';
+import { nodes, rpc } from '../../state/app.js';
+import { catalog } from '../../state/catalog.js';
+import { command, connectedRoom, control } from '../../state/commands.js';
 
 const recent = await rpc('Plays/Recent', { limit: 100 });
 // @ts-expect-error: a method
@@ -84,7 +84,7 @@ export function forwardedRequests(fields) {
   rpc('Speakers/Send', { ...fields, requst: '' });
 }
 
-/** @param {import('../../../client/web/net/socket.js').Socket} socket */
+/** @param {import('../../net/socket.js').Socket} socket */
 export function socketMessages(socket) {
   socket.send({ type: 'report', device: '', ...{ state: '', kbps: null } });
   // @ts-expect-error: a message

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { asTiles, distinctCovers, sampleCovers } from '../../../client/web/state/mosaic.js';
+import { asTiles, distinctCovers, sampleCovers } from '../../state/mosaic.js';
 
 /** One song for each letter, which names its album. A dash is a song without a cover. */
 const songsOf = (letters) =>

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EdgeMonitor } from '../../../client/web/net/edges.js';
-import { failureOf } from '../../../client/web/net/failure.js';
-import { Nodes } from '../../../client/web/net/nodes.js';
+import { EdgeMonitor } from '../../net/edges.js';
+import { failureOf } from '../../net/failure.js';
+import { Nodes } from '../../net/nodes.js';
 
 const { setTimeout: realTimeout } = globalThis;
 // Retries happen at once; timeouts and scheduled renewals never do.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 
-import { decodesOggExactly } from '../../../client/web/sound/ogg-decoder.js';
+import { decodesOggExactly } from '../../sound/ogg-decoder.js';
 
 /** How a browser changes the interleaved samples that ffmpeg decodes. */
 let flaw;

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Output } from '../../../client/web/sound/output.js';
+import { Output } from '../../sound/output.js';
 
 const WEBKIT = {
   safari: 'Mozilla/5.0 (Macintosh) AppleWebKit/605.1.15 Version/18.4 Safari/605.1.15',

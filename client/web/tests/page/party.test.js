@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { News } from '../../../client/web/state/party-news.js';
-import { recapCsv, recapText } from '../../../client/web/state/recap-files.js';
+import { News } from '../../state/party-news.js';
+import { recapCsv, recapText } from '../../state/recap-files.js';
 
 const request = (by, title, group = 0) => ({ by, song: { title }, group, group_title: group ? 'Blue' : '' });
 const linesOf = (news) => Array.from({ length: 9 }, () => news.take()?.text).filter(Boolean);

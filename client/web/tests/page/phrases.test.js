@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
 /** Shorter pieces of a pattern are punctuation and single words, which any source has. */
 const PIECE_CHARS_MIN = 8;
 /** Codes that only nodes and `jam` get, or after which the page recovers by itself. */
@@ -28,12 +28,12 @@ globalThis.jamLanguage = {
     'New arrivals': 'Neuzugänge',
   },
 };
-const { loadPhrases, parseWorded, word } = await import('../../../client/web/phrases.js');
-const { NAMES } = await import('../../../client/web/phrases/names.js');
-const { RARE, SUMMARIES } = await import('../../../client/web/phrases/rare.js');
-const { explain, FAILURES } = await import('../../../client/web/texts.js');
-const { listTitle } = await import('../../../client/web/state/list-titles.js');
-const { failureOf } = await import('../../../client/web/net/failure.js');
+const { loadPhrases, parseWorded, word } = await import('../../phrases.js');
+const { NAMES } = await import('../../phrases/names.js');
+const { RARE, SUMMARIES } = await import('../../phrases/rare.js');
+const { explain, FAILURES } = await import('../../texts.js');
+const { listTitle } = await import('../../state/list-titles.js');
+const { failureOf } = await import('../../net/failure.js');
 
 const read = (path) => readFileSync(join(ROOT, path), 'utf8');
 const lines = read('cluster/api/src/calls/phrases/stored.txt').matchAll(/^(\w+) = (.*)$/gm);

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { choose, wants } from '../../../client/web/sound/plan.js';
+import { choose, wants } from '../../sound/plan.js';
 
 const MINUTE_NS = 60e9;
 

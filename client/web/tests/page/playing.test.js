@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { playingOf } from '../../../client/web/state/playing.js';
+import { playingOf } from '../../state/playing.js';
 
 const SONG = { entry: 1, added_by: { id: null, name: 'ann' } };
 const ANNOUNCEMENT = { entry: 2, added_by: { id: Buffer.from('jam-announcement').toString('hex'), name: 'x' } };

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { followRevision } from '../../../client/web/views/playlists/revision.js';
+import { followRevision } from '../../views/playlists/revision.js';
 
 /** Follows a node whose revision the test sets. `poll` stands for the timer. */
 function follow() {

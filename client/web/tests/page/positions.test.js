@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PositionSaver } from '../../../client/web/net/positions.js';
-import { cuesAt } from '../../../client/web/sound/cues.js';
-import { minutes } from '../../../client/web/ui/minutes.js';
+import { PositionSaver } from '../../net/positions.js';
+import { cuesAt } from '../../sound/cues.js';
+import { minutes } from '../../ui/minutes.js';
 
 function listener() {
   const saved = [];

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { test } from 'node:test';
 
-const APP = new URL('../../../client/web/', import.meta.url);
+const APP = new URL('../../', import.meta.url);
 const LIST = 'views/lazy.js';
 const STATIC_IMPORT = /^(?:import|export) \{[^}]*\} from '(.+)';/gm;
 const LAZY_IMPORT = /(?<!typeof )\bimport\('([^']+)'\)(?!\.[A-Z])/g;

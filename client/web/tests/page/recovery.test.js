@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CLICK_SPANS, clicks } from '../../../client/web/sound/clicks.js';
+import { CLICK_SPANS, clicks } from '../../sound/clicks.js';
 
 const RATE = 48_000;
 const STEP_MS = 10;
@@ -30,7 +30,7 @@ class Node {
   stop = ignore;
 }
 globalThis.AudioBufferSourceNode = Node;
-const { Player } = await import('../../../client/web/sound/player.js');
+const { Player } = await import('../../sound/player.js');
 
 /** As in WebKit's AudioContext.cpp, its state changes later than the call, and on iOS it first starts only inside a tap. */
 class Context {

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 
-import { Room } from '../../../client/web/net/room.js';
-import { Songs } from '../../../client/web/sound/songs.js';
+import { Room } from '../../net/room.js';
+import { Songs } from '../../sound/songs.js';
 
 const MINUTE_MS = 60_000;
 const BUSY = { code: 'busy', message: '', outcome: 'later', wait_ms: null };

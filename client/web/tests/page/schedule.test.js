@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { proposedSpeakers } from '../../../client/web/views/schedules/proposal.js';
-import { isOwnZone, warningsOf, willFire } from '../../../client/web/views/schedules/wording.js';
+import { proposedSpeakers } from '../../views/schedules/proposal.js';
+import { isOwnZone, warningsOf, willFire } from '../../views/schedules/wording.js';
 
 const speaker = (id, more) => ({ id, room: '', is_running: true, is_own: false, ...more });
 const proposed = (...house) => proposedSpeakers(house, 'ROOM').map(({ id }) => id);

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { otherGroups, songGroup } from '../../../client/web/views/library/search-groups.js';
+import { otherGroups, songGroup } from '../../views/library/search-groups.js';
 
 const rowsOf = (...ids) => ids.map((id) => ({ id, type: id.split('-')[0] }));
 const songs = (count) => rowsOf(...Array.from({ length: count }, (_, index) => `song-${index}`));

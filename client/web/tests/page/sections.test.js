@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TITLES } from '../../../client/web/state/list-titles.js';
-import { HEADINGS_MAX, publicTitle, withHeadings } from '../../../client/web/state/sections.js';
+import { TITLES } from '../../state/list-titles.js';
+import { HEADINGS_MAX, publicTitle, withHeadings } from '../../state/sections.js';
 
 const range = (from, count) => Array.from({ length: Math.max(0, count) }, (_, index) => from + index);
 

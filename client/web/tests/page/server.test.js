@@ -10,7 +10,7 @@ import {
   secondFolderProblem,
   size,
   withFolder,
-} from '../../../client/web/state/server.js';
+} from '../../state/server.js';
 
 test('a size never has four digits before its unit', () => {
   assert.deepEqual([0, 999_900, 999_990, 1.25e10, 4e12].map(size), ['0 kB', '999.9 kB', '1 MB', '12.5 GB', '4 TB']);

@@ -14,8 +14,8 @@ register(
 // No request times out.
 globalThis.setTimeout = () => 0;
 globalThis.location = { origin: 'http://home' };
-const { Nodes } = await import('../../../client/web/net/nodes.js');
-const { Songs } = await import('../../../client/web/sound/songs.js');
+const { Nodes } = await import('../../net/nodes.js');
+const { Songs } = await import('../../sound/songs.js');
 
 const FRAMES = 240_000;
 const segments = [0, 1].map((index) => ({ hash: `h${index}`, first_frame: index * FRAMES, frames: FRAMES }));

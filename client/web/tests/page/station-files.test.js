@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PART_BYTES_MAX, stationParts } from '../../../client/web/state/station-files.js';
+import { PART_BYTES_MAX, stationParts } from '../../state/station-files.js';
 
 const stations = Array.from({ length: 500 }, (_, number) => ({
   number,

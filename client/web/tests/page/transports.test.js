@@ -4,12 +4,12 @@ import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 
-import { dialEarly } from '../../../client/web/net/early-sockets.js';
-import { Nodes } from '../../../client/web/net/nodes.js';
-import { Probes } from '../../../client/web/net/probes.js';
-import { Room } from '../../../client/web/net/room.js';
-import { Clock } from '../../../client/web/sound/clock.js';
-import { sharedAt } from '../../../client/web/sound/filter.js';
+import { dialEarly } from '../../net/early-sockets.js';
+import { Nodes } from '../../net/nodes.js';
+import { Probes } from '../../net/probes.js';
+import { Room } from '../../net/room.js';
+import { Clock } from '../../sound/clock.js';
+import { sharedAt } from '../../sound/filter.js';
 
 /** Shared time is this far ahead of the page's clock. */
 const OFFSET_NS = 5e12;

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { File } from 'node:buffer';
 import { mock, test } from 'node:test';
-import { Nodes } from '../../../client/web/net/nodes.js';
-import { upload } from '../../../client/web/net/upload.js';
+import { Nodes } from '../../net/nodes.js';
+import { upload } from '../../net/upload.js';
 
 const FULL = { status: 400, code: 'disk_full', responseText: 'no room' };
 const DOWN = { status: 0, code: null, responseText: '' };

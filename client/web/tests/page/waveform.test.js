@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { UNANSWERED } from '../../../client/web/net/failure.js';
-import { waveformPeaks } from '../../../client/web/state/waveform.js';
+import { UNANSWERED } from '../../net/failure.js';
+import { waveformPeaks } from '../../state/waveform.js';
 
 const TICK_MS = 500;
 

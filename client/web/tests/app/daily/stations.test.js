@@ -12,7 +12,7 @@ import { shoot } from '../shots.js';
 import { Tab } from '../tab.js';
 
 const NAME = 'Night <b>Jazz</b>';
-const TUNE = fileURLToPath(new URL('../../../../docs/tunes/lantern-street.mp3', import.meta.url));
+const TUNE = fileURLToPath(new URL('../../../../../docs/tunes/lantern-street.mp3', import.meta.url));
 /** It has a process of its own, because `server.jam` blocks this one. */
 const STATION = `
   const tune = require('node:fs').readFileSync(process.argv[1]);

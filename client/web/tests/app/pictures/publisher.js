@@ -27,7 +27,7 @@ export const STATIONS = [
 export const SHOW_HOST = 'fieldnotes.example.org';
 export const HOSTS = [SHOW_HOST, ...STATIONS.map(({ host }) => host)];
 
-const TUNE = new URL('../../../../docs/tunes/lantern-street.mp3', import.meta.url);
+const TUNE = new URL('../../../../../docs/tunes/lantern-street.mp3', import.meta.url);
 const WEEK_MS = 7 * 24 * 3_600_000;
 
 export class Publisher {
