@@ -25,7 +25,6 @@ const BASE_LANGUAGE: &str = "languages/en.json";
 /// Writes the bundles and the other files of the app to `OUT_DIR`, with `web_files.rs`, which lists
 /// them.
 fn main() -> Result<(), Box<dyn Error>> {
-    println!("cargo:rerun-if-changed={APP}");
     let mut files = BTreeMap::new();
     let mut modules = BTreeMap::new();
     for name in file_names()? {
@@ -57,19 +56,23 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(fs::write(out.join("web_files.rs"), format!("&[{list}]"))?)
 }
 
-/// The paths of the app's files, relative to its folder.
+/// The paths of the app's files, relative to its folder, without its tests. Cargo watches the same
+/// files, so that editing a test rebuilds nothing.
 fn file_names() -> io::Result<Vec<String>> {
     let mut folders = vec![String::new()];
     let mut names = Vec::new();
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(format!("{APP}/{folder}"))? {
             let entry = entry?;
-            match entry.file_name().to_str().filter(|name| !name.starts_with('.')) {
-                Some(name) if entry.file_type()?.is_dir() => {
-                    folders.push(format!("{folder}{name}/"))
-                }
-                Some(name) => names.push(format!("{folder}{name}")),
-                None => {}
+            let name = entry.file_name().to_string_lossy().into_owned();
+            if name.starts_with('.') || name == "tests" {
+                continue;
+            }
+
+            println!("cargo:rerun-if-changed={APP}/{folder}{name}");
+            match entry.file_type()?.is_dir() {
+                true => folders.push(format!("{folder}{name}/")),
+                false => names.push(format!("{folder}{name}")),
             }
         }
     }

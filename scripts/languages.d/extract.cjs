@@ -53,6 +53,7 @@ function extract(app) {
  */
 function scripts(app, folder) {
   return readdirSync(`${app}/${folder}`, { withFileTypes: true }).flatMap((entry) => {
+    if (entry.name === 'tests') return [];
     if (entry.isDirectory()) return scripts(app, `${folder}${entry.name}/`);
     return entry.name.endsWith('.js') ? folder + entry.name : [];
   });

@@ -20,7 +20,7 @@ function read(name) {
 }
 
 /**
- * Any write to client/web makes cargo build the node again, so an equal file is left alone.
+ * Any write to the app makes cargo build the node again, so an equal file is left alone.
  * @param {string} name
  * @param {string} content
  */

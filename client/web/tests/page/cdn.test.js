@@ -1,4 +1,4 @@
-// The page's rules for a CDN. client/web/tests/app/cdn-playing.test.js has a real one.
+// The page's rules for a CDN. ../app/cdn-playing.test.js has a real one.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

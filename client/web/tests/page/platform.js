@@ -1,4 +1,4 @@
-// Adds the browser APIs that Debian 12's Node.js 18 lacks. scripts/test loads this before each test file.
+// Adds the browser APIs that Debian 12's Node.js 18 lacks. `npm test` loads this before each test file.
 
 import { webcrypto } from 'node:crypto';
 
