@@ -5,12 +5,27 @@
   const { folder, languages } = /** @type {HTMLScriptElement} */ (document.currentScript).dataset;
   const offered = ['en', ...(languages ? languages.split(' ') : [])];
   const wanted = [readOverride(), ...navigator.languages].flatMap(parseTag);
-  const tag = wanted.map((locale) => findOffer(locale, offered)).find(Boolean) ?? 'en';
+  const offers = wanted.filter(isOwnChoice).map((locale) => findOffer(locale, offered));
+  const tag = offers.find(Boolean) ?? 'en';
 
   /** @type {import('./ui/language.js').Language} */
   const language = { offered, tag, locale: withRegion('en'), texts: {}, idOf: textId };
   Object.assign(globalThis, { jamLanguage: language });
+
+  // For English in most regions, `Intl` has only the American formats.
+  const [own] = parseTag(navigator.languages[0]);
   if (tag !== 'en') loadTexts(language, `${folder}${tag}.js`);
+  else if (own && !findOffer(own, offered)) language.dateLocale = own.baseName;
+}
+
+/**
+ * Browsers add `zh` after `zh-TW`. That is no request for the language's default script.
+ * @param {Intl.Locale} locale
+ * @param {number} index
+ * @param {Intl.Locale[]} wanted
+ */
+function isOwnChoice({ baseName }, index, wanted) {
+  return !wanted.slice(0, index).some(({ language }) => language === baseName);
 }
 
 /** The choice of views/language-picker.js. */

@@ -1,6 +1,7 @@
 // Formats a recap as files to download. Pure.
 
-import { COMMA, locale, plural, t } from '../ui/language.js';
+import { dateOf } from '../ui/format.js';
+import { COMMA, plural, t } from '../ui/language.js';
 
 /** @import {Recap, RecapSong} from '../wire.js' */
 
@@ -9,7 +10,7 @@ const oneLine = (text) => text.replace(/\p{Cc}/gu, ' ');
 
 /** @param {Recap} recap */
 export const recapDate = (recap) =>
-  new Date(recap.called_unix * 1000).toLocaleDateString(locale, { dateStyle: 'long' });
+  dateOf(recap.called_unix, { dateStyle: 'long' });
 
 /**
  * A recap as plain text.

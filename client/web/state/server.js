@@ -1,6 +1,7 @@
 // Derives the figures and commands of the operator's view from the nodes' reports. Pure.
 
-import { locale, number, paragraph, t } from '../ui/language.js';
+import { dateOf } from '../ui/format.js';
+import { number, paragraph, t } from '../ui/language.js';
 
 /** @import {Installation, NodeReport, OverdueBackup} from '../calls.js' */
 
@@ -104,7 +105,7 @@ function overdueWarning(node, { kind, last_unix: unix, problem }) {
     unknown: { what: t('A backup is overdue.'), advice: '' },
   }[kind];
 
-  const date = unix === null ? '' : new Date(unix * 1000).toLocaleDateString(locale, { dateStyle: 'medium' });
+  const date = unix === null ? '' : dateOf(unix);
   const last = date && t('It last succeeded on {{date}}.', { date });
   const failure = problem ? t('The last attempt failed ({{problem}}).', { problem }) : '';
   return paragraph(...[what, last, failure, advice].filter(Boolean));

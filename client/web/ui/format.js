@@ -1,6 +1,6 @@
 // Numbers and times as text.
 
-import { locale, t } from './language.js';
+import { dateLocale, t } from './language.js';
 
 const MINUTE_MS = 60_000;
 
@@ -14,14 +14,15 @@ export function duration(ms) {
   return t('{{hours}} h {{minutes}} min', { hours: Math.floor(totalMinutes / 60), minutes: totalMinutes % 60 });
 }
 
+/**
+ * @param {number} unix
+ * @param {Intl.DateTimeFormatOptions} format
+ */
+export const dateOf = (unix, format = { dateStyle: 'medium' }) =>
+  new Date(unix * 1000).toLocaleString(dateLocale, format);
+
 /** @param {number} unix */
-export const dateTime = (unix) =>
-  new Date(unix * 1000).toLocaleString(locale, {
-    month: 'short',
-    day: 'numeric',
-    hour: 'numeric',
-    minute: '2-digit',
-  });
+export const dateTime = (unix) => dateOf(unix, { month: 'short', day: 'numeric', hour: 'numeric', minute: '2-digit' });
 
 /**
  * Capitalizes the first letter. It is not for translated texts.

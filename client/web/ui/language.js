@@ -9,6 +9,7 @@
  * @property {string[]} offered The tags of all languages.
  * @property {string} tag The chosen one.
  * @property {string} locale
+ * @property {string} [dateLocale] The browser's own, if the page is English and lacks that language.
  * @property {Record<string, string>} texts The translations, by the `idOf` their keys.
  * @property {(key: string) => string} idOf
  */
@@ -16,8 +17,9 @@
 /** From choose-language.js. Workers and Node.js have none, and get English. @type {Language | undefined} */
 const language = Reflect.get(globalThis, 'jamLanguage');
 
-/** The tag for `Intl` and `toLocale…`. It has the browser's region. */
+/** The tag for `Intl`. It has the browser's region. */
 export const locale = language?.locale ?? 'en';
+export const dateLocale = language?.dateLocale ?? locale;
 
 const PLACEHOLDER = /\{\{(\w+)\}\}/g;
 const numbers = new Intl.NumberFormat(locale);

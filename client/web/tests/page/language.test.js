@@ -48,6 +48,27 @@ test('the first of the browser’s languages that is offered wins, unless the de
   );
 });
 
+test('a bare tag does not give a reader of Traditional Chinese the simplified script', () => {
+  const lists = ['zh-TW zh en-US en', 'zh-HK zh ja', 'zh-Hant zh', 'zh-TW zh-CN zh', 'zh-CN zh', 'sv zh'];
+  assert.deepEqual(
+    lists.map((languages) => choose(languages.split(' ')).language.tag),
+    ['en', 'ja', 'en', 'zh-Hans', 'zh-Hans', 'zh-Hans'],
+  );
+});
+
+test('an English page keeps the date format of a browser whose language it lacks', () => {
+  const dateLocale = (languages, override) => {
+    const { language, script } = choose(languages.split(' '), override);
+    script?.onload();
+    return language.dateLocale ?? language.locale;
+  };
+  assert.deepEqual(
+    ['ru-RU ru en-US en', 'it', 'zh-TW zh', 'en-GB', 'de-AT', 'sv-SE de', 'no_tag'].map((it) => dateLocale(it)),
+    ['ru-RU', 'it', 'zh-TW', 'en-GB', 'de-AT', 'de-SE', 'en'],
+  );
+  assert.equal(dateLocale('de-AT', 'en'), 'en-AT');
+});
+
 test('the page is hidden until its texts have loaded, and English if they fail', () => {
   const loaded = choose(['de-AT']);
   assert.equal(loaded.script.src, 'languages/de.js');

@@ -11,7 +11,8 @@ import { confirm } from '../../ui/dialogs.js';
 import { button, h, heading, lines, link, section } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { ask, setting, toggle } from '../../ui/forms.js';
-import { locale, paragraph, plural, t, tIn } from '../../ui/language.js';
+import { dateOf } from '../../ui/format.js';
+import { paragraph, plural, t, tIn } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { download, showLink } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
@@ -194,7 +195,7 @@ async function deviceList(refresh) {
   const rows = devices.map(({ id, name, seen_unix: seenUnix, is_this: isThis }) => {
     if (isThis) return h('li', 'row', lines(name, t('This device')));
 
-    const seenDate = new Date(seenUnix * 1000).toLocaleDateString(locale, { dateStyle: 'medium', timeZone: 'UTC' });
+    const seenDate = dateOf(seenUnix, { dateStyle: 'medium', timeZone: 'UTC' });
     const logOutDevice = () =>
       attempt(() => nodes.post('/web/account', { action: 'log_out', device: id }).then(refresh));
     return h('li', 'row', lines(name, t('Last used {{date}}', { date: seenDate })), button(t('Log out'), logOutDevice));

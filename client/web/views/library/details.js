@@ -4,7 +4,8 @@ import { isGuest, nodes, rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { dialog } from '../../ui/dialogs.js';
 import { button, h } from '../../ui/dom.js';
-import { locale, number, t, tIn } from '../../ui/language.js';
+import { dateOf } from '../../ui/format.js';
+import { number, t, tIn } from '../../ui/language.js';
 import { minutes } from '../../ui/minutes.js';
 import { attempt } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
@@ -81,7 +82,7 @@ function fileFacts({ song, path, codec, bytes, cue, sample_rate: rate, channels,
       : t('{{size}} MB', { size: oneDecimal(bytes / 1e6) });
   // The file's size includes tags and pictures, so this is an estimate.
   const bitrate = !cue && song.length_ms > 0 && Math.ceil((8 * bytes) / song.length_ms);
-  const added = new Date(1000 * song.added_unix).toLocaleDateString(locale, { dateStyle: 'medium' });
+  const added = dateOf(song.added_unix);
   return facts([
     [t('Format'), codec.toUpperCase()],
     [t('Size'), bytes > 0 && (cue ? t('{{size}}, for all tracks of its cue sheet', { size }) : size)],

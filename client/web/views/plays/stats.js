@@ -5,8 +5,8 @@ import { catalog } from '../../state/catalog.js';
 import { TITLES } from '../../state/list-titles.js';
 import { cover } from '../../ui/cover.js';
 import { chips, h, heading, lines, link, section } from '../../ui/dom.js';
-import { dateTime, duration } from '../../ui/format.js';
-import { locale, number, plural, t, tIn } from '../../ui/language.js';
+import { dateOf, dateTime, duration } from '../../ui/format.js';
+import { number, plural, t, tIn } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
 import { empty, later } from '../../ui/states.js';
 import { pathOf, songRow } from '../library/rows.js';
@@ -164,7 +164,7 @@ async function playsChart(starts, format) {
 
   const most = Math.max(1, ...intervals.map(({ plays }) => plays));
   const columns = intervals.map(({ plays }, index) => {
-    const label = starts[index].toLocaleDateString(locale, format);
+    const label = dateOf(starts[index].getTime() / 1000, format);
     return h('li', '', h('span', 'quiet', label), bar(plays / most), h('span', '', number(plays)));
   });
   return h('ol', 'columns', columns);

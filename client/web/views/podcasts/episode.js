@@ -14,7 +14,8 @@ import { episodeTitle } from '../../ui/default-names.js';
 import { menu } from '../../ui/dialogs.js';
 import { button, fill, h, iconButton, lines, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
-import { locale, t } from '../../ui/language.js';
+import { dateOf } from '../../ui/format.js';
+import { t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { banner } from '../library/item.js';
@@ -33,7 +34,7 @@ const showPath = ({ song }) => pathOf({ type: 'podcasts', id: song.album_id ?? '
 
 /** @param {Episode} episode */
 const published = ({ published_unix: unix }) =>
-  unix > 0 && new Date(unix * 1000).toLocaleDateString(locale, { dateStyle: 'medium' });
+  unix > 0 && dateOf(unix);
 
 /** @typedef {'play' | 'resume' | 'pause' | 'add'} Action */
 

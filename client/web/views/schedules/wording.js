@@ -1,6 +1,7 @@
 // Describes weekly times in words.
 
 import { speakerName } from '../../texts.js';
+import { dateOf } from '../../ui/format.js';
 import { COMMA, list, locale, number, t } from '../../ui/language.js';
 
 /** @import {RoomSchedule, WeeklyTime} from '../../wire.js' */
@@ -61,7 +62,7 @@ export function describeTime({ minute, days }) {
 }
 
 /** @param {number} unix */
-const dayOf = (unix) => new Date(unix * 1000).toLocaleDateString(locale, { month: 'short', day: 'numeric' });
+const dayOf = (unix) => dateOf(unix, { month: 'short', day: 'numeric' });
 
 /**
  * A date and a time, on the same 24-hour clock as `describeTime`, but in the browser's zone.

@@ -6,9 +6,9 @@ import { secondFolderProblem, size } from '../../state/server.js';
 import { dialog } from '../../ui/dialogs.js';
 import { button, fill, h, section } from '../../ui/dom.js';
 import { form } from '../../ui/form.js';
-import { duration } from '../../ui/format.js';
+import { dateOf, duration } from '../../ui/format.js';
 import { setting } from '../../ui/forms.js';
-import { locale, plural, t } from '../../ui/language.js';
+import { plural, t } from '../../ui/language.js';
 import { later } from '../../ui/states.js';
 import { caution, snippet } from './parts.js';
 
@@ -21,7 +21,7 @@ import { caution, snippet } from './parts.js';
  */
 export function backupSection(backups, isComplete, installation) {
   const rows = backups.map(({ unix, title, about }) => {
-    const date = new Date(unix * 1000).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short' });
+    const date = dateOf(unix, { dateStyle: 'medium', timeStyle: 'short' });
     const names = h('span', 'lines', h('b', '', title), h('span', 'quiet wraps', about));
     return h('div', 'setting', names, h('span', 'small', date));
   });

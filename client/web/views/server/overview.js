@@ -6,7 +6,8 @@ import { explain } from '../../texts.js';
 import { menu } from '../../ui/dialogs.js';
 import { button, h, iconButton, lines, section } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
-import { list, locale, paragraph, plural, t, tIn } from '../../ui/language.js';
+import { dateOf } from '../../ui/format.js';
+import { list, paragraph, plural, t, tIn } from '../../ui/language.js';
 import { figures } from '../plays/stats.js';
 import { addMachine } from './add-machine.js';
 import { backupSection } from './backups.js';
@@ -52,7 +53,7 @@ function build(status) {
   const isComplete = !problem && reports.filter(({ disk }) => disk).length === members.length;
   const noBackup = isComplete ? t('Never') : t('Unknown');
   const lastBackup = backups[0]
-    ? new Date(backups[0].unix * 1000).toLocaleDateString(locale, { dateStyle: 'medium' })
+    ? dateOf(backups[0].unix)
     : noBackup;
 
   return [
