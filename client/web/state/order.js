@@ -8,6 +8,7 @@ import { asRow } from './catalog.js';
 import { connectedRoom } from './commands.js';
 import { isAnnouncement } from './playing.js';
 import { rpcWhenPrepared } from './preparing.js';
+import { currentForMs, startOf } from './starts.js';
 import { visit } from './visit.js';
 
 /** @import {Entry, Failure} from '../api.js' */
@@ -162,7 +163,8 @@ function ofEntries(entries, offset, total, firstMs) {
   const rows = entries.map((entry, index) => {
     const { added_by: by } = entry;
     const section = sectionOf(entry);
-    endMs += entry.length_ms;
+    const afterMs = endMs;
+    endMs += currentForMs(entry, visit.state?.spans);
     return {
       row: `${entry.entry}`,
       at: offset + index,
@@ -178,7 +180,7 @@ function ofEntries(entries, offset, total, firstMs) {
       group_title: '',
       group_title_kind: '',
       note: entry.note ?? '',
-      after_ms: endMs - entry.length_ms,
+      after_ms: afterMs,
       round: null,
       sorted: false,
       announcement: isAnnouncement(entry),
@@ -254,17 +256,12 @@ export async function restorableGroup(id) {
  * @param {Waiting} row
  */
 export function waitOf({ at, after_ms: afterMs }) {
-  if (afterMs === null) return '';
-  if (visit.live) return t('after the live sound');
-  const time = waitingTime(afterMs);
-  return time ? t('in about {{time}}', { time }) : plural(at + 1, 'after {{count}} song', 'after {{count}} songs');
+  const { hold, inMs } = startOf(afterMs, visit);
+  if (hold === 'passed-over') return '';
+  if (hold === 'live') return t('after the live sound');
+  if (hold) return plural(at + 1, 'after {{count}} song', 'after {{count}} songs');
+  return t('in about {{time}}', { time: roughly(inMs) });
 }
 
-/**
- * How long a row waits, such as "12 min". Empty while the room is paused or repeats a song.
- * @param {number} afterMs The time from the end of the current song to the row.
- */
-export function waitingTime(afterMs) {
-  if (!visit.isPlaying || visit.state?.repeat === 'one') return '';
-  return duration(Math.max(60_000, visit.leftMs + afterMs));
-}
+/** A waiting time, such as "12 min". @param {number} ms */
+export const roughly = (ms) => duration(Math.max(60_000, ms));

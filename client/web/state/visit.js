@@ -4,10 +4,11 @@ import { keep, keepInTab } from '../kept.js';
 import { Probes } from '../net/probes.js';
 import { Room } from '../net/room.js';
 import { isPhone } from '../sound/phone.js';
-import { handoverOf, positionAt, spanAt } from '../sound/timeline.js';
+import { positionAt, spanAt } from '../sound/timeline.js';
 import { t } from '../ui/language.js';
 import { changed, clock, events, nodes, player, userName } from './app.js';
 import { playingOf } from './playing.js';
+import { currentForMs } from './starts.js';
 
 /** @import {Entry, Failure} from '../api.js' */
 
@@ -147,12 +148,9 @@ class Visit {
     return span?.song && span.song.entry === this.current?.entry ? positionAt(span, player.nowNs() ?? 0) / 1e6 : 0;
   }
 
-  /** For how long the current song stays current while it plays. A crossfade makes the next one current early. */
+  /** For how long the current song stays current while it plays. */
   get leftMs() {
-    const { current, state } = this;
-    if (!current || !state) return 0;
-    const handoverNs = handoverOf(state.spans, current.entry);
-    return (handoverNs === undefined ? current.length_ms : handoverNs / 1e6) - this.positionMs;
+    return this.current ? currentForMs(this.current, this.state?.spans) - this.positionMs : 0;
   }
 
   /** The connection's problem, as a key of the `links` texts. It is empty if there is none. */

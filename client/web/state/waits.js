@@ -2,7 +2,8 @@
 
 import { plural, t } from '../ui/language.js';
 import { watch } from './app.js';
-import { findRequest, waitingTime, watchOrder } from './order.js';
+import { findRequest, roughly, watchOrder } from './order.js';
+import { startOf } from './starts.js';
 import { visit } from './visit.js';
 
 /** @import {Waiting} from './order.js' */
@@ -55,11 +56,12 @@ export function waitingListText(title, replaced) {
 
 /** @param {Waiting} row */
 export function whenItPlays(row) {
-  if (row.after_ms === null) return t('waits for its folder');
-  if (visit.live) return t('plays after the live sound');
+  const { hold, inMs } = startOf(row.after_ms, visit);
+  if (hold === 'passed-over') return t('waits for its folder');
+  if (hold === 'live') return t('plays after the live sound');
+  if (hold) return plural(row.at + 1, 'plays after {{count}} song', 'plays after {{count}} songs');
 
-  const time = waitingTime(row.after_ms);
-  if (!time) return plural(row.at + 1, 'plays after {{count}} song', 'plays after {{count}} songs');
+  const time = roughly(inMs);
   return row.at === 0 ? t('plays next, in about {{time}}', { time }) : t('plays in about {{time}}', { time });
 }
 

@@ -4,6 +4,7 @@ import { keep, recall } from '../../kept.js';
 import { roomName } from '../../phrases.js';
 import { currentPath } from '../../state/address.js';
 import { changed, changes, events, isGuest, rpc } from '../../state/app.js';
+import { startOf } from '../../state/starts.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, lines, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
@@ -56,12 +57,10 @@ export function startParty() {
 
 /** The entry that plays next, if this user has requested it and it starts soon. */
 function ownNextEntry() {
-  const { state } = visit;
   const next = visit.entries[1];
-  if (!isAtParty() || !next || visit.live || state?.repeat === 'one') return null;
-  if (visit.leftMs > NEXT_NOTICE_MS) return null;
+  if (!isAtParty() || !next || startOf(0, visit).inMs > NEXT_NOTICE_MS) return null;
 
-  const isFromList = state?.list?.entries.includes(next.entry);
+  const isFromList = visit.state?.list?.entries.includes(next.entry);
   return !isFromList && visit.room?.isYou(next.added_by) ? next : null;
 }
 

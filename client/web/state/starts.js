@@ -1,0 +1,28 @@
+// When a waiting row will play. Every display of a waiting time asks here. Pure.
+
+import { handoverOf } from '../sound/timeline.js';
+
+/** @import {Entry, Span} from '../api.js' */
+
+/**
+ * For how long an entry stays current. A planned crossfade makes the next one current early.
+ * @param {Entry} entry
+ * @param {Span[]} spans
+ */
+export function currentForMs({ entry, length_ms: lengthMs }, spans = []) {
+  const handoverNs = handoverOf(spans, entry);
+  return handoverNs === undefined ? lengthMs : handoverNs / 1e6;
+}
+
+/**
+ * The playing time until a row starts, and what keeps that time from passing.
+ * @param {number | null} afterMs The row's `after_ms`: from the start of the next song, less the fades in between.
+ * @param {typeof import('./visit.js').visit} visit
+ * @returns {{hold: 'passed-over' | 'live' | 'repeat' | 'pause' | null, inMs: number}}
+ */
+export function startOf(afterMs, { leftMs, live, state, isPlaying }) {
+  if (afterMs === null) return { hold: 'passed-over', inMs: Infinity };
+  if (live) return { hold: 'live', inMs: Infinity };
+  if (state?.repeat === 'one') return { hold: 'repeat', inMs: Infinity };
+  return { hold: isPlaying ? null : 'pause', inMs: leftMs + afterMs };
+}
