@@ -140,7 +140,7 @@ class LocalDeck {
    */
   start(queue, { fromMs, isPaused = false } = {}) {
     sound.stop();
-    if (sound.isInterrupted) sound.mute(false);
+    if (sound.isInterrupted) sound.setMute(null);
 
     decks.local = this;
     this.queue = queue;

@@ -41,9 +41,7 @@ export async function pauseForMe() {
   } else if (action === 'mute') {
     muteControlled(true);
   } else if (visit.isJam || (visit.isPlaying && !(await control('pause')))) {
-    sound.mute(true);
-    // The page then offers to turn the sound back on.
-    sound.isInterrupted = true;
+    sound.setMute('pause');
   }
 
   // While the element plays, the system ignores `playbackState`, and its button sends another pause.
@@ -53,7 +51,7 @@ export async function pauseForMe() {
 function resume() {
   const isRemote = !!remoteAction();
   const isMutedJam = !isRemote && visit.isJam && sound.isMuted;
-  if (!isRemote) sound.mute(false);
+  if (!isRemote) sound.setMute(null);
   else if (areControlledMuted()) muteControlled(false);
 
   if (deck().isPlaying) return;

@@ -20,28 +20,42 @@ const { connection } = /** @type {{connection?: EventTarget & {saveData?: boolea
  */
 const parseQuality = (name) => (name === 'saver' || name === 'highest' ? name : 'automatic');
 
+/**
+ * What has muted this device. A `pause` is that of a headset or the sleep timer, and the `system` interrupts the sound,
+ * as for a call.
+ * @typedef {'user' | 'pause' | 'system' | null} MutedBy
+ */
+
 class Sound {
   trimMs = Number(recall('trim') ?? (isAppleWebKit() ? WEBKIT_TRIM_MS : 0)) || 0;
   volume = Number(recall('volume') ?? 100);
   channel = recall('channel') ?? 'stereo';
   quality = parseQuality(recall('quality'));
-  isMuted = false;
-  /** An interruption has muted this device, so its end unmutes it. */
-  isInterrupted = false;
+  /** @type {MutedBy} */
+  #mutedBy = null;
   /** Only accounts have one. @type {import('../sound/speaker.js').Speaker | null} */
   speaker = null;
 
   constructor() {
     onInterruption((isInterrupted) => {
       // A remote plays its element only for the lock screen.
-      if (player.state !== 'remote') this.#interrupt(isInterrupted);
+      if (player.state !== 'remote') this.#muteUnlessUserHas(isInterrupted ? 'system' : null);
     });
 
     player.setChannel(this.channel);
     player.setTrim(this.trimMs);
-    this.setLevel(this.volume, recall('muted') === 'yes');
+    this.setLevel(this.volume, recall('muted') === 'yes' ? 'user' : null);
     this.#applyQuality();
     connection?.addEventListener('change', () => this.#applyQuality());
+  }
+
+  get isMuted() {
+    return this.#mutedBy !== null;
+  }
+
+  /** Whether the page offers to turn the sound back on. */
+  get isInterrupted() {
+    return this.isMuted && this.#mutedBy !== 'user';
   }
 
   /** The automatic quality follows the browser's data saver. */
@@ -69,7 +83,7 @@ class Sound {
     } else {
       player.listen();
     }
-    this.#interrupt(false);
+    this.#muteUnlessUserHas(null);
   }
 
   /** Makes sure that a lone listener who presses play hears the music on some device. Call it inside a tap. */
@@ -84,27 +98,28 @@ class Sound {
   }
 
   /**
-   * @param {boolean} isMuted
+   * @param {MutedBy} mutedBy Null unmutes.
    * @param {number} volume In percent.
    */
-  mute(isMuted, volume = this.volume) {
+  setMute(mutedBy, volume = this.volume) {
+    const isMuted = mutedBy !== null;
     if (!isMuted && player.state !== 'remote') player.listen();
     if (isMuted !== this.isMuted || volume !== this.volume) this.speaker?.setVolume(this.speaker.id, volume, isMuted);
-    this.setLevel(volume, isMuted);
+    this.setLevel(volume, mutedBy);
   }
 
   /**
    * @param {number} volume
-   * @param {boolean} isMuted
+   * @param {MutedBy} mutedBy
    */
-  setLevel(volume, isMuted) {
+  setLevel(volume, mutedBy) {
     this.volume = volume;
-    this.isMuted = isMuted;
-    this.isInterrupted = false;
+    this.#mutedBy = mutedBy;
     keep('volume', volume);
-    keep('muted', isMuted ? 'yes' : '');
+    // The next page would not learn of an interruption's end.
+    keep('muted', this.isMuted && mutedBy !== 'system' ? 'yes' : '');
     // Loudness sounds linear when the gain is cubic.
-    player.setVolume(isMuted ? 0 : (volume / 100) ** 3);
+    player.setVolume(this.isMuted ? 0 : (volume / 100) ** 3);
     changed();
   }
 
@@ -135,16 +150,9 @@ class Sound {
     changed();
   }
 
-  /**
-   * A device that was muted before an interruption stays muted after it.
-   * @param {boolean} isInterrupted
-   */
-  #interrupt(isInterrupted) {
-    if (this.isMuted && !this.isInterrupted) return;
-    this.mute(isInterrupted);
-    this.isInterrupted = isInterrupted;
-    // Only a mute that the user chose outlasts the page.
-    keep('muted', '');
+  /** @param {MutedBy} mutedBy */
+  #muteUnlessUserHas(mutedBy) {
+    if (this.#mutedBy !== 'user') this.setMute(mutedBy);
   }
 }
 

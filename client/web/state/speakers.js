@@ -14,7 +14,7 @@ export function startSpeaker() {
 
   const speaker = new Speaker(nodes, player, {
     onChange: changed,
-    onVolume: (percent, isMuted) => sound.setLevel(percent, isMuted),
+    onVolume: (percent, isMuted) => sound.setLevel(percent, isMuted ? 'user' : null),
     onRoom: (code) => visit.open(code),
     onFailure: (failure) => toast(explain(failure)),
     onTakeover: noteTakeover,

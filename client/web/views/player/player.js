@@ -203,7 +203,7 @@ function volumeSlider() {
   slider.oninput = () => {
     const device = controlledDevice();
     if (device) sound.speaker?.setVolume(device.id, slider.valueAsNumber, false);
-    else sound.mute(false, slider.valueAsNumber);
+    else sound.setMute(null, slider.valueAsNumber);
   };
 
   watch(undefined, () => {
@@ -218,7 +218,7 @@ function muteButton() {
   const isMuted = () => level().muted;
   const toggleMute = () => {
     if (controlledDevice()) attempt(async () => (await import('../../state/remote.js')).muteControlled(!isMuted()));
-    else sound.mute(!sound.isMuted);
+    else sound.setMute(sound.isMuted ? null : 'user');
   };
   return live(undefined, isMuted, () =>
     iconButton(isMuted() ? 'muted' : 'sound', t('Mute'), toggleMute, { id: 'mute', ariaPressed: `${isMuted()}` }),
