@@ -11,7 +11,7 @@
 //! ```
 //!
 //! Every line keeps its number, so a line of a bundle is easy to find in its source. Indentation
-//! and comments are removed, even inside a string.
+//! and comments are removed. Strings are recognised only within a line, so keep each on one line.
 
 /// The function's parameter: the `Loader` of `client/web/loader.js`.
 pub const LOADER: &str = "$loader";
@@ -134,7 +134,9 @@ pub fn without_comments(script: &str) -> String {
     for line in script.lines() {
         let is_line_comment = !is_in_block && line.trim_start().starts_with("//");
         let mut rest = if is_line_comment { "" } else { line };
-        while let Some((before, after)) = rest.split_once(if is_in_block { "*/" } else { "/**" }) {
+        while let Some((before, after)) =
+            if is_in_block { rest.split_once("*/") } else { split_at_jsdoc(rest) }
+        {
             if !is_in_block {
                 code.push_str(before);
             }
@@ -147,6 +149,24 @@ pub fn without_comments(script: &str) -> String {
         code.push('\n');
     }
     code
+}
+
+/// Splits a line of code at its first `/**` outside a string.
+fn split_at_jsdoc(line: &str) -> Option<(&str, &str)> {
+    let mut quote = None;
+    let mut chars = line.char_indices();
+    while let Some((at, char)) = chars.next() {
+        match char {
+            '\\' => _ = chars.next(),
+            '\'' | '"' | '`' if quote.is_none() => quote = Some(char),
+            _ if quote == Some(char) => quote = None,
+            '/' if quote.is_none() && line[at..].starts_with("/**") => {
+                return Some((&line[..at], &line[at + 3..]));
+            }
+            _ => {}
+        }
+    }
+    None
 }
 
 #[cfg(test)]
@@ -185,6 +205,13 @@ async function e() { return $loader.urlOf('ui/list.js'); }
         assert_eq!(module.imports, ["a.js", "ui/c.js"]);
         assert_eq!(module.lazy_imports, ["ui/lazy.js"]);
         assert_eq!(module.exports, ["c", "d", "e", "b"]);
+    }
+
+    #[test]
+    fn a_comment_does_not_start_inside_a_string() {
+        let code = r#"f('music/**', "it's /**", `\`/** é */`, "#;
+        let source = format!("{code}/** @type {{'a'}} */ b);\nnext();\n");
+        assert_eq!(without_comments(&source), format!("{code} b);\nnext();\n"));
     }
 
     #[test]
