@@ -9,8 +9,7 @@ import { COMMA, plural, t } from '../ui/language.js';
 const oneLine = (text) => text.replace(/\p{Cc}/gu, ' ');
 
 /** @param {Recap} recap */
-export const recapDate = (recap) =>
-  dateOf(recap.called_unix, { dateStyle: 'long' });
+export const recapDate = (recap) => dateOf(recap.called_unix, { dateStyle: 'long' });
 
 /**
  * A recap as plain text.

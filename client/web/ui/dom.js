@@ -48,7 +48,7 @@ export function write(element, text) {
 /**
  * Fills `parent` with the result of `build`, now and whenever the result of `key` changes. Returns `parent`.
  * @param {AbortSignal | undefined} signal Stops the updates. Without it, they last as long as the page.
- * @param {() => unknown} key Its results are compared as JSON.
+ * @param {() => unknown} key Must read all the state that `build` reads. Compared as JSON.
  * @param {() => Child | Child[]} build
  * @param {HTMLElement} parent
  */

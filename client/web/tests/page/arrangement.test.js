@@ -2,13 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  activeFilters,
-  arrangePlaylists,
-  fromQuery,
-  toPlacement,
-  toQuery,
-} from '../../views/library/arrangement.js';
+import { activeFilters, arrangePlaylists, fromQuery, toPlacement, toQuery } from '../../views/library/arrangement.js';
 
 const parse = (query, remembered) => fromQuery(new URLSearchParams(query), ['', 'name', 'songs', 'rating'], remembered);
 

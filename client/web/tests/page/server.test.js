@@ -3,14 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import {
-  lastBackups,
-  overdueBackups,
-  quote,
-  secondFolderProblem,
-  size,
-  withFolder,
-} from '../../state/server.js';
+import { lastBackups, overdueBackups, quote, secondFolderProblem, size, withFolder } from '../../state/server.js';
 
 test('a size never has four digits before its unit', () => {
   assert.deepEqual([0, 999_900, 999_990, 1.25e10, 4e12].map(size), ['0 kB', '999.9 kB', '1 MB', '12.5 GB', '4 TB']);

@@ -34,7 +34,7 @@ export async function panelView({ signal }) {
   const wishes = h('span', 'contents');
   if (!isGuest()) followWishes(signal, wishes);
 
-  const key = () => [visit.isJam, visit.room?.you, visit.state?.requests_closed];
+  const key = () => [visit.isJam, visit.room?.you, visit.state?.requests_closed, isGuest()];
   const controls = live(signal, key, () => visit.isJam && controlTiles(wishes), h('div', 'party-controls'));
   return h(
     'div',

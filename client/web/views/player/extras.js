@@ -7,6 +7,7 @@ import { currentEpisode, currentLyrics } from '../../state/current.js';
 import { deck, queuePath } from '../../state/deck.js';
 import { liveAdvice } from '../../state/live.js';
 import { upgradeAdvice } from '../../state/upgrade-advice.js';
+import { visit } from '../../state/visit.js';
 import { waveformPeaks } from '../../state/waveform.js';
 import { dotted, fill, h, iconButton, link, live } from '../../ui/dom.js';
 import { t } from '../../ui/language.js';
@@ -30,7 +31,7 @@ export function startExtras() {
   liveAdvice.text = upgradeAdvice;
   waveforms.peaksOf = waveformPeaks(nodes, changed);
   startCaptions();
-  live(undefined, () => [deck().song?.id, offline.isOn], actions, slots.extras);
+  live(undefined, () => [deck().song?.id, offline.isOn, isGuest()], actions, slots.extras);
   slots.timing.append(speedButton(), sleepButton());
   followCredits();
 
@@ -87,7 +88,7 @@ function sidePanel(signal) {
     if (episode) return !!(episode.notes || episode.chapters.length);
     return !!currentLyrics().value?.lines.length;
   };
-  const key = () => [deck().key, hasText(), !currentEpisode().value, deck().may('seek')];
+  const key = () => [deck().key, hasText(), !currentEpisode().value, deck().may('seek'), visit.code];
   const queue = later(() => queueContent(signal));
   return [
     liveScope(signal, key, (signal) => hasText() && lyricsOrNotes(signal), h('div', 'words')),

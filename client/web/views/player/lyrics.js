@@ -2,6 +2,7 @@
 
 import { currentEpisode, currentLyrics } from '../../state/current.js';
 import { deck, queuePath } from '../../state/deck.js';
+import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
 import { cover } from '../../ui/cover.js';
 import { h, lines, link } from '../../ui/dom.js';
@@ -22,7 +23,7 @@ export function lyricsView({ signal }) {
   const root = h('div', 'stage');
   const key = () => {
     const { key, value, failure } = currentLyrics();
-    return [key, !value, !failure, !currentEpisode().value, deck().may('seek')];
+    return [key, !value, !failure, !currentEpisode().value, deck().may('seek'), visit.code];
   };
 
   const build = (/** @type {AbortSignal} */ signal) => {

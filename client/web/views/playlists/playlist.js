@@ -2,6 +2,7 @@
 
 import { reload } from '../../state/address.js';
 import { changed, events, isGuest, offline, rpc } from '../../state/app.js';
+import { visit } from '../../state/visit.js';
 import { confirm } from '../../ui/dialogs.js';
 import { h, iconButton, link, live } from '../../ui/dom.js';
 import { grip } from '../../ui/drag.js';
@@ -81,13 +82,9 @@ export async function playlistView(context) {
   };
 
   follow(signal, id, refresh, hasOtherSongs);
+  const key = () => [playlist, visit.isJam, visit.room?.you, visit.state?.requests_closed, isGuest()];
   const buildHead = () => head(playlist, list);
-  return h(
-    'div',
-    'view',
-    live(signal, () => playlist, buildHead),
-    list.element,
-  );
+  return h('div', 'view', live(signal, key, buildHead), list.element);
 }
 
 /**

@@ -13,8 +13,8 @@ import { cover } from '../../ui/cover.js';
 import { episodeTitle } from '../../ui/default-names.js';
 import { menu } from '../../ui/dialogs.js';
 import { button, fill, h, iconButton, lines, link, live } from '../../ui/dom.js';
-import { icon } from '../../ui/icons.js';
 import { dateOf } from '../../ui/format.js';
+import { icon } from '../../ui/icons.js';
 import { t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
@@ -33,8 +33,7 @@ import { remaining } from './started.js';
 const showPath = ({ song }) => pathOf({ type: 'podcasts', id: song.album_id ?? '' });
 
 /** @param {Episode} episode */
-const published = ({ published_unix: unix }) =>
-  unix > 0 && dateOf(unix);
+const published = ({ published_unix: unix }) => unix > 0 && dateOf(unix);
 
 /** @typedef {'play' | 'resume' | 'pause' | 'add'} Action */
 

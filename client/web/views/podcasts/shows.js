@@ -1,8 +1,9 @@
 // The user's podcasts and audiobooks, and the page of one of them.
 
 import { reload } from '../../state/address.js';
-import { events, rpc } from '../../state/app.js';
+import { events, isGuest, rpc } from '../../state/app.js';
 import { loadEpisode } from '../../state/current.js';
+import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { showTitle } from '../../ui/default-names.js';
 import { dialog } from '../../ui/dialogs.js';
@@ -94,6 +95,7 @@ async function overview(signal, shows, episodes) {
   }
 
   const started = await withPositions(signal, async () => (await listEpisodes('started', STARTED_SHOWN)).episodes);
+  const key = () => [started(), visit.isJam, visit.room?.you, isGuest()];
   const resume = () => {
     const rows = started().map((episode) => episodeRow(episode, true));
     return rows.length > 0 && section(t('Continue listening'), null, h('ul', { id: 'started' }, rows));
@@ -102,7 +104,7 @@ async function overview(signal, shows, episodes) {
     'div',
     'view',
     head,
-    live(signal, started, resume),
+    live(signal, key, resume),
     section(t('Podcasts and audiobooks'), null, h('ul', 'cards', shows.map(showCard))),
     section(t('Episodes'), null, episodes),
   );

@@ -34,19 +34,20 @@ export async function playedView({ signal }) {
   await load();
 
   const count = () => list.children.length;
-  const hasRecap = () => !!visit.state?.recap_unix;
+  const headKey = () => [count(), isGuest()];
+  const recapRoom = () => !!visit.state?.recap_unix && visit.code;
   const recap = () =>
-    hasRecap() && h('div', 'actions', link(`/recap/${visit.code}`, 'button', icon('moon'), t('Recap')));
+    recapRoom() && h('div', 'actions', link(`/recap/${visit.code}`, 'button', icon('moon'), t('Recap')));
   return h(
     'div',
     'view',
     h('h1', 'unseen', t('Played')),
     roomTabs('/played'),
-    live(signal, hasRecap, recap),
+    live(signal, recapRoom, recap),
     h(
       'section',
       '',
-      live(signal, count, () => head(count())),
+      live(signal, headKey, () => head(count())),
       list,
     ),
   );

@@ -48,7 +48,7 @@ export async function queue(signal) {
 
   const head = live(
     signal,
-    () => [upcomingCount(), visit.room?.you, isClosed()],
+    () => [upcomingCount(), visit.room?.you, isGuest(), isClosed()],
     () => [
       h('h2', '', t('Up next'), ' ', upcomingCount() > 0 && h('span', 'quiet small', number(upcomingCount()))),
       visit.may('add') &&
@@ -81,7 +81,7 @@ export async function queue(signal) {
       '',
       head,
       list.element,
-      live(signal, () => [visit.state?.live, visit.room?.you], interruptedStation),
+      live(signal, () => [visit.playing.interruptedStation, visit.room?.you], interruptedStation),
       live(
         signal,
         () => [library(), visit.room?.you, order().isWhole, order().radio, isClosed()],

@@ -1,7 +1,7 @@
 // A room's name and rules, and the buttons that leave or close it.
 
 import { go, reload } from '../../state/address.js';
-import { hasAccount, nodes, rpc } from '../../state/app.js';
+import { hasAccount, isGuest, nodes, rpc } from '../../state/app.js';
 import { command } from '../../state/commands.js';
 import { namesOf, offerNextParty, scheduleOfRoom, speakersOfRoom } from '../../state/next-party.js';
 import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
@@ -40,7 +40,8 @@ export async function settingsView({ signal }) {
   const latestLibrary = watchRoomLibrary(signal, () => visit.code, initialLibrary);
   const crossfade = crossfadeSetting(signal);
 
-  const key = () => [visit.state?.name, visit.state?.settings, visit.room?.you, visit.isJam, latestLibrary()];
+  const room = () => [visit.code, visit.state?.name, visit.state?.settings, visit.isJam];
+  const key = () => [room(), visit.room?.you, isGuest(), latestLibrary()];
   const build = () => {
     const library = latestLibrary() ?? initialLibrary;
     const isOwner = visit.may('manage');

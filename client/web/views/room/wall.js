@@ -47,6 +47,7 @@ export async function wallView({ signal, id }) {
   const root = h('div', { id: 'wall', className: 'bare' });
   if (signal.aborted) return root;
   waveforms.peaksOf = waveformPeaks(nodes, changed);
+  const endKey = () => isOver() && visit.code;
   const coverKey = () => [currentRow().id, visit.live?.stream];
   fill(
     root,
@@ -55,7 +56,7 @@ export async function wallView({ signal, id }) {
     currentSong(signal),
     upNext(signal),
     ...guestLink(signal, secret),
-    live(signal, isOver, () => isOver() && wallRecap(addressKey() ?? wallKey()), h('div', { id: 'wall-end' })),
+    live(signal, endKey, () => isOver() && wallRecap(addressKey() ?? wallKey()), h('div', { id: 'wall-end' })),
     ownerMessage(signal),
     wallNews(signal),
     stayAwake(signal),

@@ -5,8 +5,8 @@ import { lastBackups, overdueBackups, size } from '../../state/server.js';
 import { explain } from '../../texts.js';
 import { menu } from '../../ui/dialogs.js';
 import { button, h, iconButton, lines, section } from '../../ui/dom.js';
-import { icon } from '../../ui/icons.js';
 import { dateOf } from '../../ui/format.js';
+import { icon } from '../../ui/icons.js';
 import { list, paragraph, plural, t, tIn } from '../../ui/language.js';
 import { figures } from '../plays/stats.js';
 import { addMachine } from './add-machine.js';
@@ -52,9 +52,7 @@ function build(status) {
   const backups = lastBackups(reports, installation);
   const isComplete = !problem && reports.filter(({ disk }) => disk).length === members.length;
   const noBackup = isComplete ? t('Never') : t('Unknown');
-  const lastBackup = backups[0]
-    ? dateOf(backups[0].unix)
-    : noBackup;
+  const lastBackup = backups[0] ? dateOf(backups[0].unix) : noBackup;
 
   return [
     faultTolerance(status),

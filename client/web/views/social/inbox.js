@@ -1,7 +1,7 @@
 // The inbox: invitations, other people's edits of playlists, and new songs of followed artists.
 
 import { go } from '../../state/address.js';
-import { events, hasAccount, rpc, watch } from '../../state/app.js';
+import { events, hasAccount, isGuest, rpc, watch } from '../../state/app.js';
 import { cover } from '../../ui/cover.js';
 import { artistOf } from '../../ui/default-names.js';
 import { avatar, button, h, heading, iconButton, lines, link, live } from '../../ui/dom.js';
@@ -43,6 +43,7 @@ export async function inboxView({ signal }) {
 
   const items = () => (inbox.page?.items ?? []).map((item) => ({ ...item, unread: newIds.has(item.id) }));
   const about = t('New songs of artists that you follow, invitations, and edits of shared playlists show up here.');
+  const key = () => [items(), isGuest()];
   const build = () => {
     const rows = items().map(inboxRow);
     return rows.length > 0 ? h('ul', { id: 'inbox' }, rows) : empty('bell', t('Nothing new'), about);
@@ -51,7 +52,7 @@ export async function inboxView({ signal }) {
     'div',
     'view narrow',
     heading(t('Inbox'), link('/people', 'button', icon('people'), t('Find people'))),
-    live(signal, items, build),
+    live(signal, key, build),
   );
 }
 

@@ -52,7 +52,7 @@ export function openDevices() {
 export function speakerList(signal) {
   if (!visit.room) attempt(() => sound.speaker?.refresh());
 
-  const key = () => [soundsHere(), sound.isMuted, otherDevices(), houseSpeakers(), visit.code];
+  const key = () => [soundsHere(), sound.isMuted, !sound.elsewhere, otherDevices(), houseSpeakers(), visit.code];
   const rows = () => [thisDevice(), ...otherDevices().map(otherDevice), ...houseSpeakers().map(houseDevice)];
   return [live(signal, key, rows, h('ul', { id: 'speakers' })), networkSpeakers(signal)];
 }
