@@ -5,8 +5,9 @@
   const { folder, languages } = /** @type {HTMLScriptElement} */ (document.currentScript).dataset;
   const offered = ['en', ...(languages ? languages.split(' ') : [])];
   const wanted = [readOverride(), ...navigator.languages].flatMap(parseTag);
-  const offers = wanted.filter(isOwnChoice).map((locale) => findOffer(locale, offered));
-  const tag = offers.find(Boolean) ?? 'en';
+  // Browsers add `zh` after `zh-TW`. That is no request for the language's default script.
+  const chosen = wanted.filter(({ baseName }, at) => !wanted.slice(0, at).some((it) => it.language === baseName));
+  const tag = chosen.map((locale) => findOffer(locale, offered)).find(Boolean) ?? 'en';
 
   /** @type {import('./ui/language.js').Language} */
   const language = { offered, tag, locale: withRegion('en'), texts: {}, idOf: textId };
@@ -16,16 +17,6 @@
   const [own] = parseTag(navigator.languages[0]);
   if (tag !== 'en') loadTexts(language, `${folder}${tag}.js`);
   else if (own && !findOffer(own, offered)) language.dateLocale = own.baseName;
-}
-
-/**
- * Browsers add `zh` after `zh-TW`. That is no request for the language's default script.
- * @param {Intl.Locale} locale
- * @param {number} index
- * @param {Intl.Locale[]} wanted
- */
-function isOwnChoice({ baseName }, index, wanted) {
-  return !wanted.slice(0, index).some(({ language }) => language === baseName);
 }
 
 /** The choice of views/language-picker.js. */

@@ -33,9 +33,6 @@ export const interruptedNs = (spans, fromNs, untilNs) =>
     .filter((span) => span.interrupted)
     .reduce((sum, span) => sum + Math.max(0, Math.min(endOf(span), untilNs) - Math.max(span.from_ns, fromNs)), 0);
 
-/** The position at which an entry stops being current, if it crossfades. @param {Span[]} spans @param {number} entry */
-export const handoverOf = (spans, entry) => spans.find((span) => span.tail?.song.entry === entry)?.tail?.position_ns;
-
 /** Whether a span ends because its song does, and not by a command. @param {Span} span */
 export const playsToEnd = (span) => !!span.song && positionAt(span, endOf(span)) >= lengthOf(span.song) - ROUNDING_NS;
 

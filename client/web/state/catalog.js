@@ -4,7 +4,7 @@ import { batched, events, isGuest, rpc } from './app.js';
 import { visit } from './visit.js';
 
 /** @import {Exact, Request} from '../calls.js' */
-/** @import {Row, Source} from '../types.js' */
+/** @import {Row} from '../types.js' */
 
 /**
  * @template {'Get' | 'List' | 'Search'} Name
@@ -20,12 +20,6 @@ export function catalog(method, request) {
   const fields = request;
   return rpc(name, { room: isGuest() ? visit.code : '', ...fields });
 }
-
-/**
- * @param {Request<'Catalog/List'>} request
- * @returns {Source<Row>}
- */
-export const listing = (request) => (offset, limit) => catalog('List', { ...request, offset, limit });
 
 /**
  * A queue entry or an upload as a row.

@@ -7,6 +7,7 @@ import { decks } from './deck.js';
 import { pauseForMe } from './lock-screen.js';
 import { remoteAction } from './remote.js';
 import { sound } from './sound.js';
+import { currentForMs } from './starts.js';
 import { visit } from './visit.js';
 
 /** A room's pause takes a moment, and has to arrive before the next song. */
@@ -58,7 +59,7 @@ function leftMs() {
 
   // In a crossfade, the next song is current before the awaited one has ended.
   if (fadeLeftMs(awaitedEntry) === null) awaitedEntry = entry.entry;
-  return (fadeLeftMs(awaitedEntry) ?? visit.leftMs) - BEFORE_END_MS;
+  return (fadeLeftMs(awaitedEntry) ?? currentForMs(entry, visit.state?.spans) - visit.positionMs) - BEFORE_END_MS;
 }
 
 /**

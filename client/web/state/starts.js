@@ -1,7 +1,5 @@
 // When a waiting row will play. Every display of a waiting time asks here. Pure.
 
-import { handoverOf } from '../sound/timeline.js';
-
 /** @import {Entry, Span} from '../api.js' */
 
 /**
@@ -10,7 +8,7 @@ import { handoverOf } from '../sound/timeline.js';
  * @param {Span[]} spans
  */
 export function currentForMs({ entry, length_ms: lengthMs }, spans = []) {
-  const handoverNs = handoverOf(spans, entry);
+  const handoverNs = spans.find((span) => span.tail?.song.entry === entry)?.tail?.position_ns;
   return handoverNs === undefined ? lengthMs : handoverNs / 1e6;
 }
 
@@ -20,9 +18,11 @@ export function currentForMs({ entry, length_ms: lengthMs }, spans = []) {
  * @param {typeof import('./visit.js').visit} visit
  * @returns {{hold: 'passed-over' | 'live' | 'repeat' | 'pause' | null, inMs: number}}
  */
-export function startOf(afterMs, { leftMs, live, state, isPlaying }) {
+export function startOf(afterMs, { current, positionMs, live, state, isPlaying }) {
   if (afterMs === null) return { hold: 'passed-over', inMs: Infinity };
   if (live) return { hold: 'live', inMs: Infinity };
   if (state?.repeat === 'one') return { hold: 'repeat', inMs: Infinity };
+
+  const leftMs = current ? currentForMs(current, state?.spans) - positionMs : 0;
   return { hold: isPlaying ? null : 'pause', inMs: leftMs + afterMs };
 }

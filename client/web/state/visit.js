@@ -8,7 +8,6 @@ import { positionAt, spanAt } from '../sound/timeline.js';
 import { t } from '../ui/language.js';
 import { changed, clock, events, nodes, player, userName } from './app.js';
 import { playingOf } from './playing.js';
-import { currentForMs } from './starts.js';
 
 /** @import {Entry, Failure} from '../api.js' */
 
@@ -146,11 +145,6 @@ class Visit {
   get positionMs() {
     const span = this.#span;
     return span?.song && span.song.entry === this.current?.entry ? positionAt(span, player.nowNs() ?? 0) / 1e6 : 0;
-  }
-
-  /** For how long the current song stays current while it plays. */
-  get leftMs() {
-    return this.current ? currentForMs(this.current, this.state?.spans) - this.positionMs : 0;
   }
 
   /** The connection's problem, as a key of the `links` texts. It is empty if there is none. */

@@ -24,11 +24,5 @@ export const dateOf = (unix, format = { dateStyle: 'medium' }) =>
 /** @param {number} unix */
 export const dateTime = (unix) => dateOf(unix, { month: 'short', day: 'numeric', hour: 'numeric', minute: '2-digit' });
 
-/**
- * Capitalizes the first letter. It is not for translated texts.
- * @param {string} text
- */
-export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
-
 /** The labels of a room's roles, from the lowest role to the highest. @type {Record<string, string>} */
 export const ROLES = { listener: t('Listener'), guest: t('Guest'), dj: t('DJ'), owner: t('Owner') };

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Mixer } from '../../sound/mixer.js';
-import { handoverOf } from '../../sound/timeline.js';
+import { currentForMs } from '../../state/starts.js';
 import { mixOf, openPage, song } from './crossfade-stage.js';
 import { pass, signal, world, worst } from './live-stage.js';
 
@@ -224,9 +224,10 @@ test('long before a fade, the page has the tail, the start of the fade, and the 
 
 test('a song stays current until its handover', () => {
   const { spans, gapless, first, second } = room();
-  assert.equal(handoverOf(spans, first.song.entry), ns(53.5));
-  assert.equal(handoverOf(spans, second.song.entry), undefined);
-  assert.equal(handoverOf(gapless, first.song.entry), undefined);
+  const entryOf = ({ song }) => ({ entry: song.entry, length_ms: 60_000 });
+  assert.equal(currentForMs(entryOf(first), spans), 53_500);
+  assert.equal(currentForMs(entryOf(second), spans), 60_000);
+  assert.equal(currentForMs(entryOf(first), gapless), 60_000);
 });
 
 test('the tail takes a song over in phase while the playhead is being steered', () => {

@@ -2,17 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { currentForMs, startOf } from '../../state/starts.js';
+import { startOf } from '../../state/starts.js';
 
-const PLAYING = { leftMs: 20_000, live: null, state: { repeat: 'off' }, isPlaying: true };
+/** The first entry starts to fade out at 54 s. */
+const spans = [{ song: { entry: 1 } }, { song: { entry: 2 }, tail: { song: { entry: 1 }, position_ns: 54e9 } }];
+const current = { entry: 1, length_ms: 60_000 };
+const PLAYING = { current, positionMs: 34_000, live: null, state: { repeat: 'off', spans }, isPlaying: true };
 
-test('a planned fade shortens only the entry that fades out', () => {
-  const spans = [{ song: { entry: 1 } }, { song: { entry: 2 }, tail: { song: { entry: 1 }, position_ns: 54e9 } }];
-  assert.equal(currentForMs({ entry: 1, length_ms: 60_000 }, spans), 54_000);
-  assert.equal(currentForMs({ entry: 2, length_ms: 60_000 }, spans), 60_000);
-});
-
-test('a row starts after the rest of the current song and the rows before it, also after a pause', () => {
+test('a row starts after the current song’s handover and the rows before it, also after a pause', () => {
   assert.deepEqual(startOf(100_000, PLAYING), { hold: null, inMs: 120_000 });
   assert.deepEqual(startOf(0, { ...PLAYING, isPlaying: false }), { hold: 'pause', inMs: 20_000 });
 });

@@ -5,7 +5,6 @@ import { nodes } from '../../state/app.js';
 import { HOME, visitProvider } from '../../state/logins.js';
 import { confirm } from '../../ui/dialogs.js';
 import { button, h } from '../../ui/dom.js';
-import { capital } from '../../ui/format.js';
 import { ask, passwordField, setting } from '../../ui/forms.js';
 import { t, tIn } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
@@ -14,6 +13,8 @@ import { DEFAULT_PROVIDER, providerName } from './provider-name.js';
 /** @import {LoginMethods} from '../../calls.js' */
 
 const PATH = '/web/session/methods';
+
+const capitalize = (/** @type {string} */ text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 export async function loginMethods() {
   const methods = await nodes.post(PATH, { action: 'show' }, HOME);
@@ -37,7 +38,7 @@ export async function loginMethods() {
     provider &&
       !isLinked &&
       row(
-        provider.name === DEFAULT_PROVIDER ? t('Single sign-on') : capital(provider.name),
+        provider.name === DEFAULT_PROVIDER ? t('Single sign-on') : capitalize(provider.name),
         tIn('verb', 'Link'),
         'link-provider',
         linkProvider,

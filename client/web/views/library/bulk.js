@@ -2,7 +2,7 @@
 
 import { add } from '../../state/adding.js';
 import { rpc } from '../../state/app.js';
-import { resolve } from '../../state/catalog.js';
+import { catalog, resolve } from '../../state/catalog.js';
 import { TITLES } from '../../state/list-titles.js';
 import { sound } from '../../state/sound.js';
 import { plural, t } from '../../ui/language.js';
@@ -16,6 +16,12 @@ export const SONGS_MAX = 1_000;
 export const PAGE_ROWS = 500;
 /** A title may have 300 bytes, and a character takes up to four. */
 const TITLE_CHARS_MAX = 75;
+
+/**
+ * @param {import('../../calls.js').Request<'Catalog/List'>} request
+ * @returns {Source<Row>}
+ */
+export const listing = (request) => (offset, limit) => catalog('List', { ...request, offset, limit });
 
 /**
  * Loads whole pages until the source ends or `wanted` rows are covered.

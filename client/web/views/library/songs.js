@@ -1,14 +1,14 @@
 // The songs on the page of an album, an artist or a genre.
 
 import { isGuest, rpc } from '../../state/app.js';
-import { catalog, listing } from '../../state/catalog.js';
+import { catalog } from '../../state/catalog.js';
 import { TITLES } from '../../state/list-titles.js';
 import { visit } from '../../state/visit.js';
 import { button, h, section } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { t, tIn } from '../../ui/language.js';
 import { ArrangedList } from './arranged-list.js';
-import { loadRows } from './bulk.js';
+import { listing, loadRows } from './bulk.js';
 import { cells } from './columns.js';
 import { songRow } from './rows.js';
 

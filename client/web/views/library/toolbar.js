@@ -1,7 +1,7 @@
 // The controls above a list: filters, the order, the layout, a letter index and column heads.
 
 import { changes, isGuest } from '../../state/app.js';
-import { catalog, listing } from '../../state/catalog.js';
+import { catalog } from '../../state/catalog.js';
 import { button, fill, h, iconButton, write } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { ask, select, setting } from '../../ui/forms.js';
@@ -11,7 +11,7 @@ import { attempt } from '../../ui/overlays.js';
 import { saveAsSmartPlaylist } from '../playlists/rule-editor.js';
 import { hasRulesFor } from '../playlists/rules.js';
 import { activeFilters, countFilters, isDescending, NO_FILTERS, ORDERS, ratingLabel, YEAR_MAX } from './arrangement.js';
-import { loadRows } from './bulk.js';
+import { listing, loadRows } from './bulk.js';
 import { columnHeads } from './columns.js';
 import { focusRow } from './positions.js';
 
