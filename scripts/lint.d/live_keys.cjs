@@ -9,7 +9,6 @@ const ts = require('typescript');
 const SHARED = /^(?:visit\.(?:(?:state|room)\.)?|(?:sound|nodes|offline|player)\.)\w+(?:\('\w+'\))?/;
 /** These follow from `visit.room.you`. */
 const RIGHTS = /^visit\.(may\b|isDj|room\.isYou)/;
-const LIVE = /^live(Scope)?$/;
 /** The array methods that call their argument at once. Any other function that is passed on counts as a handler. */
 const ITERATION = /\.(map|flatMap|filter|find|some|every)$/;
 
@@ -85,7 +84,7 @@ const isInKey = (name, keyNames) =>
 /** @param {ts.Node} node */
 function check(node) {
   ts.forEachChild(node, check);
-  if (!ts.isCallExpression(node) || !LIVE.test(node.expression.getText())) return;
+  if (!ts.isCallExpression(node) || node.expression.getText() !== 'live') return;
 
   const [, key, build] = node.arguments;
   const keyNames = readsOf(key);

@@ -21,7 +21,7 @@ test('a key that omits what its element shows is reported', () => {
   const found = missingIn([
     'live(signal, () => visit.code, () => [visit.code, visit.isJam]);',
     'live(signal, () => !visit.state, () => rows.map(title));',
-    "liveScope(signal, () => visit.may('add'), () => visit.may('kick'));",
+    "live(signal, () => visit.may('add'), () => visit.may('kick'));",
   ]);
   assert.deepEqual(found, { status: 1, names: ['visit.isJam', 'visit.state.name', "visit.may('kick')"] });
 });

@@ -32,15 +32,11 @@ export async function downloadsView({ signal }) {
     return h('div', 'view', heading(t('Downloads')), empty('download', t('Not available'), UNSUPPORTED));
   await load();
 
-  let sections = new AbortController();
-  signal.addEventListener('abort', () => sections.abort());
   const lists = live(
     signal,
     () => [stored.lists.map(({ id, title, songs }) => [id, title, songs.map((song) => song.file)])],
-    () => {
-      sections.abort();
-      sections = new AbortController();
-      if (stored.lists.length > 0) return stored.lists.map((list) => listSection(list, sections.signal));
+    (scope) => {
+      if (stored.lists.length > 0) return stored.lists.map((list) => listSection(list, scope));
       return empty(
         'download',
         t('No downloads'),

@@ -49,13 +49,18 @@ export function write(element, text) {
  * Fills `parent` with the result of `build`, now and whenever the result of `key` changes. Returns `parent`.
  * @param {AbortSignal | undefined} signal Stops the updates. Without it, they last as long as the page.
  * @param {() => unknown} key Must read all the state that `build` reads. Compared as JSON.
- * @param {() => Child | Child[]} build
+ * @param {(signal: AbortSignal) => Child | Child[]} build Its signal aborts when its result is replaced.
  * @param {HTMLElement} parent
  */
 export function live(signal, key, build, parent = h('div', 'contents')) {
   const isNew = changes();
+  let scope = new AbortController();
+  signal?.addEventListener('abort', () => scope.abort());
   watch(signal, () => {
-    if (isNew([key()])) fill(parent, build());
+    if (signal?.aborted || !isNew([key()])) return;
+    scope.abort();
+    scope = new AbortController();
+    fill(parent, build(scope.signal));
   });
   return parent;
 }

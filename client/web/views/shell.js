@@ -212,11 +212,7 @@ function queuePanel() {
     changed();
   });
 
-  let controller = new AbortController();
-  const build = () => {
-    controller.abort();
-    controller = new AbortController();
-    const { signal } = controller;
+  const build = (/** @type {AbortSignal} */ signal) => {
     panel.hidden = !isShown();
     return isShown() && later(() => queueContent(signal));
   };

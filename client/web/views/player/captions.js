@@ -9,7 +9,7 @@ import { visit } from '../../state/visit.js';
 import { button, h, iconButton, link, live, write } from '../../ui/dom.js';
 import { t } from '../../ui/language.js';
 import { chapterTitle } from '../podcasts/details.js';
-import { followCues, liveScope } from './cues.js';
+import { followCues } from './cues.js';
 import { isExpanded, slots } from './player.js';
 
 const showsEpisode = () => !visit.isWall && isEpisode();
@@ -20,7 +20,7 @@ export function startCaptions() {
   addJumpButtons();
 
   const key = () => isExpanded() && [currentLyrics().key, !currentLyrics().value, !currentEpisode().value];
-  liveScope(undefined, key, (signal) => isExpanded() && caption(signal), slots.caption);
+  live(undefined, key, (signal) => isExpanded() && caption(signal), slots.caption);
 }
 
 /** The button opens the lyrics, and a second tap returns to the previous view. */

@@ -3,7 +3,6 @@
 import { cuesAt } from '../../sound/cues.js';
 import { changes, watch } from '../../state/app.js';
 import { deck } from '../../state/deck.js';
-import { live } from '../../ui/dom.js';
 
 /** A seek lands on a sample, which may be just before the millisecond that was asked for. */
 const ROUNDING_MS = 1;
@@ -44,22 +43,4 @@ export function markCurrent(elements, first, end) {
   for (const [index, element] of elements.entries()) {
     element.ariaCurrent = first <= index && index < end ? 'true' : null;
   }
-}
-
-/**
- * Works like `live`, but each build gets a signal that aborts when its result is replaced.
- * @param {AbortSignal | undefined} signal
- * @param {() => unknown} key
- * @param {(signal: AbortSignal) => import('../../ui/dom.js').Child | import('../../ui/dom.js').Child[]} build
- * @param {HTMLElement} [parent]
- */
-export function liveScope(signal, key, build, parent) {
-  let controller = new AbortController();
-  signal?.addEventListener('abort', () => controller.abort());
-  const rebuild = () => {
-    controller.abort();
-    controller = new AbortController();
-    return !signal?.aborted && build(controller.signal);
-  };
-  return live(signal, key, rebuild, parent);
 }

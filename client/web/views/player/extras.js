@@ -15,7 +15,6 @@ import { later } from '../../ui/states.js';
 import { openMenu, pathOf } from '../library/rows.js';
 import { likeButton } from '../playlists/likes.js';
 import { startCaptions } from './captions.js';
-import { liveScope } from './cues.js';
 import { lyricsOrNotes } from './lyrics.js';
 import { isExpanded, queueContent, slots } from './player.js';
 import { waveforms } from './timeline.js';
@@ -36,7 +35,7 @@ export function startExtras() {
   followCredits();
 
   const hasSide = () => isExpanded() && largeScreen.matches && queuePath();
-  liveScope(undefined, hasSide, (signal) => hasSide() && sidePanel(signal), slots.side);
+  live(undefined, hasSide, (signal) => hasSide() && sidePanel(signal), slots.side);
 }
 
 /** Keeps the links to the current song's artists and album up to date. */
@@ -91,7 +90,7 @@ function sidePanel(signal) {
   const key = () => [deck().key, hasText(), !currentEpisode().value, deck().may('seek'), visit.code];
   const queue = later(() => queueContent(signal));
   return [
-    liveScope(signal, key, (signal) => hasText() && lyricsOrNotes(signal), h('div', 'words')),
+    live(signal, key, (signal) => hasText() && lyricsOrNotes(signal), h('div', 'words')),
     h('div', { className: 'scroller upcoming', role: 'region', ariaLabel: t('Queue'), tabIndex: 0 }, queue),
   ];
 }

@@ -5,11 +5,11 @@ import { deck, queuePath } from '../../state/deck.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
 import { cover } from '../../ui/cover.js';
-import { h, lines, link } from '../../ui/dom.js';
+import { h, lines, link, live } from '../../ui/dom.js';
 import { t } from '../../ui/language.js';
 import { empty, loading } from '../../ui/states.js';
 import { episodeDetails } from '../podcasts/details.js';
-import { followCues, liveScope, markCurrent } from './cues.js';
+import { followCues, markCurrent } from './cues.js';
 
 /** @import {Lyrics} from '../../types.js' */
 
@@ -41,7 +41,7 @@ export function lyricsView({ signal }) {
       lyricsOrNotes(signal),
     ];
   };
-  return liveScope(signal, key, build, root);
+  return live(signal, key, build, root);
 }
 
 /**
@@ -87,7 +87,7 @@ const scrollable = (ariaLabel, className, children) =>
  * @param {AbortSignal} signal
  */
 export const wallLyrics = (signal) =>
-  liveScope(
+  live(
     signal,
     () => [currentLyrics().key, !currentLyrics().value],
     (signal) => {

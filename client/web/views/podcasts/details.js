@@ -4,11 +4,11 @@ import { mayAdd } from '../../state/adding.js';
 import { deck } from '../../state/deck.js';
 import { isCurrent, playEpisode } from '../../state/episodes.js';
 import { visit } from '../../state/visit.js';
-import { h, lines, section } from '../../ui/dom.js';
+import { h, lines, live, section } from '../../ui/dom.js';
 import { t, tIn } from '../../ui/language.js';
 import { minutes } from '../../ui/minutes.js';
 import { attempt } from '../../ui/overlays.js';
-import { followCues, liveScope, markCurrent } from '../player/cues.js';
+import { followCues, markCurrent } from '../player/cues.js';
 
 /** @import {Chapter, Episode} from '../../types.js' */
 
@@ -37,7 +37,7 @@ export function episodeDetails(signal, episode) {
 
   const key = () => [isCurrent(episode), mayJump()];
   return [
-    chapters.length > 0 && section(t('Chapters'), null, liveScope(signal, key, build, h('ol', { id: 'chapters' }))),
+    chapters.length > 0 && section(t('Chapters'), null, live(signal, key, build, h('ol', { id: 'chapters' }))),
     notes && section(tIn('episode', 'Notes'), null, h('p', { id: 'notes', className: 'prose', dir: 'auto' }, notes)),
     chapters.length === 0 && !notes && h('p', 'quiet', t('This episode has no chapters.')),
   ];

@@ -47,6 +47,7 @@ export async function wallView({ signal, id }) {
   const root = h('div', { id: 'wall', className: 'bare' });
   if (signal.aborted) return root;
   waveforms.peaksOf = waveformPeaks(nodes, changed);
+  const { upNext, ownerMessage } = orderParts(signal);
   const endKey = () => isOver() && visit.code;
   const coverKey = () => [currentRow().id, visit.live?.stream];
   fill(
@@ -54,10 +55,10 @@ export async function wallView({ signal, id }) {
     topBar(signal),
     live(signal, coverKey, () => cover(currentRow(), root), h('div', 'art')),
     currentSong(signal),
-    upNext(signal),
+    upNext,
     ...guestLink(signal, secret),
     live(signal, endKey, () => isOver() && wallRecap(addressKey() ?? wallKey()), h('div', { id: 'wall-end' })),
-    ownerMessage(signal),
+    ownerMessage,
     wallNews(signal),
     stayAwake(signal),
   );
@@ -93,17 +94,25 @@ function currentSong(signal) {
   );
 }
 
-/** @param {AbortSignal} signal */
-function upNext(signal) {
-  const root = h('ul', 'next');
+/**
+ * The next songs, and the line that the owner has set for the wall. That line stays while the wall has no connection.
+ * @param {AbortSignal} signal
+ */
+function orderParts(signal) {
+  const upNext = h('ul', 'next');
+  const ownerMessage = h('p', { id: 'wall-text', dir: 'auto' });
   const isNew = changes();
   let latestLoad = 0;
   const load = async () => {
     const thisLoad = ++latestLoad;
     const order = await showOrder(0, NEXT_SONGS);
+    if (thisLoad !== latestLoad) return;
+    // An older node sends no text.
+    if (order.isWhole) write(ownerMessage, order.wall_text ?? '');
+
     const list = order.list && { ...order.list, title: publicTitle(order.list.title) };
     const titles = order.isWhole ? headings({ ...order, list }) : [{ title: t('Up next'), at: 0 }];
-    if (thisLoad !== latestLoad || !isNew([order.rows, titles])) return;
+    if (!isNew([order.rows, titles])) return;
 
     const items = order.rows.map((row) => {
       const title = titles.find(({ at }) => at === row.at)?.title;
@@ -115,31 +124,12 @@ function upNext(signal) {
       );
       return h('li', '', title && h('h2', 'eyebrow', title), cover(row.song), names);
     });
-    fill(root, items);
+    fill(upNext, items);
   };
 
   watchOrder(signal, load);
   load();
-  return root;
-}
-
-/**
- * The line that the owner has set for the wall. It stays while the wall has no connection.
- * @param {AbortSignal} signal
- */
-function ownerMessage(signal) {
-  const root = h('p', { id: 'wall-text', dir: 'auto' });
-  let latestLoad = 0;
-  const load = async () => {
-    const thisLoad = ++latestLoad;
-    const order = await showOrder(0, NEXT_SONGS);
-    // An older node sends no text.
-    if (thisLoad === latestLoad && order.isWhole) write(root, order.wall_text ?? '');
-  };
-
-  watchOrder(signal, load);
-  load();
-  return root;
+  return { upNext, ownerMessage };
 }
 
 /** @param {AbortSignal} signal */

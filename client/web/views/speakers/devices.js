@@ -6,7 +6,6 @@ import { changed, hasAccount, offline, player } from '../../state/app.js';
 import { decks } from '../../state/deck.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
-import { speakerName } from '../../texts.js';
 import { dialog } from '../../ui/dialogs.js';
 import { button, h, lines, link, live } from '../../ui/dom.js';
 import { select, setting, toggle } from '../../ui/forms.js';
@@ -15,7 +14,7 @@ import { number, paragraph, plural, t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { boundMs } from '../room/status.js';
-import { houseDevice, houseSpeakers, soundState, speakerTitle } from './house.js';
+import { houseDevice, houseSpeakers, soundState, speakerTitle, volumeSlider } from './house.js';
 
 const TRIM_ABOUT = t(
   'A phone or a Bluetooth speaker can play up to a third of a second later than the browser reports. Play the clicks here and on another device. If this one is late, raise the delay until you hear one click.',
@@ -171,13 +170,6 @@ function thisDevice() {
 /** @param {import('../../sound/speaker.js').SpeakerRow} row */
 function otherDevice({ id, name, sounds, room, volume, muted, asked_room: askedRoom }) {
   const isOn = sounds && room === visit.code;
-  const slider = h('input', {
-    type: 'range',
-    id: `volume-${id}`,
-    value: `${muted ? 0 : volume}`,
-    ariaLabel: t('Volume of {{speaker}}', { speaker: speakerName(name) }),
-  });
-  slider.onchange = () => sound.speaker?.setVolume(id, slider.valueAsNumber, false);
 
   let state = t('Silent');
   if (isOn) state = soundState(muted);
@@ -185,7 +177,7 @@ function otherDevice({ id, name, sounds, room, volume, muted, asked_room: askedR
   else if (sounds) state = t('In another room');
 
   const actions = isOn
-    ? [slider, button(t('Stop'), () => sound.speaker?.stop(id))]
+    ? [volumeSlider({ id, name, volume, muted }), button(t('Stop'), () => sound.speaker?.stop(id))]
     : button(t('Play there'), () => sound.speaker?.send(id));
   return h('li', isOn ? 'row current' : 'row', icon('speaker'), lines(speakerTitle(name), state), actions);
 }

@@ -54,14 +54,15 @@ export function houseDevice(speaker) {
   const label = lines(speakerTitle(name), stateOf(speaker), sharingOf(speaker));
   const head = h('div', isOn ? 'row current' : 'row', icon('speaker'), label, isRunning && mainAction(speaker), more);
 
-  const slider = h('input', {
-    type: 'range',
-    id: `volume-${id}`,
-    value: `${speaker.muted ? 0 : speaker.volume}`,
-    ariaLabel: t('Volume of {{speaker}}', { speaker: speakerName(name) }),
-  });
+  return h('li', 'house', head, isOn && h('div', 'level', icon('sound'), volumeSlider(speaker)));
+}
+
+/** @param {{id: string, name: string, volume: number, muted: boolean}} speaker */
+export function volumeSlider({ id, name, volume, muted }) {
+  const ariaLabel = t('Volume of {{speaker}}', { speaker: speakerName(name) });
+  const slider = h('input', { type: 'range', id: `volume-${id}`, value: `${muted ? 0 : volume}`, ariaLabel });
   slider.onchange = () => sound.speaker?.setVolume(id, slider.valueAsNumber, false);
-  return h('li', 'house', head, isOn && h('div', 'level', icon('sound'), slider));
+  return slider;
 }
 
 /** @param {HouseSpeaker} speaker */
