@@ -56,7 +56,7 @@ export function stationsView() {
 function askAddress(warning, reload) {
   const nameField = field(t('Name'), 'name', {
     required: false,
-    placeholder: t('What the station calls itself'),
+    placeholder: t('The station’s own name'),
     maxLength: 200,
   });
 
