@@ -136,7 +136,8 @@ export class BitrateRules {
     // PCM of a low sample rate needs less.
     const neededKbps = Math.min(PCM_LINK_KBPS_MIN, this.#target(song).bytesPerSec / 125);
     const { link } = this;
-    if (link.isMeasured && !link.isStale && link.steadyKbps < neededKbps) return ENCODING_WAIT_MS.slowLink;
+    const isSlow = Math.max(link.steadyKbps, link.bodyKbps) < neededKbps;
+    if (link.isMeasured && !link.isStale && isSlow) return ENCODING_WAIT_MS.slowLink;
     return this.quality === 'saver' ? ENCODING_WAIT_MS.saver : 0;
   }
 

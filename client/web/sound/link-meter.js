@@ -6,6 +6,8 @@ const WINDOW_MS = 400;
 const WINDOW_BYTES_MIN = 4_000;
 /** A smaller answer measures the round trip, and not the link. */
 const ANSWER_BYTES_MIN = 14_000;
+/** TLS hands over up to 16 KiB at once, however slowly they have arrived. */
+const TWO_RECORDS_BYTES = 32_768;
 /** Each rate covers the newest samples up to this time or size, whichever comes first. */
 const RECENT = { ms: WINDOW_MS, bytes: 50_000 };
 const SUSTAINED = { ms: 8_000, bytes: 500_000 };
@@ -22,6 +24,8 @@ export class LinkMeter {
   kbps = Infinity;
   /** The sustained rate, without its small dips. It decides the quality in the long run. */
   steadyKbps = Infinity;
+  /** The rate of a recent answer from its first bytes on. Unlike the other rates, it leaves out a busy node's delay. */
+  bodyKbps = 0;
   roundTripMs = 0;
   /**
    * The newest comes first.
@@ -66,6 +70,11 @@ export class LinkMeter {
     const isComplete = sample.ms >= WINDOW_MS + this.roundTripMs && sample.bytes >= WINDOW_BYTES_MIN;
     if (isComplete) this.#record(sample);
     return isComplete;
+  }
+
+  /** @param {Sample} body What has arrived of one answer, and the time since its first bytes. */
+  timeBody({ ms, bytes }) {
+    if (ms >= WINDOW_MS || bytes >= TWO_RECORDS_BYTES) this.bodyKbps = kbpsOf({ ms: Math.max(1, ms), bytes });
   }
 
   /**

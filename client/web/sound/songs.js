@@ -167,8 +167,11 @@ export class Songs {
     const transfer = { path, track: song.track, rendition, index, receivedBytes: 0, totalBytes: segmentBytes(choice) };
     const abort = new AbortController();
     const { signal } = abort;
+    let firstBytesMs = 0;
     /** @type {Progress} */
     const onProgress = (receivedBytes, totalBytes) => {
+      if (transfer.receivedBytes === 0) firstBytesMs = performance.now();
+      link.timeBody({ ms: performance.now() - firstBytesMs, bytes: receivedBytes });
       const isUpdated = link.add(receivedBytes - transfer.receivedBytes);
       transfer.receivedBytes = receivedBytes;
       transfer.totalBytes = totalBytes || transfer.totalBytes;

@@ -37,6 +37,8 @@ export const song = (track, renditions = [24, 96, 160], secs = 240) => ({
 export class Stage {
   nowMs = 0;
   roundTripMs = 40;
+  /** How long the node takes before it answers. */
+  busyMs = 0;
   /** Origins that accept requests and never answer. */
   hung = new Set();
   /** Each has a `name` as `TRACK/QUALITY/INDEX`, an `origin`, `sentBytes` and an `outcome`. */
@@ -148,7 +150,7 @@ export class Stage {
       outcome: 'open',
       sentBytes: 0,
       totalBytes: Math.round(manifest ? manifest.length / 3 : segmentBytes),
-      answeredMs: this.nowMs + this.roundTripMs * (1 + this.random()),
+      answeredMs: this.nowMs + this.busyMs + this.roundTripMs * (1 + this.random()),
       wake: () => {},
     };
     this.requests.push(request);

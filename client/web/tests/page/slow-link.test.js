@@ -243,6 +243,14 @@ scenario('a good link does not wait for a rendition', { queue: unfinished }, asy
   assert.equal((await stage.pass(20)).silentMs, 0);
 });
 
+scenario('a good link does not wait for a rendition because the node answers late', {}, async (stage) => {
+  stage.busyMs = 900;
+  await stage.pass(25);
+  stage.play([song('z', [])]);
+  // The manifest and the first segment come late too, so the sound may begin with the second segment.
+  assertAtMost((await stage.pass(20)).silentMs, 5_000);
+});
+
 test('on a node that makes no renditions, the data saver waits once and then plays PCM', async () => {
   const stage = new Stage(FAST, SEEDS[0]);
   stage.songs.setQuality('saver');
