@@ -1,5 +1,5 @@
-use jam_proto::error_code::ErrorCode;
 use super::*;
+use jam_proto::error_code::ErrorCode;
 
 const OFFER: &str = "00112233445566778899aabbccddeeff";
 
