@@ -35,7 +35,10 @@ export function headings({ isWhole, requests, from_list: listed, picks, list, ra
   return all.filter(({ count }) => isWhole && count > 0);
 }
 
-/** @param {string} [title] @param {string} [kind] */
+/**
+ * @param {string} [title]
+ * @param {string} [kind]
+ */
 function listHeading(title, kind) {
   if (!title) return t('Next from the list');
   if (title === HIDDEN_SEARCH) return t('Next from a search');

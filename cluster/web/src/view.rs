@@ -98,9 +98,11 @@ impl ListView {
         let list = order.list()?;
         let title = list_title(shard, room.code(), list);
         let kind = kind_of_title(shard, &list.plan.selection);
+        let title_phrase =
+            if kind == title_kind::NODE { stored::find(Kind::Title, &title) } else { None };
         Some(Self {
             id: shown_id(&list.plan.selection),
-            title_phrase: stored::find(Kind::Title, &title).filter(|_| kind == title_kind::NODE),
+            title_phrase,
             title_kind: kind,
             title,
             shuffle: list.seed != 0,
