@@ -143,7 +143,8 @@ need_linters() {
     node_packages @biomejs/biome@2.6.11 @types/node@20.19.0
     need_typescript
     need_protobufjs
-    python_packages mypy==2.5.0 ruff==0.17.8
+    # mypy needs the types of numpy, which the benchmarks import.
+    python_packages mypy==2.5.0 ruff==0.17.8 numpy==2.2.6
 }
 
 # Other people's Subsonic clients and server.
