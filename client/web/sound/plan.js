@@ -85,6 +85,9 @@ export function wants(spans, nowNs, choice, lineKbps = Infinity, savesData = fal
   const reserved = savesData ? soon.filter(({ song }) => !choice(song).isPcm) : soon;
   const aheadBytes = savesData ? SAVER_AHEAD_BYTES : AHEAD_BYTES;
   const aheadNs = (/** @type {Song} */ song) => (aheadBytes / choice(song).bytesPerSec) * 1e9;
+  // Until a song has a rendition, it comes at twice its speed. Ten phones that fetch its PCM at once would fill the Wi-Fi.
+  const restNs = (/** @type {typeof coming[0]} */ { song, fromNs }) =>
+    Math.min(aheadNs(song), song.renditions.length > 0 ? Infinity : NEXT_NS + fromNs);
   return [
     ...soon.map((of) => want(of, URGENT_NS, 'urgent')),
     ...quick.flatMap(starts),
@@ -92,7 +95,7 @@ export function wants(spans, nowNs, choice, lineKbps = Infinity, savesData = fal
     ...later.filter((of) => !quick.includes(of)).flatMap(starts),
     ...soon.map((of) => want(of, Math.min(NEXT_NS, aheadNs(of.song)), 'upgrade')),
     ...later.map((of) => want(of, HEAD_NS, 'upgrade')),
-    ...soon.map((of) => want(of, aheadNs(of.song), 'upgrade')),
+    ...soon.map((of) => want(of, restNs(of), 'upgrade')),
     ...later.slice(0, 1).map((of) => want(of, Math.min(NEXT_NS, aheadNs(of.song)), 'upgrade')),
   ];
 }

@@ -37,5 +37,16 @@ test('the data saver holds less PCM than Opus, because a rendition is about to c
 
   assert.equal(heldSecs([], true), 6);
   assert.equal(heldSecs([24], true), 60);
-  assert.equal(heldSecs([], false), 60);
+  assert.equal(heldSecs([], false), 30);
+});
+
+test('PCM without a rendition comes at twice its speed, and is whole by the middle of the song', () => {
+  const song = { entry: 1, track: 'a', frames: 240 * 48_000, sample_rate: 48_000, gain_mb: 0, renditions: [] };
+  const span = { song, playing: true, position_ns: 0, from_ns: 0, until_ns: 4 * MINUTE_NS };
+  const heldSecs = (secs) => {
+    const all = wants([span], secs * 1e9, (song) => choose(song, true, 50_000), 50_000);
+    return Math.max(...all.map(({ toNs }) => toNs / 1e9));
+  };
+
+  assert.deepEqual([0, 10, 60, 120].map(heldSecs), [30, 50, 150, 240]);
 });
