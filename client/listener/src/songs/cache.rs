@@ -63,6 +63,8 @@ pub struct SongCache {
     pub(super) window: ArcSwap<Window>,
     /// Held while a file is written, so that two never count on the same free space.
     writing: Arc<Mutex<()>>,
+    /// Held by a segment that fills the link. If several shared it, each would be late or time out.
+    link: tokio::sync::Mutex<()>,
 }
 
 /// The result of a successful fetch.
@@ -111,6 +113,7 @@ impl SongCache {
             is_unwritable: AtomicBool::new(false),
             window: ArcSwap::default(),
             writing: Arc::default(),
+            link: tokio::sync::Mutex::default(),
         })
     }
 
@@ -277,7 +280,11 @@ impl SongCache {
             return Ok(Fetched::Segment);
         }
 
+        let fills_link = self.selector().is_filled_by(rendition.manifest.segments()[index].bytes);
+        let turn = if fills_link { Some(self.link.lock().await) } else { None };
         let bytes = self.fetcher.segment(track, &rendition, index).await?;
+        drop(turn);
+
         let bytes = Arc::new(bytes);
         let written = bytes.clone();
         let stored = self.write(bytes.len(), move |disk| disk.store(&hash, &written)).await;

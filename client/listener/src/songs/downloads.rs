@@ -201,6 +201,7 @@ impl<'a> Downloads<'a> {
 
     fn cancel(&mut self, job: FetchJob) {
         let Some(handle) = self.handles.remove(&job) else { return };
+        tracing::trace!(?job, "cancelled a download");
         handle.abort();
         if matches!(job, FetchJob::Segment(..)) {
             self.cache.fetcher.drop_backlog();
@@ -273,6 +274,8 @@ impl<'a> Downloads<'a> {
         if self.handles.is_empty() {
             self.meter.reset(&self.cache.fetcher);
         }
+        let bytes_per_s = self.cache.selector().bytes_per_s();
+        tracing::trace!(?job, bytes_per_s, "starting a download");
         let (task, handle) = abortable(self.cache.run_job(job));
         self.handles.insert(job, handle);
         let began = Instant::now();
@@ -282,6 +285,7 @@ impl<'a> Downloads<'a> {
     async fn settle(&mut self, Ended { job, began, result }: Ended) {
         // A cancelled download has left `handles` already.
         let Ok(result) = result else { return };
+        tracing::trace!(?job, error = ?result.as_ref().err(), "a download has ended");
         self.handles.remove(&job);
         let is_done = true;
         self.meter.sample(&self.cache.fetcher, &self.cache.selector, is_done);

@@ -239,6 +239,9 @@ impl Fetcher {
                 Some((turn, result)) = racing.next() => match result {
                     Ok(bytes) => {
                         self.avoid_all(&order[..turn]);
+                        if !racing.is_empty() {
+                            self.drop_backlog();
+                        }
                         return Ok(bytes);
                     }
                     Err(error) => {
@@ -261,7 +264,8 @@ impl Fetcher {
                         if has_progressed { Duration::ZERO } else { silent_for + HEDGE_AFTER };
 
                     let is_answered = progress.is_answered.load(Ordering::Relaxed);
-                    let patience = if is_answered { self.patience() } else { HEDGE_AFTER };
+                    // The first answer waits for a handshake, which is smaller than a message.
+                    let patience = if is_answered { self.patience() } else { self.patience() / 4 };
                     let is_silent = silent_for >= patience;
                     if is_silent && asked < order.len() && racing.len() < ASKED_AT_ONCE {
                         racing.push(ask(asked));

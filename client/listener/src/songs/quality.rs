@@ -142,6 +142,12 @@ impl BitrateSelector {
         self.bytes_per_s().is_none_or(|throughput| throughput < POOR_BYTES_PER_S)
     }
 
+    /// Whether a segment of this size keeps the connection busy by itself.
+    pub(super) fn is_filled_by(&self, bytes: u32) -> bool {
+        let takes_a_second = |throughput: f64| f64::from(bytes) > throughput;
+        self.is_poor() || self.bytes_per_s().is_some_and(takes_a_second)
+    }
+
     /// Chooses from the `allowed` offers (sorted from low to high) with `ahead_s` seconds buffered,
     /// and remembers the choice.
     pub fn choose(&mut self, allowed: &[Offer], ahead_s: f64) -> Option<Quality> {

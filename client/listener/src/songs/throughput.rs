@@ -17,11 +17,15 @@ const STALLED: Duration = Duration::from_millis(1500);
 pub(super) struct ThroughputMeter {
     received: u64,
     at: Instant,
+    /// How many stalls were reported since then.
+    stalls: u32,
+    /// Whether it began during a download, so that its first bytes were under way before.
+    is_continued: bool,
 }
 
 impl ThroughputMeter {
     pub(super) fn new(fetcher: &Fetcher) -> Self {
-        Self { received: fetcher.received(), at: Instant::now() }
+        Self { received: fetcher.received(), at: Instant::now(), stalls: 0, is_continued: false }
     }
 
     /// Starts a new measurement.
@@ -44,12 +48,17 @@ impl ThroughputMeter {
         if bytes >= MEASURED_BYTES_MIN || (bytes > 0 && took >= SLOW) {
             selector.measured(bytes, took.as_secs_f64());
         } else if is_done && bytes > 0 {
-            selector.at_least(bytes, took.as_secs_f64());
-        } else if took >= STALLED {
+            if !self.is_continued {
+                selector.at_least(bytes, took.as_secs_f64());
+            }
+        } else if took >= STALLED * (self.stalls + 1) {
+            // A message may be under way all this time, so the measurement goes on.
             selector.stalled();
+            self.stalls += 1;
+            return;
         } else {
             return;
         }
-        self.reset(fetcher);
+        *self = Self { is_continued: !is_done, ..Self::new(fetcher) };
     }
 }
