@@ -7,6 +7,12 @@ use protox::prost_reflect::FileDescriptor;
 // of the generated code, so their build leaves both out.
 const JSON: &str =
     "#[cfg_attr(not(test), derive(serde::Serialize, serde::Deserialize), serde(default))]";
+/// A field `FIELD_phrase` holds an encoded phrase, which is an object in JSON.
+const PHRASE_JSON: &str = r#"#[cfg_attr(not(test), serde(
+    serialize_with = "crate::phrase::serialize_wire",
+    skip_serializing_if = "Vec::is_empty",
+    skip_deserializing,
+))]"#;
 const NOT_IN_UNIT_TESTS: &str = "#[cfg(not(test))]";
 
 /// Generates the Rust types of the files in `wire`, and their gRPC clients and servers if the
@@ -27,6 +33,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for file in compiler.descriptor_pool().files().filter(has_json_call) {
         for message in file.messages() {
             builder = builder.message_attribute(format!(".{}", message.full_name()), JSON);
+            for field in message.fields().filter(|field| field.name().ends_with("_phrase")) {
+                builder = builder.field_attribute(format!(".{}", field.full_name()), PHRASE_JSON);
+            }
         }
     }
 

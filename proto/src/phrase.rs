@@ -78,6 +78,12 @@ impl Phrase {
     }
 }
 
+/// Serializes an encoded phrase as the phrase itself.
+#[cfg(not(test))]
+pub(crate) fn serialize_wire<S: serde::Serializer>(wire: &[u8], out: S) -> Result<S::Ok, S::Error> {
+    Phrase::from_wire(wire).serialize(out)
+}
+
 /// A message in English, with its phrase.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Phrased {
@@ -92,8 +98,13 @@ impl Phrased {
 
     /// See [`Phrase::other`].
     pub fn other(english: impl fmt::Display) -> Self {
+        Self::or_other(english, None)
+    }
+
+    /// Like [`Self::new`] if there is a phrase, and otherwise like [`Self::other`].
+    pub fn or_other(english: impl fmt::Display, phrase: Option<Phrase>) -> Self {
         let english = english.to_string();
-        Self { phrase: Phrase::other(&english), english }
+        Self { phrase: phrase.unwrap_or_else(|| Phrase::other(&english)), english }
     }
 
     /// Lets the page say `before` first.

@@ -60,7 +60,9 @@ function services() {
   // The loop also visits the types that it adds.
   for (const { name, fieldsArray } of messages) {
     for (const { resolvedType } of fieldsArray) if (resolvedType instanceof Type) messages.add(resolvedType);
-    const fields = fieldsArray.map((field) => ` ${field.name}: ${fieldType(field)};`);
+    // The page replaces each text that has a phrase when it parses a reply, so no view reads one.
+    const read = fieldsArray.filter((field) => !field.name.endsWith('_phrase'));
+    const fields = read.map((field) => ` ${field.name}: ${fieldType(field)};`);
     declarations.push(`export type ${name} = {${fields.join('')} };`);
   }
   return ['export type Methods = {', ...methods.sort(), '};', '', ...declarations.sort()].join('\n');

@@ -1,5 +1,7 @@
 //! Devices as the bridge's owner sees them.
 
+use std::net::SocketAddr;
+
 use serde::{Deserialize, Serialize};
 
 pub(crate) const NAME_CHARS_MAX: usize = 64;
@@ -37,6 +39,25 @@ pub struct Device {
     pub delay_ms: Option<i32>,
     /// Why it does not play, in at most 200 characters.
     pub problem: Option<String>,
+    /// The same, for programs.
+    pub cause: Option<Problem>,
+}
+
+/// Why a device does not play.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "each has its sentence")]
+pub enum Problem {
+    #[error("it was stopped or given another source; turn it on to play here again")]
+    Interrupted,
+    #[error("it was playing something else; turn it on to take it over")]
+    Occupied,
+    #[error("it refuses control; allow UPnP in its settings or its app")]
+    Forbidden,
+    #[error("it did not play the stream; check that it can reach {0} from an allowed network")]
+    NoStream(SocketAddr),
+    #[error("{0}")]
+    Other(String),
 }
 
 /// A device's protocol.

@@ -33,7 +33,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 pub use config::{Config, Format, Length, SnapcastCodec};
-pub use device::{Change, Device, Kind, State, Status};
+pub use device::{Change, Device, Kind, Problem, State, Status};
 pub use error::Error;
 pub use input::Input;
 use protocol::{Context, Threads};

@@ -9,7 +9,7 @@ use jam_world::Disk;
 use tokio::sync::watch;
 
 use crate::config::Config;
-use crate::device::{Change, Device, Kind, State, Status};
+use crate::device::{Change, Device, Kind, Problem, State, Status};
 use crate::error::Error;
 use crate::state::{DEVICES_MAX, Power, Saved, Settings, StateFile, new_secret};
 pub(crate) use table::{Live, Request, StreamEnd, Table};
@@ -176,7 +176,7 @@ impl Registry {
         if let Some(device) = device
             && let Err(error) = self.apply(&device, Change::On(true), Request::IfIdle)
         {
-            self.report(id, |live| live.problem = Some(error.to_string()));
+            self.report(id, |live| live.problem = Some(Problem::Other(error.to_string())));
         }
     }
 

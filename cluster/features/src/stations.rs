@@ -60,7 +60,7 @@ impl Stations for StationService {
         let mut probed = Ok(String::new());
         if asked.check {
             expect_may_fetch(&who)?;
-            probed = probe::name(&self.fetcher, &url).await.map_err(|why| why.english);
+            probed = probe::name(&self.fetcher, &url).await;
         }
 
         let mut station = self.new_station(&url, probed.as_deref().unwrap_or_default());
@@ -77,7 +77,12 @@ impl Stations for StationService {
             saved.iter().find(|station| station.url == url.as_str()).map(to_wire)
         });
         let warning = probed.err().unwrap_or_default();
-        Ok(Response::new(wire::SaveStationReply { station, is_new: added > 0, warning }))
+        Ok(Response::new(wire::SaveStationReply {
+            station,
+            is_new: added > 0,
+            warning: warning.english,
+            warning_phrase: warning.phrase.to_wire(),
+        }))
     }
 
     async fn import(

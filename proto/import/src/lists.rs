@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use jam_files::lists::{self, Format, itunes};
+use jam_files::lists::{self, Format, ListError, itunes};
 use jam_files::{location, table};
 use jam_media::clean;
 use jam_proto::limits::REQUEST_BYTES_MAX;
+use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::playlists::{ENTRIES_MAX, NAME_BYTES_MAX};
 use jam_proto::wire::v1::ListedSong;
 use prost::Message;
@@ -37,17 +38,17 @@ pub enum Wanted {
 }
 
 /// Detects the format and parses the file.
-pub fn parse(path: &Path, content: &str, wanted: Wanted) -> Result<Lists, String> {
+pub fn parse(path: &Path, content: &str, wanted: Wanted) -> Result<Lists, Phrased> {
     if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("zip")) {
-        return Err("it is a ZIP archive; unpack it, and import the files in it".to_owned());
+        return Err(Phrased::other("it is a ZIP archive; unpack it, and import the files in it"));
     }
 
     let parsed = if itunes::detect(content) {
         parse_itunes(content, wanted)?
     } else if json::detect(path, content) {
-        parse_json(content, wanted)?
+        parse_json(content, wanted).map_err(Phrased::other)?
     } else if let Some(format) = Format::detect(content).or_else(|| Format::of(path)) {
-        let list = lists::parse(format, content).map_err(|error| error.to_string())?;
+        let list = lists::parse(format, content).map_err(list_problem)?;
         let mut parsed = Lists::default();
         parsed.add(
             List { title: list.title, ..List::default() },
@@ -55,16 +56,31 @@ pub fn parse(path: &Path, content: &str, wanted: Wanted) -> Result<Lists, String
         );
         parsed
     } else if content.trim_end_matches('\0').contains('\0') {
-        return Err(
-            "it is not text; give an M3U, PLS, XSPF, iTunes XML or CSV file, and save a workbook as CSV first"
-                .to_owned(),
-        );
+        return Err(Phrased::other(
+            "it is not text; give an M3U, PLS, XSPF, iTunes XML or CSV file, and save a workbook as CSV first",
+        ));
     } else {
-        parse_table(content, wanted)?
+        parse_table(content, wanted).map_err(Phrased::other)?
     };
 
-    check_lengths(&parsed)?;
+    check_lengths(&parsed).map_err(Phrased::other)?;
     Ok(parsed)
+}
+
+/// Words why a list can't be read.
+pub fn list_problem(error: ListError) -> Phrased {
+    let phrase = match &error {
+        ListError::Stream => Phrase::new("list_of_parts"),
+        ListError::NotText => Phrase::new("list_not_text"),
+        ListError::TooLong(limit) => Phrase::new("list_too_long").with("limit", limit),
+        ListError::NotItunes => Phrase::new("not_itunes"),
+        ListError::Syntax { line, why } => {
+            let phrase = Phrase::new("bad_line").with("line", line);
+            return Phrased::new(&error, phrase).because(Phrased::other(why));
+        }
+        _ => return Phrased::other(error),
+    };
+    Phrased::new(error, phrase)
 }
 
 /// Refuses a file without songs, and one with a list that is too long for a playlist.
@@ -129,13 +145,13 @@ fn check_table_size(content: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn parse_itunes(content: &str, wanted: Wanted) -> Result<Lists, String> {
-    let library = itunes::parse(content).map_err(|error| error.to_string())?;
+fn parse_itunes(content: &str, wanted: Wanted) -> Result<Lists, Phrased> {
+    let library = itunes::parse(content).map_err(list_problem)?;
     if library.playlists.is_empty() {
-        return Err(ONLY_MARKS.to_owned());
+        return Err(Phrased::other(ONLY_MARKS));
     }
 
-    check_list_count(library.playlists.len(), wanted)?;
+    check_list_count(library.playlists.len(), wanted).map_err(Phrased::other)?;
     Ok(of_itunes(&library))
 }
 
@@ -272,7 +288,9 @@ mod tests {
 
     #[test]
     fn a_table_that_would_fill_the_memory_is_refused() {
-        let refusal = |content: String| parse(Path::new("all.csv"), &content, Wanted::All).err();
+        let refusal = |content: String| {
+            parse(Path::new("all.csv"), &content, Wanted::All).err().map(|why| why.english)
+        };
 
         let long = refusal(format!("Title\r\n{}", "a\r\n".repeat(lists::ENTRIES_MAX)));
         assert_eq!(long.as_deref(), Some("it has 200001 rows, and may have 200000; split it"));

@@ -5,8 +5,11 @@ use super::{Malformed, instant, position, session_user};
 use crate::command::{Command, Rejection, Reply, RoomCommand};
 use crate::error_code::ErrorCode;
 use crate::event::Repeat;
-use crate::ids::{EntryId, Revision, RoomCode, SessionId, TrackId, check_room_name, check_text};
+use crate::ids::{
+    EntryId, InvalidName, Revision, RoomCode, SessionId, TrackId, check_room_name, check_text,
+};
 use crate::limits;
+use crate::phrase::Phrase;
 use crate::rules::{MemberChange, Setting};
 use crate::time::Flicks;
 use crate::wire::log::v1 as log;
@@ -188,7 +191,14 @@ impl Reply {
 
 impl From<Malformed> for Rejection {
     fn from(malformed: Malformed) -> Self {
-        Self::other(ErrorCode::Invalid, malformed.to_string())
+        let phrase = match &malformed {
+            Malformed::Name(InvalidName::RoomCode(_)) => Some(Phrase::new("room_code")),
+            Malformed::Name(InvalidName::Text { limit, .. }) => {
+                Some(Phrase::new("text_length").with("limit", limit))
+            }
+            _ => None,
+        };
+        Self::other(ErrorCode::Invalid.with_phrase(phrase), malformed.to_string())
     }
 }
 

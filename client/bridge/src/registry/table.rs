@@ -5,11 +5,10 @@ use std::ops::RangeInclusive;
 use std::time::Instant;
 
 use crate::config::Config;
-use crate::device::{Device, Kind, NAME_CHARS_MAX, State, Status, printable};
+use crate::device::{Device, Kind, NAME_CHARS_MAX, Problem, State, Status, printable};
 use crate::error::Error;
 use crate::state::{Power, Saved};
 
-const INTERRUPTED: &str = "it was stopped or given another source; turn it on to play here again";
 /// How much of the buffer a delay must leave for the network and the client's sound card.
 const BUFFER_LEFT_MS: i32 = 200;
 /// The longest description of a device's problem.
@@ -37,7 +36,7 @@ pub(crate) struct Live {
     pub sessions: usize,
     /// Connections that carry sound.
     pub streams: usize,
-    pub problem: Option<String>,
+    pub problem: Option<Problem>,
     pub renderer: RendererState,
 }
 
@@ -128,7 +127,8 @@ impl Table {
 
         let own_volume = if snapcast { Some(100) } else { live.renderer.volume };
         let delay_ms = settings.map_or(0, |settings| settings.delay_ms);
-        let interrupted = (power == Power::Interrupted).then_some(INTERRUPTED);
+        let interrupted = (power == Power::Interrupted).then_some(Problem::Interrupted);
+        let cause = player.problem.clone().or(interrupted);
         Some(Device {
             id: id.into(),
             name: live.name.clone(),
@@ -137,11 +137,8 @@ impl Table {
             state,
             volume: settings.and_then(|settings| settings.volume).or(own_volume),
             delay_ms: snapcast.then(|| delay_ms.min(*self.delays_ms.end())),
-            problem: player
-                .problem
-                .as_deref()
-                .or(interrupted)
-                .map(|text| printable(text, PROBLEM_CHARS_MAX)),
+            problem: cause.as_ref().map(|cause| printable(&cause.to_string(), PROBLEM_CHARS_MAX)),
+            cause,
         })
     }
 

@@ -11,6 +11,7 @@ use super::http::Location;
 use super::policy::Transport;
 use super::xml::Element;
 use crate::config::Format;
+use crate::device::Problem;
 use crate::stream::DLNA_FEATURES;
 
 const INSTANCE: (&str, &str) = ("InstanceID", "0");
@@ -21,12 +22,21 @@ const MASTER: (&str, &str) = ("Channel", "Master");
 pub(super) enum Failure {
     #[error("no usable answer: {0}")]
     Unreachable(#[from] io::Error),
-    #[error("it refuses control; allow UPnP in its settings or its app")]
+    #[error("{}", Problem::Forbidden)]
     Forbidden,
     #[error("it refused {0} with error {1}")]
     Refused(&'static str, u16),
     #[error("its answer to {0} is invalid")]
     Invalid(&'static str),
+}
+
+impl From<Failure> for Problem {
+    fn from(failure: Failure) -> Self {
+        match failure {
+            Failure::Forbidden => Self::Forbidden,
+            other => Self::Other(other.to_string()),
+        }
+    }
 }
 
 pub(super) struct Control {

@@ -10,7 +10,7 @@ use super::control::{Control, Failure};
 use super::http::Location;
 use super::policy::{Facts, Source, Transport, Verdict, decide};
 use crate::config::Format;
-use crate::device::{Change, Kind};
+use crate::device::{Change, Kind, Problem};
 use crate::protocol::Context;
 use crate::registry::{Live, StreamEnd, Table};
 use crate::state::Power;
@@ -103,7 +103,7 @@ impl Renderer<'_> {
                 }
                 Err(failure) => {
                     misses = 0;
-                    refusal = Some(failure.to_string());
+                    refusal = Some(Problem::from(failure));
                     registry.report(id, |live| live.problem.clone_from(&refusal));
                 }
                 Ok(()) => {
@@ -212,8 +212,9 @@ impl Renderer<'_> {
         let registry = &self.context.registry;
         if let Some(request) = facts.request {
             if registry.table().player(self.id) == self.id {
-                let problem = "the speaker that leads its Sonos group has not been found";
-                return registry.report(self.id, |live| live.problem = Some(problem.into()));
+                let why = "the speaker that leads its Sonos group has not been found";
+                let problem = Problem::Other(why.to_owned());
+                return registry.report(self.id, |live| live.problem = Some(problem));
             }
             let device = registry.table().device(self.id).expect("it is online");
             if let Err(error) = registry.apply(&device, Change::On(true), request) {
@@ -224,7 +225,7 @@ impl Renderer<'_> {
     }
 
     /// Does nothing if the owner has made a change since `facts`.
-    fn turn_off(&self, facts: Facts, power: Power, problem: Option<String>) {
+    fn turn_off(&self, facts: Facts, power: Power, problem: Option<Problem>) {
         self.context.registry.record(self.id, |settings, live| {
             if settings.power == Power::On && live.renderer.request == facts.request {
                 settings.power = power;
@@ -248,24 +249,18 @@ impl Renderer<'_> {
             }
             Verdict::Wait => {}
             Verdict::Release => self.turn_off(facts, Power::Interrupted, None),
-            Verdict::Occupied => {
-                let problem = "it was playing something else; turn it on to take it over";
-                self.turn_off(facts, Power::Off, Some(problem.into()));
-            }
+            Verdict::Occupied => self.turn_off(facts, Power::Off, Some(Problem::Occupied)),
 
             Verdict::Start if self.progress.may_start(facts) => match self.start().await {
                 Err(Failure::Unreachable(error)) => return Err(error.into()),
-                Err(failure) => self.turn_off(facts, Power::Off, Some(failure.to_string())),
+                Err(failure) => self.turn_off(facts, Power::Off, Some(failure.into())),
                 Ok(()) => {
                     self.context.registry.report(self.id, |live| live.renderer.request = None)
                 }
             },
             // Too many starts in a row have failed.
             Verdict::Start => {
-                let address = self.stream_address();
-                let problem = format!(
-                    "it did not play the stream; check that it can reach {address} from an allowed network"
-                );
+                let problem = Problem::NoStream(self.stream_address());
                 self.turn_off(facts, Power::Off, Some(problem));
             }
         }

@@ -6,9 +6,10 @@ use std::error::Error as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_bridge::{Bridge, Change, Device, Error, Status};
+use jam_bridge::{Bridge, Change, Device, Error, Problem, Status};
 use jam_proto::ids::device_label;
 use jam_proto::limits::REQUEST_BYTES_MAX;
+use jam_proto::phrase::Phrase;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::bridges_client::BridgesClient;
 use jam_world::{World, system};
@@ -167,7 +168,18 @@ pub fn device_to_wire(device: &Device) -> wire::BridgeDevice {
         volume: device.volume.map(u32::from),
         delay_ms: device.delay_ms,
         problem: device.problem.clone().unwrap_or_default(),
+        problem_phrase: device.cause.as_ref().and_then(phrase_of).unwrap_or_default().to_wire(),
     }
+}
+
+fn phrase_of(problem: &Problem) -> Option<Phrase> {
+    Some(match problem {
+        Problem::Interrupted => Phrase::new("device_taken"),
+        Problem::Occupied => Phrase::new("device_busy"),
+        Problem::Forbidden => Phrase::new("device_refuses"),
+        Problem::NoStream(address) => Phrase::new("device_no_stream").with("address", address),
+        _ => return None,
+    })
 }
 
 /// As many devices as fit into `space` bytes. Those that are on are the last to be left out.

@@ -53,7 +53,7 @@ function sourceIn(folder) {
   return sources.join('\n');
 }
 
-const source = ['proto', 'cluster', 'client/bridge'].map(sourceIn).join('\n');
+const source = ['proto', 'cluster', 'client/bridge', 'client/listener/src/listener'].map(sourceIn).join('\n');
 
 /** The phrases that the node makes, each with the names of its values. */
 function madePhrases() {

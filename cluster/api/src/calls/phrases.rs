@@ -49,8 +49,8 @@ pub(super) fn add_phrases(route: &str, encoded: Bytes) -> Bytes {
     encode(&reply)
 }
 
-/// Adds `FIELD_phrase` beside each text at `path` that has a phrase. A path is the names of fields
-/// joined by dots, and passes through arrays.
+/// Adds `FIELD_phrase` beside each text at `path` that came without one, if a pattern matches. A
+/// path is the names of fields joined by dots, and passes through arrays.
 fn annotate(reply: &mut Value, path: &str, kind: Kind) {
     if let Value::Array(items) = reply {
         for item in items {
@@ -66,14 +66,16 @@ fn annotate(reply: &mut Value, path: &str, kind: Kind) {
     }
 
     let Some(text) = reply.get(path).and_then(Value::as_str) else { return };
+    let phrase_field = format!("{path}_phrase");
     let phrase = match path {
+        _ if reply[&phrase_field].is_object() => None,
         "note" => stored::of_note(text, reply["by"].as_str().unwrap_or_default()),
         _ if kind == Kind::Title && !is_worded_by_node(reply, path) => None,
         "replaced" if !is_worded_by_node(reply, path) => None,
         _ => stored::phrase_of(kind, text),
     };
     if let Some(phrase) = phrase {
-        reply[format!("{path}_phrase")] = json!(phrase);
+        reply[phrase_field] = json!(phrase);
     }
 }
 
@@ -89,7 +91,7 @@ fn is_worded_by_node(object: &Value, field: &str) -> bool {
         || matches!(Selection::parse(id), Some(Selection::Library | Selection::Mix(_)))
 }
 
-/// The fields of a call's reply that hold stored English.
+/// The fields of a call's reply that hold stored English, or that of an earlier release.
 fn fields_of(route: &str) -> &'static [(&'static str, Kind)] {
     let call = route.strip_prefix("/web/api/").and_then(|call| call.split_once('/'));
     match call.unwrap_or_default() {
@@ -112,14 +114,11 @@ fn fields_of(route: &str) -> &'static [(&'static str, Kind)] {
         ("Playlists", "Show") => &[("playlist.row.title", Kind::Title)],
         ("Plays", "Record") => &[("notice", Kind::Message)],
         ("Radio", "Mixes") => &[("mixes.title", Kind::Title)],
-        ("Radio", "Similar") => &[("songs.reason", Kind::Pick)],
         ("Schedule", _) => &[
             ("times.list_title", Kind::Title),
             ("misses.reason", Kind::Message),
-            ("warnings.text", Kind::Message),
             ("schedule.times.list_title", Kind::Title),
             ("schedule.misses.reason", Kind::Message),
-            ("schedule.warnings.text", Kind::Message),
         ],
         ("Scrobbling", _) => &[("scrobblers.problem", Kind::Message)],
         ("Sources", "Status" | "Scan") => &[
@@ -128,7 +127,6 @@ fn fields_of(route: &str) -> &'static [(&'static str, Kind)] {
             ("sources.skipped_files.reason", Kind::Message),
         ],
         ("Speakers", "PersonalRoom") => &[("name", Kind::Name)],
-        ("Stations", "Save") => &[("warning", Kind::Message)],
         _ => &[],
     }
 }
@@ -186,6 +184,19 @@ mod tests {
             {"by": "Ann", "note": "More cowbell"},
         ]});
         assert_eq!(reply, expected);
+    }
+
+    #[test]
+    fn only_a_bridge_of_an_earlier_release_needs_a_pattern() {
+        let problem = "it refuses control; allow UPnP in its settings or its app".to_owned();
+        let earlier = jam_proto::wire::v1::BridgeDevice { problem, ..Default::default() };
+        let mut current = earlier.clone();
+        current.problem_phrase = Phrase::new("device_busy").to_wire();
+
+        let list = json!({"bridges": [{"devices": [earlier, current]}]});
+        let devices = &annotated("Bridges/List", &list)["bridges"][0]["devices"];
+        assert_eq!(devices[0]["problem_phrase"]["id"], "device_refuses");
+        assert_eq!(devices[1]["problem_phrase"], json!({"id": "device_busy", "values": {}}));
     }
 
     #[test]

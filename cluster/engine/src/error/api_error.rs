@@ -255,19 +255,32 @@ impl From<Rejection> for ApiError {
 
 impl From<InvalidName> for ApiError {
     fn from(error: InvalidName) -> Self {
-        Self::Invalid(error.to_string())
+        Malformed::from(error).into()
     }
 }
 
 impl From<Malformed> for ApiError {
     fn from(error: Malformed) -> Self {
-        Self::Invalid(error.to_string())
+        let rejection = Rejection::from(error);
+        match rejection.phrase() {
+            Some(_) => rejection.into(),
+            None => Self::Invalid(rejection.to_string()),
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_malformed_name_has_its_phrase() {
+        let error = jam_proto::ids::check_text("a wish", 7, "").expect_err("it is empty");
+        let status = Status::from(ApiError::from(error.clone()));
+        assert_eq!(status.code(), Code::InvalidArgument);
+        assert_eq!(status.message(), error.to_string());
+        assert_eq!(Phrase::of(&status), Some(Phrase::new("text_length").with("limit", &7)));
+    }
 
     #[test]
     fn a_status_carries_the_error_code() {

@@ -9,6 +9,7 @@ use jam_engine::refuse;
 use jam_proto::author::Author;
 use jam_proto::ids::{RoomCode, check_text};
 use jam_proto::people::Denial;
+use jam_proto::phrase::Phrase;
 use jam_proto::rules::Role;
 use jam_proto::wire::v1::{Bridge, BridgeList, BridgeOutcome, BridgeReport, ChangeBridgeRequest};
 use prost::Message;
@@ -219,6 +220,12 @@ fn validate(bridge: &Bridge) -> Result<(), ApiError> {
     if bridge.devices.len() > DEVICES_MAX || bridge.streams.len() > STREAMS_MAX {
         let limit = format!("a bridge has at most {DEVICES_MAX} devices and {STREAMS_MAX} streams");
         return Err(ApiError::Limit(limit));
+    }
+
+    // Other people's pages word these phrases, so a bridge may not choose just any.
+    let mut phrases = bridge.devices.iter().filter_map(|it| Phrase::from_wire(&it.problem_phrase));
+    if phrases.any(|it| !it.id.starts_with("device_") || it.before.is_some() || it.why.is_some()) {
+        return Err(ApiError::Invalid("a device's problem has a phrase of another kind".into()));
     }
     Ok(())
 }

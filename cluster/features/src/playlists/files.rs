@@ -16,6 +16,7 @@ use jam_import::lists::{first_batch, fits_request, found_ids, with_plain_path};
 use jam_import::names;
 use jam_import::ratings::{Export, Marked, Subject};
 use jam_people::Requester;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::catalog_server::Catalog;
 use jam_proto::wire::v1::playlists_server::Playlists;
 use jam_proto::wire::v1::{GetRequest, IdentifyRequest, ListedSong, Row, SearchRequest};
@@ -65,8 +66,9 @@ impl PlaylistFiles {
         let changes = &self.playlists.changes;
         let name = path.clone();
         let content = changes.compute(move || Content::parse(&name, bytes)).await?;
+        let content = content.map_err(|why| ApiError::phrased(ErrorCode::Invalid, why))?;
 
-        let (lists, marks) = match content.map_err(ApiError::Invalid)? {
+        let (lists, marks) = match content {
             Content::Songs { lists, marks } => (lists, marks),
             Content::Smart(list) => {
                 let reader = self.reader(&user).await;

@@ -4,13 +4,15 @@
 //! name a person, or another song that somebody has played.
 
 use jam_proto::library::Item;
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::wire::log::v1::Credit;
 use jam_recommend::Reason;
 
 /// What a song was matched against.
 #[derive(Clone, Copy)]
 pub(super) enum Basis {
-    /// What somebody named for `jam similar` or `jam radio`.
+    /// What somebody named for `jam radio`.
     Seed,
     /// The taste of somebody who is present.
     People,
@@ -18,28 +20,39 @@ pub(super) enum Basis {
     Room,
 }
 
+/// The reason for a pick, as the log stores it.
 pub(super) fn in_words(item: &Item, reason: Reason, basis: Basis) -> String {
+    let whom = match (reason, basis) {
+        (Reason::Popular | Reason::Variety, _) | (_, Basis::Seed) => "",
+        (_, Basis::People) => ", for the people here",
+        (_, Basis::Room) => ", after what this room played",
+    };
+    phrased(item, reason).english + whom
+}
+
+/// The reason without its basis.
+pub(super) fn phrased(item: &Item, reason: Reason) -> Phrased {
     let details = item.details();
+    let printable = |tag: &str| tag.replace(char::is_control, " ");
     let name = |credits: &[Credit], key: u64| {
         let credit = credits.iter().find(|credit| credit.key == key);
-        credit.map_or("this".to_owned(), |credit| credit.name.clone())
+        printable(credit.map_or("this", |credit| &credit.name))
     };
 
-    let what = match reason {
-        Reason::Artist(key) => format!("More by {}", name(&details.artists, key)),
-        Reason::Genre(key) => format!("More {}", name(&details.genres, key)),
-        Reason::Album => format!("More from {}", details.album),
-        Reason::PlayedTogether => "Matches similar tastes".to_owned(),
-        Reason::Sound => "Similar tempo and sound".to_owned(),
-        Reason::Era => "From the same years".to_owned(),
-        Reason::Popular => return "Popular in this library".to_owned(),
-        Reason::Variety => return "Something different from the library".to_owned(),
-    };
-
-    let whom = match basis {
-        Basis::Seed => "",
-        Basis::People => ", for the people here",
-        Basis::Room => ", after what this room played",
-    };
-    what.replace(char::is_control, " ") + whom
+    match reason {
+        Reason::Artist(key) => {
+            phrase!(pick_by_artist, "More by {artist}", artist = name(&details.artists, key))
+        }
+        Reason::Genre(key) => {
+            phrase!(pick_genre, "More {genre}", genre = name(&details.genres, key))
+        }
+        Reason::Album => {
+            phrase!(pick_from_album, "More from {album}", album = printable(&details.album))
+        }
+        Reason::PlayedTogether => phrase!(pick_tastes, "Matches similar tastes"),
+        Reason::Sound => phrase!(pick_sound, "Similar tempo and sound"),
+        Reason::Era => phrase!(pick_era, "From the same years"),
+        Reason::Popular => phrase!(pick_popular, "Popular in this library"),
+        Reason::Variety => phrase!(pick_variety, "Something different from the library"),
+    }
 }

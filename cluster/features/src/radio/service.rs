@@ -47,7 +47,8 @@ impl Radio for Recommender {
         let describe_found = move || {
             let songs = found.songs.into_iter().map(|(item, reason)| SimilarSong {
                 song: Some(rows::song(&state, &item)),
-                reason,
+                reason: reason.english,
+                reason_phrase: reason.phrase.to_wire(),
             });
             let artists =
                 found.artists.into_iter().filter_map(|artist| group_row(&state, &viewer, artist));

@@ -7,12 +7,12 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
 use jam_proto::command::Rejection;
 use jam_proto::library::{Group, GroupKind, Item, ItemId, Selection, Viewer};
+use jam_proto::phrase::Phrased;
 use jam_proto::reject;
 use jam_proto::shard::Shard;
 use jam_recommend::{Model, Taste};
 
-use super::reasons::{Basis, in_words};
-use super::{Recommender, is_candidate};
+use super::{Recommender, is_candidate, reasons};
 use crate::library::catalog::SmartLists;
 
 /// A larger selection is represented by an even sample.
@@ -21,7 +21,7 @@ const SEEDS_MAX: usize = 1_000;
 /// Similar songs and artists, the best first.
 pub struct Similar {
     /// Each song comes with the reason why it was chosen.
-    pub songs: Vec<(Arc<Item>, String)>,
+    pub songs: Vec<(Arc<Item>, Phrased)>,
     pub artists: Vec<Group>,
 }
 
@@ -99,7 +99,7 @@ fn find(
     let taste = Taste::of(seeds.iter().map(|item| item.id.0));
     for pick in model.similar_songs(&taste, count, &allowed) {
         let Some(item) = state.library().item(ItemId(pick.song)) else { continue };
-        songs.push((item.clone(), in_words(item, pick.reason, Basis::Seed)));
+        songs.push((item.clone(), reasons::phrased(item, pick.reason)));
     }
 
     // The seed's own artists are left out. If it has only one, the model finds artists like that

@@ -9,13 +9,14 @@ use jam_proto::command::Rejection;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ChangeOrder;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::WeeklyTime;
 use tokio::time::timeout;
 
-use crate::fetching::refusal;
+use crate::fetching::{phrased, refusal};
 use crate::library::queueing::Queueing;
 use crate::live::station_client::probe;
 use crate::live::unplayable;
@@ -64,14 +65,14 @@ impl ScheduledMusic {
     }
 
     /// Why this node may not fetch a time's station, if that is known without connecting to it.
-    pub(super) async fn station_refusal(&self, by: &Author, time: &WeeklyTime) -> Option<String> {
+    pub(super) async fn station_refusal(&self, by: &Author, time: &WeeklyTime) -> Option<Phrased> {
         let state = self.queueing.changes.group.read(Shard::clone);
         let station = state.schedules().scheduled_station(state.stations(), time, by).ok()??;
         let url = address::parse(&station.url).ok()?;
 
         // A lookup that is slow or fails for a temporary reason is no refusal.
         let error = timeout(LOOKUP_TIMEOUT, self.fetcher.check(&url)).await.ok()?.err()?;
-        (!error.is_temporary()).then(|| error.to_string())
+        (!error.is_temporary()).then(|| phrased(&error))
     }
 
     /// Starts a time's music. `op` makes the operation to commit from the start of a list, or from

@@ -4,6 +4,8 @@ use jam_engine::error::api_error::ApiError;
 use jam_proto::author::{Author, User};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, TrackId};
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{StoredClip, StoredTime};
 use jam_proto::wire::v1 as wire;
@@ -72,24 +74,25 @@ impl ScheduleService {
             return;
         }
 
-        let mut warning = wire::TimeWarning { time: time.id, ..Default::default() };
-        match resolved {
+        // A folder that is offline may return in time.
+        let partly = resolved.as_ref().is_err_and(|error| error.code() == ErrorCode::NotCopied);
+        let Phrased { english: text, phrase } = match resolved {
             Ok(()) => {
-                let Some(refusal) = self.music.station_refusal(by, time).await else { return };
-                warning.text = format!("can't fire, because {refusal}");
+                let Some(why) = self.music.station_refusal(by, time).await else { return };
+                phrase!(cannot_fire, "can't fire, because {why}").because(why)
             }
             Err(error) if is_temporary(&error) => return,
             Err(error) if error.code() == ErrorCode::ItemUnknown => {
                 view.without_music.push(time.id);
-                "can't fire, because its music is gone".clone_into(&mut warning.text);
+                phrase!(music_gone, "can't fire, because its music is gone")
             }
             Err(error) => {
-                // A folder that is offline may return in time.
-                warning.partly = error.code() == ErrorCode::NotCopied;
-                warning.text = format!("can't start its music now: {error}");
+                let why = Phrased::or_other(&error, error.phrased_code().phrase());
+                phrase!(cannot_start, "can't start its music now: {why}").because(why)
             }
-        }
-        view.warnings.push(warning);
+        };
+        let text_phrase = phrase.to_wire();
+        view.warnings.push(wire::TimeWarning { time: time.id, partly, text, text_phrase });
     }
 }
 

@@ -83,7 +83,7 @@ fn other_json_is_refused_under_any_name() {
         for name in ["a.json", "a.csv", "a.m3u"] {
             let refusal = lists::parse(Path::new(name), text, Wanted::All).err();
             assert!(
-                refusal.as_ref().is_some_and(|why| why.contains(reason)),
+                refusal.as_ref().is_some_and(|why| why.english.contains(reason)),
                 "{text}: {refusal:?}"
             );
         }
@@ -115,7 +115,7 @@ proptest! {
         let text = [&PLAYLISTS[..at], noise.as_str(), &PLAYLISTS[at + 1..]].concat();
         match lists::parse(Path::new("a.csv"), &text, Wanted::All) {
             Ok(parsed) => prop_assert!(parsed.songs.len() <= 2),
-            Err(why) => prop_assert!(why.contains("JSON"), "{}", why),
+            Err(why) => prop_assert!(why.english.contains("JSON"), "{}", why),
         }
     }
 }

@@ -45,6 +45,19 @@ fn only_the_person_who_runs_a_bridge_and_the_owner_see_and_control_it() {
 }
 
 #[test]
+fn a_bridge_may_send_only_the_phrases_of_devices() {
+    for (id, is_accepted) in [("device_busy", true), ("banned", false)] {
+        let mut sent = report("a");
+        let problem_phrase = Phrase::new(id).to_wire();
+        let device = jam_proto::wire::v1::BridgeDevice { problem_phrase, ..Default::default() };
+        sent.bridge.as_mut().expect("a bridge").devices.push(device);
+
+        let answer = Registry::default().report(&caller(1, Role::Guest), sent, Instant::now());
+        assert_eq!(answer.is_ok(), is_accepted, "{id}");
+    }
+}
+
+#[test]
 fn a_change_is_repeated_until_its_outcome_arrives() {
     let mut registry = Registry::default();
     let now = Instant::now();

@@ -10,8 +10,7 @@ use jam_media::{Cover, Details, Refusal, SECTORS_PER_SEC};
 use jam_proto::ids::TrackId;
 use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
-use jam_songs::blobs::Blobs;
-use jam_songs::blobs::SongError;
+use jam_songs::blobs::{Blobs, SongError};
 use jam_songs::progress::{Progress, Stage};
 use jam_world::{Cursor, File, Open};
 
@@ -76,20 +75,15 @@ impl From<io::Error> for Failure {
     }
 }
 
-fn explain(refusal: Refusal) -> Phrased {
-    let english = convert::explain(&refusal);
-    match SongError::from(refusal).phrase() {
-        Some(phrase) => Phrased { english, phrase },
-        None => Phrased::other(english),
-    }
-}
-
 impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
         match refusal {
             Refusal::Unreadable(_) => Self::Temporary(refusal.to_string()),
             Refusal::Truncated(_) => Self::CutOff(Phrased::new(&refusal, Phrase::new("cut_off"))),
-            _ => Self::Unplayable(explain(refusal)),
+            _ => {
+                let english = convert::explain(&refusal);
+                Self::Unplayable(Phrased::or_other(english, SongError::from(refusal).phrase()))
+            }
         }
     }
 }

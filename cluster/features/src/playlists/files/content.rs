@@ -2,16 +2,18 @@
 
 use std::path::Path;
 
-use jam_files::lists::{itunes, read_export};
+use jam_files::lists::{LIST_BYTES_MAX, itunes, read_export};
 use jam_files::{location, nsp};
 use jam_import::json;
 use jam_import::lists::{self, Lists, Wanted};
 use jam_import::ratings::{self, Export};
 use jam_import::smart::is_nsp;
+use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::wire::v1::ListedSong;
 
 /// Each playlist of a file is compared with those of its name, which bounds that work.
 const LISTS_MAX: usize = 1_000;
+const LIST_MEBIBYTES_MAX: u64 = LIST_BYTES_MAX >> 20;
 
 pub(super) enum Content {
     Smart(nsp::SmartList),
@@ -24,20 +26,22 @@ pub(super) enum Content {
 
 impl Content {
     /// An error says what is wrong with the file.
-    pub fn parse(path: &str, bytes: Vec<u8>) -> Result<Self, String> {
+    pub fn parse(path: &str, bytes: Vec<u8>) -> Result<Self, Phrased> {
         let path = Path::new(path);
-        let text = read_export(bytes.as_slice()).map_err(|error| error.to_string())?;
+        // Only the size can fail here, and no upload reaches the higher limit of a library.
+        let too_large = Phrase::new("list_too_large").with("limit", &LIST_MEBIBYTES_MAX);
+        let text = read_export(bytes.as_slice()).map_err(|error| Phrased::new(error, too_large))?;
         drop(bytes);
 
         if is_nsp(path) {
-            return nsp::parse(&text).map(Self::Smart).map_err(|error| error.to_string());
+            return nsp::parse(&text).map(Self::Smart).map_err(Phrased::other);
         }
 
         let (lists, marks) = if itunes::detect(&text) {
-            let library = itunes::parse(&text).map_err(|error| error.to_string())?;
+            let library = itunes::parse(&text).map_err(lists::list_problem)?;
             (lists::of_itunes(&library), ratings::of_itunes(library))
         } else if json::detect(path, &text) {
-            let json::Collection { lists, marks } = json::parse(&text)?;
+            let json::Collection { lists, marks } = json::parse(&text).map_err(Phrased::other)?;
             // The liked songs are among the lists.
             (lists, if marks.has_more_than_likes() { marks } else { Export::default() })
         } else {
@@ -46,11 +50,12 @@ impl Content {
 
         let count = lists.lists.len();
         if count > LISTS_MAX {
-            return Err(format!("it has {count} playlists, and may have {LISTS_MAX}; split it"));
+            let why = format!("it has {count} playlists, and may have {LISTS_MAX}; split it");
+            return Err(Phrased::other(why));
         }
         let has_only_marks = count == 0 && !marks.marked.is_empty();
         if !has_only_marks {
-            lists::check_lengths(&lists)?;
+            lists::check_lengths(&lists).map_err(Phrased::other)?;
         }
         Ok(Self::Songs { lists, marks: Box::new(marks) })
     }
@@ -103,7 +108,7 @@ mod tests {
     fn a_file_with_too_many_playlists_is_refused() {
         let rows: Vec<_> = (0..=LISTS_MAX).map(|list| format!("Song,Ann,{list}")).collect();
         let text = format!("Title,Artist,Playlist\n{}", rows.join("\n"));
-        let refusal = Content::parse("all.csv", text.into_bytes()).err();
+        let refusal = Content::parse("all.csv", text.into_bytes()).err().map(|why| why.english);
         assert_eq!(refusal.as_deref(), Some("it has 1001 playlists, and may have 1000; split it"));
     }
 

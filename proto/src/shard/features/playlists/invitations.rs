@@ -4,6 +4,7 @@
 //! when its sender loses the right to send it. One that was withdrawn or dismissed counts against
 //! its sender for a day, so sending it again and again notifies nobody.
 
+use crate::convert::Malformed;
 use super::smart::expect_not_smart;
 use super::{Context, Edit, expect_at_most, invalid};
 use crate::author::User;
@@ -50,7 +51,7 @@ impl Offer {
             };
         }
 
-        let code = RoomCode::parse(&invitation.target).map_err(|why| invalid(why.to_string()))?;
+        let code = RoomCode::parse(&invitation.target).map_err(Malformed::from)?;
         let role = Role::parse(role).filter(|role| Role::INVITED.contains(role));
         let role =
             role.ok_or_else(|| invalid("the role for a room must be listener, guest or dj"))?;

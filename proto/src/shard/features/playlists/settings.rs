@@ -175,8 +175,7 @@ pub(super) fn described(
     if let Some(name) = &settings.name {
         list.name.clone_from(name);
     }
-    check_text("a playlist's name", NAME_BYTES_MAX, &list.name)
-        .map_err(|why| invalid(why.to_string()))?;
+    check_text("a playlist's name", NAME_BYTES_MAX, &list.name).map_err(Malformed::from)?;
 
     if let Some(text) = &settings.description {
         let has_control_chars =

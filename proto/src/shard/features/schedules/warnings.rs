@@ -5,6 +5,8 @@ use super::times::Action;
 use super::{Schedules, firing};
 use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
+use crate::phrase;
+use crate::phrase::Phrased;
 use crate::shard::Core;
 use crate::shard::features::View;
 use crate::shard::features::evenings::Evenings;
@@ -12,11 +14,6 @@ use crate::shard::features::orders::RoomOrders;
 use crate::speakers::Speakers;
 use crate::wire::log::v1::StoredTime;
 use crate::wire::v1::{ScheduledSpeaker, TimeWarning, WeeklyTime};
-
-const FORMER_OWNER: &str =
-    "can't fire, because a former owner of the room set it; turn it on again to take it over";
-const NO_MUSIC: &str = "has no music of its own, and the room has nothing queued now";
-const NO_SPEAKER: &str = "names no speaker, so it plays only on devices that are in the room then";
 
 impl Schedules {
     /// The warnings for a time that is on.
@@ -30,10 +27,19 @@ impl Schedules {
         stored: &StoredTime,
     ) -> Vec<TimeWarning> {
         let Some(time) = &stored.time else { return Vec::new() };
-        let warning = |text: &str| TimeWarning { time: time.id, partly: true, text: text.into() };
+        let warning = |text: Phrased| TimeWarning {
+            time: time.id,
+            partly: true,
+            text: text.english,
+            text_phrase: text.phrase.to_wire(),
+        };
 
         let Ok(by) = self.scheduler_of(view.core, code, stored) else {
-            return vec![TimeWarning { partly: false, ..warning(FORMER_OWNER) }];
+            let text = phrase!(
+                former_owner,
+                "can't fire, because a former owner of the room set it; turn it on again to take it over"
+            );
+            return vec![TimeWarning { partly: false, ..warning(text) }];
         };
         if Action::of(time).ok() != Some(Action::Start) {
             return Vec::new();
@@ -41,12 +47,15 @@ impl Schedules {
 
         let mut texts = Vec::new();
         if time.list.is_empty() && has_nothing_to_resume(view, orders, evenings, code) {
-            texts.push(NO_MUSIC.to_owned());
+            texts.push(phrase!(
+                no_music,
+                "has no music of its own, and the room has nothing queued now"
+            ));
         }
         if let Some(person) = by.id() {
             texts.extend(speaker_warnings(view.core, speakers, person, code, time));
         }
-        texts.iter().map(|text| warning(text)).collect()
+        texts.into_iter().map(warning).collect()
     }
 }
 
@@ -73,7 +82,7 @@ fn speaker_warnings(
     person: PersonId,
     code: &RoomCode,
     time: &WeeklyTime,
-) -> Vec<String> {
+) -> Vec<Phrased> {
     if !time.speakers.is_empty() {
         let named = time.speakers.iter();
         return named.filter_map(|speaker| absence_of(core, speakers, person, speaker)).collect();
@@ -84,7 +93,10 @@ fn speaker_warnings(
     if can_wake || speakers.has_house_speaker_in(core, person, code) {
         return Vec::new();
     }
-    vec![NO_SPEAKER.to_owned()]
+    vec![phrase!(
+        no_speaker,
+        "names no speaker, so it plays only on devices that are in the room then"
+    )]
 }
 
 /// The warning for a named speaker that can't play now, or `None` if it can.
@@ -93,12 +105,22 @@ fn absence_of(
     speakers: &Speakers,
     person: PersonId,
     speaker: &ScheduledSpeaker,
-) -> Option<String> {
-    let why = match speakers.shared_row(person, &speaker.id) {
+) -> Option<Phrased> {
+    let ScheduledSpeaker { id, name: speaker, .. } = speaker;
+    Some(match speakers.shared_row(person, id) {
         Ok(Some(_)) => return None,
-        Ok(None) if speakers.is_logged_out(core, &speaker.id) => "is logged out",
-        Ok(None) => "is not running now, or was renamed",
-        Err(_) => "you may no longer use",
-    };
-    Some(format!("can't play on {}, which {why}", speaker.name))
+        Ok(None) if speakers.is_logged_out(core, id) => {
+            phrase!(speaker_logged_out, "can't play on {speaker}, which is logged out", speaker)
+        }
+        Ok(None) => phrase!(
+            speaker_renamed,
+            "can't play on {speaker}, which is not running now, or was renamed",
+            speaker
+        ),
+        Err(_) => phrase!(
+            speaker_withdrawn,
+            "can't play on {speaker}, which you may no longer use",
+            speaker
+        ),
+    })
 }
