@@ -121,11 +121,9 @@ fn fields_of(route: &str) -> &'static [(&'static str, Kind)] {
             ("schedule.misses.reason", Kind::Message),
         ],
         ("Scrobbling", _) => &[("scrobblers.problem", Kind::Message)],
-        ("Sources", "Status" | "Scan") => &[
-            ("sources.problem", Kind::Message),
-            ("sources.watch_problem", Kind::Message),
-            ("sources.skipped_files.reason", Kind::Message),
-        ],
+        ("Sources", "Status" | "Scan") => {
+            &[("sources.problem", Kind::Message), ("sources.skipped_files.reason", Kind::Message)]
+        }
         ("Speakers", "PersonalRoom") => &[("name", Kind::Name)],
         _ => &[],
     }

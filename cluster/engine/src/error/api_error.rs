@@ -253,6 +253,12 @@ impl From<Rejection> for ApiError {
     }
 }
 
+impl From<ApiError> for Phrased {
+    fn from(error: ApiError) -> Self {
+        Self::or_other(&error, error.phrased_code().phrase())
+    }
+}
+
 impl From<InvalidName> for ApiError {
     fn from(error: InvalidName) -> Self {
         Malformed::from(error).into()

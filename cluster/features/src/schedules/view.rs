@@ -87,7 +87,7 @@ impl ScheduleService {
                 phrase!(music_gone, "can't fire, because its music is gone")
             }
             Err(error) => {
-                let why = Phrased::or_other(&error, error.phrased_code().phrase());
+                let why = Phrased::from(error);
                 phrase!(cannot_start, "can't start its music now: {why}").because(why)
             }
         };

@@ -8,6 +8,7 @@ use std::time::Duration;
 use jam_files::names;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, Source, SourceId};
+use jam_proto::phrase::Phrased;
 use jam_proto::wire::v1::{SkippedFile, SourceStatus};
 use jam_subsonic::client::{Account, Client};
 use jam_world::World;
@@ -57,8 +58,8 @@ pub(super) struct State {
     pub answered: u64,
     /// What the requests cover that no scan has begun to answer.
     pub scope: Scope,
-    pub offline_reason: String,
-    pub scan_problem: String,
+    pub offline_reason: Phrased,
+    pub scan_problem: Phrased,
     /// Why the last scan could not watch everything.
     pub watch_gap: Option<Gap>,
     pub files_seen: u32,
@@ -98,7 +99,7 @@ pub(super) struct Unindexed {
     /// It is not read again while it has this stamp. `None`: the next scan tries again.
     pub stamp: Option<u64>,
     /// `None`: nothing is wrong with it, as with a cue sheet.
-    pub reason: Option<String>,
+    pub reason: Option<Phrased>,
 }
 
 impl Folder {
@@ -178,6 +179,7 @@ impl Folder {
         if let Some(gap) = &gap
             && self.state.borrow().watch_gap.as_ref() != Some(gap)
         {
+            let gap = gap.phrased();
             tracing::warn!(
                 source = self.settings.name,
                 "a music folder is not fully watched: {gap}"
@@ -194,18 +196,23 @@ impl Folder {
         let listed = skipped.clone().take(if with_files { SKIPPED_LISTED_MAX } else { 0 });
         let listed = listed.map(|(path, reason)| SkippedFile {
             path: names::display(path.as_os_str()),
-            reason: reason.clone(),
+            reason: reason.english.clone(),
+            reason_phrase: reason.phrase.to_wire(),
         });
 
+        let problem = state.active.map_or(&state.offline_reason, |_| &state.scan_problem);
         let watch_gap = state.active.and(state.watch_gap.as_ref());
+        let watch_problem = watch_gap.map(Gap::phrased).unwrap_or_default();
 
         SourceStatus {
             name: self.settings.name.clone(),
             scanning: state.answered < state.requested,
             files_seen: state.files_seen,
             scanned_unix: state.scanned_unix,
-            problem: state.active.map_or(&state.offline_reason, |_| &state.scan_problem).clone(),
-            watch_problem: watch_gap.map(Gap::to_string).unwrap_or_default(),
+            problem: problem.english.clone(),
+            problem_phrase: problem.phrase.to_wire(),
+            watch_problem: watch_problem.english,
+            watch_problem_phrase: watch_problem.phrase.to_wire(),
             skipped: skipped.count() as u32,
             skipped_files: listed.collect(),
             ..SourceStatus::default()

@@ -7,15 +7,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_files::{convert, cue, lists, names, own};
+use jam_import::lists::list_problem;
 use jam_media::{Header, Limits, MoreDetails, Refusal};
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::DETAILS_BYTES_MAX;
 use jam_proto::limits::{SONG_BYTES_MAX, SONG_SECS_MAX};
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
 use jam_world::Cursor;
 use prost::Message;
 
 use super::folder::{Folder, Unindexed};
+use super::prepare::phrased;
 use super::root::{Root, unreadable};
 use super::walk::{Changed, Images, Siblings, name};
 use super::{Sources, stamp};
@@ -60,7 +64,7 @@ impl Sources {
 pub(super) struct Entries {
     pub songs: Vec<ItemDetails>,
     /// Why some tracks of an image are not among them.
-    pub left_out: Option<String>,
+    pub left_out: Option<Phrased>,
 }
 
 /// Why a file gives no song.
@@ -69,7 +73,7 @@ pub(super) enum Skip {
     /// `path` is that of the file or of its cue sheet.
     Unreadable {
         path: PathBuf,
-        reason: String,
+        reason: Phrased,
     },
     /// It is being written.
     Unfinished,
@@ -82,51 +86,61 @@ pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries,
 
     if names::is_cue_sheet(name(&file.path)) {
         return Err(match read_sheet(root, &file.path) {
-            Err(error) if may_be_temporary(&error) => {
-                failed(&file.path, format!("it can't be read: {error}"))
-            }
-            sheet => refused(sheet.err().map(|error| error.to_string())),
+            Err(error) if may_be_temporary(&error) => failed(&file.path, unreadable_file(&error)),
+            Err(error) => refused(Some(error.downcast().map_or_else(Phrased::other, list_problem))),
+            Ok(_) => refused(None),
         });
     }
 
     match has_own_contents(root, &file.path) {
         Ok(true) => return Err(refused(None)),
         Ok(false) => {}
-        Err(error) => return Err(failed(&file.path, unreadable(error).to_string())),
+        Err(error) => return Err(failed(&file.path, Phrased::other(unreadable(error)))),
     }
 
     let images = file.siblings.images.get_or_init(|| images(root, &file.siblings));
     let tracks = images.tracks.get(name(&file.path));
     if tracks.is_none() {
         if let Some(sheet) = images.unreadable.iter().find(|sheet| may_describe(sheet, file)) {
-            return Err(failed(sheet, "its cue sheet can't be read".to_owned()));
+            return Err(failed(sheet, phrase!(bad_cue_sheet, "its cue sheet can't be read")));
         }
         if file.stat.len > SONG_BYTES_MAX {
             let limit = SONG_BYTES_MAX >> 30;
-            return Err(refused(Some(format!("a song may have {limit} GiB; {SPLIT_ADVICE}"))));
+            let reason = phrase!(large_song, "a song may have {limit} GiB; {SPLIT_ADVICE}");
+            return Err(refused(Some(reason)));
         }
     }
 
     let mut songs = entries(root, source, file, tracks).map_err(|refusal| match refusal {
-        Refusal::Unreadable(_) => failed(&file.path, refusal.to_string()),
-        Refusal::TooLong { .. } => refused(Some(format!("{refusal}; {SPLIT_ADVICE}"))),
+        Refusal::Unreadable(_) => failed(&file.path, Phrased::other(refusal)),
+        Refusal::TooLong { .. } => {
+            refused(Some(phrased(format!("{refusal}; {SPLIT_ADVICE}"), refusal)))
+        }
         // ffmpeg may be installed by the next scan of this folder.
         _ if convert::Convertible::of(&refusal).is_some() => {
-            Skip::Refused(Unindexed { stamp: None, reason: Some(convert::explain(&refusal)) })
+            let reason = Some(phrased(convert::explain(&refusal), refusal));
+            Skip::Refused(Unindexed { stamp: None, reason })
         }
-        _ => refused(Some(refusal.to_string())),
+        _ => refused(Some(phrased(refusal.to_string(), refusal))),
     })?;
     if songs.iter().any(|song| song.encoded_len() > DETAILS_BYTES_MAX) {
-        return Err(refused(Some("its path and tags are too long; shorten them".to_owned())));
+        let reason = phrase!(long_tags, "its path and tags are too long; shorten them");
+        return Err(refused(Some(reason)));
     }
 
     let is_too_long = |song: &ItemDetails| u64::from(song.length_ms) > SONG_SECS_MAX * 1000;
     let left_out = songs.iter().find(|song| is_too_long(song)).map(|song| {
         let number = song.number;
-        format!("track {number} is longer than {SONG_SECS_MAX} seconds, the limit; split it in the cue sheet")
+        Phrased::other(format!(
+            "track {number} is longer than {SONG_SECS_MAX} seconds, the limit; split it in the cue sheet"
+        ))
     });
     songs.retain(|song| !is_too_long(song));
     if songs.is_empty() { Err(refused(left_out)) } else { Ok(Entries { songs, left_out }) }
+}
+
+pub(super) fn unreadable_file(error: &io::Error) -> Phrased {
+    phrase!(unreadable_file, "it can't be read: {error}").because(Phrased::other(error))
 }
 
 /// Whether the bytes of a file show that it is Jam's. It opens none that is named like a song.
@@ -250,7 +264,7 @@ fn may_describe(sheet: &Path, file: &Changed) -> bool {
 /// Fails with `InvalidData` if the file is not a cue sheet.
 fn read_sheet(root: &Root, path: &Path) -> io::Result<cue::Sheet> {
     let text = root.guarded(path, || lists::read_text(Cursor::new(root.open(path)?.0)))?;
-    cue::parse(&text).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error.to_string()))
+    cue::parse(&text).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
 /// Whether an error of [`read_sheet`] may be temporary.

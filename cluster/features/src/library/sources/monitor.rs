@@ -9,6 +9,8 @@ use jam_engine::group::shard::Group;
 use jam_engine::task::poll;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::library::Source;
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use tokio::time::{sleep, timeout, timeout_at};
 
 use super::Sources;
@@ -53,10 +55,13 @@ impl Sources {
                     }
                     probed
                 }
-                Ok(Err(error)) => Err(error.to_string()),
+                Ok(Err(error)) => Err(error.into()),
                 Err(_) => {
                     hanging = Some(probe);
-                    Err("the folder does not respond; check its disk or mount".to_owned())
+                    Err(phrase!(
+                        folder_silent,
+                        "the folder does not respond; check its disk or mount"
+                    ))
                 }
             };
 
@@ -69,9 +74,7 @@ impl Sources {
 
             match claim.update(self, folder, probed.is_ok()).await {
                 Ok(role) => publish(folder, role, probed.err(), request),
-                Err(error) => {
-                    folder.state.send_modify(|state| state.offline_reason = error.to_string())
-                }
+                Err(error) => folder.state.send_modify(|state| state.offline_reason = error.into()),
             }
 
             let due = if pause < INTERVAL { sleep(pause) } else { poll::pause(INTERVAL) };
@@ -85,14 +88,14 @@ impl Sources {
 
 /// Records the result of a probe in the folder's state. `request` is the last request for a scan
 /// before the probe.
-pub(super) fn publish(folder: &Folder, role: Role, problem: Option<String>, request: u64) {
+pub(super) fn publish(folder: &Folder, role: Role, problem: Option<Phrased>, request: u64) {
     let active = match role {
         Role::Reader(source) if problem.is_none() => Some(source),
         _ => None,
     };
 
     folder.state.send_modify(|state| {
-if let Some(problem) = problem.as_ref().filter(|problem| **problem != state.offline_reason) {
+        if let Some(problem) = problem.as_ref().filter(|it| **it != state.offline_reason) {
             match folder.server {
                 Some(_) => tracing::warn!(source = folder.settings.name, "a source is offline: {problem}"),
                 None => tracing::warn!(path = %folder.settings.path.display(), "a music folder is offline: {problem}"),
@@ -104,8 +107,8 @@ if let Some(problem) = problem.as_ref().filter(|problem| **problem != state.offl
         } else if active.is_none() && role != Role::Undecided {
             state.answered = state.answered.max(request);
         }
-state.active = active;
-state.offline_reason = problem.unwrap_or_default();
+        state.active = active;
+        state.offline_reason = problem.unwrap_or_default();
     });
 }
 

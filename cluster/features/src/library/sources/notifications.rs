@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
-use std::fmt;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,6 +13,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use jam_files::{names, own};
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_world::World;
 use jam_world::system::{self, FolderWatches};
 use notify::{Event, RecommendedWatcher, RecursiveMode, Watcher};
@@ -64,24 +65,29 @@ pub(super) enum Gap {
     Failure(String),
 }
 
-/// The cause, and after a semicolon the remedy.
-impl fmt::Display for Gap {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Gap {
+    /// The cause, and after a semicolon the remedy.
+    pub fn phrased(&self) -> Phrased {
         match self {
-            Self::WatchLimit => out.write_str(
+            Self::WatchLimit => phrase!(
+                watch_limit,
                 "the system's limit on watched folders is reached, so changes may wait for the next scheduled scan; \
-                 run `sudo sysctl fs.inotify.max_user_watches=1048576` on its machine, and then `jam library scan`",
+                 run `{command}` on its machine, and then `jam library scan`",
+                command = "sudo sysctl fs.inotify.max_user_watches=1048576"
             ),
-            Self::InstanceLimit => out.write_str(
+            Self::InstanceLimit => phrase!(
+                watch_limit,
                 "too many programs watch folders, so changes wait for the next scheduled scan; \
-                 run `sudo sysctl fs.inotify.max_user_instances=1024` on its machine, and then `jam library scan`",
+                 run `{command}` on its machine, and then `jam library scan`",
+                command = "sudo sysctl fs.inotify.max_user_instances=1024"
             ),
-            Self::Share => out.write_str(
+            Self::Share => phrase!(
+                not_watched,
                 "a network share can't be watched, so changes from other machines wait for the next scheduled scan; \
-                 run `jam library scan` after a change, or lower --scan-every",
+                 run `jam library scan` after a change, or lower --scan-every"
             ),
-            Self::Failure(why) => write!(
-                out,
+            Self::Failure(why) => phrase!(
+                not_watched,
                 "it can't be watched ({why}), so changes may wait for the next scheduled scan; \
                  run `jam library scan` after a change, or lower --scan-every"
             ),

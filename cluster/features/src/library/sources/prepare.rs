@@ -8,7 +8,7 @@ use jam_engine::disk::temp_file::TempFile;
 use jam_files::{convert, names};
 use jam_media::{Cover, Details, Refusal, SECTORS_PER_SEC};
 use jam_proto::ids::TrackId;
-use jam_proto::phrase::{Phrase, Phrased};
+use jam_proto::phrase::Phrased;
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
 use jam_songs::blobs::{Blobs, SongError};
 use jam_songs::progress::{Progress, Stage};
@@ -75,15 +75,17 @@ impl From<io::Error> for Failure {
     }
 }
 
+/// Gives the English for a refusal its phrase.
+pub(super) fn phrased(english: String, refusal: Refusal) -> Phrased {
+    Phrased::or_other(english, SongError::from(refusal).phrase())
+}
+
 impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
         match refusal {
             Refusal::Unreadable(_) => Self::Temporary(refusal.to_string()),
-            Refusal::Truncated(_) => Self::CutOff(Phrased::new(&refusal, Phrase::new("cut_off"))),
-            _ => {
-                let english = convert::explain(&refusal);
-                Self::Unplayable(Phrased::or_other(english, SongError::from(refusal).phrase()))
-            }
+            Refusal::Truncated(_) => Self::CutOff(phrased(refusal.to_string(), refusal)),
+            _ => Self::Unplayable(phrased(convert::explain(&refusal), refusal)),
         }
     }
 }

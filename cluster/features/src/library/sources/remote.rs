@@ -9,6 +9,7 @@ mod scan;
 
 use std::time::Duration;
 
+use jam_proto::phrase::Phrased;
 use jam_subsonic::client::{Client, Error};
 use tokio::time::{Instant, timeout};
 
@@ -42,13 +43,13 @@ impl Sources {
             };
             let interval = if error == Some(Error::Login) { LOGIN_INTERVAL } else { PING_INTERVAL };
 
-            let mut problem = error.map(|error| error.to_string());
+            let mut problem = error.map(Phrased::other);
             source = folder.state.borrow().active.or(source);
             if problem.is_none()
                 && server.last_file_failed()
                 && outage::is_disk_away(&self.changes, server, source).await
             {
-                problem = Some(outage::PROBLEM.to_owned());
+                problem = Some(Phrased::other(outage::PROBLEM));
             }
 
             let due = Instant::now() + interval;
@@ -56,7 +57,7 @@ impl Sources {
                 match claim.update(self, folder, problem.is_none()).await {
                     Ok(role) => publish(folder, role, problem.clone(), request),
                     Err(error) => {
-                        folder.state.send_modify(|state| state.offline_reason = error.to_string())
+                        folder.state.send_modify(|state| state.offline_reason = error.into())
                     }
                 }
 

@@ -8,9 +8,12 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_files::convert::{Convertible, Ffmpeg};
 use jam_files::names;
 use jam_media::Refusal;
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_world::{Cursor, File, FileKind, Stat, World, system};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -92,21 +95,26 @@ impl Root {
 
     /// Checks that the folder is mounted, and returns the name of something in it. With that
     /// `witness`, the next probe lists nothing.
-    pub fn probe(&self, witness: Option<OsString>) -> Result<OsString, String> {
+    pub fn probe(&self, witness: Option<OsString>) -> Result<OsString, Phrased> {
         let disk = &self.world.disk;
         if let Some(name) = witness.filter(|name| disk.look(&self.path.join(name)).is_ok()) {
             return Ok(name);
         }
 
         let entries = disk.entries(&self.path).map_err(|error| {
-            format!("the folder can't be read: {error}; check its path, permissions and mount")
+            phrase!(
+                folder_unreadable,
+                "the folder can't be read: {error}; check its path, permissions and mount"
+            )
+            .because(Phrased::other(error))
         })?;
         let mut contents = entries.into_iter().filter(|(name, stat)| {
             let is_content =
                 |stat: &Stat| stat.kind == FileKind::Folder || !names::is_companion(name);
             !names::is_litter(name) && stat.as_ref().is_ok_and(is_content)
         });
-        let empty = || "the folder is empty; mount its disk, or put music into it".to_owned();
+        let empty =
+            || phrase!(folder_empty, "the folder is empty; mount its disk, or put music into it");
         contents.next().map(|(name, _)| name).ok_or_else(empty)
     }
 
@@ -190,5 +198,8 @@ pub(super) fn unreadable(error: io::Error) -> Refusal {
 }
 
 pub(super) fn not_responding() -> ApiError {
-    ApiError::Unavailable("the music folder does not respond; check its disk or mount".to_owned())
+    refuse!(
+        Unavailable::folder_silent,
+        "the music folder does not respond; check its disk or mount"
+    )
 }

@@ -18,7 +18,10 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
 use jam_engine::error::api_error::ApiError;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::library::{ITEMS_MAX, Item, Library, SourceId};
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
 use tokio::time::{Instant, sleep, timeout};
@@ -79,7 +82,11 @@ pub(super) async fn run(sources: &Sources, folder: &Folder) {
                 cache.follow(&sources.changes, source).await;
             }
             Err(error) => {
-                let problem = format!("the scan was interrupted, and will continue: {error}");
+                let problem = phrase!(
+                    scan_interrupted,
+                    "the scan was interrupted, and will continue: {error}"
+                )
+                .because(error.into());
                 tracing::debug!(source = folder.settings.name, "{problem}");
                 folder.state.send_modify(|state| state.scan_problem = problem);
                 sleep(RETRY_AFTER).await;
@@ -417,10 +424,12 @@ impl<'a> Scan<'a> {
     fn publish(self, took: Duration) {
         let source = &self.folder.settings.name;
         let limit = self.folder.settings.items_max;
-        let mut problem = String::new();
+        let mut problem = Phrased::default();
         if self.is_full {
-            problem = format!(
-                "the scan stopped: the library is at its limit of {limit} songs (--index-max); raise it, or index a smaller folder"
+            problem = phrase!(
+                library_full,
+                "the scan stopped: the library is at its limit of {limit} songs (--index-max); raise it, or index a smaller folder",
+                limit
             );
             tracing::warn!(source, "{problem}");
         }
@@ -443,5 +452,6 @@ impl<'a> Scan<'a> {
 }
 
 fn unlistable(error: io::Error) -> ApiError {
-    ApiError::Unavailable(format!("the folder can't be read: {error}"))
+    let message = phrase!(folder_unreadable, "the folder can't be read: {error}");
+    ApiError::phrased(ErrorCode::Unavailable, message.because(Phrased::other(error)))
 }

@@ -8,6 +8,8 @@ use futures_util::future::join_all;
 use jam_engine::error::api_error::ApiError;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Source, SourceId, Viewer};
+use jam_proto::phrase;
+use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::shard::Shard;
 use jam_proto::wire::peer::v1::ScanReportRequest;
 use jam_proto::wire::v1::{LibraryStatus, MovedSongs, SourceStatus};
@@ -177,6 +179,7 @@ fn note_renames(state: &Shard, sources: &mut BTreeMap<SourceId, SourceStatus>) {
                 "it keeps only the songs that were not found in {}, with their places in playlists",
                 successor.name
             );
+            old.problem_phrase = Phrase::other(&old.problem).to_wire();
         }
     }
 }
@@ -207,25 +210,26 @@ fn count_uses(state: &Shard, sources: &mut BTreeMap<SourceId, SourceStatus>) {
 }
 
 /// The report of the node that reads a source, or the reason why there is none.
-fn find_report(source: &Source, reports: &Reports) -> Result<SourceStatus, String> {
+fn find_report(source: &Source, reports: &Reports) -> Result<SourceStatus, Phrased> {
     let node = source.node;
     let all = match reports.get(&node) {
         Some(Ok(all)) => all,
-        Some(Err(error)) => return Err(error.to_string()),
+        Some(Err(error)) => return Err(error.clone().into()),
         None if node == 0 => {
             let problem = "its machine has not joined since the restore or recovery; `jam cluster invite` makes a token for it";
-            return Err(problem.to_owned());
+            return Err(Phrased::other(problem));
         }
-        None => return Err(format!("node {node} is not a member of the cluster")),
+        None => return Err(Phrased::other(format!("node {node} is not a member of the cluster"))),
     };
 
     match all.iter().find(|report| report.name == source.name) {
         Some(report) if !source.is_dropped => Ok(report.clone()),
         _ if source.is_restored && !source.is_dropped => {
             let problem = "no machine has named its folder or server since the restore or recovery, so only copied songs play";
-            Err(problem.to_owned())
+            Err(Phrased::other(problem))
         }
-        _ => Err(format!(
+        _ => Err(phrase!(
+            folder_dropped,
             "node {node} runs without its --music flag or --subsonic URL; its songs keep their places in playlists, and return with the folder under any name"
         )),
     }
@@ -235,7 +239,11 @@ fn find_report(source: &Source, reports: &Reports) -> Result<SourceStatus, Strin
 /// shown only to operators.
 fn describe(state: &Shard, source: &Source, operates: bool, reports: &Reports) -> SourceStatus {
     let node = source.node;
-    let report = find_report(source, reports);
+    let report = find_report(source, reports).unwrap_or_else(|problem| SourceStatus {
+        problem: problem.english,
+        problem_phrase: problem.phrase.to_wire(),
+        ..SourceStatus::default()
+    });
 
     let shown_accounts = if operates { source.accounts.as_ref() } else { None };
     let accounts = shown_accounts
@@ -251,6 +259,6 @@ fn describe(state: &Shard, source: &Source, operates: bool, reports: &Reports) -
         copy_all: source.copies_all,
         restricted: source.accounts.is_some(),
         accounts: accounts.collect(),
-        ..report.unwrap_or_else(|problem| SourceStatus { problem, ..SourceStatus::default() })
+        ..report
     }
 }

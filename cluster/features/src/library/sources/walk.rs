@@ -16,6 +16,7 @@ use jam_media::SECTORS_PER_SEC;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::ItemId;
 use jam_proto::limits::SONG_SECS_MAX;
+use jam_proto::phrase::{Phrase, Phrased};
 use jam_world::{FileKind, Stat};
 
 pub(super) use self::known::KnownFiles;
@@ -24,6 +25,7 @@ pub(super) use self::layout::Layout;
 use self::layout::subtree;
 use self::pictures::{File, Pictures};
 use super::folder::Unindexed;
+use super::headers::unreadable_file;
 use super::notifications::Notifications;
 use super::obstacle::Obstacle;
 use super::root::Root;
@@ -249,7 +251,8 @@ impl Walk {
                 Ok((FileKind::File, stat)) => files.push(File { path, stat }),
                 Ok((FileKind::Folder, _)) if self.data.as_ref() == Some(&path) => {}
                 Ok((FileKind::Folder, _)) if path.iter().count() > DEPTH_MAX => {
-                    self.skip(path, format!("it is more than {DEPTH_MAX} folders deep"));
+                    let reason = format!("it is more than {DEPTH_MAX} folders deep");
+                    self.skip(path, Phrased::other(reason));
                 }
                 Ok((FileKind::Folder, _)) => folders.push(path),
                 Ok((FileKind::Link, _)) => match root.guarded(&path, || self.follow(root, &path)) {
@@ -257,9 +260,9 @@ impl Walk {
                     Err(error) if self.is_outage(&path, &error) => {
                         self.failed(path, &error, Obstacle::Reading);
                     }
-                    Err(error) => self.skip(path, format!("this link is not followed: {error}")),
+                    Err(error) => self.skip(path, not_followed(&error)),
                 },
-                Ok(_) => self.skip(path, "it is not a regular file".to_owned()),
+                Ok(_) => self.skip(path, Phrased::other("it is not a regular file")),
                 Err(error) => self.failed(path, &error, Obstacle::Listing),
             }
         }
@@ -346,12 +349,18 @@ impl Walk {
         let items = self.unseen.take_file(&path).into_iter().chain(self.unseen.take_folder(&path));
         self.unreachable.extend(items.map(|item| item.id));
         self.obstacles.insert(path.clone(), obstacle);
-        self.skip(path, format!("it can't be read: {error}"));
+        self.skip(path, unreadable_file(error));
     }
 
-    fn skip(&mut self, path: PathBuf, reason: String) {
+    fn skip(&mut self, path: PathBuf, reason: Phrased) {
         self.unindexed.insert(path, Unindexed { stamp: None, reason: Some(reason) });
     }
+}
+
+fn not_followed(error: &io::Error) -> Phrased {
+    let leads_outside = error.kind() == io::ErrorKind::InvalidInput;
+    let phrase = leads_outside.then(|| Phrase::new("leads_outside"));
+    Phrased::or_other(format!("this link is not followed: {error}"), phrase)
 }
 
 /// Offers a folder's cover to the next folder beside it, except at the top of the source.

@@ -4,11 +4,11 @@
 //! when its sender loses the right to send it. One that was withdrawn or dismissed counts against
 //! its sender for a day, so sending it again and again notifies nobody.
 
-use crate::convert::Malformed;
 use super::smart::expect_not_smart;
 use super::{Context, Edit, expect_at_most, invalid};
 use crate::author::User;
 use crate::command::Rejection;
+use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;

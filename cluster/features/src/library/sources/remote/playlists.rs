@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::library::{Library, SourceId};
+use jam_proto::phrase::Phrased;
 use jam_proto::playlists::{
     BATCH_MAX, DESCRIPTION_BYTES_MAX, ENTRIES_MAX, NAME_BYTES_MAX, OWN_PLAYLISTS_MAX, Playlist,
 };
@@ -30,13 +31,13 @@ pub(super) async fn mirror(
     changes: &Changes,
     server: &Client,
     source: SourceId,
-) -> Result<String, ApiError> {
+) -> Result<Phrased, ApiError> {
     let lists = match server.playlists().await {
         Ok(lists) if lists.len() <= OWN_PLAYLISTS_MAX => lists,
         Ok(_) => {
-            return Ok(format!(
+            return Ok(Phrased::other(format!(
                 "a source may have {OWN_PLAYLISTS_MAX} playlists; use an account that sees fewer"
-            ));
+            )));
         }
         Err(error) => return unreadable("the playlists", &error),
     };
@@ -59,7 +60,7 @@ pub(super) async fn mirror(
 
     let library = state.library().clone();
     let items = changes.compute(move || by_remote_id(&library, source)).await?;
-    let mut problem = String::new();
+    let mut problem = Phrased::default();
     for Mirrored { id, known, list } in lists {
         match server.playlist_songs(&list.id).await {
             Ok(songs) => {
@@ -79,10 +80,10 @@ pub(super) async fn mirror(
 }
 
 /// Only an outage fails the scan.
-fn unreadable(what: &str, error: &Error) -> Result<String, ApiError> {
+fn unreadable(what: &str, error: &Error) -> Result<Phrased, ApiError> {
     let problem = format!("{what} can't be read: {error}");
     match error.is_refusal() || matches!(error, Error::TooLarge(_) | Error::Status(500)) {
-        true => Ok(problem),
+        true => Ok(Phrased::other(problem)),
         false => Err(ApiError::Unavailable(problem)),
     }
 }

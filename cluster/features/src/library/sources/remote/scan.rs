@@ -10,8 +10,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{DETAILS_BYTES_MAX, Item, ItemId, Library, SourceId};
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_subsonic::client::{Client, Error, Listing, Song};
 use prost::Message;
 use tokio::time::{sleep, timeout};
@@ -52,9 +55,10 @@ pub(super) async fn run(
 
         let has_failed = scanned.is_err();
         let problem = scanned.unwrap_or_else(|error| {
-            format!("the scan was interrupted, and will be repeated: {error}")
+            phrase!(scan_interrupted, "the scan was interrupted, and will be repeated: {error}")
+                .because(error.into())
         });
-        if !problem.is_empty() {
+        if !problem.english.is_empty() {
             tracing::warn!(source = folder.settings.name, "{problem}");
         }
         folder.state.send_modify(|state| {
@@ -79,7 +83,7 @@ async fn scan(
     folder: &Folder,
     server: &Client,
     source: SourceId,
-) -> Result<String, ApiError> {
+) -> Result<Phrased, ApiError> {
     let library = changes.current().await?.library().clone();
     regrouper.resume().await?;
 
@@ -96,7 +100,7 @@ async fn scan(
     for _ in 0..2 {
         let listed = index(changes, folder, server, &mut diff, &mut batch).await?;
         batch.commit().await?;
-        listed.map_err(ApiError::Unavailable)?;
+        listed?;
         if diff.gone().is_empty() {
             break;
         }
@@ -120,8 +124,10 @@ async fn scan(
         state.unindexed = unindexed;
     });
     Ok(match diff.is_full {
-        true => format!(
-            "some songs were left out: the library is at its limit of {limit} songs (--index-max)"
+        true => phrase!(
+            library_full,
+            "some songs were left out: the library is at its limit of {limit} songs (--index-max)",
+            limit
         ),
         false => problem,
     })
@@ -135,15 +141,20 @@ async fn index(
     server: &Client,
     diff: &mut Diff,
     batch: &mut Batch,
-) -> Result<Result<(), String>, ApiError> {
+) -> Result<Result<(), ApiError>, ApiError> {
     let mut listing = Listing::default();
     let mut count = 0_u32;
     loop {
         let songs = match advance(&mut listing, server).await {
             Ok(Some(songs)) => songs,
             Ok(None) if count > 0 => return Ok(Ok(())),
-            Ok(None) => return Ok(Err("the Subsonic server lists no songs; check its music folder, and what the account may see".to_owned())),
-            Err(error) => return Ok(Err(error.to_string())),
+            Ok(None) => {
+                return Ok(Err(refuse!(
+                    Unavailable::subsonic_empty,
+                    "the Subsonic server lists no songs; check its music folder, and what the account may see"
+                )));
+            }
+            Err(error) => return Ok(Err(ApiError::Unavailable(error.to_string()))),
         };
         count += songs.len() as u32;
 
@@ -224,7 +235,7 @@ impl Diff {
             details.bpm = 0;
         }
         if details.encoded_len() > DETAILS_BYTES_MAX {
-            let reason = Some("its path and tags are too long; shorten them".to_owned());
+            let reason = Some(phrase!(long_tags, "its path and tags are too long; shorten them"));
             self.unindexed.insert(path, Unindexed { stamp: None, reason });
             return None;
         }

@@ -1,7 +1,9 @@
 //! What becomes of the files that a scan can't use, and of the items whose files it has not found.
 
 use jam_engine::error::api_error::ApiError;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::library::ItemId;
+use jam_proto::phrase;
 use tokio::time::Instant;
 
 use super::Scan;
@@ -25,8 +27,11 @@ impl Scan<'_> {
             Skip::Unfinished => {
                 self.unfinished.push(file.path.clone());
                 self.walk.unreachable.extend(&file.items);
-                let reason = "it is still being written, and is read when it is complete";
-                Unindexed { stamp: None, reason: Some(reason.to_owned()) }
+                let reason = phrase!(
+                    being_written,
+                    "it is still being written, and is read when it is complete"
+                );
+                Unindexed { stamp: None, reason: Some(reason) }
             }
         };
 
@@ -47,7 +52,7 @@ impl Scan<'_> {
         if !gone.is_empty() {
             // The disk may have been unmounted during the scan.
             let probe = self.folder.root.clone().run(Lane::Scan, |root| root.probe(None));
-            probe.await?.map_err(ApiError::Unavailable)?;
+            probe.await?.map_err(|why| ApiError::phrased(ErrorCode::Unavailable, why))?;
             self.folder.state.send_modify(|state| state.missing_since = Some(Instant::now()));
         }
 
