@@ -219,7 +219,7 @@ impl Order {
 
         self.begin(id);
         if id.is_list_song() && self.list().is_some_and(|list| !list.is_shuffled()) {
-            self.set_history_aside(cuts_request);
+            self.set_history_aside_after_jump(cuts_request);
         }
         self.version += 1;
         Ok(())
@@ -266,8 +266,7 @@ impl Order {
         self.picks.clear();
 
         self.detach_history();
-        let keeps_last = false;
-        self.set_history_aside(keeps_last);
+        self.set_history_aside();
         self.list = Some(list);
     }
 
@@ -300,8 +299,7 @@ impl Order {
         self.version += 1;
 
         if seed == 0 {
-            let keeps_last = false;
-            self.set_history_aside(keeps_last);
+            self.set_history_aside();
         }
     }
 

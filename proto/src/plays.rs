@@ -145,6 +145,11 @@ impl Plays {
         }
     }
 
+    /// Like [`Self::describe`]. A room without an owner is nobody's personal room.
+    fn describe_ownerless(&mut self, code: &RoomCode, name: &str) {
+        self.describe(code, name, Author::default(), false);
+    }
+
     /// Deletes every mention of a person. Shared rooms keep their plays as anonymous counts.
     pub(crate) fn forget(&mut self, person: &Author) {
         let key = key_of(person);
@@ -157,8 +162,7 @@ impl Plays {
         // An owner's id reveals nothing once its person is gone, but a name must be removed.
         if key.id().is_none() {
             for (code, room) in before.rooms().filter(|(_, room)| room.owner == key) {
-                let is_personal = false;
-                self.describe(code, &room.name, Author::default(), is_personal);
+                self.describe_ownerless(code, &room.name);
             }
         }
     }

@@ -24,7 +24,7 @@ use jam_proto::wire::v1::ChangePlaylistRequest;
 use jam_screen::commands::JobKind;
 
 use self::args::{Page, PlaylistVerb, Which};
-use self::service::{AT_END, Service};
+use self::service::{AT_END, Like, Service};
 pub(crate) use self::show::add_to_export;
 use crate::common::run::{Context, Run};
 
@@ -116,8 +116,8 @@ async fn dispatch(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
 
         PlaylistVerb::Share(args) => service.share(args).await,
         // The flag is `undo`.
-        PlaylistVerb::Follow(which) => service.follow_playlist(&which.into(), false).await,
-        PlaylistVerb::Unfollow(which) => service.follow_playlist(&which.into(), true).await,
+        PlaylistVerb::Follow(which) => service.follow_playlist(&which.into(), Like::Set).await,
+        PlaylistVerb::Unfollow(which) => service.follow_playlist(&which.into(), Like::Undo).await,
         PlaylistVerb::Play(args) => service.play(&args).await,
 
         PlaylistVerb::Import(args) if is_nsp(&args.file) => service.import_nsp(&args).await,

@@ -18,8 +18,7 @@ use crate::common::catalog::{Catalog, is_id};
 
 /// Adds the user's stored mixes and skips to `jam me export`.
 pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
-    let is_export = true;
-    match mixes(options, "", is_export).await {
+    match mixes(options, MixesRequest { export: true, ..Default::default() }).await {
         Ok(list) => {
             all["mixes"] = json!(list.mixes);
             all["skips"] = json!(list.skipped);
@@ -54,8 +53,8 @@ async fn seed(catalog: &mut Catalog, words: &[String], output: Output) -> Result
     Ok(row.id)
 }
 
-async fn mixes(options: &Options, kind: &str, export: bool) -> Result<MixList, Failure> {
-    let request = MixesRequest { kind: kind.to_owned(), user: options.user()?, export };
+async fn mixes(options: &Options, asked: MixesRequest) -> Result<MixList, Failure> {
+    let request = MixesRequest { user: options.user()?, ..asked };
     let mut cluster = options.find().await?;
     cluster.allow_slow_answers();
     let asking = cluster.ask("your mixes", async |node, _| {

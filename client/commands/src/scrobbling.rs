@@ -187,7 +187,9 @@ async fn disconnect(options: &Options, word: &str) -> Result<(), Failure> {
         "`jam scrobble connect` replaces a token and keeps the plays that wait.\nDisconnect {}, and never send {waiting}?",
         name(found)
     );
-    confirm(&question, found.waiting == 0)?;
+    if found.waiting != 0 {
+        confirm(&question)?;
+    }
 
     let asked = wire::RemoveScrobblerRequest { id: found.id };
     once::send(options, &mut cluster, "the disconnection", async |node| {

@@ -19,6 +19,7 @@ use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use self::list::{adjust, connect, is_same, named, print};
+use self::sharing::Share;
 use crate::common::run::{Context, Run};
 
 /// List and share your speakers, and see which of them are playing
@@ -92,12 +93,10 @@ impl Run for SpeakersArgs {
                 sharing::invite(options, &name, &link).await
             }
             SpeakersVerb::Share { name, accounts, .. } => {
-                let withdraw = false;
-                sharing::share(options, &name, accounts, withdraw).await
+                sharing::share(options, &name, accounts, Share::Grant).await
             }
             SpeakersVerb::Unshare { name, accounts } => {
-                let withdraw = true;
-                sharing::share(options, &name, accounts, withdraw).await
+                sharing::share(options, &name, accounts, Share::Withdraw).await
             }
             SpeakersVerb::TakeBack { name } => sharing::take_back(options, &name).await,
             SpeakersVerb::Cap { number } => set_cap(options, number).await,

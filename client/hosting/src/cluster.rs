@@ -28,6 +28,7 @@ use jam_screen::commands::JobKind;
 use serde_json::{Value, json};
 
 use self::args::{ClusterArgs, ClusterVerb};
+use self::members::NewNode;
 
 /// As the target of a transfer, this selects the most up-to-date node.
 const ANY_NODE: u64 = 0;
@@ -57,12 +58,10 @@ impl Run for ClusterArgs {
             }
             ClusterVerb::Replace { node } => replace(&mut connecting.await?, node, output).await,
             ClusterVerb::Add { node: (node, address) } => {
-                let is_edge = false;
-                members::add(&mut connecting.await?, node, address, is_edge, output).await
+                members::add(&mut connecting.await?, node, address, NewNode::Voter, output).await
             }
             ClusterVerb::AddEdge { node: (node, address) } => {
-                let is_edge = true;
-                members::add(&mut connecting.await?, node, address, is_edge, output).await
+                members::add(&mut connecting.await?, node, address, NewNode::Edge, output).await
             }
             ClusterVerb::Promote { node } => {
                 members::promote(&mut connecting.await?, node, output).await

@@ -57,20 +57,26 @@ pub(crate) const HELP: [&str; 2] = [
     "  for you: + - volume · m mute · i details · o here · Ctrl-Z suspend · q quit",
 ];
 
-/// Reads keys on a separate thread, and maps them with `meaning`. Unless `live` is set, the channel
-/// never yields a key. `quit` gives the key to send when the terminal goes away.
+/// Reads keys on a separate thread, and maps them with `meaning`. `quit` gives the key to send when
+/// the terminal goes away.
 pub fn read<K: Send + 'static>(
-    live: bool,
     meaning: fn(&Event) -> Option<K>,
     quit: fn() -> K,
 ) -> mpsc::Receiver<K> {
     let (sender, receiver) = mpsc::channel(BUFFERED_KEYS);
-    if live {
-        let thread = std::thread::Builder::new().name("jam-keys".into());
-        // If the thread cannot start, the music still plays, only without keys.
-        let _ = thread.spawn(move || forward_keys(&sender, meaning, quit));
-    }
+    let thread = std::thread::Builder::new().name("jam-keys".into());
+    // If the thread cannot start, the music still plays, only without keys.
+    let _ = thread.spawn(move || forward_keys(&sender, meaning, quit));
     receiver
+}
+
+/// Like [`read`], but unless `live` is set, the channel never yields a key.
+pub fn read_if<K: Send + 'static>(
+    live: bool,
+    meaning: fn(&Event) -> Option<K>,
+    quit: fn() -> K,
+) -> mpsc::Receiver<K> {
+    if live { read(meaning, quit) } else { mpsc::channel(1).1 }
 }
 
 /// Sends keys until the receiver is dropped. Blocks.

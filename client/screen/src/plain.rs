@@ -36,7 +36,7 @@ impl Frontend for Plain<'_> {
     /// Prints news, refreshes the display and handles keys, until the user quits or listening
     /// fails.
     async fn run(&mut self, listening: &mut Listening) -> Result<(), Failure> {
-        let mut keys = keys::read(self.screen.may_be_live(), keys::meaning, || Key::Quit);
+        let mut keys = keys::read_if(self.screen.may_be_live(), keys::meaning, || Key::Quit);
         loop {
             let within =
                 if self.screen.is_live() { DRAW_EVERY } else { listening.listener.look_every() };

@@ -120,8 +120,7 @@ impl Frontend for Tui<'_> {
     /// The event loop. Each round draws the screen, sends waiting edits, handles one event, and
     /// runs the effects that the model asks for.
     async fn run(&mut self, listening: &mut Listening) -> Result<(), Failure> {
-        let is_live = true;
-        let mut events = keys::read(is_live, unless_hovering, || None);
+        let mut events = keys::read(unless_hovering, || None);
         loop {
             let wake_at = self.show(listening)?;
             // Keys that waited for the order may just have become edits.

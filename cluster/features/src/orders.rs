@@ -102,7 +102,7 @@ impl Order for OrderService {
         } else {
             None
         };
-        let mut wait = waits.resume(sources, &caller, asked.report_progress);
+        let mut wait = waits.resume(sources, asked.report_progress.then_some(&caller));
 
         for _ in 0..ATTEMPTS_MAX {
             let Some(reply) = self.attempt(&who, &caller, &asked, &mut wait).await? else {

@@ -20,7 +20,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
 
-use self::heartbeats::{Liveness, operation};
+use self::heartbeats::{Liveness, operation, unbridged};
 use crate::bridges::BridgesService;
 use crate::changes::Changes;
 
@@ -241,8 +241,7 @@ impl Speakers for SpeakersService {
     async fn set_cap(&self, request: Request<wire::SpeakerCap>) -> Reply<wire::SpeakerCap> {
         let caller = self.changes.caller(&Requester::of(request.extensions()), "", "")?;
         let asked = request.into_inner();
-        let is_bridged = false;
-        self.changes.commit(operation(Some(caller), Kind::SetCap(asked.cap), is_bridged)).await?;
+        self.changes.commit(unbridged(Some(caller), Kind::SetCap(asked.cap))).await?;
         Ok(Response::new(asked))
     }
 }

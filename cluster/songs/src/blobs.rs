@@ -313,7 +313,8 @@ impl Blobs {
             }
 
             // Another node may have it now, whatever the nodes answered before.
-            self.wanted().entry(*id).or_insert(Want::new(bytes, damaged)).gone = Gone::No;
+            self.wanted().entry(*id).or_insert(Want { damaged, ..Want::new(bytes) }).gone =
+                Gone::No;
             self.wake.notify_one();
         }
     }

@@ -157,8 +157,7 @@ impl Ask {
             command: Some(wire::Command { kind: Some(command.into()) }),
             deadline_ms: DEADLINE_MS,
         };
-        let is_traced = false;
-        let reply = rooms.apply(&visitor.admitted.who, request, is_traced).await?;
+        let reply = rooms.apply(&visitor.admitted.who, request).await?;
         if let Some(rejection) = reply.rejection {
             return Err(rejection.into());
         }

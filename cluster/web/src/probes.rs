@@ -83,14 +83,13 @@ impl Conversation for Probes {
             let received_ns = web.time.clock.raw_ns();
             match parse(&message)? {
                 Sent::Probe { seq, immediate } => {
-                    exchange.admit_message(immediate, received_ns)?;
+                    exchange.admit_probe(immediate, received_ns)?;
                     cpu_share::wait_between_stamps().await;
                     let reply = Reply::from(exchange.stamped_reply(seq, received_ns));
                     socket.send(encode(&reply)).await?;
                 }
                 Sent::Report(report) => {
-                    let is_immediate = false;
-                    exchange.admit_message(is_immediate, received_ns)?;
+                    exchange.admit_message()?;
                     // A page chooses this name itself, unlike that of a sound card.
                     if report.device.contains(char::is_control) {
                         let why = "a device name cannot contain control characters";

@@ -78,8 +78,7 @@ pub async fn create(
         deadline_ms: 0,
     };
 
-    let is_traced = false;
-    match web.rooms.apply(&Requester::of(&extensions), request, is_traced).await?.rejection {
+    match web.rooms.apply(&Requester::of(&extensions), request).await?.rejection {
         Some(rejection) => Err(rejection.into()),
         None => Ok(respond(&json!({"room": room}))),
     }

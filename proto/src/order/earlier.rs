@@ -15,11 +15,19 @@ impl Order {
     }
 
     /// Moves the history to `earlier`. *Previous* then follows the list's order, and continues with
-    /// those songs once it reaches the start of the list. With `keeps_last`, the newest song stays
-    /// in the history.
-    pub(crate) fn set_history_aside(&mut self, keeps_last: bool) {
-        let count =
-            if keeps_last { self.history.len().saturating_sub(1) } else { self.history.len() };
+    /// those songs once it reaches the start of the list.
+    pub(crate) fn set_history_aside(&mut self) {
+        self.set_oldest_aside(self.history.len());
+    }
+
+    /// Like [`Self::set_history_aside`] after a jump. A request that it has cut short stays in the
+    /// history.
+    pub(crate) fn set_history_aside_after_jump(&mut self, cuts_request: bool) {
+        let kept = if cuts_request { 1 } else { 0 };
+        self.set_oldest_aside(self.history.len().saturating_sub(kept));
+    }
+
+    fn set_oldest_aside(&mut self, count: usize) {
         for mut row in self.history.drain(..count) {
             // *Previous* reaches the list's own songs through the list.
             if !self.has_controls || row.id.is_list_song() {

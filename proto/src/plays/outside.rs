@@ -59,8 +59,7 @@ impl Plays {
             }
         });
 
-        let is_personal = false;
-        self.describe(&RoomCode::OUTSIDE, "Downloads and apps", Author::default(), is_personal);
+        self.describe_ownerless(&RoomCode::OUTSIDE, "Downloads and apps");
         self.last_outside = entry;
         added
     }

@@ -34,7 +34,7 @@ pub async fn adjust(player: &Player, from_ms: f64, output: Output) -> Result<Opt
 
     let is_headless = false;
     let screen = Screen::open(output, is_headless);
-    let mut keys = keys::read(screen.is_live(), key_action, || Key::Quit);
+    let mut keys = keys::read_if(screen.is_live(), key_action, || Key::Quit);
     let mut trim_ms = from_ms;
     loop {
         player.set_trim((trim_ms * 1e6) as i64);

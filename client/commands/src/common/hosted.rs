@@ -34,18 +34,24 @@ const SCAN_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The songs of the library among the files of a plan, by their indexes.
 pub(crate) type Hosted = BTreeMap<usize, IdentifiedSong>;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scan {
+    /// New and changed files of this machine's music folders are scanned first.
+    First,
+    Never,
+}
+
 /// Finds the songs of the library in a plan, and replaces each disc image in the plan by its
-/// tracks. With `may_scan`, new and changed files of this machine's music folders are scanned
-/// first.
+/// tracks.
 pub(crate) async fn resolve(
     options: &Options,
     cluster: &mut ClusterConnection,
     plan: &mut Plan,
-    may_scan: bool,
+    scanning: Scan,
 ) -> Result<Hosted, Failure> {
     let mut found = identify(options, cluster, plan).await?;
 
-    if may_scan && is_supported(cluster) {
+    if scanning == Scan::First && is_supported(cluster) {
         let folders = MusicFolders::find(options);
         let unknown = plan.files.iter().zip(&found).filter(|(_, songs)| songs.is_empty());
         let sources: BTreeSet<String> =

@@ -5,10 +5,9 @@ use std::io::{self, stdin};
 use jam_listener::error::Failure;
 use jam_listener::surroundings::is_stdin_terminal;
 
-/// Asks for confirmation before a change that can't be undone. It does not ask with `is_sure`, or
-/// without a terminal.
-pub fn confirm(question: &str, is_sure: bool) -> Result<(), Failure> {
-    if is_sure || !is_stdin_terminal() {
+/// Asks for confirmation before a change that can't be undone. It does not ask without a terminal.
+pub fn confirm(question: &str) -> Result<(), Failure> {
+    if !is_stdin_terminal() {
         return Ok(());
     }
 

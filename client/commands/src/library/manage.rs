@@ -180,7 +180,7 @@ fn confirm_forgetting(source: &SourceStatus, is_sure: bool, output: Output) -> R
         return Err(Failure::Usage(format!("{effects}\nAdd --yes to forget it.")));
     }
     output.show(|| json!(source), || effects);
-    confirm("Forget it?", is_sure || !stdout().is_terminal())
+    if is_sure || !stdout().is_terminal() { Ok(()) } else { confirm("Forget it?") }
 }
 
 /// Describes what would be lost by forgetting a source.

@@ -33,7 +33,8 @@ impl Run for LastSongArgs {
         let options = &context.logged_in();
         let output = context.output();
         let mut target = Target::find(options, self.room.as_deref()).await?;
-        last_song(options, &mut target, self.cancel, output).await
+        let requests = if self.cancel { Requests::Open } else { Requests::Close };
+        last_song(options, &mut target, requests, output).await
     }
 
     fn changes_something(&self) -> bool {
@@ -50,8 +51,7 @@ impl Run for LastSongArgs {
 pub async fn begin_evening(options: &Options, target: &mut Target) -> Result<bool, Failure> {
     match read_recap(options, target).await {
         Ok(reply) if reply.new_evening => {
-            let cancel = true;
-            last_song(options, target, cancel, Output::silent()).await?;
+            last_song(options, target, Requests::Open, Output::silent()).await?;
             Ok(true)
         }
         Ok(reply) => Ok(!reply.requests_closed),
@@ -65,13 +65,20 @@ pub async fn begin_evening(options: &Options, target: &mut Target) -> Result<boo
     }
 }
 
-/// Closes the room's requests, or with `cancel` opens them again, and prints the outcome.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Requests {
+    Close,
+    Open,
+}
+
+/// Closes the room's requests, or opens them again, and prints the outcome.
 async fn last_song(
     options: &Options,
     target: &mut Target,
-    cancel: bool,
+    requests: Requests,
     output: Output,
 ) -> Result<(), Failure> {
+    let cancel = requests == Requests::Open;
     let room = target.room.to_string();
     let user = options.user()?;
     let asked = wire::LastSongRequest { room, cancel, request: String::new(), user };

@@ -22,7 +22,9 @@ pub(super) async fn forget(
 ) -> Result<(), Failure> {
     let request = ForgetRequest { who: Some(who) };
     let name = text::clean(name);
-    confirm(&format!("Delete {name}, and remove the name from all rooms?"), is_sure)?;
+    if !is_sure {
+        confirm(&format!("Delete {name}, and remove the name from all rooms?"))?;
+    }
     change(options, "the deletion", async |mut node| node.forget(request.clone()).await).await?;
 
     let text = || format!("The cluster has forgotten {name}. Its backups keep the name.");

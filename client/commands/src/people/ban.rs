@@ -15,7 +15,7 @@ use jam_proto::wire::v1::SubmitReply;
 use jam_screen::commands::JobKind;
 use serde_json::Value;
 
-use super::invites;
+use super::invites::{self, Link};
 use super::member::{self, MemberArgs};
 use super::requests::RequestsArg;
 use crate::common::run::{Context, Run};
@@ -99,8 +99,8 @@ async fn replace_link(
     let heading =
         format!("{done}; {}. The new {} link is:\n", ended_links_text(reply), role.as_str());
     let purpose = Purpose::Room(room.clone(), role);
-    let is_shared = has_ended_guest_links(reply);
-    invites::make_with(options, &purpose, lifetime, uses, is_shared, |_| object, &heading).await
+    let kind = if has_ended_guest_links(reply) { Link::Shared } else { Link::Own };
+    invites::make_with(options, &purpose, lifetime, uses, kind, |_| object, &heading).await
 }
 
 /// Whether the ban has closed all guest links. An older cluster closes only the person's own link.

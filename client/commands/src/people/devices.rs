@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::account::{me, require_login};
 use super::calls::{change, is_id, only_match, short_id, show_all};
-use super::logout::log_out;
+use super::logout::{Devices, log_out};
 use crate::common::run::{Context, Run};
 
 /// List the devices on which you are logged in, or log one out
@@ -69,8 +69,7 @@ async fn forget_device(options: &Options, word: &str) -> Result<(), Failure> {
     devices.retain(|device| device.name == word || is_id(word, &device.id));
     let device = only_match(devices, word, "devices")?;
     if device.is_this {
-        let on_all_devices = false;
-        return log_out(options, on_all_devices).await;
+        return log_out(options, Devices::This).await;
     }
 
     let request = LogOutRequest { device: device.id.clone(), everywhere: false };

@@ -107,25 +107,31 @@ pub(super) async fn make(
     uses: u32,
 ) -> Result<(), Failure> {
     let heading = "";
-    let is_shared = false;
-    make_with(options, purpose, lifetime, uses, is_shared, invite_json, heading).await
+    make_with(options, purpose, lifetime, uses, Link::Own, invite_json, heading).await
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Link {
+    Own,
+    /// The guest link that `jam host` and walls show too. Its lifetime and uses may differ from the
+    /// requested ones.
+    Shared,
 }
 
 /// Like [`make`]. `describe` builds the JSON object to which the link is added, and `heading` is
-/// printed before the text. With `is_shared`, the link is the guest link that `jam host` and walls
-/// show too, whose lifetime and uses may differ from the requested ones.
+/// printed before the text.
 pub(super) async fn make_with(
     options: &Options,
     purpose: &Purpose,
     lifetime: Duration,
     uses: u32,
-    is_shared: bool,
+    kind: Link,
     describe: impl FnOnce(&Invite) -> Value,
     heading: &str,
 ) -> Result<(), Failure> {
     let mut secret = InviteSecret(rand::random());
     let request = InviteRequest {
-        secret: if is_shared { Vec::new() } else { secret.0.to_vec() },
+        secret: if kind == Link::Shared { Vec::new() } else { secret.0.to_vec() },
         purpose: Some(purpose.to_wire()),
         lifetime_secs: lifetime.as_secs() as u32,
         uses,
@@ -135,7 +141,7 @@ pub(super) async fn make_with(
     let call = async |node: NodeClient, _| node.accounts().invite(request.clone()).await;
     let mut maybe_applied = false;
     let reply = cluster.edit("the invite", &mut maybe_applied, call).await?;
-    if is_shared {
+    if kind == Link::Shared {
         secret = shared_secret(&reply)?;
     }
 
@@ -159,7 +165,7 @@ pub(super) async fn make_with(
     let code = if shows_code { qr_code(&link).unwrap_or_default() } else { String::new() };
     options.output().show(|| object, || format!("{heading}{code}{link}"));
 
-    let uses = if is_shared { invite.uses_left } else { uses };
+    let uses = if kind == Link::Shared { invite.uses_left } else { uses };
     options.output().remark(&usage_hint(purpose, uses, invite.expires_unix));
     if let Some(warning) = warning {
         options.output().quiet(false).remark(&format!("warning: {warning}"));

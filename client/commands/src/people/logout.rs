@@ -22,7 +22,7 @@ pub struct LogoutArgs {
 impl Run for LogoutArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
-        log_out(options, self.everywhere).await
+        log_out(options, if self.everywhere { Devices::All } else { Devices::This }).await
     }
 
     fn changes_something(&self) -> bool {
@@ -30,9 +30,15 @@ impl Run for LogoutArgs {
     }
 }
 
-/// Ends this device's login, or with `everywhere` all logins of the account, and deletes the saved
-/// login.
-pub(super) async fn log_out(options: &Options, everywhere: bool) -> Result<(), Failure> {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Devices {
+    This,
+    All,
+}
+
+/// Ends this device's login, or all logins of the account, and deletes the saved login.
+pub(super) async fn log_out(options: &Options, devices: Devices) -> Result<(), Failure> {
+    let everywhere = devices == Devices::All;
     let text = if everywhere {
         require_login(options)?;
         let request = LogOutRequest { everywhere, ..LogOutRequest::default() };

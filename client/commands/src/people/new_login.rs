@@ -173,10 +173,18 @@ async fn obtain_login(
         }
     })?;
 
-    let person = save_login(options, token, reply, matches!(method, LoginMethod::Enter))?;
+    let login_as =
+        if matches!(method, LoginMethod::Enter) { LoginAs::Guest } else { LoginAs::Account };
+    let person = save_login(options, token, reply, login_as)?;
     disk.remove(&pending).map_err(save_failed)?;
     end_previous_login(options, &person, token).await?;
     Ok(person)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LoginAs {
+    Account,
+    Guest,
 }
 
 /// Writes a new login to its file, and returns the person that it belongs to.
@@ -184,7 +192,7 @@ pub(super) fn save_login(
     options: &Options,
     token: RefreshToken,
     reply: wire::Login,
-    as_guest: bool,
+    login_as: LoginAs,
 ) -> Result<Person, Failure> {
     let dialer = options.dialer()?;
     let folder = options.logins_dir()?;
@@ -193,6 +201,7 @@ pub(super) fn save_login(
 
     let person = reply.person.clone().unwrap_or_default();
     let path = folder.join(hex::encode(token.device().0)).with_extension("json");
+    let as_guest = login_as == LoginAs::Guest;
     let reach = Reach { as_guest, since_unix: now_unix, ..options.reach()? };
 
     let save_failed = |error| save_failure(&folder, error);

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use futures_util::FutureExt;
 use jam_listener::error::Failure;
-use jam_listener::options::target::Target;
+use jam_listener::options::target::{RoomName, Target};
 use jam_listener::options::value_sources::ValueSources;
 use jam_listener::options::{Entries, Options, complete};
 use jam_listener::print::output::Output;
@@ -115,8 +115,7 @@ impl Run for PlayArgs {
 /// `jam play` without flags: resumes the room, jumps to an entry or a row, or adds songs and plays
 /// them now.
 async fn play(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
-    let allows_prefix = true;
-    let (named, rest) = split_room(options, words, allows_prefix).await?;
+    let (named, rest) = split_room(options, words, RoomName::Prefix).await?;
     let has_room = named.is_some();
     let find_target = async || match named {
         Some(target) => Ok(target),
@@ -156,8 +155,7 @@ async fn play_items(
     mut flags: ItemFlags,
     output: Output,
 ) -> Result<(), Failure> {
-    let allows_prefix = false;
-    let (named, rest) = split_room(options, words, allows_prefix).await?;
+    let (named, rest) = split_room(options, words, RoomName::Whole).await?;
     match rest {
         // `--shuffle` alone plays the whole library.
         [] if flags.selections() == 0 => flags.all = true,
@@ -215,7 +213,7 @@ fn selection(options: &Options, rest: &[String], has_room: bool) -> Result<Vec<P
     Err(Failure::Usage(format!(
         "'{}' is not a {room}file, entry number or id; {}",
         typed.escape_debug(),
-        search_advice(&words, true)
+        search_advice(&words, "play")
     )))
 }
 
@@ -225,17 +223,16 @@ fn with_search_advice(failure: Failure, number: &str) -> Failure {
     if failure.code() != ErrorCode::EntryUnknown {
         return failure;
     }
-    let is_now = true;
-    let advice = search_advice(&[PathBuf::from(number)], is_now);
+    let advice = search_advice(&[PathBuf::from(number)], "play");
     Failure::refused(ErrorCode::EntryUnknown, format!("{failure}. If it is a title, {advice}"))
 }
 
-/// Returns the room that the first word names, if any, and the remaining words. With
-/// `allows_prefix`, the beginning of a room's name is enough, unless the words may be a search.
+/// Returns the room that the first word names, if any, and the remaining words. Words that may be a
+/// search need the whole name.
 async fn split_room<'a>(
     options: &Options,
     words: &'a [String],
-    allows_prefix: bool,
+    needed: RoomName,
 ) -> Result<(Option<Target>, &'a [String]), Failure> {
     let is_row = |word: &str| RowId::parse(word).is_some();
     let may_be_prefix = match words {
@@ -250,7 +247,8 @@ async fn split_room<'a>(
         _ => false,
     };
 
-    let target = Target::find_if_room(options, &words[0], allows_prefix && may_be_prefix).await?;
+    let needed = if may_be_prefix { needed } else { RoomName::Whole };
+    let target = Target::find_if_room(options, &words[0], needed).await?;
     let rest = if target.is_some() { &words[1..] } else { words };
     Ok((target, rest))
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use jam_listener::error::Failure;
-use jam_listener::options::target::Target;
+use jam_listener::options::target::{RoomName, Target};
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::BATCH_MAX;
@@ -218,8 +218,8 @@ impl Service<'_> {
         let mut named_room = None;
         if let Some((last, others)) = args.words.split_last() {
             // A prefix of a room's name is enough only if no other word follows the playlist.
-            let may_be_prefix = others.is_empty();
-            named_room = Target::find_if_room(self.options, last, may_be_prefix).await?;
+            let needed = if others.is_empty() { RoomName::Prefix } else { RoomName::Whole };
+            named_room = Target::find_if_room(self.options, last, needed).await?;
             if named_room.is_some() {
                 further_words = others;
             }

@@ -9,7 +9,7 @@ use jam_screen::commands::JobKind;
 
 use super::args::Page;
 use super::names::id_in;
-use super::service::Service;
+use super::service::{Like, Service};
 use crate::common::catalog::is_id;
 use crate::common::run::{Context, Run};
 
@@ -43,8 +43,7 @@ impl Run for FollowArgs {
         let options = &context.logged_in();
         let (mut service, request_id) =
             Service::open_once(options, &format!("Follow({self:?})")).await?;
-        let undo = false;
-        let outcome = service.follow(&self, undo).await;
+        let outcome = service.follow(&self, Like::Set).await;
         request_id.close(outcome)
     }
 
@@ -63,8 +62,7 @@ impl Run for UnfollowArgs {
         let args = FollowArgs { name: self.name, kind: self.kind };
         let (mut service, request_id) =
             Service::open_once(options, &format!("Unfollow({args:?})")).await?;
-        let undo = true;
-        let outcome = service.follow(&args, undo).await;
+        let outcome = service.follow(&args, Like::Undo).await;
         request_id.close(outcome)
     }
 
@@ -78,9 +76,9 @@ impl Run for UnfollowArgs {
 }
 
 impl Service<'_> {
-    /// Follows a person or an artist, or with `undo` stops following. Without a name, it lists
+    /// Follows a person or an artist, or stops following. Without a name, it lists
     /// those that the user follows.
-    async fn follow(&mut self, args: &FollowArgs, undo: bool) -> Result<(), Failure> {
+    async fn follow(&mut self, args: &FollowArgs, like: Like) -> Result<(), Failure> {
         let typed = args.name.join(" ");
         let name = id_in(&typed).unwrap_or(&typed);
         let kind = args.kind.as_deref();
@@ -89,10 +87,9 @@ impl Service<'_> {
         if name.is_empty() {
             return self.print_likes(&kinds, Page::default()).await;
         }
-        if undo {
+        if like == Like::Undo {
             let row = self.find_liked(name, &kinds).await?;
-            // The flag is `undo`.
-            return self.set_likes_and_print(&[row], true).await;
+            return self.set_likes_and_print(&[row], like).await;
         }
 
         let is_person = kind == Some("person") || User::parse(name).is_some();
@@ -103,7 +100,7 @@ impl Service<'_> {
                 User::parse(name).map_or_else(|| format!("user-{name}"), |user| user.to_string());
             let person =
                 Row { r#type: "person".to_owned(), id, title: name.to_owned(), ..Row::default() };
-            match self.set_likes_and_print(&[person], false).await {
+            match self.set_likes_and_print(&[person], like).await {
                 // No account has this name, so it may be an artist's.
                 Err(failure) if !is_person && failure.code() == ErrorCode::PersonUnknown => {}
                 outcome => return outcome,
@@ -111,7 +108,7 @@ impl Service<'_> {
         }
 
         match self.catalog.resolve(name, "artist").await {
-            Ok(row) => self.set_likes_and_print(&[row], false).await,
+            Ok(row) => self.set_likes_and_print(&[row], like).await,
             Err(Failure::Refused { code: code @ ErrorCode::ItemUnknown, message })
                 if kind.is_none() =>
             {

@@ -7,7 +7,7 @@ use jam_proto::wire::v1::Row;
 use jam_screen::commands::JobKind;
 
 use super::names::phrases;
-use super::service::Service;
+use super::service::{Like, Service};
 use crate::common::run::{Context, Run};
 
 /// Like a song, or save an album
@@ -39,8 +39,7 @@ impl Run for LikeArgs {
         let options = &context.logged_in();
         let (mut service, request_id) =
             Service::open_once(options, &format!("Like({self:?})")).await?;
-        let undo = false;
-        let outcome = service.like(&self, undo).await;
+        let outcome = service.like(&self, Like::Set).await;
         request_id.close(outcome)
     }
 
@@ -58,8 +57,7 @@ impl Run for UnlikeArgs {
         let options = &context.logged_in();
         let (mut service, request_id) =
             Service::open_once(options, &format!("Unlike({:?})", self.like)).await?;
-        let undo = true;
-        let outcome = service.like(&self.like, undo).await;
+        let outcome = service.like(&self.like, Like::Undo).await;
         request_id.close(outcome)
     }
 
@@ -73,13 +71,13 @@ impl Run for UnlikeArgs {
 }
 
 impl Service<'_> {
-    async fn like(&mut self, args: &LikeArgs, undo: bool) -> Result<(), Failure> {
+    async fn like(&mut self, args: &LikeArgs, like: Like) -> Result<(), Failure> {
         let mut found = Vec::new();
         if args.ids.is_empty() {
             found.push(self.current(&args.kind).await?);
         }
         for phrase in phrases(&args.ids) {
-            let row = if undo {
+            let row = if like == Like::Undo {
                 self.find_liked(&phrase, &[&args.kind]).await?
             } else {
                 self.catalog.resolve(&phrase, &args.kind).await?
@@ -87,7 +85,7 @@ impl Service<'_> {
             found.push(row);
         }
 
-        self.set_likes_and_print(&found, undo).await
+        self.set_likes_and_print(&found, like).await
     }
 
     /// The current song, its album or its artist.

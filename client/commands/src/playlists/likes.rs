@@ -10,7 +10,7 @@ use jam_screen::commands::JobKind;
 
 use super::args::{Page, Which};
 use super::names::{exactly_one, is_named};
-use super::service::{Service, row_of};
+use super::service::{Like, Service, row_of};
 use crate::common::catalog::is_id;
 use crate::common::run::{Context, Run};
 
@@ -59,10 +59,10 @@ impl Service<'_> {
     pub(super) async fn follow_playlist(
         &mut self,
         which: &Which,
-        undo: bool,
+        like: Like,
     ) -> Result<(), Failure> {
         let row = row_of(&self.find(which).await?);
-        self.set_likes_and_print(&[row], undo).await
+        self.set_likes_and_print(&[row], like).await
     }
 
     pub(super) async fn print_likes(&mut self, kinds: &[&str], page: Page) -> Result<(), Failure> {
@@ -107,31 +107,31 @@ impl Service<'_> {
         exactly_one(own, text, |row| format!("{} ({})", row.id, rows::name(row)))
     }
 
-    /// Likes songs and albums and follows everything else, or with `undo` takes that back.
+    /// Likes songs and albums and follows everything else, or takes that back.
     pub(super) async fn set_likes_and_print(
         &mut self,
         found: &[Row],
-        undo: bool,
+        like: Like,
     ) -> Result<(), Failure> {
         let ids: Vec<String> = found.iter().map(|row| row.id.clone()).collect();
-        let changed = self.set_likes(&ids, undo).await? as usize;
+        let changed = self.set_likes(&ids, like).await? as usize;
 
         let already = if changed == 0 { UNCHANGED } else { "" };
         for row in found {
             let is_like = matches!(row.r#type.as_str(), "song" | "album");
-            let verb = match (is_like, undo) {
-                (true, false) => "liked",
-                (true, true) => "unliked",
-                (false, false) => "following",
-                (false, true) => "no longer following",
+            let verb = match (is_like, like) {
+                (true, Like::Set) => "liked",
+                (true, Like::Undo) => "unliked",
+                (false, Like::Set) => "following",
+                (false, Like::Undo) => "no longer following",
             };
             let mut object = rows::json(row);
-            object["liked"] = (!undo).into();
+            object["liked"] = (like == Like::Set).into();
             self.output.show(|| object, || format!("{already}{verb} {}", rows::name(row)));
         }
 
         if (1..found.len()).contains(&changed) {
-            let verb = if undo { "unliked" } else { "liked" };
+            let verb = if like == Like::Undo { "unliked" } else { "liked" };
             self.output.remark(&format!("{UNCHANGED}{verb}: {} of these", found.len() - changed));
         }
         Ok(())

@@ -134,9 +134,13 @@ impl Service<'_> {
         let mut plan = Plan::of(std::slice::from_ref(&path))?;
         report_skipped(self.options, &plan, self.output);
 
-        let may_scan = true;
-        let hosted =
-            hosted::resolve(self.options, &mut self.catalog.cluster, &mut plan, may_scan).await?;
+        let hosted = hosted::resolve(
+            self.options,
+            &mut self.catalog.cluster,
+            &mut plan,
+            hosted::Scan::First,
+        )
+        .await?;
         let others = (0..plan.files.len()).filter(|index| !hosted.contains_key(index));
         let others: Vec<ListedSong> = others.map(|index| planned_song(&plan, index)).collect();
         let mut other_ids = self.find_songs(&others, Path::new("")).await?.into_iter();

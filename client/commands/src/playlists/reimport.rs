@@ -17,7 +17,7 @@ use jam_world::system;
 
 use self::record::Records;
 use super::args::{Page, Which};
-use super::service::{AT_END, Service, row_of};
+use super::service::{AT_END, Like, Service, row_of};
 use super::trash::deleted_row;
 
 /// The import of one file.
@@ -69,8 +69,7 @@ impl Service<'_> {
         }
 
         self.begin_step(&import.request_id, &ids.join(" "));
-        let undo = false;
-        let liked = self.set_dated_likes(&ids, &dates, undo).await?;
+        let liked = self.set_dated_likes(&ids, &dates, Like::Set).await?;
 
         let mut summary = format!("liked {}", text::count(liked as usize, "new song"));
         if !unliked.is_empty() {

@@ -28,6 +28,13 @@ const READS_MAX: usize = 10;
 
 type Client = PlaylistsClient<Signed>;
 
+/// Whether a like or a follow is set or taken back.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Like {
+    Set,
+    Undo,
+}
+
 /// One command's connection. Each call has the whole deadline.
 pub(super) struct Service<'a> {
     pub options: &'a Options,
@@ -157,10 +164,10 @@ impl<'a> Service<'a> {
         Ok(all)
     }
 
-    /// Likes the ids, or with `undo` takes that back, and returns how many changed. The first id
+    /// Likes the ids, or takes that back, and returns how many changed. The first id
     /// ends up as the newest like.
-    pub async fn set_likes(&mut self, ids: &[String], undo: bool) -> Result<u32, Failure> {
-        self.set_dated_likes(ids, &[], undo).await
+    pub async fn set_likes(&mut self, ids: &[String], like: Like) -> Result<u32, Failure> {
+        self.set_dated_likes(ids, &[], like).await
     }
 
     /// As [`Self::set_likes`], for songs that have one of `liked_unix` each, or none.
@@ -168,7 +175,7 @@ impl<'a> Service<'a> {
         &mut self,
         ids: &[String],
         liked_unix: &[i64],
-        undo: bool,
+        like: Like,
     ) -> Result<u32, Failure> {
         let mut changed = 0;
         let mut dates = liked_unix.rchunks(IDS_MAX);
@@ -176,7 +183,7 @@ impl<'a> Service<'a> {
             let request = wire::LikeRequest {
                 ids: ids.to_vec(),
                 liked_unix: dates.next().unwrap_or_default().to_vec(),
-                undo,
+                undo: like == Like::Undo,
                 request: self.next_request_id(),
                 user: self.user.clone(),
             };

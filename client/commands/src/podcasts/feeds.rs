@@ -85,8 +85,7 @@ async fn subscribe_to(
 ) -> Result<(), Failure> {
     let url = String::from(target::parse(url).map_err(failure)?);
     if let Some(key) = keys.get(&url) {
-        let is_named = true;
-        return refresh_one(service, key, latest, is_named).await;
+        return refresh_one(service, key, latest, Chosen::ByName).await;
     }
 
     let count = service.store.keys()?.len();
@@ -100,8 +99,7 @@ async fn subscribe_to(
     let feed = read_feed(&mut show, &[]).boxed_local().await?.unwrap_or_default();
     // The URL may have redirected to that of an existing subscription.
     if let Some(key) = keys.get(&show.url) {
-        let is_named = true;
-        return refresh_one(service, key, latest, is_named).await;
+        return refresh_one(service, key, latest, Chosen::ByName).await;
     }
 
     show.key = key(&[&feed.title, &feed.author]);
@@ -124,8 +122,8 @@ pub(super) async fn refresh(
     latest: Option<u16>,
 ) -> Result<(), Failure> {
     let mut keys = service.store.keys()?;
-    let is_named = !words.is_empty();
-    if !is_named {
+    let chosen = if words.is_empty() { Chosen::WithAll } else { Chosen::ByName };
+    if chosen == Chosen::WithAll {
         let remarks = elsewhere::advice_for_all(service, "refresh").await?;
         if keys.is_empty() && remarks.is_empty() {
             let none = "you have no subscriptions on this machine; see `jam podcast subscribe`";
@@ -147,7 +145,7 @@ pub(super) async fn refresh(
     }
 
     for key in keys {
-        if let Err(failure) = refresh_one(service, &key, latest, is_named).boxed_local().await {
+        if let Err(failure) = refresh_one(service, &key, latest, chosen).boxed_local().await {
             service.skip("", failure)?;
         }
     }
@@ -189,18 +187,25 @@ async fn refresh_silently(
     refreshed
 }
 
+/// How the user has chosen a subscription.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Chosen {
+    ByName,
+    WithAll,
+}
+
 /// Reads one feed and fetches its new episodes. If the user has named the subscription, it
 /// remembers the hosts that the command allows.
 async fn refresh_one(
     service: &mut Service<'_>,
     key: &str,
     latest: Option<u16>,
-    is_named: bool,
+    chosen: Chosen,
 ) -> Result<(), Failure> {
     let _lock = service.store.lock(key, service.output).await?;
     let Some(mut show) = service.store.read(key)? else { return Ok(()) };
     show.latest = latest.or(show.latest);
-    if is_named {
+    if chosen == Chosen::ByName {
         show.allowed.retain(|host| !service.allowed.contains(host));
         show.allowed.extend_from_slice(&service.allowed);
     }
@@ -214,7 +219,7 @@ async fn refresh_one(
         update_feed(service, &mut show, feed).await?;
         is_changed = true;
     }
-    if is_changed || is_named || latest.is_some() {
+    if is_changed || chosen == Chosen::ByName || latest.is_some() {
         service.store.write(&show)?;
     }
 

@@ -122,7 +122,8 @@ pub(crate) async fn add_to(
         Meaning::Ids => args.flags.item = words::texts(words),
         Meaning::Search if options.may_guess() => args.flags.find = words::texts(words),
         Meaning::Search => {
-            let why = format!("there is no such file; {}", search_advice(words, args.flags.now));
+            let verb = if args.flags.now { "play" } else { "add" };
+            let why = format!("there is no such file; {}", search_advice(words, verb));
             let what = format!("can't read {}", text::path(&words[0]));
             return Err(Failure::local(what, io::Error::new(io::ErrorKind::NotFound, why)));
         }

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use clap::Args;
 use jam_listener::error::Failure;
 use jam_listener::options::RoomArg;
-use jam_listener::options::target::Target;
+use jam_listener::options::target::{RoomName, Target};
 use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_screen::commands::JobKind;
@@ -39,11 +39,10 @@ impl Run for ShuffleArgs {
 
         let mut room = self.room.word();
         let mut is_on = self.mode.map(|mode| mode == "on").or(self.off.then_some(false));
-        let may_be_prefix = false;
         // A single word is parsed as the room, even if it is the mode.
         if is_on.is_none()
             && let Some(mode @ ("on" | "off")) = room
-            && Target::find_if_room(options, mode, may_be_prefix).await?.is_none()
+            && Target::find_if_room(options, mode, RoomName::Whole).await?.is_none()
         {
             room = None;
             is_on = Some(mode == "on");

@@ -1,7 +1,7 @@
 //! Finds songs of a room's queue by their titles, for the commands that take entry numbers.
 
 use jam_listener::error::Failure;
-use jam_listener::options::target::Target;
+use jam_listener::options::target::{RoomName, Target};
 use jam_listener::options::{Entries, Options, RoomArg};
 use jam_listener::print::text;
 use jam_proto::order::RowId;
@@ -82,7 +82,7 @@ pub(super) async fn resolve_rows(
     // Without quotes, the first of a title's two words is parsed as the room.
     if is_title(rows[0])
         && let Some(word) = room.word()
-        && Target::find_if_room(options, word, false).await?.is_none()
+        && Target::find_if_room(options, word, RoomName::Whole).await?.is_none()
     {
         rows[0].insert_str(0, &format!("{word} "));
         *room = RoomArg::default();

@@ -6,6 +6,7 @@ use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
 use jam_listener::print::{rows, text};
 use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::MixesRequest;
 use jam_proto::wire::v1::{Mix, Row};
 use jam_screen::commands::JobKind;
 use serde_json::json;
@@ -44,8 +45,8 @@ impl Run for MixArgs {
         let output = context.output();
 
         let kind = self.kind.as_deref().filter(|kind| *kind != "list").unwrap_or_default();
-        let is_export = false;
-        let mut found = mixes(options, kind, is_export).await?.mixes;
+        let asked = MixesRequest { kind: kind.to_owned(), ..Default::default() };
+        let mut found = mixes(options, asked).await?.mixes;
         let why_empty = match kind {
             "new" => {
                 "no artist that you follow has new songs; `jam follow --type artist NAME` adds one"

@@ -3,7 +3,7 @@
 use clap::Args;
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
-use jam_listener::options::target::Target;
+use jam_listener::options::target::{RoomName, Target};
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_proto::wire::v1::radio_client::RadioClient;
@@ -37,10 +37,9 @@ impl Run for RadioArgs {
         let options = &context.logged_in();
         let output = context.output();
 
-        let may_be_prefix = false;
         // The first word may name a room.
         let named = match self.words.first().filter(|word| !is_id(word)) {
-            Some(word) => Target::find_if_room(options, word, may_be_prefix).await?,
+            Some(word) => Target::find_if_room(options, word, RoomName::Whole).await?,
             None => None,
         };
         let (mut target, words) = match named {

@@ -56,8 +56,7 @@ async fn close(editor: &mut Editor<'_>) -> Result<(), Failure> {
             ),
             None => format!("This room has a schedule:\n{lines}\nDelete it with the room?"),
         };
-        let is_sure = false;
-        confirm(&question, is_sure)?;
+        confirm(&question)?;
         editor.target.cluster.extend(editor.options.deadline);
     }
 

@@ -15,14 +15,21 @@ use serde_json::json;
 
 use super::list;
 
-/// Shares a speaker with accounts, or with `withdraw` stops sharing it. Without accounts, an owner
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Share {
+    Grant,
+    Withdraw,
+}
+
+/// Shares a speaker with accounts, or stops sharing it. Without accounts, an owner
 /// withdraws every share, and anybody else gives up their own.
 pub(super) async fn share(
     options: &Options,
     name: &str,
     mut accounts: Vec<String>,
-    withdraw: bool,
+    change: Share,
 ) -> Result<(), Failure> {
+    let withdraw = change == Share::Withdraw;
     let mut cluster = list::connect(options).await?;
     let mut list = read(&mut cluster).await?;
     let speaker = named(&list, name)?.clone();

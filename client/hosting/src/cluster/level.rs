@@ -18,7 +18,8 @@ pub(super) async fn run(
         Some(LevelVerb::Hold) => hold(cluster, output).await,
         Some(LevelVerb::Raise { force }) => raise(cluster, force, output).await,
         None => {
-            show(cluster.status().level, cluster.status().is_level_held, output);
+            let show = if cluster.status().is_level_held { show_held } else { show_unheld };
+            show(cluster.status().level, output);
             Ok(())
         }
     }
@@ -30,8 +31,7 @@ async fn hold(cluster: &mut ClusterConnection, output: Output) -> Result<(), Fai
         client.cluster().hold_level(HoldLevelRequest {}).await
     });
     let reply = asked.await?;
-    let is_held = true;
-    show(reply.level, is_held, output);
+    show_held(reply.level, output);
     Ok(())
 }
 
@@ -46,21 +46,26 @@ pub(super) async fn raise(
         client.cluster().raise_level(RaiseLevelRequest { force }).await
     });
     let reply = asked.await?;
-    let is_held = false;
-    show(reply.level, is_held, output);
+    show_unheld(reply.level, output);
     Ok(())
 }
 
-fn show(level: u32, is_held: bool, output: Output) {
-    let until = if is_held {
-        ", and stays there until `jam cluster feature-level raise`"
-    } else if level < FeatureLevel::CURRENT.0 {
+fn show_held(level: u32, output: Output) {
+    let until = "and stays there until `jam cluster feature-level raise`";
+    output.show(
+        || json!({"level": level, "held": true}),
+        || format!("the cluster runs at feature level {level}, {until}"),
+    );
+}
+
+fn show_unheld(level: u32, output: Output) {
+    let lack = if level < FeatureLevel::CURRENT.0 {
         ", which lacks features of this `jam`; `jam cluster status` shows the version of each node"
     } else {
         ""
     };
     output.show(
-        || json!({"level": level, "held": is_held}),
-        || format!("the cluster runs at feature level {level}{until}"),
+        || json!({"level": level, "held": false}),
+        || format!("the cluster runs at feature level {level}{lack}"),
     );
 }

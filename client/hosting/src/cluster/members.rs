@@ -23,14 +23,21 @@ use super::survey::{FOUNDER, NO_LEADER, Survey};
 const COPY_WAIT: Duration = Duration::from_secs(15);
 const COPY_POLL: Duration = Duration::from_millis(250);
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum NewNode {
+    Voter,
+    Edge,
+}
+
 /// Reserves a node id for a new voter or edge, and prints how to start that node.
 pub(super) async fn add(
     cluster: &mut ClusterConnection,
     node: u64,
     address: Option<Address>,
-    is_edge: bool,
+    kind: NewNode,
     output: Output,
 ) -> Result<(), Failure> {
+    let is_edge = kind == NewNode::Edge;
     let address = address.map(|address| address.to_string()).unwrap_or_default();
     let mut maybe_applied = false;
     let asked = cluster.edit("the new node", &mut maybe_applied, async |client, _| {
@@ -119,8 +126,7 @@ pub(crate) async fn remove_machine(
         && let Some(warning) = founder::removal_warning(&mut cluster).await
     {
         output.warn(&warning);
-        let is_sure = false;
-        confirm("Remove the founder?", is_sure)?;
+        confirm("Remove the founder?")?;
     }
 
     let effects = effects_on_accounts(&mut cluster, node).await;

@@ -110,8 +110,7 @@ pub(super) async fn begin(admin: &Options, folder: &Folder) -> Result<(), Failur
             folder.update(|state| {
                 state.copying.enabled.insert(source.name.clone());
             })?;
-            let copy_all = true;
-            configure(admin, &source.name, copy_all).await?;
+            configure(admin, &source.name, Copies::All).await?;
         }
 
         folder.update(|state| {
@@ -147,8 +146,7 @@ pub(super) async fn end(admin: &Options, folder: &Folder) -> Result<(), Failure>
     })?;
 
     for name in &names {
-        let copy_all = false;
-        match configure(admin, name, copy_all).await {
+        match configure(admin, name, Copies::OnDemand).await {
             // The source was forgotten.
             Err(failure) if failure.code() == ErrorCode::Invalid => {}
             outcome => outcome?,
@@ -168,10 +166,16 @@ pub(super) async fn end(admin: &Options, folder: &Folder) -> Result<(), Failure>
     Ok(())
 }
 
-async fn configure(admin: &Options, source: &str, copy_all: bool) -> Result<(), Failure> {
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Copies {
+    All,
+    OnDemand,
+}
+
+async fn configure(admin: &Options, source: &str, copies: Copies) -> Result<(), Failure> {
     let request = ConfigureLibraryRequest {
         source: source.to_owned(),
-        copy_all: Some(copy_all),
+        copy_all: Some(copies == Copies::All),
         ..Default::default()
     };
 

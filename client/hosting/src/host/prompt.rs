@@ -67,8 +67,7 @@ pub(super) async fn end_or_leave(options: &Options, question: &str) -> Option<On
     let _raw = RawMode;
     banner::notice(options, "question", question).await;
 
-    let is_live = true;
-    let mut keys = keys::read(is_live, choice, || OnQuit::Leave);
+    let mut keys = keys::read(choice, || OnQuit::Leave);
     timeout(ANSWER_TIMEOUT, keys.recv()).await.ok()?
 }
 

@@ -19,6 +19,13 @@ pub struct Target {
     known: Option<KnownRooms>,
 }
 
+/// How much of a room's name a word must be.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum RoomName {
+    Whole,
+    Prefix,
+}
+
 impl Target {
     /// Connects, and finds the room that `word` names; without a word, the default one.
     pub async fn find(options: &Options, word: Option<&str>) -> Result<Self, Failure> {
@@ -41,7 +48,7 @@ impl Target {
     pub async fn find_if_room(
         options: &Options,
         word: &str,
-        may_be_prefix: bool,
+        needed: RoomName,
     ) -> Result<Option<Self>, Failure> {
         if options.is_room_typed {
             return Ok(None);
@@ -50,7 +57,8 @@ impl Target {
         let (mut cluster, mut known) = connect(options).await?;
         own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
 
-        let is_prefix = may_be_prefix && known.as_ref().is_some_and(|known| known.is_prefix(word));
+        let is_prefix =
+            needed == RoomName::Prefix && known.as_ref().is_some_and(|known| known.is_prefix(word));
         if !is_prefix && !is_room(&mut cluster, known.as_ref(), word).await {
             return Ok(None);
         }

@@ -17,7 +17,7 @@ use super::fetch::FetchError;
 use super::local::LocalSongs;
 use super::plan::{FetchJob, WantedTrack};
 use super::retry_queue::RetryQueue;
-use super::throughput::ThroughputMeter;
+use super::throughput::{self, ThroughputMeter};
 use crate::net::news::News;
 
 /// How many downloads run at once. This is enough to keep a connection with a long round trip busy.
@@ -100,8 +100,11 @@ impl<'a> Downloads<'a> {
         if self.handles.is_empty() {
             self.silent_since = Instant::now();
         } else {
-            let is_done = false;
-            self.meter.sample(&self.cache.fetcher, &self.cache.selector, is_done);
+            self.meter.sample(
+                &self.cache.fetcher,
+                &self.cache.selector,
+                throughput::Download::Running,
+            );
         }
 
         self.cache.keep_only(wanted_tracks, &mut self.songs).await;
@@ -287,8 +290,11 @@ impl<'a> Downloads<'a> {
         let Ok(result) = result else { return };
         tracing::trace!(?job, error = ?result.as_ref().err(), "a download has ended");
         self.handles.remove(&job);
-        let is_done = true;
-        self.meter.sample(&self.cache.fetcher, &self.cache.selector, is_done);
+        self.meter.sample(
+            &self.cache.fetcher,
+            &self.cache.selector,
+            throughput::Download::JustEnded,
+        );
 
         let pause = (began.elapsed() / 2).min(PAUSE_MAX);
         self.pause_until = Instant::now() + if pause < PAUSE_MIN { Duration::ZERO } else { pause };

@@ -23,6 +23,12 @@ pub(super) struct ThroughputMeter {
     is_continued: bool,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Download {
+    Running,
+    JustEnded,
+}
+
 impl ThroughputMeter {
     pub(super) fn new(fetcher: &Fetcher) -> Self {
         Self { received: fetcher.received(), at: Instant::now(), stalls: 0, is_continued: false }
@@ -33,13 +39,12 @@ impl ThroughputMeter {
         *self = Self::new(fetcher);
     }
 
-    /// Passes the current measurement to the selector, if it is conclusive. `is_done` says that a
-    /// download has just ended.
+    /// Passes the current measurement to the selector, if it is conclusive.
     pub(super) fn sample(
         &mut self,
         fetcher: &Fetcher,
         selector: &Mutex<BitrateSelector>,
-        is_done: bool,
+        download: Download,
     ) {
         let bytes = fetcher.received() - self.received;
         let took = self.at.elapsed();
@@ -47,7 +52,7 @@ impl ThroughputMeter {
         let mut selector = selector.lock().unwrap_or_else(PoisonError::into_inner);
         if bytes >= MEASURED_BYTES_MIN || (bytes > 0 && took >= SLOW) {
             selector.measured(bytes, took.as_secs_f64());
-        } else if is_done && bytes > 0 {
+        } else if download == Download::JustEnded && bytes > 0 {
             if !self.is_continued {
                 selector.at_least(bytes, took.as_secs_f64());
             }
@@ -59,6 +64,6 @@ impl ThroughputMeter {
         } else {
             return;
         }
-        *self = Self { is_continued: !is_done, ..Self::new(fetcher) };
+        *self = Self { is_continued: download == Download::Running, ..Self::new(fetcher) };
     }
 }

@@ -30,7 +30,7 @@ pub(crate) async fn run(
     output: Output,
 ) -> Result<(), Failure> {
     let mut screen = Screen::open(output, args.headless);
-    let mut keys = keys::read(screen.may_be_live(), keys::meaning, || Key::Quit);
+    let mut keys = keys::read_if(screen.may_be_live(), keys::meaning, || Key::Quit);
     let mut notices = Notices::new(output.is_json());
     notices.omit_start();
     let mut volume = Volume::new(args.volume);

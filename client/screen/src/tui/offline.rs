@@ -37,8 +37,7 @@ pub(crate) async fn run(
     let mut desktop = Desktop::new(!args.no_media_keys, args.notify);
     let mut screen = Screen::open_full(output);
     let mut is_fresh = true;
-    let is_live = true;
-    let mut events = keys::read(is_live, unless_hovering, || None);
+    let mut events = keys::read(unless_hovering, || None);
 
     loop {
         for problem in offline.step(model.volume)? {

@@ -54,8 +54,7 @@ impl Commands for CommandsService {
             let who = who.clone();
             request::scope(request_id, async move {
                 let (request, _share) = request?;
-                let is_traced = false;
-                let applied = rooms.apply(&who, request, is_traced).await;
+                let applied = rooms.apply(&who, request).await;
                 Ok(answer(applied))
             })
         });

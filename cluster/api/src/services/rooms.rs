@@ -127,8 +127,8 @@ impl Rooms for RoomsService {
         request: Request<SubmitRequest>,
     ) -> Result<Response<SubmitReply>, Status> {
         let who = Requester::of(request.extensions());
-        let is_traced = request.metadata().contains_key(TRACED_KEY);
-        Ok(Response::new(self.apply(&who, request.into_inner(), is_traced).await?))
+        let step = Step::Submit { has_parent: request.metadata().contains_key(TRACED_KEY) };
+        Ok(Response::new(self.apply_as(&who, request.into_inner(), step).await?))
     }
 
     async fn list_rooms(
@@ -242,13 +242,21 @@ impl Rooms for RoomsService {
 }
 
 impl RoomsService {
-    /// Checks a command, proposes it, and returns the log's reply. `is_traced` says whether its
-    /// sender records a span for it.
+    /// Checks a command, proposes it, and returns the log's reply.
     pub async fn apply(
         &self,
         who: &Requester,
+        request: SubmitRequest,
+    ) -> Result<SubmitReply, ApiError> {
+        self.apply_as(who, request, Step::Submit { has_parent: false }).await
+    }
+
+    /// Like [`Self::apply`]. `step` says whether the command's sender records a span for it.
+    async fn apply_as(
+        &self,
+        who: &Requester,
         mut request: SubmitRequest,
-        is_traced: bool,
+        step: Step,
     ) -> Result<SubmitReply, ApiError> {
         let began = Began::now();
         let timeout = deadline(request.deadline_ms);
@@ -291,7 +299,7 @@ impl RoomsService {
         }
 
         if let Some(began) = began {
-            began.end(Trace::of_reply(&reply), Step::Submit { has_parent: is_traced });
+            began.end(Trace::of_reply(&reply), step);
         }
         if reply.rejection.is_none()
             && matches!(command.command, Command::Skip { .. } | Command::Back { .. })

@@ -107,7 +107,7 @@ impl ProbeStream {
 
         let received_ns = exchange.service.clock.raw_ns();
         let Some(probe) = probe else { return Ok(None) };
-        exchange.admit_message(probe.immediate, received_ns)?;
+        exchange.admit_probe(probe.immediate, received_ns)?;
         if let Some(mut report) = probe.report
             && let Some(room) = exchange.check_report(&mut report)?
         {
@@ -164,16 +164,20 @@ impl Exchange {
         }
     }
 
-    /// Checks that the client may send a message, which has arrived at the raw instant
-    /// `received_ns`. If `is_immediate`, it was sent at once on the last reply, and so measures the
-    /// round trip.
-    pub fn admit_message(&mut self, is_immediate: bool, received_ns: i64) -> Result<(), ApiError> {
+    /// Checks that the client may send a message.
+    pub fn admit_message(&mut self) -> Result<(), ApiError> {
         self.limit_rate()?;
         if self.service.group.is_outdated() {
             return Err(edge::refusal());
         }
         self.who.expect_logged_in()?;
+        Ok(())
+    }
 
+    /// Admits a probe, which has arrived at the raw instant `received_ns`. If `is_immediate`, it
+    /// was sent at once on the last reply, and so measures the round trip.
+    pub fn admit_probe(&mut self, is_immediate: bool, received_ns: i64) -> Result<(), ApiError> {
+        self.admit_message()?;
         if is_immediate && let Some(sent_ns) = self.last_sent_ns {
             self.record_round_trip((received_ns - sent_ns).clamp(0, RTT_NS_MAX));
         }

@@ -62,8 +62,7 @@ pub(super) fn show(view: &View, id: &str) -> Answer {
 pub(super) async fn create(call: &Call) -> Reply {
     let mut id = call.parameters.get("playlistId").unwrap_or_default().to_owned();
     if let Some(code) = rooms::code_of(&id) {
-        let is_rewrite = true;
-        rooms::add(call, &code, call.ids("songId"), is_rewrite).await?;
+        rooms::add(call, &code, call.ids("songId"), rooms::Meant::AsWholeList).await?;
     } else if id.is_empty() {
         let name = call.parameters.required("name")?.to_owned();
         let ids = song_ids(&call.view(), "songId")?;

@@ -94,21 +94,28 @@ pub(super) async fn update(call: &Call, code: &RoomCode) -> Result<(), Failure> 
         return Err(Failure::new(Code::Forbidden, message));
     }
 
-    add(call, code, ids, removed > 0).await
+    let meant = if removed > 0 { Meant::AsWholeList } else { Meant::AsAdditions };
+    add(call, code, ids, meant).await
 }
 
-/// Queues those of the songs that the room does not have. With `is_rewrite`, they are meant as the
-/// whole list.
+/// How an app means the songs that it sends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Meant {
+    AsAdditions,
+    AsWholeList,
+}
+
+/// Queues those of the songs that the room does not have.
 pub(super) async fn add(
     call: &Call,
     code: &RoomCode,
     ids: Vec<String>,
-    is_rewrite: bool,
+    meant: Meant,
 ) -> Result<(), Failure> {
     let mut remote = call.shared.remotes.of(&call.requester).lock_owned().await;
     let view = call.view();
     let room = find(&view, code)?;
-    let new_ids = new_songs(&view, room, ids, is_rewrite)?;
+    let new_ids = new_songs(&view, room, ids, meant)?;
     remote.choose_room(code);
 
     for (done, id) in new_ids.iter().enumerate() {
@@ -116,7 +123,7 @@ pub(super) async fn add(
         // proposes it under the same id.
         let view = call.view();
         let room = find(&view, code)?;
-        if new_songs(&view, room, vec![id.clone()], /* is_rewrite */ false)?.is_empty() {
+        if new_songs(&view, room, vec![id.clone()], Meant::AsAdditions)?.is_empty() {
             continue;
         }
 
@@ -134,14 +141,14 @@ fn new_songs(
     view: &View,
     room: &Room,
     ids: Vec<String>,
-    is_rewrite: bool,
+    meant: Meant,
 ) -> Result<Vec<String>, Failure> {
     let tracks: Vec<Option<TrackId>> =
         ids.iter().map(|id| view.track_of(id)).collect::<Result<_, _>>()?;
 
     let mut known: BTreeSet<TrackId> =
         queue_of(view, room).iter().map(|entry| entry.track).collect();
-    if is_rewrite || tracks.iter().flatten().any(|track| known.contains(track)) {
+    if meant == Meant::AsWholeList || tracks.iter().flatten().any(|track| known.contains(track)) {
         let history = room.history_at(view.now.max(room.last_effective()));
         known.extend(history.iter().map(|entry| entry.track));
     }

@@ -30,7 +30,7 @@ use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::ForwardToLeader;
-use propose::{Leading, Proposals};
+use propose::{Leading, Phase, Proposals};
 pub use raise::{RaiseError, raise_when_allowed};
 use reads::Reads;
 use tokio::sync::watch;
@@ -208,14 +208,12 @@ impl Group {
     /// this term is applied (until then it answers `NotLeader { leader: None }`, as in an
     /// election).
     pub async fn propose(&self, op: Op, timeout: Duration) -> Result<Outcome, ProposeError> {
-        let opening = false;
-        self.inner.proposals.submit(op, timeout, opening, self.status_changes()).await
+        self.inner.proposals.submit(op, timeout, Phase::Open, self.status_changes()).await
     }
 
     /// As `propose`, for the `ClockEpoch` that opens a leadership.
     pub async fn propose_epoch(&self, op: Op, timeout: Duration) -> Result<Outcome, ProposeError> {
-        let opening = true;
-        self.inner.proposals.submit(op, timeout, opening, self.status_changes()).await
+        self.inner.proposals.submit(op, timeout, Phase::Opening, self.status_changes()).await
     }
 
     /// Runs `look` on the replicated state. Keep it short, because it blocks applying.

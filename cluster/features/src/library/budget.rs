@@ -64,6 +64,13 @@ struct Eviction {
     is_enough: bool,
 }
 
+/// How much of the space that is asked for an eviction must free.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Goal {
+    AsMuchAsPossible,
+    AllOrNothing,
+}
+
 impl Copies {
     /// Runs for as long as the node does.
     pub async fn run(self) {
@@ -155,11 +162,10 @@ impl Copies {
     /// Evicts copies once other files have taken half of the reserve.
     async fn restore_reserve(&self) -> Result<(), ApiError> {
         self.blobs.remove_released().await;
-        let needs_all = false;
         match self.blobs.space().await.map(|space| space.short_of(space.reserve / 2)) {
             // A cache has a limit of its own.
             Some(bytes @ 1..) if !self.blobs.fetches_on_demand() => {
-                self.free(bytes, needs_all).await
+                self.free(bytes, Goal::AsMuchAsPossible).await
             }
             _ => Ok(()),
         }
@@ -170,23 +176,21 @@ impl Copies {
         let mut shortages = self.blobs.shortages();
         // Dropping `_done` tells the waiting writer that the eviction has ended.
         while let Some((bytes, _done)) = shortages.recv().await {
-            let needs_all = true;
-            if let Err(error) = self.free(bytes, needs_all).await {
+            if let Err(error) = self.free(bytes, Goal::AllOrNothing).await {
                 tracing::warn!(%error, "could not evict copies to free disk space");
             }
         }
     }
 
-    /// Evicts copies to free `bytes` on this node's disk. With `needs_all`, nothing is evicted
-    /// unless that frees all of them.
-    async fn free(&self, bytes: u64, needs_all: bool) -> Result<(), ApiError> {
+    /// Evicts copies to free `bytes` on this node's disk.
+    async fn free(&self, bytes: u64, goal: Goal) -> Result<(), ApiError> {
         let state = self.leader.group.read(Shard::clone);
         let now = self.leader.clock.now();
         let blobs = self.blobs.clone();
         let choose = move || to_evict(&state, now, bytes, |id| blobs.holds_every([&id.into()]));
         let Eviction { items, is_enough } = self.queueing.changes.compute(choose).await?;
 
-        if is_enough || !needs_all {
+        if is_enough || goal == Goal::AsMuchAsPossible {
             self.evict(&items, "to free disk space").await?;
             self.blobs.remove_released().await;
         }

@@ -131,7 +131,7 @@ impl Queueing {
         let now = self.changes.clock.now();
         let room = code.clone();
         let adder = Adder::new(requester, &request.user, &request.room)?;
-        let wait = self.waits.resume(&self.sources, &caller, request.report_progress);
+        let wait = self.waits.resume(&self.sources, request.report_progress.then_some(&caller));
         let now_unix = self.changes.people.now_unix();
         let plan = move || {
             let mut start = Start::of(&state, &members, &planning_viewer, &request, now_unix)?;

@@ -8,7 +8,7 @@ use jam_proto::library::{ItemId, Selection};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::log::v1::{Caller, ChangeOrder, StoredMix};
+use jam_proto::wire::log::v1::{ChangeOrder, StoredMix};
 use jam_proto::wire::v1::{QueueRequest, WeeklyTime};
 
 use super::music::ScheduledMusic;
@@ -41,12 +41,7 @@ impl ScheduledMusic {
         op: impl Fn(Option<ChangeOrder>) -> Op + Send + Sync,
     ) -> Result<(), ApiError> {
         let start = self.plan_list(code, by, time, mix, seed).await?;
-        let reports_progress = false;
-        let wait = self.queueing.waits.resume(
-            &self.queueing.sources,
-            &Caller::default(),
-            reports_progress,
-        );
+        let wait = self.queueing.waits.resume(&self.queueing.sources, None);
         let wrapped = move |kind: &Kind| match kind {
             Kind::ChangeOrder(list) => op(Some(list.clone())),
             _ => op(None),

@@ -201,6 +201,11 @@ impl Job for DropDeadSpeakers {
     }
 }
 
+/// For a change on which bridges have no effect.
+pub(super) fn unbridged(caller: Option<Caller>, kind: Kind) -> Op {
+    Op::Speakers(Box::new(SpeakersChange { caller, kind: Some(kind), is_bridged: false }))
+}
+
 pub(super) fn operation(caller: Option<Caller>, kind: Kind, is_bridged: bool) -> Op {
     Op::Speakers(Box::new(SpeakersChange { caller, kind: Some(kind), is_bridged }))
 }

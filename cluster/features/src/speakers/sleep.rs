@@ -12,7 +12,7 @@ use jam_proto::wire::log::v1::speakers_change::Kind;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use super::heartbeats::operation;
+use super::heartbeats::unbridged;
 use crate::changes::NO_CALLER;
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -63,8 +63,7 @@ async fn end(leader: Leader, person: PersonId, at: SharedTime) {
     if !leader.group.read(has_timer) {
         return;
     }
-    let is_bridged = false;
-    let op = operation(NO_CALLER, Kind::EndSleep(person.to_wire()), is_bridged);
+    let op = unbridged(NO_CALLER, Kind::EndSleep(person.to_wire()));
     if let Err(error) = leader.group.propose(op, INTERVAL).await {
         tracing::debug!(%error, "could not end a sleep timer");
     }

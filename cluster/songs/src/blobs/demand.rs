@@ -67,8 +67,7 @@ impl Blobs {
             self.cache.count_miss();
         }
 
-        let damaged = false;
-        self.wanted().entry(id).or_insert(Want::new(bytes, damaged));
+        self.wanted().entry(id).or_insert(Want::new(bytes));
         let is_fetched = self.fetch(id, Urgency::Now).await;
         if !is_fetched {
             self.wake.notify_one();
@@ -78,8 +77,7 @@ impl Blobs {
     /// Has a committed file fetched in the background, even if the disk is a cache.
     pub(super) fn prefetch(&self, id: ContentHash) {
         let Some(bytes) = self.cluster.blob(&id) else { return };
-        let damaged = false;
-        self.wanted().entry(id).or_insert(Want::new(bytes, damaged));
+        self.wanted().entry(id).or_insert(Want::new(bytes));
         self.wake.notify_one();
     }
 

@@ -30,8 +30,8 @@ pub(super) struct Want {
 }
 
 impl Want {
-    pub fn new(bytes: u64, damaged: bool) -> Self {
-        Self { bytes, damaged, gone: Gone::No, has_failed: false }
+    pub fn new(bytes: u64) -> Self {
+        Self { bytes, damaged: false, gone: Gone::No, has_failed: false }
     }
 
     /// Records a failed fetch, and returns whether it is the first one.
@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn only_the_first_failed_fetch_is_logged() {
-        let mut want = Want::new(7, false);
+        let mut want = Want::new(7);
         let is_first: Vec<_> = (0..3).map(|_| want.note_failure()).collect();
         assert_eq!(is_first, [true, false, false]);
     }

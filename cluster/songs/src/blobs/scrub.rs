@@ -233,8 +233,7 @@ impl Blobs {
         }
 
         if let Some(bytes) = self.cluster.blob(&id) {
-            let damaged = true;
-            self.wanted().insert(id, Want::new(bytes, damaged));
+            self.wanted().insert(id, Want { damaged: true, ..Want::new(bytes) });
             self.wake.notify_one();
         }
     }

@@ -7,6 +7,7 @@ mod marks;
 mod successors;
 mod withdrawals;
 
+use self::files::Audio;
 use super::Catalog;
 use crate::answer::{Id, Revised};
 use crate::command::Rejection;
@@ -169,13 +170,11 @@ impl Catalog<'_> {
         }
 
         for merge in &batch.merges {
-            let is_compared = false;
-            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), is_compared);
+            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), Audio::Unknown);
         }
         // In these pairs, the copy of `keep` was compared with the file of `drop`.
         for merge in &batch.doubles {
-            let is_compared = true;
-            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), is_compared);
+            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), Audio::Compared);
         }
     }
 

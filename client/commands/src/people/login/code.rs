@@ -14,7 +14,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 
-use crate::people::new_login::{end_previous_login, machine_name, save_login, show_login};
+use crate::people::new_login::{LoginAs, end_previous_login, machine_name, save_login, show_login};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const WAIT_MINUTES: u64 = 10;
@@ -41,8 +41,7 @@ pub(crate) async fn run(typed: &Options, device: Option<String>) -> Result<(), F
     });
     let reply = refreshing.await?;
 
-    let as_guest = false;
-    let person = save_login(options, token, reply, as_guest)?;
+    let person = save_login(options, token, reply, LoginAs::Account)?;
     end_previous_login(options, &person, token).await?;
     show_login(options, &person);
     Ok(())

@@ -99,7 +99,8 @@ pub(super) async fn add_files(
     }
 
     target.cluster.extend(options.deadline);
-    let hosted = hosted::resolve(options, &mut target.cluster, &mut plan, !args.dry_run).await?;
+    let scan = if args.dry_run { hosted::Scan::Never } else { hosted::Scan::First };
+    let hosted = hosted::resolve(options, &mut target.cluster, &mut plan, scan).await?;
     if args.dry_run {
         return dry_run::show(options, &mut target, &plan, &hosted, output).await;
     }

@@ -40,11 +40,10 @@ pub(super) fn texts(words: &[PathBuf]) -> Vec<String> {
 
 /// Advice on `--find` for the end of an error message. A script needs it, because its words are
 /// never searched for on a guess.
-pub fn search_advice(words: &[PathBuf], is_now: bool) -> String {
+pub fn search_advice(words: &[PathBuf], verb: &str) -> String {
     let words = text::clean(&texts(words).join(" "));
     // Quoting fails only for a NUL character, which `clean` has removed.
     let quoted = shlex::try_quote(&words).unwrap_or_default();
-    let verb = if is_now { "play" } else { "add" };
     format!("`jam {verb} --find {quoted}` searches the library")
 }
 

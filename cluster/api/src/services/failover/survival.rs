@@ -136,14 +136,16 @@ fn both(first: Phrased, second: Phrased) -> Phrased {
 /// Says whether the party would survive the loss of `whom`.
 fn sentence(whom: &str, waits_for: Option<&str>, has_music: bool) -> String {
     match waits_for {
-        Some(what) => {
-            format!("The party would not survive the loss of {whom}: it waits for {what}.")
-        }
+        Some(what) => would_not_survive(whom, what),
         None if has_music => format!(
             "The party would survive the loss of {whom}, with the queue and the songs that are copied by then."
         ),
         None => format!("The party would survive the loss of {whom}."),
     }
+}
+
+fn would_not_survive(whom: &str, waits_for: &str) -> String {
+    format!("The party would not survive the loss of {whom}: it waits for {waits_for}.")
 }
 
 /// Describes all machines. Consecutive ones whose loss has the same obstacle share a sentence.
@@ -158,8 +160,7 @@ fn overview(survey: &Survey, machines: &[MachineStatus]) -> Vec<Phrased> {
 
     let describe = |alike: &[&MachineStatus]| {
         let names: Vec<&str> = alike.iter().map(|machine| machine.name.as_str()).collect();
-        let mentions_music = false;
-        let english = sentence(&names.join(" or "), Some(&alike[0].waits_for), mentions_music);
+        let english = would_not_survive(&names.join(" or "), &alike[0].waits_for);
         // The page shows what each machine waits for instead.
         Phrased::other(english)
     };

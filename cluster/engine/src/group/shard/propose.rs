@@ -57,10 +57,17 @@ pub struct Leading {
     pub stopping: AtomicBool,
 }
 
+/// When in a term a proposal is accepted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Phase {
+    /// Before the term's `ClockEpoch` is applied.
+    Opening,
+    Open,
+}
+
 impl Leading {
-    /// Returns the term in which this node leads, if it may accept proposals now. `opening` is for
-    /// proposals that come before the term's `ClockEpoch` is applied.
-    pub fn term(&self, opening: bool) -> Result<u64, ProposeError> {
+    /// Returns the term in which this node leads, if it may accept proposals now.
+    pub fn term(&self, phase: Phase) -> Result<u64, ProposeError> {
         let metrics = self.handle.raft.metrics();
         let metrics = metrics.borrow_watched();
         self.check_running(&metrics)?;
@@ -70,7 +77,7 @@ impl Leading {
                 |id| Some((id, metrics.membership_config.get_node(&id)?.addresses.peers.clone()));
             return Err(ProposeError::NotLeader { leader: leader.and_then(address) });
         }
-        if opening {
+        if phase == Phase::Opening {
             return Ok(metrics.current_term);
         }
         if self.handle.state.read().shard.epoch().term != metrics.current_term {
@@ -124,7 +131,7 @@ type Answer = oneshot::Sender<Result<Outcome, ProposeError>>;
 struct Waiting {
     op: Op,
     request: Option<RequestId>,
-    opening: bool,
+    phase: Phase,
     /// Set by whichever comes first: the task that takes the proposal, or the caller that withdraws
     /// it.
     claimed: Arc<AtomicBool>,
@@ -151,7 +158,7 @@ impl Proposals {
         &self,
         op: Op,
         timeout: Duration,
-        opening: bool,
+        phase: Phase,
         mut statuses: watch::Receiver<GroupStatus>,
     ) -> Result<Outcome, ProposeError> {
         let bytes = op.encoded_len();
@@ -161,7 +168,7 @@ impl Proposals {
 
         let deadline = Instant::now() + timeout;
         statuses.mark_unchanged();
-        self.leading.term(opening)?;
+        self.leading.term(phase)?;
         if let Some(stall) = self.leading.handle.store.stall() {
             return Err(ProposeError::Stalled(stall));
         }
@@ -178,7 +185,7 @@ impl Proposals {
         let ended = || ProposeError::Stopped("shutdown was requested".to_owned());
         let sender = Sender::of(&op, &self.leading.handle.state.read().shard);
         let request = request::current();
-        let waiting = Waiting { op, request, opening, claimed: claimed.clone(), answer, permit };
+        let waiting = Waiting { op, request, phase, claimed: claimed.clone(), answer, permit };
         self.queue.send((sender, waiting)).map_err(|_| ended())?;
 
         let mut next_check = Instant::now() + POLL_INTERVAL;
@@ -189,7 +196,7 @@ impl Proposals {
                 Ok(()) = statuses.changed() => {}
                 () = sleep_until(next_check.min(deadline)) => next_check += POLL_INTERVAL,
             }
-            if let Err(refusal) = self.leading.term(opening) {
+            if let Err(refusal) = self.leading.term(phase) {
                 break refusal;
             }
             if Instant::now() >= deadline {
@@ -230,29 +237,27 @@ impl BatchSink for Proposer {
 
     /// Stamps a batch and hands it to Raft.
     async fn submit(&mut self, batch: Vec<Waiting>) -> BoxFuture<'static, ()> {
-        // The argument is `opening`: such proposals are accepted before the term's `ClockEpoch` is
-        // applied.
-        let term = self.leading.term(false);
-        let opening_term = self.leading.term(true);
+        let term = self.leading.term(Phase::Open);
+        let opening_term = self.leading.term(Phase::Opening);
         let mut entries = Vec::with_capacity(batch.len());
         let mut answers: Vec<Answer> = Vec::with_capacity(batch.len());
         let mut requests = Vec::with_capacity(batch.len());
         let mut batch_term = None;
         let mut permits = Vec::new();
-        for Waiting { op, request, opening, claimed, answer, permit } in batch {
+        for Waiting { op, request, phase, claimed, answer, permit } in batch {
             if claimed.swap(true, Ordering::AcqRel) {
                 continue;
             }
-            let leads = if opening { &opening_term } else { &term };
+            let leads = if phase == Phase::Opening { &opening_term } else { &term };
             let checked =
                 leads.clone().and_then(|term| self.leading.check_holders(&op).map(|()| term));
-            let is_held = !opening && self.waits_for_outage(&op);
+            let is_held = phase == Phase::Open && self.waits_for_outage(&op);
             match checked {
                 // The batch becomes one entry, so all proposals must share the term of the first
                 // one.
                 Ok(term) if !is_held && *batch_term.get_or_insert(term) == term => {
                     requests.push((request, OpLabels::op(&op)));
-                    entries.push(self.stamp(op, opening));
+                    entries.push(self.stamp(op, phase));
                     answers.push(answer);
                     permits.extend(permit);
                 }
@@ -333,7 +338,7 @@ impl Proposer {
     /// Makes the log entry for `op`, with its timestamp and the time at which it takes effect. It
     /// also fills in what only the leader knows: how many people are present for a vote, and which
     /// guests are idle.
-    fn stamp(&self, mut op: Op, opening: bool) -> LogEntry {
+    fn stamp(&self, mut op: Op, phase: Phase) -> LogEntry {
         let room = op_info::audible_in(&op);
         if let Op::Command(command) = &mut op
             && let Some(Kind::Vote(vote)) = command.command.as_mut().and_then(|it| it.kind.as_mut())
@@ -363,7 +368,7 @@ impl Proposer {
             }
             // Before its `ClockEpoch`, a leader has no time. `apply` counts up from the last stamp
             // instead.
-            Op::RaiseLevel(_) if opening => (SharedTime(0), SharedTime(0)),
+            Op::RaiseLevel(_) if phase == Phase::Opening => (SharedTime(0), SharedTime(0)),
             _ => (now, now + self.stamper.lead(room.as_ref(), foreseen)),
         };
         LogEntry {

@@ -29,7 +29,8 @@ impl Queueing {
         let id = ItemId::parse(&request.id).ok_or_else(|| Rejection::item_unknown(&"such song"))?;
         let id = state.song_for(&viewer, id)?.id;
         let adder = Adder::new(requester, &request.user, &request.room)?;
-        let mut wait = self.waits.resume(&self.sources, &caller, !request.request.is_empty());
+        let reporting_to = (!request.request.is_empty()).then_some(&caller);
+        let mut wait = self.waits.resume(&self.sources, reporting_to);
 
         // The dry run comes first, so that somebody who may not add songs causes no copy.
         let queue =

@@ -64,14 +64,14 @@ pub(crate) struct Wait<'a> {
 }
 
 impl Waits {
-    /// Begins one sending of a request, with the history of its earlier ones.
+    /// Begins one sending of a request, with the history of its earlier ones. `reporting_to` is
+    /// the caller, if they have asked for reports of progress.
     pub(crate) fn resume<'a>(
         &'a self,
         sources: &'a Arc<Sources>,
-        caller: &Caller,
-        reports_progress: bool,
+        reporting_to: Option<&Caller>,
     ) -> Wait<'a> {
-        let request = reports_progress.then(|| caller.request.clone());
+        let request = reporting_to.map(|caller| caller.request.clone());
         let mut waits = self.lock();
         waits.retain(|_, suspended| suspended.answered_at.elapsed() < ABANDONED_AFTER);
 

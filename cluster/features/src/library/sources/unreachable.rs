@@ -38,6 +38,12 @@ const RETRIED_MAX: usize = 256;
 /// An obstacle that is back within this time had not passed, and keeps its backoff.
 const RELAPSE_TIME: Duration = Duration::from_secs(30);
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mark {
+    Reachable,
+    Unreachable,
+}
+
 impl Sources {
     /// Whether play orders skip an item until its file is back.
     pub fn is_passed_over(&self, id: ItemId) -> bool {
@@ -86,8 +92,7 @@ impl Sources {
         held.insert(item, HeldFile { path: path.to_owned(), obstacle });
         let items: Vec<_> = held.keys().copied().collect();
         folder.state.send_modify(|state| state.held.extend(held));
-        let unreachable = true;
-        self.set_unreachable(source, items, unreachable).await?;
+        self.mark(source, items, Mark::Unreachable).await?;
 
         // Whole folders may have the same problem.
         folder.request_scan();
@@ -95,17 +100,18 @@ impl Sources {
     }
 
     /// Proposes only what changes.
-    pub(super) async fn set_unreachable(
+    pub(super) async fn mark(
         &self,
         source: SourceId,
         mut items: Vec<ItemId>,
-        unreachable: bool,
+        mark: Mark,
     ) -> Result<(), ApiError> {
         if !self.marks_unreachable() {
             return Ok(());
         }
 
         let library = self.changes.group.read(|state| state.library().clone());
+        let unreachable = mark == Mark::Unreachable;
         items.retain(|id| library.is_unreachable(*id) != unreachable);
         for chunk in items.chunks(ITEMS_PER_OPERATION) {
             let items = chunk.iter().map(|id| id.0).collect();
@@ -138,8 +144,7 @@ impl Sources {
             let others = marked.filter(|item| item.source == Some(source) && !keeps_mark(item));
             items.extend(others.map(|item| item.id));
         });
-        let unreachable = false;
-        self.set_unreachable(source, items, unreachable).await
+        self.mark(source, items, Mark::Reachable).await
     }
 }
 

@@ -130,7 +130,7 @@ impl RoomOrders {
         if start.now {
             let cuts_request = order.plays_request();
             order.jump(first)?;
-            order.set_history_aside(cuts_request);
+            order.set_history_aside_after_jump(cuts_request);
         }
 
         let (mut events, entry) = match unplayed {

@@ -9,6 +9,14 @@ use crate::shard::contexts::CoreEditor;
 use crate::shard::library::Catalog;
 use crate::wire::log::v1::CopyState;
 
+/// What is known about the file of a merge.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Audio {
+    Unknown,
+    /// The file has the audio of the absent item's copy.
+    Compared,
+}
+
 impl Catalog<'_> {
     /// Updates an item with the file that a scan has matched to it.
     pub(super) fn follow_file(&mut self, id: ItemId, found: &Item) {
@@ -24,9 +32,9 @@ impl Catalog<'_> {
     }
 
     /// Merges an item that has lost its file with the item that has that file now. The result has
-    /// the older id. `is_compared` says that the file is known to have the audio of the absent
-    /// item's copy.
-    pub(super) fn merge_items(&mut self, absent: ItemId, present: ItemId, is_compared: bool) {
+    /// the older id.
+    pub(super) fn merge_items(&mut self, absent: ItemId, present: ItemId, audio: Audio) {
+        let is_compared = audio == Audio::Compared;
         let Some(absent) = self.item_with_source(absent) else { return };
         let Some(present) = self.item_with_source(present) else { return };
         let is_offline =

@@ -11,6 +11,7 @@ use crate::library::sources::folder::Unindexed;
 use crate::library::sources::headers::Skip;
 use crate::library::sources::obstacle::Obstacle;
 use crate::library::sources::root::Lane;
+use crate::library::sources::unreachable::Mark;
 use crate::library::sources::walk::Changed;
 
 impl Scan<'_> {
@@ -56,11 +57,10 @@ impl Scan<'_> {
             self.folder.state.send_modify(|state| state.missing_since = Some(Instant::now()));
         }
 
-        let is_unreachable = true;
         // The songs are marked as unreachable first, since a play order drops a missing song
         // without that mark.
         let expected = self.walk.unreachable.iter().chain(&gone).copied().collect();
-        self.sources.set_unreachable(self.source, expected, is_unreachable).await?;
+        self.sources.mark(self.source, expected, Mark::Unreachable).await?;
         for id in gone {
             self.batch.mark_missing(id).await?;
         }
