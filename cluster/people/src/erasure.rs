@@ -4,11 +4,12 @@
 //! snapshot is applied again at each start, and so becomes due again. An earlier one is not in the
 //! snapshot, so only the log entries before that need to be purged.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use jam_engine::group::shard::Group;
 use jam_engine::raft::observer::{AppliedEntry, ApplyObserver, Payload};
+use jam_engine::task::lock;
 use jam_engine::task::poll;
 use jam_proto::shard::Shard;
 use jam_proto::time::{Flicks, SharedTime};
@@ -72,7 +73,7 @@ impl Erasure {
             if let Some(due) = self.take_due(group.read(Shard::last_stamp)) {
                 if let Err(error) = group.snapshot_and_purge().await {
                     tracing::warn!(%error, "the log still has a name that was deleted");
-                    self.lock().schedule(due);
+                    lock(&self.progress).schedule(due);
                 }
                 sleep(PAUSE_AFTER_ERASURE).await;
             }
@@ -82,18 +83,14 @@ impl Erasure {
 
     /// Takes the scheduled erasure if it is due at this timestamp of the log.
     fn take_due(&self, last_stamp: SharedTime) -> Option<SharedTime> {
-        self.lock().due.take_if(|due| *due <= last_stamp)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.progress).due.take_if(|due| *due <= last_stamp)
     }
 }
 
 impl ApplyObserver for Erasure {
     fn applied(&self, entry: &AppliedEntry<'_>, state: &Shard) {
         let removals = Removals::of(state);
-        let mut progress = self.lock();
+        let mut progress = lock(&self.progress);
         let before = std::mem::replace(&mut progress.removals, removals);
         if removals == before {
             return;
@@ -106,7 +103,7 @@ impl ApplyObserver for Erasure {
 
     /// A leader's snapshot replaces this node's snapshot and log, so nothing is left to erase.
     fn snapshot_installed(&self, _term: u64, _index: u64, state: &Shard) {
-        *self.lock() = Progress { removals: Removals::of(state), due: None };
+        *lock(&self.progress) = Progress { removals: Removals::of(state), due: None };
     }
 }
 

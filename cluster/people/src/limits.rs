@@ -3,7 +3,7 @@
 use std::hash::Hash;
 use std::net::IpAddr;
 use std::num::{NonZeroU32, NonZeroUsize};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use governor::clock::Clock;
@@ -12,6 +12,7 @@ use governor::state::keyed::HashMapStateStore;
 use governor::{Quota, RateLimiter};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::metrics::{Page, counters};
+use jam_engine::task::lock;
 use jam_proto::ids::{DeviceId, InviteId, PersonId};
 use lru::{DefaultHasher, LruCache};
 use prometheus::{IntCounter, IntCounterVec};
@@ -253,10 +254,6 @@ impl Drop for Attempt<'_> {
             }
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// One rate limit, which is counted separately for each key.

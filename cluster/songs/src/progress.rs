@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 
+use jam_engine::task::lock;
 use jam_world::File;
 
 /// The percentage of one preparation. It never goes back.
@@ -68,17 +69,13 @@ impl<K: Ord> Preparations<K> {
 
     /// Lets later stages continue a preparation that has begun elsewhere.
     pub fn insert(&self, key: K, progress: &Arc<Progress>) {
-        let mut running = self.lock();
+        let mut running = lock(&self.0);
         running.retain(|_, progress| progress.strong_count() > 0);
         running.insert(key, Arc::downgrade(progress));
     }
 
     pub fn find(&self, key: &K) -> Option<Arc<Progress>> {
-        self.lock().get(key)?.upgrade()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<K, Weak<Progress>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0).get(key)?.upgrade()
     }
 }
 

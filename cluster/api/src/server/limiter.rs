@@ -2,10 +2,11 @@
 //! among the connections.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use jam_engine::task::bucket::Bucket;
+use jam_engine::task::lock;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
@@ -47,7 +48,7 @@ impl Limiter {
         loop {
             let now = Instant::now();
             let slot_free_at = self.slots().capacity_at(now);
-            let rate_allows_at = now + self.accept_rate().wait(1, now);
+            let rate_allows_at = now + lock(&self.accept_rate).wait(1, now);
             let at = slot_free_at.max(rate_allows_at);
             if at <= now {
                 return;
@@ -66,7 +67,7 @@ impl Limiter {
     /// The address has reached its limit of unauthenticated connections.
     pub fn register(self: &Arc<Self>, from: SocketAddr) -> Result<Arc<Visit>, Full> {
         let now = Instant::now();
-        self.accept_rate().reserve(1, now);
+        lock(&self.accept_rate).reserve(1, now);
         self.evict_idle(from, now);
 
         let visit = Arc::new(Visit::new(self.clone(), now));
@@ -110,12 +111,8 @@ impl Limiter {
         self.slot_freed.notify_one();
     }
 
-    fn accept_rate(&self) -> MutexGuard<'_, Bucket> {
-        self.accept_rate.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn slots(&self) -> MutexGuard<'_, Slots<Arc<Visit>>> {
-        self.slots.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.slots)
     }
 }
 

@@ -2,9 +2,10 @@
 //! for the same state of the room.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use bytes::Bytes;
+use jam_engine::task::lock;
 use jam_proto::room::{Parts, Room};
 use prost::Message as _;
 
@@ -94,10 +95,6 @@ impl Encoding {
     fn forget(&self) {
         *lock(&self.cached) = None;
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -7,9 +7,11 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use jam_world::{Disk, World};
+
+use crate::task::lock;
 
 /// The free space that songs must leave for the log.
 pub const FLOOR_BYTES: u64 = 128 << 20;
@@ -107,10 +109,6 @@ impl Drop for Promise {
     fn drop(&mut self) {
         self.free(self.left);
     }
-}
-
-fn lock(promised: &Mutex<u64>) -> MutexGuard<'_, u64> {
-    promised.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// If the disk is full, deletes files that can be uploaded or generated again. Call this before the

@@ -5,8 +5,8 @@
 //! well enough to continue it. Every node sees every change, so the limit holds on whichever node
 //! receives the request, and needs no log entry.
 
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use crate::group::shard::Group;
 use crate::metrics::Page;
 use crate::task::bucket::Bucket;
+use crate::task::lock;
 
 /// The burst limit: just enough for an operator who moves leadership away from one machine after
 /// another.
@@ -59,7 +60,7 @@ impl LeaderChanges {
 
     /// Returns how long to wait before leadership may be transferred again.
     pub fn wait(&self, now: Instant) -> Duration {
-        self.lock().wait(1, now)
+        lock(&self.allowance).wait(1, now)
     }
 
     /// Adds the number of leader changes to the metrics page.
@@ -72,11 +73,7 @@ impl LeaderChanges {
     /// empty, it just stays empty.
     fn record_change(&self, now: Instant) {
         self.seen.fetch_add(1, Relaxed);
-        self.lock().take(1, now);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Bucket> {
-        self.allowance.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.allowance).take(1, now);
     }
 }
 

@@ -8,12 +8,13 @@
 //! is held back while a later request that it would also cover is in flight.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
 
 use super::type_config::TypeConfig;
 use super::types::LogId;
+use crate::task::lock;
 
 /// The last log id of each request in flight, in order. Clones share them.
 #[derive(Clone, Debug, Default)]
@@ -23,13 +24,13 @@ impl InFlight {
     /// Records that a request is being sent.
     pub fn record_request(&self, request: &AppendEntriesRequest<impl TypeConfig>) {
         let last = request.entries.last().map(|entry| entry.log_id);
-        self.requests().push_back(last.or(request.prev_log_id));
+        lock(&self.0).push_back(last.or(request.prev_log_id));
     }
 
     /// Records the response to the oldest request, and returns whether it may be passed to
     /// openraft.
     pub fn record_response<C: TypeConfig>(&self, answer: &StreamAppendResult<C>) -> bool {
-        let mut requests = self.requests();
+        let mut requests = lock(&self.0);
         requests.pop_front();
         match answer {
             Ok(matching) => requests.front().is_none_or(|next| next > matching),
@@ -39,11 +40,7 @@ impl InFlight {
 
     /// Returns whether no request is in flight.
     pub fn is_empty(&self) -> bool {
-        self.requests().is_empty()
-    }
-
-    fn requests(&self) -> MutexGuard<'_, VecDeque<Option<LogId>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0).is_empty()
     }
 }
 

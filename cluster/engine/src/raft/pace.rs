@@ -9,13 +9,14 @@ mod samples;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::net::peers::Distance;
+use crate::task::lock;
 use samples::Samples;
 
 /// The timeout of a call that no election depends on.
@@ -55,7 +56,7 @@ struct State {
 impl Pace {
     /// Sets the timings that are stretched.
     pub fn configure(&self, election_min: Duration, lease: Duration) {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         state.election_min = election_min;
         state.lease = lease;
     }
@@ -68,7 +69,7 @@ impl Pace {
     /// Sets the members. Only voters affect the factor. The others are measured so that it is right
     /// as soon as they vote.
     pub fn set_members(&self, members: &BTreeSet<u64>, voters: BTreeSet<u64>, now: Instant) {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         state.samples.retain(|id, _| members.contains(id));
         state.granted.retain(|id, _| members.contains(id));
         state.voters = voters;
@@ -77,7 +78,7 @@ impl Pace {
 
     /// Records a round trip, and returns whether another is needed to confirm it.
     pub fn record(&self, node: u64, round_trip: Duration, now: Instant) -> bool {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         let is_unconfirmed = state.samples.entry(node).or_default().add(round_trip, now);
         self.update(&mut state, now);
         is_unconfirmed
@@ -85,17 +86,17 @@ impl Pace {
 
     /// Drops promises and measurements that have expired.
     pub fn refresh(&self, now: Instant) {
-        self.update(&mut self.lock(), now);
+        self.update(&mut lock(&self.state), now);
     }
 
     /// Returns the estimated round trip to `node`, or zero if it is not known.
     pub fn round_trip_to(&self, node: u64, now: Instant) -> Duration {
-        self.lock().samples.get(&node).map_or(Duration::ZERO, |samples| samples.estimate(now))
+        lock(&self.state).samples.get(&node).map_or(Duration::ZERO, |samples| samples.estimate(now))
     }
 
     /// Returns the timeout of a call to `node`, for which openraft allows `configured`.
     pub fn call_timeout(&self, node: u64, configured: Duration) -> Duration {
-        match self.lock().voters.contains(&node) {
+        match lock(&self.state).voters.contains(&node) {
             true => configured * self.factor(),
             false => configured.max(CALL_TIMEOUT),
         }
@@ -104,7 +105,7 @@ impl Pace {
     /// Returns the lease in milliseconds to request from followers, or 0 if the configured one is
     /// enough.
     pub fn wanted_lease_ms(&self) -> u32 {
-        let state = self.lock();
+        let state = lock(&self.state);
         match state.measured {
             0 | 1 => 0,
             factor => (state.lease * factor).min(LEASE_MAX).as_millis() as u32,
@@ -117,7 +118,7 @@ impl Pace {
             return;
         }
         let lease = Duration::from_millis(lease_ms.into()).min(LEASE_MAX);
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         let factor = factor_for(lease, state.lease);
         let until = now + state.lease * factor;
         state.promised.insert(factor, until);
@@ -126,13 +127,13 @@ impl Pace {
 
     /// Records that a follower has granted a lease to this node, as the leader in `term`.
     pub fn note_grant(&self, node: u64, term: u64, until: Instant) {
-        self.lock().granted.insert(node, (term, until));
+        lock(&self.state).granted.insert(node, (term, until));
     }
 
     /// Whether a majority of each set of voters has granted the leader `own` a lease that still
     /// lasts.
     pub fn has_lease(&self, own: u64, term: u64, voters: &[BTreeSet<u64>], now: Instant) -> bool {
-        let state = self.lock();
+        let state = lock(&self.state);
         let grants = |id: u64| {
             id == own
                 || state.granted.get(&id).is_some_and(|&(of, until)| of == term && now < until)
@@ -151,10 +152,6 @@ impl Pace {
         if self.factor.swap(factor, Relaxed) != factor {
             tracing::debug!(factor, ?round_trip, "adapted the election timeouts");
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

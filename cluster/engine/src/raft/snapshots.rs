@@ -7,7 +7,7 @@
 
 use std::io;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use tokio::sync;
@@ -17,6 +17,7 @@ use super::pending::encode;
 use super::shared::Shared;
 use super::stored_snapshot::{Encoded, Pointer, load_from, pointer};
 use super::types::SnapshotMeta;
+use crate::task::lock;
 
 /// Chunks in one write: small enough that log entries never wait long for it.
 const CHUNKS_PER_WRITE: usize = 64;
@@ -44,7 +45,7 @@ impl Snapshots {
         // After a restart, openraft installs the snapshot that it has just loaded. Also, a snapshot
         // that was being built while a newer one was installed must not replace it, because the log
         // before the newer one may be gone.
-        let covered = self.lock_current().as_ref().map(|current| current.last_log_id);
+        let covered = lock(&self.current).as_ref().map(|current| current.last_log_id);
         if covered.is_some_and(|covered| covered >= meta.last_log_id) {
             return Ok(());
         }
@@ -53,7 +54,7 @@ impl Snapshots {
         let encoded = self.blocking(move || Encoded::new(meta, body)).await?;
         let fault = &self.shared.files.fault;
         let generation = fault.persevere(|| self.write(&encoded)).await?;
-        *self.lock_current() = Some(covers);
+        *lock(&self.current) = Some(covers);
         self.shared.metrics.snapshot_bytes.store(size, Ordering::Relaxed);
         self.shared.metrics.snapshots.fetch_add(1, Ordering::Relaxed);
         fault.persevere(|| self.sweep(Some(generation))).await
@@ -94,7 +95,7 @@ impl Snapshots {
         let loaded = self.shared.files.fault.persevere(load).await?;
         if let Some((meta, body)) = &loaded {
             // A save that finished in the meantime takes precedence.
-            self.lock_current().get_or_insert_with(|| {
+            lock(&self.current).get_or_insert_with(|| {
                 self.shared.metrics.snapshot_bytes.store(body.len() as u64, Ordering::Relaxed);
                 meta.clone()
             });
@@ -105,10 +106,6 @@ impl Snapshots {
     /// The size of the current snapshot.
     pub(super) fn bytes(&self) -> u64 {
         self.shared.metrics.snapshot_bytes.load(Ordering::Relaxed)
-    }
-
-    fn lock_current(&self) -> MutexGuard<'_, Option<SnapshotMeta>> {
-        self.current.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn pointer(&self) -> io::Result<Option<Pointer>> {

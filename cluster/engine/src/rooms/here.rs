@@ -2,7 +2,7 @@
 //! for all streams of the room.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::net::responses::framed;
+use crate::task::lock;
 use crate::time::presence::identity;
 
 /// Statistics are sent this often, and so are the changes of a room with more listeners than names.
@@ -31,7 +32,7 @@ struct Feed {
 impl ListenerFeeds {
     /// Subscribes to a room. The receiver is marked as changed as soon as there is a message.
     pub fn subscribe(&self, room: &RoomCode) -> watch::Receiver<Bytes> {
-        let mut feeds = self.lock();
+        let mut feeds = lock(&self.0);
         let feed = feeds.entry(room.clone()).or_default();
         let mut receiver = feed.message.subscribe();
         if feed.sent.is_some() {
@@ -42,7 +43,7 @@ impl ListenerFeeds {
 
     /// Returns the rooms that still have a stream, and drops the feeds of the others.
     pub fn rooms(&self) -> Vec<RoomCode> {
-        let mut feeds = self.lock();
+        let mut feeds = lock(&self.0);
         feeds.retain(|_, feed| !feed.message.is_closed());
         feeds.keys().cloned().collect()
     }
@@ -51,7 +52,7 @@ impl ListenerFeeds {
     /// `REFRESH` old. A room with more devices than the message names gets only that periodic
     /// refresh.
     pub fn publish(&self, room: &RoomCode, new: &RoomListeners) {
-        let mut feeds = self.lock();
+        let mut feeds = lock(&self.0);
         let Some(feed) = feeds.get_mut(room) else { return };
         let is_due = feed.sent.as_ref().is_none_or(|(old, at)| {
             let is_crowd = old.devices as usize > old.listeners.len();
@@ -65,9 +66,5 @@ impl ListenerFeeds {
             feed.message.send_replace(framed(&here));
             feed.sent = Some((here, Instant::now()));
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<RoomCode, Feed>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

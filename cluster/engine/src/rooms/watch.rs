@@ -11,7 +11,7 @@ mod lag;
 mod waiters;
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -26,6 +26,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::net::responses::framed;
+use crate::task::lock;
 use waiters::{Waiter, Waiters};
 
 /// The most batches that are kept for one room. A watcher that is further behind gets a snapshot.
@@ -183,12 +184,6 @@ impl WatchHub {
     fn lock(&self) -> MutexGuard<'_, Inner> {
         lock(&self.inner)
     }
-}
-
-/// Ignores poisoning, because no code that holds one of these locks can panic halfway through an
-/// important change.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl WatchHub {

@@ -2,8 +2,9 @@
 //! sorting one reads all its tags.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
+use jam_engine::task::lock;
 use jam_proto::ids::RoomCode;
 use jam_proto::library::{Library, Viewer};
 use jam_proto::order::{List, Slot};
@@ -96,7 +97,7 @@ impl Members {
         let songs = Songs { slots: slots.into(), is_ordered };
 
         // The library may have changed while the lock was released.
-        let mut cache = self.lock();
+        let mut cache = lock(&self.cache);
         if cache.generation == generation && songs.slots.len() >= CACHED_SONGS_MIN {
             return cache.put(key, songs);
         }
@@ -110,7 +111,7 @@ impl Members {
 
     /// Locks the cache, and clears it if the library has changed in a way that affects lists.
     fn follow(&self, library: &Library) -> MutexGuard<'_, Cache> {
-        let mut cache = self.lock();
+        let mut cache = lock(&self.cache);
         if library.revision() != cache.library.revision() {
             if !library.sources().eq(cache.library.sources())
                 || !library.unreachable_items().eq(cache.library.unreachable_items())
@@ -122,10 +123,6 @@ impl Members {
             cache.library = library.clone();
         }
         cache
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Cache> {
-        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -43,9 +43,10 @@ mod walk;
 mod writing;
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use futures_util::future::join_all;
+use jam_engine::task::lock;
 use jam_link::ChannelPool;
 use jam_proto::library::{ItemId, SourceId};
 use jam_songs::blobs::Blobs;
@@ -141,8 +142,4 @@ impl Sources {
     fn folder_of(&self, source: SourceId) -> Option<&Folder> {
         self.folders.iter().find(|folder| folder.state.borrow().active == Some(source))
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -5,9 +5,10 @@
 //! its 300 bytes, and leaks nothing about them.
 
 use std::ptr;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use http::HeaderValue;
+use jam_engine::task::lock;
 
 use super::Verified;
 
@@ -24,17 +25,13 @@ struct Entry {
 impl LastToken {
     /// Returns the verified token if `header` is the very buffer that was kept.
     pub fn recall(&self, header: &HeaderValue) -> Option<Verified> {
-        let guard = self.lock();
+        let guard = lock(&self.0);
         let last = guard.as_ref()?;
         ptr::eq(last.header.as_bytes(), header.as_bytes()).then_some(last.verified)
     }
 
     /// Keeps a header and its verified token, replacing the previous ones.
     pub fn keep(&self, header: &HeaderValue, verified: Verified) {
-        *self.lock() = Some(Entry { header: header.clone(), verified });
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<Entry>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *lock(&self.0) = Some(Entry { header: header.clone(), verified });
     }
 }

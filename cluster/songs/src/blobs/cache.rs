@@ -12,12 +12,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use jam_engine::group::shard::Group;
 use jam_engine::metrics::Page;
+use jam_engine::task::lock;
 use jam_proto::ids::ContentHash;
 use jam_proto::shard::Shard;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep};
 
-use super::store::lock;
 use super::{Blobs, Gone, LockKind, SongError};
 use crate::queued::queued_files;
 

@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
+use jam_engine::task::lock;
 use jam_proto::ids::ContentHash;
 use tokio::sync::watch;
 
-use super::store::lock;
 use super::throttle::Urgency;
 use super::{Blobs, SongError, Want};
 

@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
+use jam_engine::task::lock;
 use jam_proto::ids::ContentHash;
 use tokio::time::sleep;
 
 use super::lifecycle::Grace;
-use super::store::lock;
 use super::{Blobs, SongError};
 
 /// The time between two searches for expired files.

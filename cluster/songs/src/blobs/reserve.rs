@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
+use jam_engine::task::lock;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
 use super::Blobs;
 use super::lifecycle::Grace;
-use super::store::lock;
 
 const RESERVE_BYTES_MAX: u64 = 2 << 30;
 /// Extra space for a song's cover and waveform, and for the log entries that evict other songs.

@@ -9,12 +9,13 @@
 use std::io;
 use std::time::Duration;
 
+use jam_engine::task::lock;
 use jam_proto::ids::ContentHash;
 use jam_world::Open;
 use tokio::time::{Instant, sleep};
 
 use super::lifecycle::{Checked, Damage};
-use super::store::{Copied, lock};
+use super::store::Copied;
 use super::{Blobs, SongError, Want};
 
 /// How fast the scrub reads songs.

@@ -13,11 +13,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Bound;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
 use jam_engine::disk::space::DiskRoom;
 use jam_engine::disk::temp_file::TempFiles;
+use jam_engine::task::lock;
 use jam_proto::ids::ContentHash;
 use jam_world::{Cursor, Disk, File, Meta, World};
 use tokio::sync::Notify;
@@ -324,12 +325,6 @@ fn scan(disk: &dyn Disk, songs: &Path) -> io::Result<Holdings> {
 pub(super) fn parse_name(name: &str) -> Option<ContentHash> {
     let hash = blake3::Hash::from_hex(name).ok()?;
     Some(ContentHash(*hash.as_bytes()))
-}
-
-/// Locks a mutex and ignores poisoning. No code that holds these locks can leave the data half
-/// changed.
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

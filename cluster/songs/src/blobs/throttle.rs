@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
+use jam_engine::task::lock;
 use jam_proto::ids::ContentHash;
 use jam_proto::wire::peer::v1::blobs_client::BlobsClient;
 use jam_proto::wire::v1::FetchRequest;
@@ -20,7 +21,6 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 use super::peers::{Chunks, STALL_TIMEOUT, signed};
-use super::store::lock;
 use super::{Blobs, Neighbour, NodeContext, SongError};
 
 /// Two nodes that fetch such slices fill a Wi-Fi channel, and its queue still runs empty often.

@@ -4,12 +4,13 @@ use std::io;
 use std::time::SystemTime;
 
 use jam_engine::disk::space::{Promise, RoomError};
+use jam_engine::task::lock;
 use jam_proto::ids::ContentHash;
 
 use super::SongError;
 use super::lock::LockKind;
 use super::slots::Origin;
-use super::store::{Store, lock, parse_name};
+use super::store::{Store, parse_name};
 
 /// A limit on unfinished uploads.
 #[derive(Clone, Copy, Debug)]

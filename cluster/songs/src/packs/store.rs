@@ -5,10 +5,11 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use jam_engine::disk::space::DiskRoom;
 use jam_engine::disk::temp_file::{TempFile, TempFiles};
+use jam_engine::task::lock;
 use jam_proto::ids::TrackId;
 use jam_proto::quality::Quality;
 use jam_world::{File, Open, World};
@@ -98,7 +99,7 @@ impl PackStore {
     /// Opens the file of a pack, if there is one, and marks it as used. Blocks.
     pub(crate) fn find(&self, rendition: Rendition) -> io::Result<Option<Arc<dyn File>>> {
         let name = name(rendition);
-        if self.lock().sizes.get(&name).is_none() {
+        if lock(&self.packs).sizes.get(&name).is_none() {
             return Ok(None);
         }
 
@@ -110,7 +111,7 @@ impl PackStore {
                 Ok(Some(file))
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                self.lock().take(&name);
+                lock(&self.packs).take(&name);
                 Ok(None)
             }
             Err(error) => Err(error),
@@ -122,10 +123,10 @@ impl PackStore {
     pub(crate) fn install(&self, rendition: Rendition, temp_file: TempFile) -> io::Result<()> {
         let name = name(rendition);
         self.world.disk.rename(temp_file.path(), &self.folder.join(&name))?;
-        self.lock().put(name.clone(), temp_file.bytes());
+        lock(&self.packs).put(name.clone(), temp_file.bytes());
 
         loop {
-            let mut packs = self.lock();
+            let mut packs = lock(&self.packs);
             if packs.bytes <= self.bytes_max {
                 return Ok(());
             }
@@ -141,7 +142,7 @@ impl PackStore {
     /// Removes a pack, if it is here. Blocks.
     pub(crate) fn remove(&self, rendition: Rendition) -> io::Result<()> {
         let name = name(rendition);
-        self.lock().take(&name);
+        lock(&self.packs).take(&name);
         self.unlink(&name)
     }
 
@@ -149,13 +150,13 @@ impl PackStore {
     pub(crate) fn remove_all(&self, track: &TrackId) -> io::Result<()> {
         let song = track.to_string();
         let of_song: Vec<String> = {
-            let packs = self.lock();
+            let packs = lock(&self.packs);
             let names = packs.sizes.iter().map(|(name, _)| name);
             names.filter(|name| name.starts_with(&song)).cloned().collect()
         };
 
         for name in of_song {
-            self.lock().take(&name);
+            lock(&self.packs).take(&name);
             self.unlink(&name)?;
         }
         Ok(())
@@ -164,11 +165,11 @@ impl PackStore {
     /// Removes the least recently used packs until this many bytes are freed. Removes none if all
     /// packs together are smaller. Blocks.
     pub(crate) fn free(&self, bytes: u64) -> io::Result<()> {
-        let Some(goal) = self.lock().bytes.checked_sub(bytes) else { return Ok(()) };
-        while self.lock().bytes > goal {
-            let oldest = self.lock().sizes.peek_lru().map(|(name, _)| name.clone());
+        let Some(goal) = lock(&self.packs).bytes.checked_sub(bytes) else { return Ok(()) };
+        while lock(&self.packs).bytes > goal {
+            let oldest = lock(&self.packs).sizes.peek_lru().map(|(name, _)| name.clone());
             let Some(oldest) = oldest else { break };
-            self.lock().take(&oldest);
+            lock(&self.packs).take(&oldest);
             self.unlink(&oldest)?;
         }
         Ok(())
@@ -176,7 +177,7 @@ impl PackStore {
 
     /// How many packs there are, and their total size in bytes.
     pub(crate) fn total(&self) -> (usize, u64) {
-        let packs = self.lock();
+        let packs = lock(&self.packs);
         (packs.sizes.len(), packs.bytes)
     }
 
@@ -185,10 +186,6 @@ impl PackStore {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(()),
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Packs> {
-        self.packs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

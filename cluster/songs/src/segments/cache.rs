@@ -1,8 +1,9 @@
 //! An in-memory cache of the most recently requested segments.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use bytes::Bytes;
+use jam_engine::task::lock;
 use lru::LruCache;
 
 use crate::packs::Rendition;
@@ -35,14 +36,14 @@ impl SegmentCache {
         index: usize,
         hash: &[u8; 32],
     ) -> Option<Bytes> {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         let found = inner.segments.get(&(rendition, index))?;
         (found.hash == *hash).then(|| found.bytes.clone())
     }
 
     /// Adds a verified segment.
     pub(super) fn keep(&self, rendition: Rendition, index: usize, hash: [u8; 32], bytes: Bytes) {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         inner.bytes += bytes.len() as u64;
         if let Some((_, before)) = inner.segments.push((rendition, index), Segment { hash, bytes })
         {
@@ -61,11 +62,7 @@ impl SegmentCache {
 
     /// The total size of the cached segments.
     pub(super) fn bytes(&self) -> u64 {
-        self.lock().bytes
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.inner).bytes
     }
 }
 

@@ -2,11 +2,12 @@
 //! expires.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::Context;
 use jam_certs::{Contents, day};
+use jam_engine::task::lock;
 use jam_world::{Clock, World};
 use tokio::time::Instant;
 
@@ -76,7 +77,7 @@ impl Files {
 
     /// The contents of the files when they were last read, in the order of their paths.
     pub(super) fn texts(&self) -> Vec<Vec<u8>> {
-        self.state().texts.clone()
+        lock(&self.state).texts.clone()
     }
 
     /// Adds the names of the files to an error from parsing them.
@@ -90,7 +91,7 @@ impl Files {
         let until = first_expiry.map_or_else(String::new, day);
         tracing::info!(door = self.port, until, "loaded a certificate");
 
-        let state = &mut *self.state();
+        let state = &mut *lock(&self.state);
         state.loaded = loaded;
         state.last_warning = None;
     }
@@ -103,9 +104,9 @@ impl Files {
         install: impl FnOnce(&[Vec<u8>]) -> anyhow::Result<Vec<LoadedCertificate>>,
     ) {
         match read(world, &self.paths) {
-            Ok(texts) if texts != self.state().texts => {
+            Ok(texts) if texts != lock(&self.state).texts => {
                 let installed = self.name_in_error(install(&texts));
-                self.state().texts = texts;
+                lock(&self.state).texts = texts;
                 match installed {
                     Ok(loaded) => self.set_loaded(loaded),
                     Err(error) => self.log_unusable(&error),
@@ -115,7 +116,7 @@ impl Files {
             Err(error) => {
                 // Clear the contents, so that the error is logged only once, and the files count as
                 // changed when they can be read again.
-                let previous_texts = std::mem::take(&mut self.state().texts);
+                let previous_texts = std::mem::take(&mut lock(&self.state).texts);
                 if !previous_texts.is_empty() {
                     self.log_unusable(&error);
                 }
@@ -141,7 +142,7 @@ impl Files {
         let first = expiring.min_by_key(|validity| validity.left_secs);
         let Some(Validity { kind, left_secs, .. }) = first else { return };
 
-        let state = &mut *self.state();
+        let state = &mut *lock(&self.state);
         let has_expired = left_secs <= 0;
         if let Some(last) = state.last_warning
             && last.has_expired == has_expired
@@ -172,7 +173,7 @@ impl Files {
             left_secs: certificate.contents.expires_unix - now,
             lifetime_secs: certificate.contents.expires_unix - certificate.contents.begins_unix,
         };
-        self.state().loaded.iter().map(validity).collect()
+        lock(&self.state).loaded.iter().map(validity).collect()
     }
 
     fn now_unix(&self) -> i64 {
@@ -184,10 +185,6 @@ impl Files {
     fn names(&self) -> String {
         let names: Vec<String> = self.paths.iter().map(|path| path.display().to_string()).collect();
         names.join(", ")
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

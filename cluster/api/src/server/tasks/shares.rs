@@ -1,12 +1,13 @@
 //! The CPU shares of a port's thread, and how much of each has been used.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use jam_engine::net::prefix::Prefix;
 use jam_engine::task::bucket::Bucket;
 use jam_engine::task::fair::RecentClients;
+use jam_engine::task::lock;
 use jam_proto::ids::{DeviceId, InviteId, PersonId, TrackId};
 use jam_world::Clock;
 use tokio::time::Instant;
@@ -136,9 +137,4 @@ impl Share {
         let (burst_us, _) = self.owner.allowance();
         self.usage().bucket.wait(burst_us, now).is_zero()
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // No code that holds one of these locks can panic halfway through an important change.
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -5,9 +5,10 @@
 //! in each interval even if nothing has changed, so an idle cluster needs no exception.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
+use jam_engine::task::lock;
 use jam_people::hosted::{Attempts, HostFolder};
 use jam_proto::wire::v1::{AutomaticBackup, BackupKind};
 use tokio::time::Instant;
@@ -36,7 +37,7 @@ struct Watched {
 impl BackupWatch {
     /// Records how the attempts at a kind of backup have gone so far.
     pub fn note(&self, kind: BackupKind, interval: Duration, attempts: Attempts, now_unix: i64) {
-        let mut all = self.lock();
+        let mut all = lock(&self.0);
         let watched = all.entry(kind).or_default();
         if attempts.last_unix != watched.attempts.last_unix {
             watched.due_since = None;
@@ -49,7 +50,7 @@ impl BackupWatch {
 
     /// Stops following a kind of backup, which this machine no longer has to make.
     pub fn forget(&self, kind: BackupKind) {
-        self.lock().remove(&kind);
+        lock(&self.0).remove(&kind);
     }
 
     /// Records what the files of `jam host` say.
@@ -63,14 +64,14 @@ impl BackupWatch {
 
     /// Gives every backup its full time again. None can be made without a leader.
     pub(super) fn excuse(&self) {
-        for watched in self.lock().values_mut() {
+        for watched in lock(&self.0).values_mut() {
             watched.due_since = None;
         }
     }
 
     pub(super) fn report(&self, now_unix: i64) -> Vec<AutomaticBackup> {
         let mut backups = Vec::new();
-        for (kind, watched) in self.lock().iter_mut() {
+        for (kind, watched) in lock(&self.0).iter_mut() {
             watched.notice_if_due(now_unix);
             backups.push(AutomaticBackup {
                 kind: i32::from(*kind),
@@ -80,10 +81,6 @@ impl BackupWatch {
             });
         }
         backups
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<BackupKind, Watched>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -13,8 +13,9 @@ mod visible;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 
+use jam_engine::task::lock;
 use jam_proto::author::{Author, FORGOTTEN_NAME};
 use jam_proto::library::{Group, ItemId, Library, Scope, Selection, Viewer};
 use jam_proto::order::{List, Slot};
@@ -289,8 +290,4 @@ impl<K: PartialEq, V> Cache<K, V> {
         all.push_front((key, value));
         all.truncate(CACHED_LISTS_MAX);
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -4,9 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use jam_engine::task::lock;
 use jam_proto::ids::ContentHash;
 use tokio::sync::Notify;
 use tokio::time::timeout;
@@ -91,7 +92,7 @@ impl Mirror {
     /// Schedules a committed song to be put. This must be quick, because it is called for each
     /// applied entry.
     pub(in crate::blobs) fn owe(&self, id: ContentHash) {
-        let mut tasks = self.tasks();
+        let mut tasks = lock(&self.tasks);
         tasks.to_remove.remove(&id);
         tasks.owed.entry(id).or_insert(PutReason::Committed);
         self.wake.notify_one();
@@ -99,7 +100,7 @@ impl Mirror {
 
     /// Schedules a forgotten song to be removed. This must be as quick as [`Self::owe`].
     pub(in crate::blobs) fn forget(&self, id: ContentHash) {
-        let mut tasks = self.tasks();
+        let mut tasks = lock(&self.tasks);
         tasks.owed.remove(&id);
         tasks.to_remove.insert(id);
         self.wake.notify_one();
@@ -108,12 +109,12 @@ impl Mirror {
     /// Schedules a missing or corrupt object to be replaced by this node, even if it does not lead.
     /// It does not wake the sync loop, which finds it in its next pass.
     pub(super) fn schedule_repair(&self, id: ContentHash) {
-        self.tasks().owed.insert(id, PutReason::Corrupt);
+        lock(&self.tasks).owed.insert(id, PutReason::Corrupt);
     }
 
     /// Drops the leader's tasks, because another node leads. Only this node's repairs remain.
     pub(super) fn leave_to_leader(&self) {
-        let mut tasks = self.tasks();
+        let mut tasks = lock(&self.tasks);
         tasks.owed.retain(|_, reason| *reason == PutReason::Corrupt);
         tasks.to_remove.clear();
     }
@@ -125,7 +126,7 @@ impl Mirror {
         owed: BTreeSet<ContentHash>,
         is_stored: impl Fn(&ContentHash) -> bool,
     ) {
-        let mut tasks = self.tasks();
+        let mut tasks = lock(&self.tasks);
         tasks.owed.retain(|id, reason| *reason == PutReason::Corrupt || !is_stored(id));
         for id in owed {
             tasks.owed.entry(id).or_insert(PutReason::Committed);
@@ -135,30 +136,30 @@ impl Mirror {
     /// The owed song that follows `last` in the order of ids.
     pub(super) fn owed_after(&self, last: Option<ContentHash>) -> Option<ContentHash> {
         let from = last.map_or(Bound::Unbounded, Bound::Excluded);
-        self.tasks().owed.range((from, Bound::Unbounded)).next().map(|(id, _)| *id)
+        lock(&self.tasks).owed.range((from, Bound::Unbounded)).next().map(|(id, _)| *id)
     }
 
     pub(super) fn owes(&self, id: &ContentHash) -> bool {
-        self.tasks().owed.contains_key(id)
+        lock(&self.tasks).owed.contains_key(id)
     }
 
     /// How many songs are owed.
     pub(super) fn owed(&self) -> usize {
-        self.tasks().owed.len()
+        lock(&self.tasks).owed.len()
     }
 
     /// Records that a song is stored, or no longer needs to be.
     pub(super) fn mark_done(&self, id: &ContentHash) {
-        self.tasks().owed.remove(id);
+        lock(&self.tasks).owed.remove(id);
     }
 
     /// Takes all songs that are scheduled for removal.
     pub(super) fn take_removals(&self) -> BTreeSet<ContentHash> {
-        std::mem::take(&mut self.tasks().to_remove)
+        std::mem::take(&mut lock(&self.tasks).to_remove)
     }
 
     pub(super) fn schedule_removals(&self, songs: BTreeSet<ContentHash>) {
-        self.tasks().to_remove.extend(songs);
+        lock(&self.tasks).to_remove.extend(songs);
     }
 
     /// Runs a call to the store with a timeout, and records whether the store is up.
@@ -171,9 +172,5 @@ impl Mirror {
         let is_up = !matches!(answer, Err(MirrorError::Failed(_) | MirrorError::Stalled));
         self.metrics.set_up(is_up);
         answer
-    }
-
-    fn tasks(&self) -> MutexGuard<'_, Tasks> {
-        self.tasks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
