@@ -51,7 +51,7 @@ impl Live for LiveService {
         let wire::EndLiveRequest { room, stream, user, request } = request.into_inner();
         let change = ChangeLive { room, stream, kind: Some(Change::End(true)) };
 
-        let caller = caller(&self.changes, &who, &user, request).await?;
+        let caller = caller(&self.changes, "live", &who, &user, request).await?;
         let answer = self.changes.commit(live_operation(caller, change)).await?;
         let ended = answer.decode::<Option<EntryId>>().is_some();
         Ok(Response::new(wire::EndLiveReply { ended }))
@@ -89,7 +89,7 @@ async fn start(
     };
     let mut start = StartLive { kind, name, url, delay_ms };
 
-    let caller = caller(changes, who, &user, request).await?;
+    let caller = caller(changes, "live", who, &user, request).await?;
     let operation_for = |start: StartLive| {
         let change = ChangeLive { room: room.clone(), stream: 0, kind: Some(Change::Start(start)) };
         live_operation(caller.clone(), change)
@@ -126,8 +126,10 @@ pub(crate) fn unplayable(why: Phrased) -> ApiError {
 }
 
 /// Counts the request against the caller's limit, and checks that the cluster knows live sound.
-async fn caller(
+/// `command` names the feature in a refusal.
+pub(crate) async fn caller(
     changes: &Changes,
+    command: &'static str,
     who: &Requester,
     user: &str,
     mut request: String,
@@ -141,7 +143,7 @@ async fn caller(
     let needed = FeatureLevel::LIVE;
     let in_force = changes.current().await?.level();
     if in_force < needed {
-        return Err(ApiError::LevelNeeded { command: "live", needed, in_force });
+        return Err(ApiError::LevelNeeded { command, needed, in_force });
     }
     Ok(caller)
 }

@@ -10,7 +10,6 @@ use jam_people::Requester;
 use jam_proto::answer::Count;
 use jam_proto::author::User;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::live::URL_BYTES_MAX;
 use jam_proto::phrase;
 use jam_proto::wire::log::v1::change_stations::Kind;
@@ -24,6 +23,7 @@ use tonic::{Request, Response, Status};
 
 use crate::changes::{Changes, operation};
 use crate::fetching::{expect_may_fetch, refusal};
+use crate::live::caller;
 use crate::live::station_client::connect::list_problem;
 use crate::live::station_client::probe;
 
@@ -53,7 +53,7 @@ impl Stations for StationService {
     ) -> Reply<wire::SaveStationReply> {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
-        let caller = self.caller(&who, &asked.user, &asked.request).await?;
+        let caller = caller(&self.changes, "stations", &who, &asked.user, asked.request).await?;
         let url = address::parse(&asked.url).map_err(refusal)?;
 
         // A station that does not play is saved anyway, with a warning.
@@ -91,7 +91,7 @@ impl Stations for StationService {
     ) -> Reply<wire::ImportStationsReply> {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
-        let caller = self.caller(&who, &asked.user, &asked.request).await?;
+        let caller = caller(&self.changes, "stations", &who, &asked.user, asked.request).await?;
 
         let bytes = STANDARD
             .decode(&asked.file)
@@ -124,7 +124,7 @@ impl Stations for StationService {
     ) -> Reply<wire::EditStationReply> {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
-        let caller = self.caller(&who, &asked.user, &asked.request).await?;
+        let caller = caller(&self.changes, "stations", &who, &asked.user, asked.request).await?;
         let url = asked.url.as_deref().map(address::parse).transpose().map_err(refusal)?;
         let edit = StationEdit {
             id: number(&asked.id),
@@ -142,28 +142,13 @@ impl Stations for StationService {
     ) -> Reply<wire::RemoveStationReply> {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
-        let caller = self.caller(&who, &asked.user, &asked.request).await?;
+        let caller = caller(&self.changes, "stations", &who, &asked.user, asked.request).await?;
         self.commit(caller, Kind::Remove(number(&asked.id))).await?;
         Ok(Response::new(wire::RemoveStationReply {}))
     }
 }
 
 impl StationService {
-    /// Counts the request against the caller's limit, and checks that the cluster knows stations.
-    async fn caller(&self, who: &Requester, user: &str, request: &str) -> Result<Caller, ApiError> {
-        // The change needs a request id, because this node may itself repeat the proposal.
-        let random = hex::encode(rand::random::<[u8; 16]>());
-        let request = if request.is_empty() { random.as_str() } else { request };
-        let caller = self.changes.caller(who, user, request)?;
-
-        let needed = FeatureLevel::LIVE;
-        let in_force = self.changes.current().await?.level();
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "stations", needed, in_force });
-        }
-        Ok(caller)
-    }
-
     async fn commit(&self, caller: Caller, kind: Kind) -> Result<Count, ApiError> {
         let change = library_change::Kind::ChangeStations(ChangeStations { kind: Some(kind) });
         let answer = self.changes.commit(operation(Some(caller), change)).await?;

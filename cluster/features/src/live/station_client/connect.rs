@@ -124,7 +124,7 @@ async fn ask(
         failures.forget();
     }
     let Ok(sent) = sent else {
-        return Err(Problem::Temporary(phrase!(station_silent, "the station does not answer")));
+        return Err(Problem::no_answer());
     };
     let mut response = sent?.success()?;
 

@@ -135,11 +135,7 @@ impl Hls {
             };
             let decoding = match Decoding::start(sender.feed(), None) {
                 Ok(decoding) => decoding,
-                Err(error) => {
-                    return Problem::Temporary(Phrased::other(format!(
-                        "the node can't start a decoder: {error}"
-                    )));
-                }
+                Err(error) => return Problem::no_decoder(error),
             };
 
             first = self.transfer(sound, &decoding, history).await;
@@ -221,10 +217,7 @@ impl Hls {
             }
             if self.playlist.at > began + history.position.patience(media) {
                 history.failures.record_stop(self.playlist.newest_sequence());
-                return Err(Problem::Temporary(phrase!(
-                    station_no_sound,
-                    "the station sends no sound"
-                )));
+                return Err(Problem::silence());
             }
 
             sleep_until(self.playlist.at + self.playlist.interval).await;

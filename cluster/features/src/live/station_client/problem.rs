@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use jam_proto::phrase;
 use jam_proto::phrase::Phrased;
 
 use crate::fetching;
@@ -17,6 +18,18 @@ pub(crate) enum Problem {
 impl Problem {
     pub(crate) fn unplayable(why: impl Display) -> Self {
         Self::Permanent(Phrased::other(why))
+    }
+
+    pub(super) fn no_answer() -> Self {
+        Self::Temporary(phrase!(station_silent, "the station does not answer"))
+    }
+
+    pub(super) fn silence() -> Self {
+        Self::Temporary(phrase!(station_no_sound, "the station sends no sound"))
+    }
+
+    pub(super) fn no_decoder(error: impl Display) -> Self {
+        Self::Temporary(Phrased::other(format!("the node can't start a decoder: {error}")))
     }
 }
 

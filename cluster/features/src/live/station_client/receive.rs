@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use jam_fetch::Response;
 use jam_proto::phrase;
-use jam_proto::phrase::Phrased;
 use jam_sender::{Decoding, Sender};
 use tokio::time::{Instant, sleep};
 
@@ -48,9 +47,7 @@ async fn until_silence(
 ) -> Problem {
     tokio::select! {
         problem = decoding => problem,
-        () = silence(sender, check_interval) => {
-            Problem::Temporary(phrase!(station_no_sound, "the station sends no sound"))
-        }
+        () = silence(sender, check_interval) => Problem::silence(),
     }
 }
 
@@ -58,11 +55,7 @@ async fn until_silence(
 async fn decode(mut response: Response, start: Vec<u8>, sender: &Sender) -> Problem {
     let decoding = match Decoding::start(sender.feed(), title_interval(&response)) {
         Ok(decoding) => decoding,
-        Err(error) => {
-            return Problem::Temporary(Phrased::other(format!(
-                "the node can't start a decoder: {error}"
-            )));
-        }
+        Err(error) => return Problem::no_decoder(error),
     };
 
     let transferred = transfer(start, &mut response, &decoding).await;

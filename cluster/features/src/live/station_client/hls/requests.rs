@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use jam_fetch::{Fetcher, Request, Url, address};
-use jam_proto::phrase;
 use jam_sender::hls::{
     self, HlsError, Media, PLAYLIST_BYTES_MAX, Playlist, Resource, SEGMENT_BYTES_MAX,
 };
@@ -79,9 +78,5 @@ pub(super) async fn within<T>(
     limit: Duration,
     request: impl Future<Output = Result<T, Problem>>,
 ) -> Result<T, Problem> {
-    timeout(limit, request).await.map_err(|_| no_answer())?
-}
-
-pub(super) fn no_answer() -> Problem {
-    Problem::Temporary(phrase!(station_silent, "the station does not answer"))
+    timeout(limit, request).await.map_err(|_| Problem::no_answer())?
 }

@@ -93,7 +93,7 @@ impl Opening<'_> {
                     // The link's speed is unknown, so the smallest variant comes next.
                     self.failures.record_slow_link(&choice.route, 0);
                     slow_bandwidth = Some(choice.variant.bandwidth);
-                    problem = Some(requests::no_answer());
+                    problem = Some(Problem::no_answer());
                 }
                 // One variant that may come back is a reason to try again.
                 Err(Miss::Failed(newer @ Problem::Temporary(_))) => problem = Some(newer),
@@ -105,7 +105,7 @@ impl Opening<'_> {
             // The whole station has failed, so no variant is worse than another.
             self.failures.forget_behind(&self.route);
         }
-        Err(problem.unwrap_or_else(requests::no_answer))
+        Err(problem.unwrap_or_else(Problem::no_answer))
     }
 
     /// Loads all playlists at once. Waiting for each stopped one in turn would outlast the station.
