@@ -8,7 +8,7 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use jam_listener::error::Failure;
 use jam_listener::print::output::Output;
-use jam_listener::surroundings::Simulated;
+use jam_listener::surroundings::{Simulated, Terminal};
 use jam_world::World;
 
 use crate::command_line;
@@ -22,15 +22,13 @@ pub struct Invocation(Arc<Simulated>);
 impl Invocation {
     /// A run on the simulated machine `world`, without a terminal.
     pub fn on(world: World) -> Self {
-        let has_terminal = false;
-        Self(Simulated::new(world, has_terminal))
+        Self(Simulated::new(world, Terminal::Absent))
     }
 
     /// As [`Self::on`], but for a person who reads the output at a terminal, so that `jam` may
     /// guess what words mean. It asks no questions, and has no full screen.
     pub fn at_terminal(world: World) -> Self {
-        let has_terminal = true;
-        Self(Simulated::new(world, has_terminal))
+        Self(Simulated::new(world, Terminal::Attached))
     }
 
     /// Runs `jam` with these arguments, and returns its exit code.

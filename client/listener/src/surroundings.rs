@@ -24,8 +24,15 @@ pub struct Simulated {
 #[derive(Default)]
 pub struct Buffer(Mutex<String>);
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Terminal {
+    Attached,
+    Absent,
+}
+
 impl Simulated {
-    pub fn new(world: World, has_terminal: bool) -> Arc<Self> {
+    pub fn new(world: World, terminal: Terminal) -> Arc<Self> {
+        let has_terminal = terminal == Terminal::Attached;
         Arc::new(Self { world, has_terminal, stdout: Buffer::default(), stderr: Buffer::default() })
     }
 

@@ -76,8 +76,8 @@ impl Run for UnfollowArgs {
 }
 
 impl Service<'_> {
-    /// Follows a person or an artist, or stops following. Without a name, it lists
-    /// those that the user follows.
+    /// Follows a person or an artist, or stops following. Without a name, it lists those that the
+    /// user follows.
     async fn follow(&mut self, args: &FollowArgs, like: Like) -> Result<(), Failure> {
         let typed = args.name.join(" ");
         let name = id_in(&typed).unwrap_or(&typed);

@@ -164,8 +164,8 @@ impl<'a> Service<'a> {
         Ok(all)
     }
 
-    /// Likes the ids, or takes that back, and returns how many changed. The first id
-    /// ends up as the newest like.
+    /// Likes the ids, or takes that back, and returns how many changed. The first id ends up as the
+    /// newest like.
     pub async fn set_likes(&mut self, ids: &[String], like: Like) -> Result<u32, Failure> {
         self.set_dated_likes(ids, &[], like).await
     }

@@ -21,8 +21,8 @@ pub(super) enum Share {
     Withdraw,
 }
 
-/// Shares a speaker with accounts, or stops sharing it. Without accounts, an owner
-/// withdraws every share, and anybody else gives up their own.
+/// Shares a speaker with accounts, or stops sharing it. Without accounts, an owner withdraws every
+/// share, and anybody else gives up their own.
 pub(super) async fn share(
     options: &Options,
     name: &str,

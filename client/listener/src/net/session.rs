@@ -76,6 +76,13 @@ pub struct Settled {
     pub earlier: bool,
 }
 
+/// Whether a saved command may have reached a node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sent {
+    Never,
+    MaybeBefore,
+}
+
 impl Session {
     /// Locks a free slot below `folder`: the one in which `intent` is unfinished, or else any
     /// without an unfinished intent.
@@ -154,8 +161,8 @@ impl Session {
         }
 
         let Some((number, room, command)) = self.sent_before(step)? else { return Ok(None) };
-        let maybe_applied = true;
-        let mut settled = self.settle(cluster, step, number, room, command, maybe_applied).await?;
+        let mut settled =
+            self.settle(cluster, step, number, room, command, Sent::MaybeBefore).await?;
         settled.earlier = true;
         Ok(Some(settled))
     }
@@ -170,12 +177,10 @@ impl Session {
     ) -> Result<Settled, Failure> {
         self.open(cluster).await?;
         let number = self.save_command(step, room, &command)?;
-        let maybe_applied = false;
-        self.settle(cluster, step, number, room.clone(), command, maybe_applied).await
+        self.settle(cluster, step, number, room.clone(), command, Sent::Never).await
     }
 
-    /// Sends a saved command until its outcome is known. `maybe_applied` says whether it may have
-    /// been sent before.
+    /// Sends a saved command until its outcome is known.
     async fn settle(
         &mut self,
         cluster: &mut ClusterConnection,
@@ -183,8 +188,9 @@ impl Session {
         mut number: u64,
         room: RoomCode,
         command: wire::Command,
-        mut maybe_applied: bool,
+        earlier: Sent,
     ) -> Result<Settled, Failure> {
+        let mut maybe_applied = earlier == Sent::MaybeBefore;
         let what = describe(&command);
         let began = Began::now();
         for _ in 0..OPENED_MAX {

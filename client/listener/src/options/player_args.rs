@@ -143,7 +143,8 @@ mod tests {
     async fn choices(line: &str) -> Choices {
         let mut line = Line::parse_from(line.split(' '));
         // A simulated machine has no config file.
-        let machine = Simulated::new(jam_world::World::real(), false);
+        let machine =
+            Simulated::new(jam_world::World::real(), crate::surroundings::Terminal::Absent);
         machine.run(async { line.player.choose(&line.sources, &line.channel) }).await;
         line.player.choices
     }
