@@ -1,11 +1,12 @@
 // Turns a room's news into lines that a wall has time to show. Pure.
 
 import { COMMA, list, plural, t } from '../ui/language.js';
+import { listTitle } from './list-titles.js';
 
 /** The most people or songs that one line names. */
 const NAMED_MAX = 3;
 
-/** @typedef {{by: string, group: number, group_title: string, song: {title: string}}} Request */
+/** @typedef {{by: string, group: number, group_title: string, group_title_kind: string, song: {title: string}}} Request */
 
 /**
  * Such as "Ann, Bo, Cy and 4 others".
@@ -62,9 +63,9 @@ export class News {
     const taken = this.#requests.splice(0, this.#requests.length > NAMED_MAX ? Infinity : 1);
     if (taken.length === 0) return null;
 
-    const [{ by, group_title: group, song }] = taken;
+    const [{ by, group_title: group, group_title_kind: kind, song }] = taken;
     if (taken.length === 1) {
-      const values = { name: by, title: group || song.title };
+      const values = { name: by, title: group ? listTitle(group, kind) : song.title };
       return {
         by,
         text: values.title ? t('{{name}} requested {{title}}', values) : t('{{name}} requested a song', values),

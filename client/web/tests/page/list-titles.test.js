@@ -7,6 +7,7 @@ import { test } from 'node:test';
 const texts = JSON.parse(readFileSync(new URL('../../languages/ja.json', import.meta.url), 'utf8'));
 globalThis.jamLanguage = { locale: 'ja', idOf: (key) => key, texts };
 const { listTitle, rowTitle, TITLES } = await import('../../state/list-titles.js');
+const { News } = await import('../../state/party-news.js');
 const { storedTitle } = await import('../../ui/default-names.js');
 
 test('a list is stored in English, and shown in the language of the page', () => {
@@ -28,6 +29,16 @@ test("a playlist that is named like one of the page's lists keeps its name", () 
     assert.equal(rowTitle({ id: 'playlist-1', title }), title);
     assert.notEqual(rowTitle({ id: '', title }), title);
   }
+});
+
+test("the wall translates a requested list of the page's own, but not a playlist of that name", () => {
+  const announced = (kind) => {
+    const news = new News();
+    news.seeRequests([{ by: 'Bo', group: 1, group_title: TITLES.selected, group_title_kind: kind, song: {} }]);
+    return news.take().text;
+  };
+  assert.ok(announced('client').includes(texts[TITLES.selected]));
+  assert.ok(announced('name').includes(TITLES.selected));
 });
 
 test('a list whose row has a translated title is stored in English', () => {
