@@ -14,7 +14,7 @@ let room;
 let link;
 
 before(async () => {
-  writeCollection(server.music, 1, 1);
+  writeCollection(server.music, 1, 2);
   await server.start('/music');
   server.claimAndScan();
   ({ room } = server.jam('create', 'Party'));
@@ -68,6 +68,28 @@ test('the document’s own texts are translated if the app does not load, and st
   await tab.says('#boot h1', '<i>Noch nicht</i>');
   await tab.says('#retry', 'Try again');
   await tab.page.close();
+});
+
+test('a playlist keeps its name in German, and the wall hides only a real search', async () => {
+  const ann = await Tab.open(browser, 'desktop', { languages: 'de' });
+  const play = (name) => {
+    server.jam('playlist', 'create', name, 'song-1', 'song-2');
+    server.jam('playlist', 'play', name, '--room', room);
+  };
+  await ann.logIn(server.url, 'Ann');
+  await ann.load(`${server.url}/j/${room}/screen`);
+  for (const name of ['New arrivals', 'Search: Tom']) {
+    play(name);
+    await ann.says('#wall .song', `aus ${name}`);
+    await ann.says('#wall .next', `aus ${name}`.toUpperCase());
+  }
+
+  const search = { room, ids: ['song-1', 'song-2'], title: 'Search: Tom', when: 'now' };
+  const queue = async (url, request) => (await import(`${url}/web/app/state/app.js`)).rpc('Library/Queue', request);
+  await ann.run(queue, server.url, search);
+  await ann.says('#wall .song', 'aus einer Suche');
+  await ann.says('#wall .next', 'AUS EINER SUCHE');
+  await ann.page.close();
 });
 
 const skip = process.env.WEB_FROM_TREE && 'a service worker takes its files from the node';

@@ -76,11 +76,18 @@ const liveText = (signal, read, element) => live(signal, read, read, element);
 /** The live sound or the current song, or a placeholder if there is neither. */
 const currentRow = () => liveRow() ?? (visit.current ? asRow(visit.current) : { type: 'song', id: '', title: '' });
 
+/**
+ * A list's title on the wall. A playlist that is named like a search keeps its name.
+ * @param {string} title
+ * @param {string} [kind]
+ */
+const wallTitle = (title, kind) => (kind === 'name' ? title : publicTitle(title));
+
 /** @param {AbortSignal} signal */
 function currentSong(signal) {
   const news = () =>
     [visit.state?.requests_closed && t('Last song'), liveProblem(), activity()].filter(Boolean).join(' · ');
-  const isSearch = (/** @type {string} */ title) => publicTitle(title) !== title;
+  const isSearch = (/** @type {string} */ title) => wallTitle(title, visit.state?.list?.title_kind) !== title;
   const remarks = () => [soundOrigin(isSearch), visit.playing.entry?.note].filter(Boolean).join(' · ');
   return h(
     'div',
@@ -110,7 +117,7 @@ function orderParts(signal) {
     // An older node sends no text.
     if (order.isWhole) write(ownerMessage, order.wall_text ?? '');
 
-    const list = order.list && { ...order.list, title: publicTitle(order.list.title) };
+    const list = order.list && { ...order.list, title: wallTitle(order.list.title, order.list.title_kind) };
     const titles = order.isWhole ? headings({ ...order, list }) : [{ title: t('Up next'), at: 0 }];
     if (!isNew([order.rows, titles])) return;
 
