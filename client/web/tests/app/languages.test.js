@@ -92,6 +92,21 @@ test('a playlist keeps its name in German, and the wall hides only a real search
   await ann.page.close();
 });
 
+test('an English page labels the bars of its statistics in English, whatever the browser’s calendar', async () => {
+  const ann = await Tab.open(browser, 'desktop', { languages: 'fa-IR' });
+  // A real play would take 30 s.
+  await ann.page.evaluateOnNewDocument(() => {
+    const { parse } = JSON;
+    JSON.parse = (json) => parse(json, (key, value) => (key === 'plays' && value === 0 ? 1 : value));
+  });
+  await ann.logIn(server.url, 'Ann');
+  await ann.load(`${server.url}/stats/week`);
+  await ann.says('.columns', 'Mon');
+  await ann.load(`${server.url}/stats/year`);
+  await ann.says('.columns', 'Jan');
+  await ann.page.close();
+});
+
 const skip = process.env.WEB_FROM_TREE && 'a service worker takes its files from the node';
 test('the offline copy follows a change of language, which needs the node', { skip }, async () => {
   const ann = await Tab.open(browser, 'phone', { languages: 'de' });

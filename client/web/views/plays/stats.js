@@ -6,7 +6,7 @@ import { TITLES } from '../../state/list-titles.js';
 import { cover } from '../../ui/cover.js';
 import { chips, h, heading, lines, link, section } from '../../ui/dom.js';
 import { dateOf, dateTime, duration } from '../../ui/format.js';
-import { number, plural, t, tIn } from '../../ui/language.js';
+import { locale, number, plural, t, tIn } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
 import { empty, later } from '../../ui/states.js';
 import { pathOf, songRow } from '../library/rows.js';
@@ -164,7 +164,8 @@ async function playsChart(starts, format) {
 
   const most = Math.max(1, ...intervals.map(({ plays }) => plays));
   const columns = intervals.map(({ plays }, index) => {
-    const label = dateOf(starts[index].getTime() / 1000, format);
+    // Only a date follows the browser, whose calendar may have other months and years than the bars.
+    const label = format.day ? dateOf(unixOf(starts[index]), format) : starts[index].toLocaleString(locale, format);
     return h('li', '', h('span', 'quiet', label), bar(plays / most), h('span', '', number(plays)));
   });
   return h('ol', 'columns', columns);
