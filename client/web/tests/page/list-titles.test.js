@@ -9,6 +9,7 @@ globalThis.jamLanguage = { locale: 'ja', idOf: (key) => key, texts };
 const { listTitle, rowTitle, TITLES } = await import('../../state/list-titles.js');
 const { News } = await import('../../state/party-news.js');
 const { storedTitle } = await import('../../ui/default-names.js');
+const { titleOfSongs } = await import('../../views/library/songs-title.js');
 
 test('a list is stored in English, and shown in the language of the page', () => {
   for (const start of Object.values(TITLES)) {
@@ -48,4 +49,12 @@ test('a list whose row has a translated title is stored in English', () => {
   const stored = TITLES.firstOf + storedTitle({ id: 'likes', title: texts['Liked songs'] });
   assert.equal(stored, 'The first 1,000 of Liked songs');
   assert.equal(listTitle(stored), `${texts['Liked songs']}の最初の1,000曲`);
+});
+
+test('a playlist keeps its name when its songs are sent one by one', () => {
+  for (const title of [TITLES.top, 'Liked songs', `${TITLES.search}Tom`]) {
+    assert.ok(listTitle(titleOfSongs({ id: 'playlist-1', title }), 'client').includes(title), title);
+  }
+  assert.equal(titleOfSongs({ id: 'playlist-1', title: 'Top songs 2020' }), 'Top songs 2020');
+  assert.equal(titleOfSongs({ id: 'likes', title: texts['Liked songs'] }), 'Liked songs');
 });

@@ -8,7 +8,6 @@ import { changed, isGuest, rpc } from '../../state/app.js';
 import { TITLES } from '../../state/list-titles.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
-import { storedTitle } from '../../ui/default-names.js';
 import { button, fill, h } from '../../ui/dom.js';
 import { t } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
@@ -18,6 +17,7 @@ import { fromQuery, isFiltered, NO_FILTERS, PERSONAL_ORDERS, toPlacement, toQuer
 import { loadRows, queueSongs, SONGS_MAX } from './bulk.js';
 import { cells, groupRow } from './columns.js';
 import { card, songRow } from './rows.js';
+import { titleOfSongs } from './songs-title.js';
 import { toolbar } from './toolbar.js';
 
 /** @import {ListedRow, Page, Row, SongOptions, Source} from '../../types.js' */
@@ -164,7 +164,7 @@ export class ArrangedList {
 
     // A room cannot follow a personal order, so it gets the songs one by one.
     if (when === 'now') sound.listenIfAlone();
-    const title = (this.total > SONGS_MAX ? TITLES.firstOf : '') + storedTitle(within);
+    const title = (this.total > SONGS_MAX ? TITLES.firstOf : '') + titleOfSongs(within);
     return attempt(async () => {
       const songs = await loadRows(this.#source(shown), SONGS_MAX);
       await queueSongs(songs, when, title);
@@ -181,7 +181,7 @@ export class ArrangedList {
     const { within } = this.options;
     const { shown } = this;
     const continuation = PERSONAL_ORDERS.includes(shown.order)
-      ? { from: { among: { title: storedTitle(within), songs: this.#source(shown), index } } }
+      ? { from: { among: { title: titleOfSongs(within), songs: this.#source(shown), index } } }
       : { within, from: { ...toPlacement(shown, within.type === 'playlist'), first_entry: song.entry } };
 
     const row = songRow(song, { ...continuation, columns: cells(song, shown), ...more });
