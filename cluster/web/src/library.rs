@@ -9,7 +9,7 @@ use bytes::Bytes;
 use http::{Extensions, HeaderMap, header};
 use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
-use jam_api::calls::phrases::stored::{self, Kind};
+use jam_api::calls::phrases::stored;
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_features::library::catalog::extras::known_to;
@@ -54,7 +54,7 @@ pub async fn rooms(
             json!({
                 "room": code.to_string(),
                 "name": room.name(),
-                "name_phrase": stored::find(Kind::Name, room.name()),
+                "name_phrase": stored::of_room(room),
                 "owner": room.owner().map(Person::from),
                 "personal": room.settings().is_on(Switch::Personal),
                 "playing": room.is_sounding() && playing.has_sound(),

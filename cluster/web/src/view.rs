@@ -167,7 +167,7 @@ impl RoomView {
             revision: room.revision().0,
             stamp_ns: stamp.map(SharedTime::as_nanos),
             name: room.name().to_owned(),
-            name_phrase: stored::find(Kind::Name, room.name()),
+            name_phrase: stored::of_room(room),
             spans: Spans::of(shard, room, now),
             entries: entries.iter().map(|entry| EntryView::of(shard, room, entry)).collect(),
             entries_total: room.queue_len_at(at),

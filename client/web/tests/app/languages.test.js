@@ -89,6 +89,11 @@ test('a playlist keeps its name in German, and the wall hides only a real search
   await ann.run(queue, server.url, search);
   await ann.says('#wall .song', 'aus einer Suche');
   await ann.says('#wall .next', 'AUS EINER SUCHE');
+
+  for (const name of ['Firefox on Mac', 'My music']) {
+    server.jam('rename', name, '--room', room);
+    await ann.says('#wall', name);
+  }
   await ann.page.close();
 });
 

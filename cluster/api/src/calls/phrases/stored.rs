@@ -6,6 +6,8 @@ use std::sync::LazyLock;
 
 use jam_proto::author::{AUTOPLAY, RADIO};
 use jam_proto::phrase::Phrase;
+use jam_proto::room::Room;
+use jam_proto::rules::Switch;
 
 /// This also bounds how deep phrases nest.
 const TEXT_BYTES_MAX: usize = 2000;
@@ -45,6 +47,12 @@ pub fn phrase_of(kind: Kind, text: &str) -> Option<Phrase> {
 /// The phrase of a queue entry's note, which has one only if the node has picked the song.
 pub fn of_note(note: &str, added_by: &str) -> Option<Phrase> {
     if [RADIO, AUTOPLAY].contains(&added_by) { find(Kind::Pick, note) } else { None }
+}
+
+/// The phrase of a room's name, which has one only if a personal room has kept its first name.
+pub fn of_room(room: &Room) -> Option<Phrase> {
+    let is_personal = room.settings().is_on(Switch::Personal);
+    find(Kind::Name, room.name()).filter(|phrase| is_personal && phrase.id == "my_music")
 }
 
 struct Pattern {
