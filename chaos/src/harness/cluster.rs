@@ -287,8 +287,9 @@ impl LocalCluster {
     pub fn listen(&self, user: &str, room: &str, drift_ppm: i32) -> anyhow::Result<JoinProcess> {
         let wav = self.dir.join(format!("{user}.wav"));
         let output = format!("virtual:drift={drift_ppm},wav={}", wav.display());
-        let is_traced = true;
-        self.join(user, room, &output, is_traced)
+        let mut command = self.join_command(user, room, &output);
+        command.arg("--trace").arg(JoinProcess::trace_path(&self.dir, user));
+        JoinProcess::start(command, &self.dir, user)
     }
 
     /// Like [`Self::listen`], with only one node in `--servers`.
@@ -309,23 +310,13 @@ impl LocalCluster {
 
     /// Starts a listener in `room` that writes neither a recording nor a trace.
     pub fn listen_unrecorded(&self, user: &str, room: &str) -> anyhow::Result<JoinProcess> {
-        let is_traced = false;
-        self.join(user, room, "virtual", is_traced)
+        JoinProcess::start(self.join_command(user, room, "virtual"), &self.dir, user)
     }
 
-    fn join(
-        &self,
-        user: &str,
-        room: &str,
-        output: &str,
-        traced: bool,
-    ) -> anyhow::Result<JoinProcess> {
+    fn join_command(&self, user: &str, room: &str, output: &str) -> Command {
         let mut command = self.command(user);
         command.args(["join", room, "--headless", "--output", output]).stdin(Stdio::null());
-        if traced {
-            command.arg("--trace").arg(JoinProcess::trace_path(&self.dir, user));
-        }
-        JoinProcess::start(command, &self.dir, user)
+        command
     }
 
     /// A `jam` command that runs as this user against this cluster.

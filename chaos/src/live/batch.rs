@@ -9,7 +9,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::EXIT_SUCCESS;
-use super::perform::perform;
+use super::perform::{Progress, perform};
 use super::scenario::Scenario;
 use super::schedule::Schedule;
 use super::totals::Totals;
@@ -66,8 +66,7 @@ impl Soak {
 
             let schedule = Schedule::of(scenario, seed);
             let again = format!("jam-chaos run {} --seed {seed}", scenario.name);
-            let prints_progress = false;
-            let (judgement, dir) = perform(&schedule, &again, &self.keep, prints_progress)?;
+            let (judgement, dir) = perform(&schedule, &again, &self.keep, Progress::Hidden)?;
             totals.count(&schedule, &judgement);
             totals.write(&self.keep.join("totals.json"))?;
 
@@ -140,8 +139,7 @@ impl Shrink {
     fn breaks(&self, schedule: &Schedule) -> anyhow::Result<bool> {
         for _ in 0..self.tries {
             let again = "";
-            let prints_progress = false;
-            let (judgement, dir) = perform(schedule, again, &self.keep, prints_progress)?;
+            let (judgement, dir) = perform(schedule, again, &self.keep, Progress::Hidden)?;
             fs::remove_dir_all(&dir).with_context(|| format!("can't remove {}", dir.display()))?;
             if judgement.outcome == Outcome::Broken {
                 return Ok(true);

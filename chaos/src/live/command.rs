@@ -122,7 +122,7 @@ impl Run {
         }
 
         let again = self.repeat_command(seed);
-        let (judgement, dir) = perform(&schedule, &again, &self.keep, output.is_text())?;
+        let (judgement, dir) = perform(&schedule, &again, &self.keep, output.into())?;
         print_result(output, &judgement, &dir)?;
         output.say(format_args!("again: {again}"));
         Ok(judgement.outcome.exit_code())
@@ -182,7 +182,7 @@ impl Replay {
         let again = format!("jam-chaos replay {}", self.schedule.display());
         output.say(&schedule);
 
-        let (judgement, dir) = perform(&schedule, &again, &self.keep, output.is_text())?;
+        let (judgement, dir) = perform(&schedule, &again, &self.keep, output.into())?;
         print_result(output, &judgement, &dir)?;
         Ok(judgement.outcome.exit_code())
     }

@@ -39,14 +39,14 @@ impl Impostors {
     /// Copies the folder of a running node, and starts a process on the copy. With `hidden`, that
     /// process can't reach the node.
     pub fn copy(&mut self, managed: &ManagedNode, hidden: bool) -> anyhow::Result<()> {
-        self.set_aside(managed, "a copied folder", hidden)?;
+        let impostor = self.set_aside(managed, "a copied folder")?;
+        impostor.hidden = hidden;
         self.start(managed)
     }
 
     /// Keeps a copy of the folder of a node that is about to be replaced.
     pub fn bury(&mut self, managed: &ManagedNode) -> anyhow::Result<()> {
-        let is_hidden = false;
-        self.set_aside(managed, "the old folder of a replaced node", is_hidden)
+        self.set_aside(managed, "the old folder of a replaced node").map(drop)
     }
 
     /// Starts the node's impostors that have not run yet.
@@ -64,8 +64,7 @@ impl Impostors {
         &mut self,
         managed: &ManagedNode,
         origin: &'static str,
-        hidden: bool,
-    ) -> anyhow::Result<()> {
+    ) -> anyhow::Result<&mut Impostor> {
         let name = format!("impostor{}", self.all.len() + 1);
         let data = managed.log().with_file_name(&name);
         copy_folder(&managed.data(), &data)
@@ -73,8 +72,16 @@ impl Impostors {
 
         let log = data.with_extension("log");
         let node_id = managed.place;
-        self.all.push(Impostor { node_id, origin, hidden, data, log, starts: 0, child: None });
-        Ok(())
+        self.all.push(Impostor {
+            node_id,
+            origin,
+            hidden: false,
+            data,
+            log,
+            starts: 0,
+            child: None,
+        });
+        Ok(self.all.last_mut().expect("one was just added"))
     }
 
     /// Records which impostors have exited, and restarts each once. Returns one message for each

@@ -16,11 +16,24 @@ use super::run::{Measured, Ran, run_with_figures};
 use super::schedule::Schedule;
 use super::under_attack;
 use super::verdict::{Judgement, judge};
-use crate::history::output::print_line;
+use crate::history::output::{Output, print_line};
 use crate::report::{self, Facts};
 
 /// How long the runtime's remaining tasks may take to end after a run.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Whether a run prints its progress.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Progress {
+    Printed,
+    Hidden,
+}
+
+impl From<Output> for Progress {
+    fn from(output: Output) -> Self {
+        if output.is_text() { Self::Printed } else { Self::Hidden }
+    }
+}
 
 /// Runs and checks a schedule in a new folder under `keep`, and returns the result and that folder.
 /// `again` is the command line that repeats the run.
@@ -28,7 +41,7 @@ pub(super) fn perform(
     schedule: &Schedule,
     again: &str,
     keep: &Path,
-    prints_progress: bool,
+    progress: Progress,
 ) -> anyhow::Result<(Judgement, PathBuf)> {
     for line in tidy_orphans(&folder()?) {
         eprintln!("cleaned up after an earlier run: {line}");
@@ -43,7 +56,7 @@ pub(super) fn perform(
         DateTime::<Utc>::from(SystemTime::now()).to_rfc3339_opts(SecondsFormat::Secs, true);
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let begun = Instant::now();
-    let result = runtime.block_on(run_until_interrupted(schedule, &dir, prints_progress));
+    let result = runtime.block_on(run_until_interrupted(schedule, &dir, progress));
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     let (Ran { history, heard, attacked, stalls }, measured) = result?;
     let Measured { guest_figures, contention } = measured;
@@ -86,16 +99,16 @@ pub(super) fn perform(
 async fn run_until_interrupted(
     schedule: &Schedule,
     dir: &Path,
-    prints_progress: bool,
+    progress: Progress,
 ) -> anyhow::Result<(Ran, Measured)> {
-    let mut progress = |line: String| {
-        if prints_progress {
+    let mut on_progress = |line: String| {
+        if progress == Progress::Printed {
             print_line(line);
         }
     };
 
     tokio::select! {
-        ran = run_with_figures(schedule, dir, &mut progress) => ran,
+        ran = run_with_figures(schedule, dir, &mut on_progress) => ran,
         // The run also stops if the handler for Ctrl-C can't be installed.
         _ = tokio::signal::ctrl_c() => {
             bail!("stopped; all processes were terminated, and the partial results are in {}", dir.display())

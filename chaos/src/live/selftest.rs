@@ -64,7 +64,7 @@ impl Selftest {
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
         use serde_json::json;
 
-        use super::perform::perform;
+        use super::perform::{Progress, perform};
         use super::scenario::Scenario;
         use super::schedule::Schedule;
         use crate::history::output::WrongUsage;
@@ -87,8 +87,7 @@ impl Selftest {
                 let schedule =
                     Schedule { planted: Some((*bug).to_owned()), ..Schedule::of(&scenario, seed) };
                 let again = "";
-                let prints_progress = false;
-                let (judgement, _) = perform(&schedule, again, &self.keep, prints_progress)?;
+                let (judgement, _) = perform(&schedule, again, &self.keep, Progress::Hidden)?;
                 if judgement.judged.violates(checker) {
                     found = Some((seed, judgement.word()));
                     break;

@@ -280,7 +280,7 @@ impl SimNode {
 
         Config {
             peer_listen: has_tls.then(|| SocketAddr::from(([0, 0, 0, 0], port))),
-            access: access(has_tls),
+            access: if has_tls { tls_access() } else { token_access() },
             level_max: FeatureLevel(self.level_max.load(Ordering::Relaxed)),
             renditions: self.ladder.to_vec(),
             ..base_config(self.node_id, self.data_folder(), peers, self.timing)
@@ -308,7 +308,6 @@ pub(super) fn base_config(
     peers: BTreeMap<u64, String>,
     timing: Timing,
 ) -> Config {
-    let has_tls = false;
     Config {
         place: node_id,
         data,
@@ -318,7 +317,7 @@ pub(super) fn base_config(
         admin_listen: None,
         peer_advertise: peers[&node_id].clone(),
         peers,
-        access: access(has_tls),
+        access: token_access(),
         timing,
         level_max: FeatureLevel::CURRENT,
         workers: 1,
@@ -334,19 +333,19 @@ pub(super) fn base_config(
     }
 }
 
-/// How nodes authenticate each other. They listen on a network, so they need certificates or a peer
-/// token.
-fn access(has_tls: bool) -> Access {
-    if has_tls {
-        let nodes = NodeTlsFiles {
-            pair: PairFiles { certificate: CERTIFICATE.into(), key: KEY.into() },
-            authorities: CA.into(),
-            cluster: CLUSTER.parse().expect("a name"),
-            allows_plaintext: false,
-        };
-        return Access { tls: TlsFiles { clients: None, nodes: Some(nodes) }, ..Access::default() };
-    }
+/// Nodes authenticate each other by certificates.
+fn tls_access() -> Access {
+    let nodes = NodeTlsFiles {
+        pair: PairFiles { certificate: CERTIFICATE.into(), key: KEY.into() },
+        authorities: CA.into(),
+        cluster: CLUSTER.parse().expect("a name"),
+        allows_plaintext: false,
+    };
+    Access { tls: TlsFiles { clients: None, nodes: Some(nodes) }, ..Access::default() }
+}
 
+/// Nodes listen on a network, so without certificates they need a peer token.
+fn token_access() -> Access {
     let peer_tokens =
         "the-peer-token-of-all-simulations".parse().expect("a token of visible ASCII");
     Access { peer_tokens: Some(peer_tokens), ..Access::default() }

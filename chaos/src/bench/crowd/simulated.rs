@@ -84,20 +84,19 @@ impl Plan {
         }
     }
 
-    async fn dial(&self, world: &World, node: usize, ping_ms: Option<u64>) -> Result<Channel> {
-        let keep_alive = ping_ms.map(|ms| KeepAlive::millis(ms, 30_000));
+    async fn dial(&self, world: &World, node: usize, ping_ms: u64) -> Result<Channel> {
+        let keep_alive = Some(KeepAlive::millis(ping_ms, 30_000));
         let options = Options { keep_alive, ..Options::default() };
         Ok(connect(world, &Address::parse(&self.nodes[node])?, options).await?)
     }
 
     /// A connection for one stream.
     async fn dial_stream(&self, world: &World, node: usize) -> Result<Service> {
+        let address = Address::parse(&self.nodes[node])?;
         if self.is_grpc {
-            let ping_ms = None;
-            return Ok(service(self.dial(world, node, ping_ms).await?));
+            return Ok(service(connect(world, &address, Options::default()).await?));
         }
 
-        let address = Address::parse(&self.nodes[node])?;
         let mut connection = Some(Upgradable::connect(world, &address, Options::default()).await?);
         Ok(Service::new(service_fn(move |request| {
             let connection = connection.take();
@@ -154,7 +153,7 @@ struct Simulated {
 async fn join(world: &World, plan: &Plan, number: usize) -> Result<Simulated> {
     let Targets { home, source, spare } = plan.targets(number);
     let ping_ms = if plan.is_grpc { 2_000 } else { 15_000 };
-    let shared = plan.dial(world, home, Some(ping_ms)).await?;
+    let shared = plan.dial(world, home, ping_ms).await?;
     let events = match plan.is_grpc {
         true => service(shared.clone()),
         false => plan.dial_stream(world, home).await?,
@@ -165,7 +164,7 @@ async fn join(world: &World, plan: &Plan, number: usize) -> Result<Simulated> {
     let request = wire::StatusRequest { room: plan.room.clone() };
     let presence = wire::listeners_client::ListenersClient::new(shared).watch(request).await?;
 
-    let sound = plan.dial(world, home, Some(15_000)).await?;
+    let sound = plan.dial(world, home, 15_000).await?;
     let receipt = fetch_segment(sound.clone(), &plan.track).await?;
     let report = wire::ListenerReport {
         room: plan.room.clone(),

@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use super::home::Home;
 use super::laptop::field;
-use super::steps::{join, remove, while_off};
+use super::steps::{Stop, join, remove, while_off};
 use super::{outage, refounding, visits};
 use crate::history::seed::Stream;
 
@@ -62,14 +62,8 @@ impl Event {
                 join(home, 1 - friend)?;
                 Ok("bob and cat are here".to_owned())
             }
-            Self::Quit => {
-                let is_crash = false;
-                stop(home, machines, is_crash)
-            }
-            Self::Crash => {
-                let is_crash = true;
-                stop(home, machines, is_crash)
-            }
+            Self::Quit => stop(home, machines, Stop::Quit),
+            Self::Crash => stop(home, machines, Stop::Crash),
             Self::Kick => {
                 join(home, friend)?;
                 let account = account_of(home, friend)?;
@@ -85,8 +79,7 @@ impl Event {
                 Ok("all addresses change during the party".to_owned())
             }
             Self::NewAddresses => {
-                let is_crash = true;
-                while_off(home, is_crash, Home::assign_addresses)?;
+                while_off(home, Stop::Crash, Home::assign_addresses)?;
                 Ok("all addresses change in a power cut".to_owned())
             }
             Self::Reset => {
@@ -105,8 +98,7 @@ impl Event {
             Self::ShortOutage => outage::with_listener(home, draws),
             Self::LongOutage => outage::without_listener(home, draws),
             Self::Months => {
-                let is_crash = false;
-                while_off(home, is_crash, |home| {
+                while_off(home, Stop::Quit, |home| {
                     for laptop in home.laptops() {
                         laptop.days_ahead += DAYS_AWAY;
                     }
@@ -125,21 +117,21 @@ fn account_of(home: &Home, friend: usize) -> Result<String> {
 
 /// Quits or crashes those of `machines` that run, or else Ann's. `machines` has one bit each for
 /// Bob, Cat and Ann. Ann starts hers again.
-fn stop(home: &mut Home, machines: u64, is_crash: bool) -> Result<String> {
+fn stop(home: &mut Home, machines: u64, how: Stop) -> Result<String> {
     let mut names = Vec::new();
     for (bit, laptop) in home.friends.iter_mut().chain([&mut home.ann]).enumerate() {
         let is_chosen = (machines >> bit) & 1 == 1;
         let is_last_chance = bit == ANN_BIT && names.is_empty();
         if laptop.is_on() && (is_chosen || is_last_chance) {
             names.push(laptop.name);
-            if is_crash { laptop.crash() } else { laptop.quit()? }
+            how.apply(laptop)?;
         }
     }
 
     if !home.ann.is_on() {
         home.ann.start(&[])?;
     }
-    Ok(format!("{} of {}", if is_crash { "crash" } else { "quit" }, names.join(", ")))
+    Ok(format!("{} of {}", if how == Stop::Crash { "crash" } else { "quit" }, names.join(", ")))
 }
 
 fn rename(home: &mut Home) -> Result<String> {

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::home::Home;
 use super::laptop::eventually;
-use super::steps::while_off;
+use super::steps::{Stop, while_off};
 use crate::history::seed::Stream;
 use crate::promises::outages::Outage;
 
@@ -28,8 +28,7 @@ pub(super) fn with_listener(home: &mut Home, draws: &mut Stream) -> Result<Strin
         Ok(())
     })?;
 
-    let is_crash = true;
-    let (outage, secs) = measure_outage(home, is_crash, |_| {
+    let (outage, secs) = measure_outage(home, Stop::Crash, |_| {
         std::thread::sleep(span);
         Ok(())
     })?;
@@ -43,9 +42,9 @@ pub(super) fn with_listener(home: &mut Home, draws: &mut Stream) -> Result<Strin
 pub(super) fn without_listener(home: &mut Home, draws: &mut Stream) -> Result<String> {
     let unit_secs = [60, 3_600, 86_400][draws.below(3) as usize];
     let secs = unit_secs * (2 + draws.below(8));
-    let is_crash = draws.one_in(2);
+    let how = if draws.one_in(2) { Stop::Crash } else { Stop::Quit };
 
-    let (outage, _) = measure_outage(home, is_crash, |home| {
+    let (outage, _) = measure_outage(home, how, |home| {
         for laptop in home.laptops() {
             laptop.secs_ahead += secs;
         }
@@ -60,12 +59,12 @@ pub(super) fn without_listener(home: &mut Home, draws: &mut Stream) -> Result<St
 /// returns the real seconds between those two measurements.
 fn measure_outage(
     home: &mut Home,
-    is_crash: bool,
+    how: Stop,
     pass_time: impl FnOnce(&mut Home) -> Result<()>,
 ) -> Result<(Outage, f64)> {
     let before = status(home)?;
     let began = Instant::now();
-    while_off(home, is_crash, pass_time)?;
+    while_off(home, how, pass_time)?;
     let after = eventually(|| status(home))?;
     let secs = began.elapsed().as_secs_f64();
 

@@ -34,7 +34,12 @@ pub(super) fn recover(home: &mut Home, draws: &mut Stream) -> Result<String> {
         flags.push("--keep-logins");
     }
     home.ann.start(&flags)?;
-    check_earlier_guest(home, keeps_logins)?;
+    home.ann.wait_for_link()?;
+    if keeps_logins {
+        home.guest.jam(&["status"])?;
+    } else {
+        check_guest_is_logged_out(home)?;
+    }
 
     let lost = if takes_over { "bob, cat" } else { "bob, cat, ann" };
     Ok(format!("crash of {lost}; ann types `jam host {}`", flags.join(" ")))
@@ -69,8 +74,8 @@ pub(super) fn restore(home: &mut Home, draws: &mut Stream) -> Result<String> {
     }
 
     home.host(&["--restore", &backup])?;
-    let keeps_logins = false;
-    check_earlier_guest(home, keeps_logins)?;
+    home.ann.wait_for_link()?;
+    check_guest_is_logged_out(home)?;
     let kind = if is_manual { "a manual backup" } else { "her folder of backups" };
     Ok(format!("ann restores {kind} on a new computer"))
 }
@@ -84,13 +89,8 @@ pub(super) fn restore_at_dans(home: &mut Home) -> Result<String> {
     Ok("dan restores his latest backup".to_owned())
 }
 
-/// The guest of the last check is still let in only if Ann has kept the logins.
-fn check_earlier_guest(home: &mut Home, keeps_logins: bool) -> Result<()> {
-    home.ann.wait_for_link()?;
-    if keeps_logins {
-        return home.guest.jam(&["status"]).map(drop);
-    }
-
+/// Checks that the guest of the last check is no longer let in.
+fn check_guest_is_logged_out(home: &mut Home) -> Result<()> {
     let room = field(&home.ann.printed(), "room")?;
     let status = home.guest.jam(&["status", "--room", &room]);
     let is_refused = status.as_ref().is_err_and(|error| error.to_string().contains("logged_out"));

@@ -6,6 +6,23 @@ use super::home::{BOB, Gift, Home};
 use super::laptop::{Laptop, eventually, field};
 use super::party::Party;
 
+/// How a machine is stopped.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stop {
+    Quit,
+    Crash,
+}
+
+impl Stop {
+    pub fn apply(self, laptop: &mut Laptop) -> Result<()> {
+        match self {
+            Self::Quit => laptop.quit()?,
+            Self::Crash => laptop.crash(),
+        }
+        Ok(())
+    }
+}
+
 /// Makes a friend's machine a running member of Ann's party. With both friends present, it checks
 /// that the party would survive a failure.
 pub(super) fn join(home: &mut Home, friend: usize) -> Result<()> {
@@ -82,12 +99,12 @@ pub(super) fn remove_machine(visitor: &Laptop, host: &Laptop, party: &mut Party)
 /// Stops all machines, makes a change, and starts those that ran.
 pub(super) fn while_off(
     home: &mut Home,
-    is_crash: bool,
+    how: Stop,
     change: impl FnOnce(&mut Home) -> Result<()>,
 ) -> Result<()> {
     let were_on = home.friends.each_ref().map(|friend| friend.is_on());
     for laptop in home.friends.iter_mut().chain([&mut home.ann, &mut home.neighbor.dan]) {
-        if is_crash { laptop.crash() } else { laptop.quit()? }
+        how.apply(laptop)?;
     }
 
     change(home)?;

@@ -31,11 +31,16 @@ fn find_in(root: &Path, groups: &str) -> Option<PathBuf> {
     })
 }
 
-/// Sets or lifts the limit of the device `MAJOR:MINOR`.
-pub(super) fn set(file: &Path, device: &str, limit: Option<u64>) -> io::Result<()> {
-    let (key, unlimited) = if file.ends_with(V2_FILE) { ("wiops=", "max") } else { ("", "0") };
-    let limit = limit.map_or_else(|| unlimited.to_owned(), |limit| limit.to_string());
+/// Sets the limit of the device `MAJOR:MINOR`.
+pub(super) fn set(file: &Path, device: &str, limit: u64) -> io::Result<()> {
+    let key = if file.ends_with(V2_FILE) { "wiops=" } else { "" };
     fs::write(file, format!("{device} {key}{limit}"))
+}
+
+/// Lifts the limit of the device `MAJOR:MINOR`.
+pub(super) fn lift(file: &Path, device: &str) -> io::Result<()> {
+    let unlimited = if file.ends_with(V2_FILE) { "wiops=max" } else { "0" };
+    fs::write(file, format!("{device} {unlimited}"))
 }
 
 /// The limit of the device `MAJOR:MINOR`, if it has one.

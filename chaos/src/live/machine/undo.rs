@@ -107,8 +107,7 @@ fn lift(file: &Path, device: &str, limit: u64) -> anyhow::Result<Option<String>>
     if throttle::limit(file, device) != Some(limit) {
         return Ok(None);
     }
-    let no_limit = None;
-    throttle::set(file, device, no_limit)
+    throttle::lift(file, device)
         .with_context(|| format!("can't lift the limit of device {device}"))?;
     Ok(Some(format!("lifted the limit of device {device}")))
 }

@@ -139,7 +139,7 @@ impl Volume {
             Leftover::Throttle { file: file.clone(), device: device.clone(), limit: writes_per_s };
         self.throttle = Some(self.journal.note(left)?);
 
-        throttle::set(&file, &device, Some(writes_per_s))
+        throttle::set(&file, &device, writes_per_s)
             .with_context(|| format!("can't slow {}", self.device.display()))?;
         ensure!(
             throttle::limit(&file, &device) == Some(writes_per_s),

@@ -21,8 +21,8 @@ use super::state::State;
 const UNLIMITED_FREE_BYTES: u64 = 1 << 40;
 
 impl Handle {
-    fn open_file(&self, inode: u64, may_write: bool) -> Arc<dyn File> {
-        Arc::new(OpenFile { handle: self.clone(), inode, may_write })
+    fn open_file(&self, inode: u64, mode: Open) -> Arc<dyn File> {
+        Arc::new(OpenFile { handle: self.clone(), inode, may_write: mode != Open::Read })
     }
 
     /// Returns the inode of a file, which is created if it does not exist.
@@ -55,12 +55,11 @@ impl jam_world::Disk for Handle {
                 let mut state = self.state();
                 state.begin_operation(self.incarnation())?;
                 let inode = state.file_inode(path)?;
-                Ok(self.open_file(inode, mode == Open::Change))
+                Ok(self.open_file(inode, mode))
             }
             Open::Make => {
                 let inode = self.find_or_create_file(path)?;
-                let may_write = true;
-                Ok(self.open_file(inode, may_write))
+                Ok(self.open_file(inode, mode))
             }
             Open::Anew | Open::Secret => {
                 let inode = self.find_or_create_file(path)?;
@@ -73,8 +72,7 @@ impl jam_world::Disk for Handle {
                         Ok(())
                     })?;
                 }
-                let may_write = true;
-                Ok(self.open_file(inode, may_write))
+                Ok(self.open_file(inode, mode))
             }
         }
     }

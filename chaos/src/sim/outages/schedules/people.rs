@@ -92,8 +92,7 @@ async fn register(
     name: &str,
     draws: &mut Stream,
 ) -> String {
-    let no_token = None;
-    let anonymous = Person::new(world, context, no_token);
+    let anonymous = Person::anonymous(world, context);
     let (invite, credentials) = invitation(name, &Purpose::Account, draws);
     let credentials = wire::Credentials { password: "chaos password".into(), ..credentials };
 
@@ -109,6 +108,10 @@ fn enqueue(track: TrackId) -> Command {
 }
 
 impl Person {
+    fn anonymous(world: &World, context: &WorkloadContext) -> Self {
+        Self::new(world, context, None)
+    }
+
     pub fn new(world: &World, context: &WorkloadContext, token: Option<&str>) -> Self {
         let bearer = Bearer::new(token).expect("a token is ASCII");
         let addresses = context.addresses.iter().filter_map(|address| Address::parse(address).ok());
