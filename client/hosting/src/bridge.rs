@@ -77,7 +77,8 @@ impl Run for BridgeArgs {
 
         let cache =
             CacheLimit { mb: chosen_cache_mb(&self.sources, self.cache_mb), is_beside_node: false };
-        serve(&options, target, &self.flags, !self.no_normalize, cache, stop).await
+        let playback = Playback { normalizes: !self.no_normalize, cache };
+        serve(&options, target, &self.flags, playback, stop).await
     }
 
     fn changes_something(&self) -> bool {
@@ -104,20 +105,26 @@ async fn find_room(typed: &Options, mut room: RoomArg) -> Result<(Options, Targe
     Ok((options, target))
 }
 
+/// How a bridge plays its rooms.
+#[derive(Clone, Copy)]
+pub(crate) struct Playback {
+    pub normalizes: bool,
+    pub cache: CacheLimit,
+}
+
 /// Bridges the room until `stop`, or until the user may no longer hear it. Dropping the future
 /// closes all streams too.
 pub(crate) async fn serve(
     options: &Options,
     mut target: Target,
     flags: &BridgeFlags,
-    normalizes: bool,
-    cache: CacheLimit,
+    playback: Playback,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Failure> {
     let mut stop = pin!(stop);
     let speaker = rand::random();
     loop {
-        let served = serve_room(options, target, flags, normalizes, cache, speaker, &mut stop);
+        let served = serve_room(options, target, flags, playback, speaker, &mut stop);
         let Some(next) = Box::pin(served).await? else { return Ok(()) };
         target = Target::new(options, options.find().await?, next);
     }
@@ -129,8 +136,7 @@ async fn serve_room(
     options: &Options,
     mut target: Target,
     flags: &BridgeFlags,
-    normalizes: bool,
-    cache: CacheLimit,
+    Playback { normalizes, cache }: Playback,
     speaker: u64,
     stop: impl Future<Output = ()>,
 ) -> Result<Option<RoomCode>, Failure> {

@@ -6,7 +6,7 @@
 use futures_util::future::OptionFuture;
 use jam_audio::{Channel, OutputSpec, PlayerConfig, Trims};
 use jam_listener::error::Failure;
-use jam_listener::listener::output_claim::OutputClaim;
+use jam_listener::listener::output_claim::{Arrival, OutputClaim};
 use jam_listener::listener::speaker::standby::{Assignment, Standby};
 use jam_listener::listener::speaker::{Speaker, Start};
 use jam_listener::listener::{Listener, ListenerConfig};
@@ -121,14 +121,9 @@ pub async fn play_offline(
 
     let mut player = OfflinePlayer::start(options.author()?, config, downloaded, queue)?;
     player.player.set_channel(memory.get().channel);
-    let is_returning = false;
-    player.claim = OutputClaim::start(
-        &options.state_dir()?,
-        &spec,
-        &RoomCode::OUTSIDE,
-        &player.player,
-        is_returning,
-    );
+    let state_dir = options.state_dir()?;
+    player.claim =
+        OutputClaim::start(&state_dir, &spec, &RoomCode::OUTSIDE, &player.player, Arrival::New);
 
     let wants_full_screen = !args.headless && !args.plain;
     let frontend = async {
@@ -302,32 +297,27 @@ impl Session<'_> {
             let room = &assignment.room;
             let cache = self.open_cache()?;
             let config = self.config(&cluster, room, cache, assignment.volume())?;
-            let waits_for_output = true;
-            let is_returning = false;
-            self.start_listener(config, &cluster, channel, waits_for_output, is_returning)
+            let listener = Listener::start_or_wait(config, cluster.directory())?;
+            self.take_output(listener, room, channel, Arrival::New)
         };
         house::stand_by(&standby, start, self.leave_at, self.output.is_json()).await
     }
 
-    fn start_listener(
+    /// Sets the channel of a listener that has just started, and claims its output.
+    fn take_output(
         &self,
-        config: ListenerConfig,
-        cluster: &ClusterConnection,
+        mut listener: Listener,
+        room: &RoomCode,
         channel: Channel,
-        waits_for_output: bool,
-        is_returning: bool,
+        arrival: Arrival,
     ) -> Result<Listener, Failure> {
-        let room = config.room.clone();
-        let start =
-            if waits_for_output { Listener::start_or_wait } else { Listener::start_with_directory };
-        let mut listener = start(config, cluster.directory())?;
         listener.player().set_channel(channel);
 
         // A claim has a real thread, for which simulated time would not wait.
         if self.identity.claims_output && !is_simulated() {
             let state_dir = self.options.state_dir()?;
             listener.claim =
-                OutputClaim::start(&state_dir, &self.spec, &room, listener.player(), is_returning);
+                OutputClaim::start(&state_dir, &self.spec, room, listener.player(), arrival);
         }
         Ok(listener)
     }
@@ -380,13 +370,14 @@ impl Session<'_> {
             DeviceMemory::open(options, if *is_host { HOST_DEVICE_NAME } else { name }, args)?;
         let remembered = memory.get();
         let config = self.config(cluster, room, cache, remembered.volume)?;
-        let listener = self.start_listener(
-            config,
-            cluster,
-            remembered.channel,
-            *waits_for_output,
-            self.is_returning,
-        )?;
+        let start_listener = if *waits_for_output {
+            Listener::start_or_wait
+        } else {
+            Listener::start_with_directory
+        };
+        let listener = start_listener(config, cluster.directory())?;
+        let arrival = if self.is_returning { Arrival::Returning } else { Arrival::New };
+        let listener = self.take_output(listener, room, remembered.channel, arrival)?;
 
         // People start the other players in order to hear them. `jam host` is also started by a
         // reboot, so it stays silent if it was silent before.

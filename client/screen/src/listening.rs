@@ -46,7 +46,7 @@ pub(crate) struct Listening {
     /// Why no leader's clock is reachable, while that is the case.
     pub unheard: Option<Unheard>,
     pub order: OrderReader,
-    notices: Notices,
+    pub(crate) notices: Notices,
     /// `None` with JSON output, which reports every event at once.
     order_notices: Option<OrderNotices>,
     removals: Removals,
@@ -192,8 +192,7 @@ impl Listening {
 
     /// Takes a snapshot of the listener, and returns it with the lines for what has changed without
     /// news. Call it a few times a second.
-    pub fn poll(&mut self, reports_short_outages: bool) -> (ListenerSnapshot, Vec<String>) {
-        self.notices.set_reports_short_outages(reports_short_outages);
+    pub fn poll(&mut self) -> (ListenerSnapshot, Vec<String>) {
         self.notices.requests_closed =
             self.order.window.as_ref().is_some_and(|window| window.head.requests_closed);
 

@@ -84,7 +84,7 @@ impl<'a> Plain<'a> {
     pub fn open(output: Output, args: &PlayerArgs, edit: Edit<'a>) -> Self {
         Self {
             controls: Controls::new(edit),
-            screen: Screen::open(output, args.headless),
+            screen: Screen::open_for_player(output, args),
             in_detail: false,
             with_keys: false,
             is_json: output.is_json(),
@@ -103,7 +103,8 @@ impl<'a> Plain<'a> {
         // There is no live block in the background, but the shell may have brought this process
         // back to the foreground.
         let is_live = self.screen.try_go_live();
-        let (snapshot, lines) = listening.poll(!is_live || self.in_detail);
+        listening.notices.set_reports_short_outages(!is_live || self.in_detail);
+        let (snapshot, lines) = listening.poll();
         listening.follow_order(&snapshot, 0..0);
         self.print_lines(lines);
         self.print_lines(listening.device.take_lines());

@@ -15,6 +15,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use crossterm::terminal;
+use jam_listener::options::player_args::PlayerArgs;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_listener::surroundings::{Simulated, is_stdin_terminal, is_stdout_terminal};
@@ -67,8 +68,14 @@ impl Screen {
     /// Opens the output, with a live block if possible. That needs a terminal with a keyboard, and
     /// this process in its foreground, because a terminal stops a background process that changes
     /// its mode.
-    pub fn open(output: Output, headless: bool) -> Self {
-        let may_be_live = !headless && is_for_terminal(output);
+    pub fn open(output: Output) -> Self {
+        let may_be_live = is_for_terminal(output);
+        Self { output, may_be_live, is_full: false, sink: Sink::Closed }.begin()
+    }
+
+    /// Like [`Self::open`], but `--headless` rules out a live block.
+    pub(crate) fn open_for_player(output: Output, args: &PlayerArgs) -> Self {
+        let may_be_live = !args.headless && is_for_terminal(output);
         Self { output, may_be_live, is_full: false, sink: Sink::Closed }.begin()
     }
 

@@ -290,8 +290,7 @@ impl<'a> Tui<'a> {
     /// Polls the listener, and passes the listeners and new notices to the model. The notices are
     /// printed too.
     fn tick(&mut self, listening: &mut Listening) {
-        let reports_short_outages = true;
-        let (_, lines) = listening.poll(reports_short_outages);
+        let (_, lines) = listening.poll();
 
         // If the task that tracks the listeners has ended, the last list stays.
         if listening.here.has_changed().unwrap_or(false) {

@@ -32,8 +32,7 @@ pub async fn adjust(player: &Player, from_ms: f64, output: Output) -> Result<Opt
         ));
     }
 
-    let is_headless = false;
-    let screen = Screen::open(output, is_headless);
+    let screen = Screen::open(output);
     let mut keys = keys::read_if(screen.is_live(), key_action, || Key::Quit);
     let mut trim_ms = from_ms;
     loop {

@@ -35,7 +35,7 @@ pub(super) fn run(args: &CertsArgs, output: Output) -> Result<(), Failure> {
     for (node, hosts) in &nodes {
         let files = Files::of_node(&args.out, *node);
         let issued = authority.issue(*node, hosts, args.lifetime, now).map_err(not_made)?;
-        files.write(&issued.pair, args.renew)?;
+        files.write(&issued.pair, if args.renew { Existing::Replaced } else { Existing::Kept })?;
         show_issued(&issued, hosts, &files, output);
     }
 
@@ -114,8 +114,7 @@ fn authority(args: &CertsArgs, now: SystemTime, output: Output) -> Result<Author
                 );
             };
             let (authority, pair) = Authority::make(name.clone(), now).map_err(not_made)?;
-            let replace = false;
-            files.write(&pair, replace)?;
+            files.write(&pair, Existing::Kept)?;
 
             let expires_unix = authority.expires_unix();
             output.show(
@@ -186,17 +185,24 @@ impl Files {
         Ok(PemPair { certificate: read(&self.certificate)?, key: read(&self.key)? })
     }
 
-    fn write(&self, pair: &PemPair, replace: bool) -> Result<(), Failure> {
-        write(&self.key, &pair.key, KEY_MODE, replace)?;
-        write(&self.certificate, &pair.certificate, CERTIFICATE_MODE, replace)
+    fn write(&self, pair: &PemPair, existing: Existing) -> Result<(), Failure> {
+        write(&self.key, &pair.key, KEY_MODE, existing)?;
+        write(&self.certificate, &pair.certificate, CERTIFICATE_MODE, existing)
     }
 }
 
+/// What becomes of a file that exists already.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Existing {
+    Kept,
+    Replaced,
+}
+
 /// Writes a file atomically: until it is complete, readers see the previous version.
-fn write(path: &Path, text: &str, mode: u32, replace: bool) -> Result<(), Failure> {
+fn write(path: &Path, text: &str, mode: u32, existing: Existing) -> Result<(), Failure> {
     let new = path.with_extension("new");
     let written = || {
-        if !replace && path.exists() {
+        if existing == Existing::Kept && path.exists() {
             return Err(io::ErrorKind::AlreadyExists.into());
         }
 

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::banner;
 use super::party::Party;
-use crate::bridge;
+use crate::bridge::{self, Playback};
 
 const RETRY_PAUSE: Duration = Duration::from_secs(3);
 
@@ -43,6 +43,5 @@ async fn serve(party: &Party<'_>) -> Result<(), Failure> {
     let cluster = user.find().await?;
     let target = Target::new(user, cluster, room.clone());
     let cache = CacheLimit { mb: args.choices.cache_mb, is_beside_node: true };
-    let normalizes = true;
-    bridge::serve(user, target, &flags, normalizes, cache, pending()).await
+    bridge::serve(user, target, &flags, Playback { normalizes: true, cache }, pending()).await
 }

@@ -30,6 +30,14 @@ pub struct Demand {
     pub takes: u32,
 }
 
+/// How a player comes to its room.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Arrival {
+    New,
+    /// It is back from a loan, and its first claim displaces nobody.
+    Returning,
+}
+
 /// What the player sends to the claim's thread.
 #[derive(Clone, PartialEq, Eq)]
 struct Update {
@@ -75,7 +83,7 @@ impl OutputClaim {
         spec: &OutputSpec,
         room: &RoomCode,
         player: &Player,
-        is_returning: bool,
+        arrival: Arrival,
     ) -> Option<Self> {
         let virtual_name = match spec {
             OutputSpec::None => return None,
@@ -87,7 +95,7 @@ impl OutputClaim {
         };
 
         let mut claimant = Claimant::new(state_dir, room, player.yielding().clone());
-        claimant.is_returning = is_returning;
+        claimant.is_returning = arrival == Arrival::Returning;
         let is_displaced = claimant.is_displaced.clone();
         let (updates, received) = mpsc::channel();
         let thread = std::thread::Builder::new().name("jam-output".into());

@@ -40,6 +40,11 @@ impl Notices {
         lines.into_iter().flatten().collect()
     }
 
+    /// Like [`Self::of_status`], for a player that has all of its songs on this machine.
+    pub fn of_offline_status(&mut self, status: &PlayerStatus, room: Option<&Room>) -> Vec<String> {
+        self.of_status(status, true, room)
+    }
+
     /// The line for a change of the player's state or entry, unless that change needs no notice. It
     /// remembers both for the next call.
     fn of_state(

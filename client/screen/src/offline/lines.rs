@@ -29,7 +29,7 @@ pub(crate) async fn run(
     args: &PlayerArgs,
     output: Output,
 ) -> Result<(), Failure> {
-    let mut screen = Screen::open(output, args.headless);
+    let mut screen = Screen::open_for_player(output, args);
     let mut keys = keys::read_if(screen.may_be_live(), keys::meaning, || Key::Quit);
     let mut notices = Notices::new(output.is_json());
     notices.omit_start();
@@ -51,9 +51,7 @@ pub(crate) async fn run(
         // Until the first song begins, the room is paused, though nobody has paused it.
         let has_begun = snapshot.status.state != PlayerState::Paused || snapshot.status.frame > 0;
         if has_begun || snapshot.status.trouble.is_some() {
-            let is_song_here = true;
-            for line in notices.of_status(&snapshot.status, is_song_here, snapshot.room.as_deref())
-            {
+            for line in notices.of_offline_status(&snapshot.status, snapshot.room.as_deref()) {
                 screen.print_line(line);
             }
         }

@@ -31,6 +31,13 @@ pub(super) const STILL_PENDING: &str =
     "your last edit is still pending; undo it when it is confirmed";
 const NO_ROOM: &str = "the room is not known yet; try again in a moment";
 
+/// Where in the queue a song is added.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Place {
+    Last,
+    Next,
+}
+
 /// One command, with the data needed to predict it and to undo it.
 #[derive(Clone, Debug)]
 pub(super) struct Edit {
@@ -50,16 +57,15 @@ impl Edit {
     }
 
     /// Adds a song at the end of the queue, or as the next one.
-    pub fn add(song: &Arc<Song>, next: bool) -> Self {
+    pub fn add(song: &Arc<Song>, place: Place) -> Self {
         let title = if song.titled { song.title.clone() } else { String::new() };
-        let command = Command::Enqueue { track: song.track, next, title };
+        let command = Command::Enqueue { track: song.track, next: place == Place::Next, title };
         Self { song: Some(song.clone()), ..Self::new(command) }
     }
 
     /// Adds a song in front of an entry. That takes a second command.
     pub fn add_before(song: &Arc<Song>, before: Option<EntryId>) -> Self {
-        let is_next = false;
-        Self { before, ..Self::add(song, is_next) }
+        Self { before, ..Self::add(song, Place::Last) }
     }
 
     pub fn undone_by(self, undo: Self) -> Self {

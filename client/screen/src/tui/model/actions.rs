@@ -8,7 +8,7 @@ use jam_proto::ids::{EntryId, TrackId};
 use super::{Effect, Model, Page};
 use crate::tui::action::{Action, Motion, Shift, View};
 use crate::tui::cursor::moved;
-use crate::tui::edits::{Edit, PENDING_MAX};
+use crate::tui::edits::{Edit, PENDING_MAX, Place};
 use crate::tui::library::Content;
 use crate::tui::messages::Tone;
 use crate::tui::recommended::Recommended;
@@ -232,7 +232,9 @@ impl Model {
         let mut paths = Vec::new();
         for content in self.library.picker_mut().take_chosen() {
             match content {
-                Content::Song(song) => edits.push(Edit::add(&song, next)),
+                Content::Song(song) => {
+                    edits.push(Edit::add(&song, if next { Place::Next } else { Place::Last }))
+                }
                 Content::Row(row) | Content::Entry(_, row) => ids.push(row.id.clone()),
                 Content::Shelf(_) => {
                     self.show_toast(Tone::Refused, "open this list, and add from there")

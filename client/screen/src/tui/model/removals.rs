@@ -10,7 +10,7 @@ use jam_proto::wire::v1::OrderRow;
 
 use super::Model;
 use crate::order::{NO_GROUP, OrderWindow, REQUEST};
-use crate::tui::edits::{Edit, PENDING_MAX};
+use crate::tui::edits::{Edit, PENDING_MAX, Place};
 use crate::tui::messages::Tone;
 use crate::tui::order::changes::{Call, Change};
 use crate::tui::rights::OTHER_USERS_ENTRY;
@@ -93,7 +93,7 @@ impl Model {
                 let undo = Change::new(Call::Restore(row.row.clone()), text::entry_song(entry));
                 self.submit_undone_by(vec![removal], Some(undo));
             }
-            None => self.submit(vec![removal.undone_by(Edit::add(&entry.song, true))]),
+            None => self.submit(vec![removal.undone_by(Edit::add(&entry.song, Place::Next))]),
         }
     }
 }
