@@ -8,6 +8,7 @@ pub mod removed;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::metrics::choices::When;
 use jam_engine::refuse;
 use jam_people::Requester;
 use jam_proto::answer::Count;
@@ -95,13 +96,8 @@ impl Order for OrderService {
         }
         let caller = self.queueing.changes.caller(&who, &asked.user, &asked.request)?;
         let Queueing { changes, choices, waits, sources, .. } = &self.queueing;
-        let plays_now = true;
         // The choice measures how long a chosen song takes to start.
-        let choice = if asked.action == "play" {
-            Some(choices.begin(&caller.request, plays_now))
-        } else {
-            None
-        };
+        let choice = (asked.action == "play").then(|| choices.begin(&caller.request, When::Now));
         let mut wait = waits.resume(sources, asked.report_progress.then_some(&caller));
 
         for _ in 0..ATTEMPTS_MAX {

@@ -43,6 +43,8 @@ use super::tokens::{
     unverified_payload,
 };
 
+pub use self::approving::WaitingDevice;
+
 /// The timeout of each request to the leader. A client that waits for longer asks another node.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Pauses before a guest who found no space is proposed again. Other arrivals may have used up the

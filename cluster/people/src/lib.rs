@@ -26,8 +26,7 @@ pub mod ticket;
 pub mod tokens;
 
 pub use approvals::{code_from_hash, parse_code};
-pub use directory::Directory;
-pub use directory::Settings;
+pub use directory::{Directory, Settings, WaitingDevice};
 pub use erasure::Erasure;
 pub use housekeeping::keep_files;
 pub use requester::Requester;

@@ -116,8 +116,7 @@ impl CloseScore {
         }
         self.last = best;
         self.follows_gap = false;
-        let is_optional = false;
-        self.score.end_word(is_optional);
+        self.score.end_word();
     }
 
     /// The cost after the last word, or `None` if the document is not close enough. One that has

@@ -40,10 +40,17 @@ pub struct Document<'a> {
     pub class: u32,
 }
 
+/// How well a document matches. Full matches sort first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Match {
+    Full,
+    Close,
+}
+
 /// A document that matches. Better hits sort first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Hit {
-    is_close: bool,
+    kind: Match,
     cost: u16,
     preference: Reverse<u64>,
     untyped: u8,
@@ -56,7 +63,7 @@ impl Hit {
     /// Whether it lacks a typed word, or writes a number differently. Such hits sort after all
     /// others.
     pub fn is_close(&self) -> bool {
-        self.is_close
+        self.kind == Match::Close
     }
 }
 

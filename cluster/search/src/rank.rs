@@ -131,22 +131,29 @@ impl Score {
 
     /// Adds the cost of the current word's cheapest occurrence, and moves on to the next word.
     #[inline]
-    pub fn end_word(&mut self, is_optional: bool) {
-        if is_optional && self.best_cost > cost::ABSENT {
-            self.total += cost::ABSENT;
-        } else {
-            self.total += self.best_cost;
-            self.used |= self.best;
-            if self.best_cost >= cost::EDIT {
-                self.typos += 1;
-            }
-            if self.current & self.onward == 0 {
-                self.jumps += 1;
-            }
-            self.onward = Field::rest_from(self.best);
-            self.previous = self.current;
+    pub fn end_word(&mut self) {
+        self.total += self.best_cost;
+        self.used |= self.best;
+        if self.best_cost >= cost::EDIT {
+            self.typos += 1;
         }
+        if self.current & self.onward == 0 {
+            self.jumps += 1;
+        }
+        self.onward = Field::rest_from(self.best);
+        self.previous = self.current;
 
+        self.current = 0;
+        self.best_cost = u16::MAX;
+    }
+
+    /// Like [`Self::end_word`], but the word counts as absent if that is cheaper.
+    #[inline]
+    pub fn end_optional_word(&mut self) {
+        if self.best_cost <= cost::ABSENT {
+            return self.end_word();
+        }
+        self.total += cost::ABSENT;
         self.current = 0;
         self.best_cost = u16::MAX;
     }

@@ -13,7 +13,7 @@ use jam_api::calls::phrases::stored;
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
-use jam_people::Directory;
+use jam_people::{Directory, WaitingDevice};
 use jam_proto::ids::PersonId;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Purpose, Role};
@@ -80,8 +80,8 @@ pub async fn wait(
     let token = first_token(attempt);
     let from = origin::address_prefix(&call(&extensions, ()));
 
-    let polled = directory.poll_approval(token, device_name(&headers), is_wall, offer, from);
-    let Some(pending) = polled.await? else {
+    let device = WaitingDevice { name: device_name(&headers), is_wall, offer };
+    let Some(pending) = directory.poll_approval(token, device, from).await? else {
         return start_login(&web, &extensions, &headers, attempt).await;
     };
 

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
-use jam_people::Directory;
+use jam_people::{Directory, WaitingDevice};
 use jam_proto::people::secrets::RefreshToken;
 use jam_proto::wire::peer::v1::approvals_server::{Approvals, ApprovalsServer};
 use jam_proto::wire::peer::v1::{Approval, ApprovalStep};
@@ -40,9 +40,8 @@ impl DeviceLogin for Service {
         let DeviceLoginRequest { refresh_token, device } = request.into_inner();
         let token = RefreshToken::from_wire(&refresh_token).map_err(ApiError::from)?;
 
-        let is_wall = false;
-        let offer = String::new();
-        let pending = self.directory.poll_approval(token, device, is_wall, offer, from).await?;
+        let device = WaitingDevice { name: device, is_wall: false, offer: String::new() };
+        let pending = self.directory.poll_approval(token, device, from).await?;
         Ok(Response::new(DeviceLoginReply {
             is_approved: pending.is_none(),
             code: pending.unwrap_or_default().code,

@@ -293,7 +293,7 @@ impl LibraryService {
         let read_details = move || details::of_upload_at(file, &track, &folder, &path);
         let from_file = changes.compute(read_details).await?;
         // The upload has no item yet.
-        let details = Some(details::albums::for_log(&state, None, from_file));
+        let details = Some(details::albums::for_log(&state, from_file));
 
         let keep =
             log::KeepUpload { track: id.to_wire(), details, now_unix: changes.people.now_unix() };

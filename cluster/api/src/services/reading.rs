@@ -42,6 +42,13 @@ const READ_TIMEOUT: Duration = Duration::from_secs(3);
 /// The encoded size of the longest room list.
 const LIST_BYTES: usize = 3 << 20;
 
+/// Whose list of rooms to make, and as of when.
+struct Listing {
+    person: Option<PersonId>,
+    now: SharedTime,
+    stale_ms: Option<u64>,
+}
+
 /// The queries that ask the leader or scan all rooms. Concurrent callers share each of them.
 #[derive(Debug, Default)]
 pub struct SharedQueries {
@@ -247,9 +254,7 @@ impl RoomsService {
         let ask = move || async move {
             service.barrier().await?;
             let now = service.time_here()?.shared;
-            let person = None;
-            let stale_ms = None;
-            service.encode_list(person, now, stale_ms).await
+            service.encode_list(Listing { person: None, now, stale_ms: None }).await
         };
         self.queries.lists.ask(None, Handle::current(), ask).boxed()
     }
@@ -264,9 +269,9 @@ impl RoomsService {
 
         let service = self.clone();
         let ask = move || async move {
-            service
-                .encode_list(person, service.clock.now(), service.group.contact().stale_ms())
-                .await
+            let now = service.clock.now();
+            let stale_ms = service.group.contact().stale_ms();
+            service.encode_list(Listing { person, now, stale_ms }).await
         };
         let list = self.queries.stale_lists.ask(person, Handle::current(), ask).await?;
         Ok(Message::encoded(list, source))
@@ -294,7 +299,8 @@ impl RoomsService {
 
     /// The rooms that this node has for a person, with the leader's counts of listeners.
     async fn counted_list(&self, person: PersonId) -> Result<Bytes, ApiError> {
-        let list = self.encode_list(Some(person), self.clock.now(), None).await?;
+        let listing = Listing { person: Some(person), now: self.clock.now(), stale_ms: None };
+        let list = self.encode_list(listing).await?;
         let mut list =
             ListRoomsReply::decode(list).map_err(|error| ApiError::Internal(error.to_string()))?;
 
@@ -307,12 +313,8 @@ impl RoomsService {
         self.encode(move || list.encode_to_vec()).await
     }
 
-    async fn encode_list(
-        &self,
-        person: Option<PersonId>,
-        now: SharedTime,
-        stale_ms: Option<u64>,
-    ) -> Result<Bytes, ApiError> {
+    async fn encode_list(&self, listing: Listing) -> Result<Bytes, ApiError> {
+        let Listing { person, now, stale_ms } = listing;
         let state = self.group.read(Shard::clone);
         let presence = self.presence.clone();
         let expiry = self.expiry;

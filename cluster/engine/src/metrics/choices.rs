@@ -63,11 +63,24 @@ impl Default for Choices {
     }
 }
 
+/// When a chosen song is to play.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum When {
+    /// It replaces the current song.
+    Now,
+    Later,
+}
+
 impl Choices {
-    /// Begins a sending. `plays_now`: it asks to replace the current song.
-    pub fn begin(&self, request: &[u8], plays_now: bool) -> Choice<'_> {
+    /// Begins a sending.
+    pub fn begin(&self, request: &[u8], when: When) -> Choice<'_> {
         let first = self.lock().remove(request).map_or_else(Instant::now, |it| it.first);
-        Choice { choices: self, request: Some(request.to_vec()), first, plays_now }
+        Choice {
+            choices: self,
+            request: Some(request.to_vec()),
+            first,
+            plays_now: when == When::Now,
+        }
     }
 
     pub(super) fn write(&self, page: &mut Page) {
@@ -133,9 +146,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_choice_that_is_given_up_counts_with_all_its_sendings() {
         let choices = Choices::default();
-        drop(choices.begin(b"refused", true));
+        drop(choices.begin(b"refused", When::Now));
         for _ in 0..4 {
-            let _sendings = [choices.begin(b"slow", true), choices.begin(b"for later", false)];
+            let _sendings =
+                [choices.begin(b"slow", When::Now), choices.begin(b"for later", When::Later)];
             advance(Duration::from_secs(1)).await;
         }
         advance(KEPT).await;

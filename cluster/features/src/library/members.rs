@@ -20,6 +20,13 @@ const CACHED_LISTS_MAX: usize = 32;
 /// A shorter list is read each time, and evicts no other.
 const CACHED_SONGS_MIN: usize = 200;
 
+/// Whether songs are needed in their list's order, which takes longer.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Sequence {
+    Ordered,
+    Any,
+}
+
 /// Finds and caches the songs of lists. Except for [`Self::generation`], its methods may look at
 /// every item: call them off the threads that serve clients.
 #[derive(Default)]
@@ -58,13 +65,24 @@ impl Members {
 
     /// A room's list with all of its songs that can be played.
     pub fn whole(&self, state: &Shard, room: &RoomCode, list: &List) -> List {
-        let is_ordered = list.seed == 0;
-        let members = self.of(state, room, list, is_ordered);
+        let members = self.of(state, room, list);
         state.orders().playable_list(state.view(), list, &members)
     }
 
-    /// All songs of a room's list, in list order if `is_ordered`.
-    pub fn of(&self, state: &Shard, room: &RoomCode, list: &List, is_ordered: bool) -> Arc<[Slot]> {
+    /// All songs of a room's list, in list order unless it is shuffled.
+    pub fn of(&self, state: &Shard, room: &RoomCode, list: &List) -> Arc<[Slot]> {
+        let sequence = if list.seed == 0 { Sequence::Ordered } else { Sequence::Any };
+        self.in_sequence(state, room, list, sequence)
+    }
+
+    pub fn in_sequence(
+        &self,
+        state: &Shard,
+        room: &RoomCode,
+        list: &List,
+        sequence: Sequence,
+    ) -> Arc<[Slot]> {
+        let is_ordered = sequence == Sequence::Ordered;
         let viewer = state.orders().list_viewer(state.view(), room, list);
         if list.is_stopped {
             return state.orders().list_members(state.view(), &viewer, list, is_ordered).into();

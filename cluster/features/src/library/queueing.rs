@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_engine::metrics::choices::Choices;
+use jam_engine::metrics::choices::{Choices, When};
 use jam_engine::refuse;
 use jam_people::Requester;
 use jam_proto::command::Rejection;
@@ -111,7 +111,8 @@ impl Queueing {
         }
 
         let caller = self.changes.caller(requester, &request.user, &request.request)?;
-        let choice = self.choices.begin(&caller.request, request.when == "now");
+        let when = if request.when == "now" { When::Now } else { When::Later };
+        let choice = self.choices.begin(&caller.request, when);
         let code = RoomCode::parse(&request.room)?;
         let state = self.changes.current().await?;
         let viewer = viewer(&state, requester, &request.room)?;

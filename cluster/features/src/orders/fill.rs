@@ -18,7 +18,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::changes::{NO_CALLER, operation};
-use crate::library::members::playlist_revision;
+use crate::library::members::{Sequence, playlist_revision};
 use crate::library::queueing::{Queueing, is_temporary};
 
 /// This is also how often a running copy is compared with what the room needs by then.
@@ -257,7 +257,7 @@ impl Filling {
         let order =
             state.orders().order_at(state.view(), &self.room, self.queueing.changes.clock.now())?;
         let list = order.list()?;
-        let members = self.queueing.members.of(state, &self.room, list, list.seed == 0);
+        let members = self.queueing.members.of(state, &self.room, list);
         let whole = state.orders().whole_list(
             state.view(),
             list,
@@ -282,11 +282,9 @@ impl Filling {
         if let Some(list) = list.filter(|list| list.seed != 0)
             && members.generation(state.library()) == generation
         {
-            let is_ordered = true;
+            let sort = move || members.in_sequence(&state, &room, &list, Sequence::Ordered);
             // Only the effect on the cache matters, so nothing waits for the result.
-            tokio::spawn(async move {
-                changes.compute(move || members.of(&state, &room, &list, is_ordered)).await
-            });
+            tokio::spawn(async move { changes.compute(sort).await });
         }
     }
 

@@ -47,7 +47,7 @@ impl Recent {
     ) -> Option<&Rest> {
         let list = order.list()?;
         let code = room.code();
-        let members = members.of(state, code, list, list.seed == 0);
+        let members = members.of(state, code, list);
         let inputs = Inputs {
             room_revision: room.revision(),
             current: order.current.as_ref().map(|row| row.id),

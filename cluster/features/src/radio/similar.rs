@@ -14,6 +14,7 @@ use jam_recommend::{Model, Taste};
 
 use super::{Recommender, is_candidate, reasons};
 use crate::library::catalog::SmartLists;
+use crate::library::members::Sequence;
 
 /// A larger selection is represented by an even sample.
 const SEEDS_MAX: usize = 1_000;
@@ -46,14 +47,13 @@ pub(super) fn seeds(
     viewer: &Viewer,
     seed: Selection,
 ) -> Result<Vec<Arc<Item>>, ApiError> {
-    let is_ordered = false;
     let mut items: Vec<&Arc<Item>> = match seed {
         Selection::Song(id) => vec![state.view().item_for(viewer, id)?],
         Selection::Track(track) => {
             state.library().items_of(track).filter(|item| state.may_use(viewer, item)).collect()
         }
         _ => smart
-            .members(state, viewer, seed, is_ordered)
+            .members(state, viewer, seed, Sequence::Any)
             .into_iter()
             .map(|member| member.item)
             .collect(),

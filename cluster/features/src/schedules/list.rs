@@ -14,6 +14,13 @@ use jam_proto::wire::v1::{QueueRequest, WeeklyTime};
 use super::music::ScheduledMusic;
 use crate::library::queueing::{Start, parse_id};
 
+/// What differs between two starts of the same list.
+#[derive(Default)]
+struct Draw {
+    mix: Option<StoredMix>,
+    seed: String,
+}
+
 impl ScheduledMusic {
     /// The title of a time's list. Fails if `by` could not start it now.
     pub(super) async fn list_title(
@@ -22,9 +29,7 @@ impl ScheduledMusic {
         by: &Author,
         time: &WeeklyTime,
     ) -> Result<String, ApiError> {
-        let mix = None;
-        let seed = String::new();
-        let start = self.plan_list(code, by, time, mix, seed).await?;
+        let start = self.plan_list(code, by, time, Draw::default()).await?;
         let title = cut_tag(start.reply.title);
         Ok(if title.trim().is_empty() { time.list.clone() } else { title })
     }
@@ -40,7 +45,7 @@ impl ScheduledMusic {
         seed: String,
         op: impl Fn(Option<ChangeOrder>) -> Op + Send + Sync,
     ) -> Result<(), ApiError> {
-        let start = self.plan_list(code, by, time, mix, seed).await?;
+        let start = self.plan_list(code, by, time, Draw { mix, seed }).await?;
         let wait = self.queueing.waits.resume(&self.queueing.sources, None);
         let wrapped = move |kind: &Kind| match kind {
             Kind::ChangeOrder(list) => op(Some(list.clone())),
@@ -55,8 +60,7 @@ impl ScheduledMusic {
         code: &RoomCode,
         by: &Author,
         time: &WeeklyTime,
-        mix: Option<StoredMix>,
-        seed: String,
+        Draw { mix, seed }: Draw,
     ) -> Result<Start, ApiError> {
         let state = self.queueing.changes.group.read(Shard::clone);
         let viewer = state.view().personal_viewer(by.id(), Some(code));

@@ -17,15 +17,20 @@ use tokio::time::{Instant, timeout_at};
 use super::{Directory, LEADER_TIMEOUT};
 use crate::approvals::Table;
 
+/// A device that waits for approval.
+pub struct WaitingDevice {
+    pub name: String,
+    pub is_wall: bool,
+    /// The secret of a QR code, or empty.
+    pub offer: String,
+}
+
 impl Directory {
-    /// Polls on behalf of a device that waits for approval. `offer` is the secret of a QR code, or
-    /// empty. `None` means that the device is logged in.
+    /// Polls on behalf of a device that waits for approval. `None` means that it is logged in.
     pub async fn poll_approval(
         &self,
         token: RefreshToken,
-        name: String,
-        is_wall: bool,
-        offer: String,
+        WaitingDevice { name, is_wall, offer }: WaitingDevice,
         from: Option<IpAddr>,
     ) -> Result<Option<Approval>, ApiError> {
         self.limits.polls.take(from)?;

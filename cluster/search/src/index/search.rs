@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use super::{Entry, Found, Hit, Id, Index};
+use super::{Entry, Found, Hit, Id, Index, Match};
 use crate::close::{CloseScore, Closeness};
 use crate::posting::Field;
 use crate::query::Query;
@@ -110,8 +110,7 @@ impl<'a> Search<'a> {
         let leading_count = self.score_full(&leading);
 
         let rest = full.clone().without(&leading);
-        let is_close = false;
-        let rest_count = if self.may_take(is_close, cost::PARTIAL_TITLE + cost::LATE_IN_TITLE) {
+        let rest_count = if self.may_take(Match::Full, cost::PARTIAL_TITLE + cost::LATE_IN_TITLE) {
             self.score_full(&rest)
         } else {
             rest.number(|slot| self.options.rule(&entries[slot]).is_some()).count()
@@ -136,7 +135,11 @@ impl<'a> Search<'a> {
                 scores[number].offer(reading, at, word.order_cost);
             });
             for score in &mut scores {
-                score.end_word(word.is_optional);
+                if word.is_optional {
+                    score.end_optional_word();
+                } else {
+                    score.end_word();
+                }
             }
         }
 
@@ -145,8 +148,7 @@ impl<'a> Search<'a> {
             if score.is_coincidence() && self.options.closeness != Closeness::Full {
                 self.coincidences.insert(score.slot as usize);
             } else {
-                let is_close = false;
-                self.offer(score, is_close, score.total());
+                self.offer(score, Match::Full, score.total());
                 count += 1;
             }
         }
@@ -191,8 +193,7 @@ impl<'a> Search<'a> {
         for close in &scores {
             let is_coincidence = self.coincidences.contains(close.score.slot as usize);
             if let Some(cost) = close.total(self.options.closeness, is_coincidence) {
-                let is_close = true;
-                self.offer(&close.score, is_close, cost);
+                self.offer(&close.score, Match::Close, cost);
                 count += 1;
             }
         }
@@ -227,18 +228,15 @@ impl<'a> Search<'a> {
 
     /// Whether a hit of this cost could be among the best.
     #[inline]
-    fn may_take(&self, is_close: bool, cost: u16) -> bool {
+    fn may_take(&self, kind: Match, cost: u16) -> bool {
         self.best.len() < self.options.limit
-            || self
-                .best
-                .peek()
-                .is_some_and(|worst| (is_close, cost) <= (worst.is_close, worst.cost))
+            || self.best.peek().is_some_and(|worst| (kind, cost) <= (worst.kind, worst.cost))
     }
 
     /// Keeps a hit if it is among the best so far. At the limit, it replaces the worst one.
     #[inline]
-    fn offer(&mut self, score: &Score, is_close: bool, cost: u16) {
-        if !self.may_take(is_close, cost) {
+    fn offer(&mut self, score: &Score, kind: Match, cost: u16) {
+        if !self.may_take(kind, cost) {
             return;
         }
 
@@ -247,7 +245,7 @@ impl<'a> Search<'a> {
         let untyped = score.untyped_words();
         let title_bytes = entry.title_bytes;
         let preference = Reverse((self.options.preference)(id));
-        let hit = Hit { is_close, cost, preference, untyped, title_bytes, id };
+        let hit = Hit { kind, cost, preference, untyped, title_bytes, id };
 
         if self.best.len() < self.options.limit {
             self.best.push(hit);

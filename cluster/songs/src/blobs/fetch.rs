@@ -16,6 +16,7 @@ use tonic::Streaming;
 use tonic::metadata::MetadataValue;
 
 use super::backlog::Backlog;
+use super::gone::Gone;
 use super::mirror::Restored;
 use super::peers::{Chunks, FETCH_HEADER, STALL_TIMEOUT, signed};
 use super::throttle::Urgency;
@@ -166,8 +167,9 @@ impl Blobs {
             if want.damaged {
                 self.free_quarantined_space(id, want.bytes).await;
             }
-            let all_lack_it = false;
-            self.note_gone(&id, all_lack_it);
+            if let Some(want) = self.wanted().get_mut(&id) {
+                want.gone = Gone::No;
+            }
             return false;
         }
 

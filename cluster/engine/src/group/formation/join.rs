@@ -53,8 +53,7 @@ impl Local {
     /// that another folder has taken, and a folder that recorded such an id could never vote.
     pub(super) async fn request_admission(&self, cluster: Id, node: u64) -> Admission {
         let own = Identity { cluster: Some(cluster), node: Some(node), ..self.folder.identity() };
-        let holds_songs_at = None;
-        let request = request(&self.config, &own, holds_songs_at);
+        let request = request(&self.config, &own);
 
         let mut addresses: Vec<String> =
             self.others().map(|(_, address)| address.to_owned()).collect();
@@ -138,8 +137,14 @@ pub(super) async fn join(
             continue;
         };
 
-        let request = request(&config, &own, holds_songs().await);
-        let request = JoinRequest { keeps_voters_odd, ..request };
+        // The log index of a state for which this node holds all songs.
+        let holds_at = holds_songs().await;
+        let request = JoinRequest {
+            holds_songs: holds_at.is_some(),
+            holds_at: holds_at.unwrap_or(0),
+            keeps_voters_odd,
+            ..request(&config, &own)
+        };
         let mut pause = ROUND_EVERY;
         match ask(&links, &address, request).await {
             Ok(reply) => {
@@ -186,9 +191,8 @@ fn votes(status: &GroupStatus) -> bool {
     status.members.iter().any(|member| member.id == status.id && member.voter)
 }
 
-/// Builds a join request. `holds_songs_at` is the log index of a state for which this node holds
-/// all songs.
-fn request(config: &GroupConfig, own: &Identity, holds_songs_at: Option<u64>) -> JoinRequest {
+/// Builds a join request that claims no songs.
+fn request(config: &GroupConfig, own: &Identity) -> JoinRequest {
     JoinRequest {
         cluster: own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default(),
         // The Raft id 0 stands for none.
@@ -197,8 +201,8 @@ fn request(config: &GroupConfig, own: &Identity, holds_songs_at: Option<u64>) ->
         incarnation: own.incarnation.0.to_vec().into(),
         address: config.addresses.peers.clone(),
         client_address: config.addresses.clients.clone(),
-        holds_songs: holds_songs_at.is_some(),
-        holds_at: holds_songs_at.unwrap_or(0),
+        holds_songs: false,
+        holds_at: 0,
         level: config.levels.known.0,
         keeps_voters_odd: false,
     }

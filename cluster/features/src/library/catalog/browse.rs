@@ -23,6 +23,7 @@ use super::lists::{Query, SmartLists};
 use super::search::SearchContext;
 use super::{CatalogService, invalid, page};
 use crate::changes::{browsing_viewer, viewer};
+use crate::library::members::Sequence;
 use crate::library::{encodings, rows};
 
 const TOP_SONGS_MAX: usize = 10;
@@ -180,8 +181,7 @@ fn duplicates(
                 songs.push(Addition { id, is_duplicate: is_present(item.id) });
             }
             many => {
-                let is_ordered = true;
-                let members = smart.members(state, viewer, many, is_ordered);
+                let members = smart.members(state, viewer, many, Sequence::Ordered);
                 if members.is_empty() {
                     return Err(Rejection::item_unknown(&format!("songs in `{many}`")).into());
                 }

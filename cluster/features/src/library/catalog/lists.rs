@@ -38,6 +38,13 @@ const CACHED_LISTS_MAX: usize = 16;
 /// A list of fewer songs is sorted for each request, and evicts no other.
 const CACHED_SONGS_MIN: usize = 200;
 
+/// Which page of a list is wanted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Paging {
+    First,
+    Later,
+}
+
 /// Sorts and filters lists, and caches the results. Its methods may look at every item: call them
 /// off the threads that serve clients.
 #[derive(Default)]
@@ -111,7 +118,8 @@ impl Lists {
         page: Range<usize>,
     ) -> BrowsePage {
         let person = Author::new(viewer.person(), name);
-        let sorted = self.sorted(state, viewer, &person, query, page.start == 0);
+        let paging = if page.start == 0 { Paging::First } else { Paging::Later };
+        let sorted = self.sorted(state, viewer, &person, query, paging);
         let generation = self.generation(state.library());
         let playlist = match query.contents.within {
             Selection::Playlist(id) => state.playlists().playlist_seen_by(state.view(), viewer, id),
@@ -147,8 +155,7 @@ impl Lists {
     pub fn songs(&self, state: &Shard, viewer: &Viewer, list: &List) -> Option<Vec<Slot>> {
         // An invalid plan is refused when its list is queued.
         let query = Query::of_plan(&list.plan).ok()??;
-        let is_first_page = true;
-        let sorted = self.sorted(state, viewer, &list.by, &query, is_first_page);
+        let sorted = self.sorted(state, viewer, &list.by, &query, Paging::First);
         let slots =
             sorted.rows.iter().map(|listed| Slot::new(listed.key, ItemId(listed.id as u32)));
 
@@ -167,7 +174,7 @@ impl Lists {
         viewer: &Viewer,
         person: &Author,
         query: &Query,
-        is_first_page: bool,
+        paging: Paging,
     ) -> Arc<Sorted> {
         let generation = self.generation(state.library());
         if let Some(list) = smart::selected(state, viewer, query.contents.within) {
@@ -187,7 +194,7 @@ impl Lists {
         // The moment matters only within a smart playlist, so it is left out of the key.
         let timeless = Query { moment: Moment::default(), ..query.clone() };
         let key = (timeless, audience(is_playlist || query.is_personal()));
-        let recounts = is_first_page && query.is_personal();
+        let recounts = paging == Paging::First && query.is_personal();
         if let Some(sorted) = generation.sorted.find(&key)
             && !recounts
         {

@@ -75,9 +75,8 @@ async fn correct(
     Ok(())
 }
 
-/// Prepares a file's new entry for the log. An item stays in the album that it was grouped into,
-/// unless the file now implies another one.
-pub fn for_log(state: &Shard, id: Option<ItemId>, mut new: ItemDetails) -> ItemDetails {
+/// Prepares a file's new entry for the log.
+pub fn for_log(state: &Shard, mut new: ItemDetails) -> ItemDetails {
     // Older nodes would drop these fields, and their state would differ.
     if state.level() < FeatureLevel::RECORDINGS {
         new.lacks_artist_tag = false;
@@ -88,10 +87,16 @@ pub fn for_log(state: &Shard, id: Option<ItemId>, mut new: ItemDetails) -> ItemD
     if state.level() < FeatureLevel::HOUSEHOLD {
         return ItemDetails { grouping: None, composer: String::new(), replay_gain: None, ..new };
     }
+    new
+}
 
+/// Like [`for_log`], for a file that may have an item. The item stays in the album that it was
+/// grouped into, unless the file now implies another one.
+pub fn update_for_log(state: &Shard, id: Option<ItemId>, new: ItemDetails) -> ItemDetails {
+    let new = for_log(state, new);
     match id.and_then(|id| state.library().item(id)).map(|item| item.details()) {
         Some(ItemDetails { grouping, album_key, disc, encoding, .. })
-            if grouping == new.grouping =>
+            if state.level() >= FeatureLevel::HOUSEHOLD && grouping == new.grouping =>
         {
             ItemDetails { album_key, disc, encoding, ..new }
         }

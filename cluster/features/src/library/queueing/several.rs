@@ -50,7 +50,7 @@ pub(super) fn start(
         list.plan.started_unix = u32::try_from(now_unix).unwrap_or(u32::MAX);
     }
 
-    let all = members.of(state, &code, &list, seed == 0);
+    let all = members.of(state, &code, &list);
     let list_viewer = state.orders().list_viewer(state.view(), &code, &list);
     expect_offered(state, viewer, &list_viewer, request, &all)?;
     let first = first_key(state, viewer, request, &all)?;

@@ -48,8 +48,7 @@ impl Sources {
         let mut profile =
             ArtistProfile { genres: survey.genres, followers, ..ArtistProfile::default() };
         for sample in survey.samples {
-            let picture_size = None;
-            let files = self.artist_files(sample, picture_size).await.unwrap_or_else(|error| {
+            let files = self.artist_files(sample).await.unwrap_or_else(|error| {
                 tracing::debug!(%artist, %error, "leaving out a source of an artist's profile");
                 ArtistFiles::default()
             });
@@ -81,8 +80,9 @@ impl Sources {
 
         let message = "this artist has no picture that can be read";
         let mut failure = ApiError::from(Rejection::other(ErrorCode::ItemUnknown, message));
-        for sample in survey.samples {
-            match self.artist_files(sample, Some(size)).await.map(|files| files.picture) {
+        for mut sample in survey.samples {
+            sample.request.picture_size = Some(size);
+            match self.artist_files(sample).await.map(|files| files.picture) {
                 Ok(Some(picture)) => return Ok(picture),
                 Err(error) if error.code() != ErrorCode::ItemUnknown => failure = error,
                 _ => {}
@@ -91,12 +91,8 @@ impl Sources {
         Err(failure)
     }
 
-    async fn artist_files(
-        &self,
-        sample: Sample,
-        picture_size: Option<u32>,
-    ) -> Result<ArtistFiles, ApiError> {
-        let asked = ArtistFilesRequest { picture_size, ..sample.request };
+    async fn artist_files(&self, sample: Sample) -> Result<ArtistFiles, ApiError> {
+        let asked = sample.request;
         if sample.node == self.changes.group.place() {
             let read = Box::pin(self.artist_files_here(asked));
             return timeout(TIMEOUT, read).await.map_err(|_| not_responding())?;

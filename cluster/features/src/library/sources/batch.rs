@@ -57,7 +57,9 @@ impl Batch {
         let to_wire = |song: ScannedSong| IndexedFile {
             item: song.item.map_or(0, |id| id.0),
             details: Some(
-                self.changes.group.read(|state| albums::for_log(state, song.item, song.details)),
+                self.changes
+                    .group
+                    .read(|state| albums::update_for_log(state, song.item, song.details)),
             ),
         };
         let mut files: Vec<_> = songs.into_iter().map(to_wire).collect();

@@ -31,6 +31,7 @@ use super::query::{Contents, DAY_SECS, Moment};
 use super::visible::Visible;
 use super::{Audience, Generation, Lists, lock};
 use crate::library::details::hash;
+use crate::library::members::Sequence;
 use crate::library::rows;
 
 /// A playlist that is only listed is evaluated for new plays and tempos at most this often.
@@ -82,10 +83,10 @@ impl SmartLists {
         state: &'a Shard,
         viewer: &Viewer,
         selection: Selection,
-        is_ordered: bool,
+        sequence: Sequence,
     ) -> Vec<Member<'a>> {
         let Some(list) = selected(state, viewer, selection) else {
-            return state.members(viewer, selection, is_ordered);
+            return state.members(viewer, selection, sequence == Sequence::Ordered);
         };
 
         let list = self.filled(state, viewer, list);
@@ -120,8 +121,7 @@ impl Lists {
         list: &Arc<Playlist>,
         moment: Moment,
     ) -> Arc<Playlist> {
-        let listed_unix = None;
-        self.find_or_evaluate(state, viewer, list, moment, listed_unix)
+        self.find_or_evaluate(state, viewer, list, moment, None)
     }
 
     /// Returns the cached result if it is still valid, and evaluates the rules otherwise.

@@ -114,8 +114,7 @@ impl RegroupAlbums {
         let found = file.zip(state.track(&id).cloned());
         let read = move || found.map(|(file, track)| details::of_upload(file, &track, ""));
         let entry = self.changes.compute(read).await?;
-        let item_id = None;
-        Ok(entry.map(|new| for_log(state, item_id, new)))
+        Ok(entry.map(|new| for_log(state, new)))
     }
 }
 
