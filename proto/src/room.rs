@@ -128,8 +128,7 @@ impl Room {
     /// Creates an empty, paused room from a `Created` event. Returns `None` for any other event.
     pub fn begin(event: &Event) -> Option<Self> {
         let EventKind::Created { code, name } = &event.kind else { return None };
-        let playing = false;
-        let silence = Piece::new(event.effective_at, None, Flicks::ZERO, playing);
+        let silence = Piece::silence(event.effective_at);
 
         Some(Self {
             code: code.clone(),

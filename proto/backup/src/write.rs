@@ -41,8 +41,7 @@ impl Writer {
         if is_folder(path) {
             Self::in_folder(path, STATE_FILE)
         } else {
-            let folder = None;
-            Self::at(path.to_owned(), folder)
+            Self::at(path.to_owned(), None)
         }
     }
 

@@ -67,8 +67,7 @@ const PACKETS_PER_FAILURE: u64 = 20;
 /// Decodes a whole song and returns its properties, or the reason why it is refused. An hour of
 /// music takes a few seconds.
 pub fn inspect(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
-    let sampling = None;
-    inspect_sampled(source, limits, sampling)
+    inspect_sampled(source, limits, None)
 }
 
 /// Like [`inspect`]. With `sampling`, all packets are counted, but only those in its excerpts are

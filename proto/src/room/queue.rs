@@ -94,6 +94,11 @@ impl Queue {
         }
     }
 
+    /// Appends an entry, unless it is already in the queue.
+    pub(crate) fn push(&mut self, entry: Entry) {
+        self.insert_at(self.len(), entry);
+    }
+
     /// Inserts an entry just before `before`, or at the end if that is `None` or not in the queue.
     /// Returns the index, or `None` if the entry is already in the queue, in which case it stays
     /// where it is.

@@ -86,8 +86,7 @@ impl Room {
 
         let next_round = if self.repeat == Repeat::All { self.round } else { None };
         if let Some(id) = next_round {
-            let before = None;
-            self.upcoming.insert(Entry { id, ..entry.clone() }, before);
+            self.upcoming.push(Entry { id, ..entry.clone() });
             turnover.added.push(entry.usage());
         }
 

@@ -37,6 +37,11 @@ impl Piece {
         Self { from, entry, position, playing, fade: None, fade_out: Flicks::ZERO }
     }
 
+    /// Creates a paused piece without a song.
+    pub(crate) fn silence(from: SharedTime) -> Self {
+        Self::new(from, None, Flicks::ZERO, false)
+    }
+
     /// Returns when the song reaches its last frame, or `None` if no song is playing.
     pub fn end(&self) -> Option<SharedTime> {
         if !self.playing {
@@ -377,7 +382,7 @@ mod tests {
             pieces in prop::collection::vec(piece(), 0..900),
             later in prop::collection::vec(0..8000i64, 4),
         ) {
-            let silence = Piece::new(SharedTime(0), None, Flicks::ZERO, false);
+            let silence = Piece::silence(SharedTime(0));
             let mut timeline = Timeline::new(silence.clone());
             let mut all = vec![silence];
             let long = entry(5 * 48_000);

@@ -35,7 +35,7 @@ impl Shard {
             Admission::New(user) => user,
             Admission::Repeated(reply) => return Ok(Applied::only(Outcome::Command(reply))),
             Admission::Refused(rejection) => {
-                let reply = self.unchanged(&request.room, Some(rejection), times);
+                let reply = self.rejected(&request.room, rejection, times);
                 return Ok(Applied::only(Outcome::Command(reply)));
             }
         };
@@ -45,7 +45,7 @@ impl Shard {
         let allowed = self.may(sender, &user, code, command, times.audible);
         let alarms = self.features.schedules.alarms_ended_by(&self.core, &request);
         let (reply, events) = match (allowed, command) {
-            (Err(denial), _) => (self.unchanged(code, Some(denial.into()), times), Vec::new()),
+            (Err(denial), _) => (self.rejected(code, denial.into(), times), Vec::new()),
             (Ok(()), Command::Create { name }) => {
                 // A private room requires a login.
                 let is_private = logged.private && user.id().is_some();
@@ -113,11 +113,10 @@ impl Shard {
     ) -> (Reply, Vec<Event>) {
         let events = match result {
             Ok(events) => events,
-            Err(rejection) => return (self.unchanged(code, Some(rejection), times), Vec::new()),
+            Err(rejection) => return (self.rejected(code, rejection, times), Vec::new()),
         };
         let Some(last) = events.last() else {
-            let no_rejection = None;
-            return (self.unchanged(code, no_rejection, times), Vec::new());
+            return (self.unchanged(code, times), Vec::new());
         };
 
         let entry = match &last.kind {
@@ -133,14 +132,18 @@ impl Shard {
         (reply, events)
     }
 
-    /// Builds the reply to a command that was rejected or had nothing to change.
-    fn unchanged(&self, code: &RoomCode, rejection: Option<Rejection>, times: Times) -> Reply {
+    fn rejected(&self, code: &RoomCode, rejection: Rejection, times: Times) -> Reply {
+        Reply { rejection: Some(rejection), ..self.unchanged(code, times) }
+    }
+
+    /// Builds the reply to a command that had nothing to change.
+    fn unchanged(&self, code: &RoomCode, times: Times) -> Reply {
         let room = self.room(code);
         Reply {
             revision: room.map_or(Revision(0), |room| room.revision()),
             effective_at: room.map_or(times.audible, |room| times.effective_in(room)),
             entry: None,
-            rejection,
+            rejection: None,
         }
     }
 }

@@ -9,6 +9,7 @@ use crate::author::{Author, User};
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
 use crate::ids::RoomCode;
+use crate::shard::features::guest_access::Recheck;
 use crate::wire::log::v1 as log;
 
 /// Borrows the state of every feature, in the order of their fields in an export.
@@ -125,9 +126,10 @@ impl Shard {
         times: Times,
         applied: &mut Applied,
     ) {
+        let recheck = if has_source_changed { Recheck::All } else { Recheck::Joined };
         self.with_controllers(|controllers, rooms| {
             rooms.with_guest_access(|guest_access, cx| {
-                guest_access.settle_guest_access(cx, has_source_changed, times, applied);
+                guest_access.settle_guest_access(cx, recheck, times, applied);
             });
             rooms.with_orders(|orders, cx| orders.settle_orders(cx, applied, times));
             controllers.live.settle_live(rooms, applied, times);

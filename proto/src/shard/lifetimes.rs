@@ -12,6 +12,7 @@ use crate::limits::CLOSED_ROOMS_MAX;
 use crate::people::{Kind, People};
 use crate::room::{Room, Turnover};
 use crate::rules::Switch;
+use crate::shard::features::guest_access::Recheck;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
@@ -114,9 +115,7 @@ impl Shard {
         }
 
         self.room_editor().with_guest_access(|guest_access, cx| {
-            // Recheck every room, as after a change of the sources.
-            let has_source_changed = true;
-            guest_access.settle_guest_access(cx, has_source_changed, times, applied);
+            guest_access.settle_guest_access(cx, Recheck::All, times, applied);
         });
     }
 }

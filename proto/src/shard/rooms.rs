@@ -93,8 +93,7 @@ impl Rooms for RoomEditor<'_> {
         by: &Author,
         times: Times,
     ) -> Result<Vec<Event>, Rejection> {
-        let album_gain = None;
-        self.edit_at_gain(code, command, album_gain, by, times)
+        self.edit_at_gain(code, command, None, by, times)
     }
 
     fn mark_used(&mut self, code: &RoomCode, times: Times) {

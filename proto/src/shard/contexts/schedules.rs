@@ -10,7 +10,7 @@ use crate::command::{Command, Rejection};
 use crate::event::{Event, EventKind, Song};
 use crate::ids::{RoomCode, TrackId};
 use crate::shard::answers::{Proposal, Sender};
-use crate::shard::features::evenings::Evenings;
+use crate::shard::features::evenings::{Evenings, Requests};
 use crate::shard::features::guest_access::GuestAccess;
 use crate::shard::features::live::LiveRooms;
 use crate::shard::features::orders::RoomOrders;
@@ -167,13 +167,13 @@ impl schedules::Context for SchedulesContext<'_> {
     fn set_last_song(
         &mut self,
         change: &log::ChangeParty,
-        closes: bool,
+        requests: Requests,
         by: &Author,
         times: Times,
         applied: &mut Applied,
     ) -> Result<Effect, Rejection> {
         self.rooms.with_evenings(|evenings, cx| {
-            evenings.set_last_song(cx, change, closes, by, times, applied)
+            evenings.set_last_song(cx, change, requests, by, times, applied)
         })
     }
 

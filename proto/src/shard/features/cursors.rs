@@ -139,7 +139,9 @@ pub(in crate::shard) fn queue_item(
     let by = &sender.author;
     check_user_name(by).map_err(Malformed::from)?;
 
-    let room = expect_enqueue(cx.view(), cx.orders(), cx.evenings(), code, by, queue.next, times)?;
+    let place = if queue.next { Place::Next } else { Place::Last };
+    let room =
+        expect_enqueue(cx.view(), cx.orders(), cx.evenings(), place, Act { code, by, times })?;
     expect_may_queue(cx, queue, code, by)?;
 
     let is_fair = cx.has_lists() && room.settings().is_on(Switch::FairTurns);
@@ -238,16 +240,8 @@ pub(in crate::shard) fn refill(
     // Item 0 stands for a song that can't be played, and is passed over.
     let mut answer = Revised { revision: 0, value: None };
     if refill.item != 0 && !refill.ends {
-        let plays_next = false;
-        let room = expect_enqueue(
-            cx.view(),
-            cx.orders(),
-            cx.evenings(),
-            code,
-            &cursor.by,
-            plays_next,
-            times,
-        )?;
+        let act = Act { code, by: &cursor.by, times };
+        let room = expect_enqueue(cx.view(), cx.orders(), cx.evenings(), Place::Last, act)?;
         let at = times.effective_in(room);
         let position = refill_position(cx, &cursor, room, at);
         cursor.entries = cursor.queued(room, at).map(|(id, _)| id).collect();
@@ -349,17 +343,23 @@ pub(in crate::shard) fn end_background(
     events
 }
 
+/// Where in the queue a person asks to add a song.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Place {
+    Last,
+    Next,
+}
+
 /// Returns the room, if its rules let a person add a song.
 fn expect_enqueue<'a>(
     view: View<'a>,
     orders: &RoomOrders,
     evenings: &Evenings,
-    code: &RoomCode,
-    by: &Author,
-    next: bool,
-    times: Times,
+    place: Place,
+    act: Act<'_>,
 ) -> Result<&'a Room, Rejection> {
-    view.may_add(orders, next, Act { code, by, times })?;
+    let code = act.code;
+    view.may_add(orders, place == Place::Next, act)?;
     evenings.expect_requests_open(code)?;
     view.core.room(code).map(AsRef::as_ref).ok_or_else(|| Rejection::RoomUnknown(code.clone()))
 }

@@ -30,6 +30,13 @@ use crate::wire::log::v1 as log;
 /// A break of this length separates two evenings.
 const BREAK_SECS: i64 = 6 * 3600;
 
+/// Whether a room is to take requests.
+#[derive(Clone, Copy)]
+pub(in crate::shard) enum Requests {
+    Open,
+    Closed,
+}
+
 impl Feature for Evenings {
     fn stored_since(&self) -> FeatureLevel {
         FeatureLevel::DAILY
@@ -86,7 +93,8 @@ impl Evenings {
         let Some(log::change_party::Kind::LastSong(closes)) = party.kind else {
             return Err(Malformed::Missing("the change").into());
         };
-        self.set_last_song(cx, party, closes, by, times, applied)
+        let requests = if closes { Requests::Closed } else { Requests::Open };
+        self.set_last_song(cx, party, requests, by, times, applied)
     }
 
     /// Whether the last song was called in a room. That holds until a DJ cancels it.
@@ -122,7 +130,7 @@ impl Evenings {
         &mut self,
         cx: &mut dyn Context,
         change: &log::ChangeParty,
-        closes: bool,
+        requests: Requests,
         by: &Author,
         times: Times,
         applied: &mut Applied,
@@ -134,9 +142,9 @@ impl Evenings {
         let act = Act { code, by, times };
         let begins_evening = self.is_new_evening(code, now_unix);
         let repeat_before_last_song = self.last_song(code).map(|last| last.repeat);
-        let mut events = match (closes, repeat_before_last_song) {
-            (true, None) => self.close_requests(cx, now_unix, act)?,
-            (false, Some(repeat)) => {
+        let mut events = match (requests, repeat_before_last_song) {
+            (Requests::Closed, None) => self.close_requests(cx, now_unix, act)?,
+            (Requests::Open, Some(repeat)) => {
                 self.open_requests(cx, Repeat::from_wire(repeat)?, now_unix, act)
             }
             _ => return Ok(Effect::Unchanged),

@@ -24,6 +24,14 @@ use crate::shard::{Core, Times};
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
+/// The rooms whose automatic songs are checked again.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::shard) enum Recheck {
+    /// Those whose members have changed.
+    Joined,
+    All,
+}
+
 /// What the guests of each room may see. It is empty below [`FeatureLevel::HOUSEHOLD`].
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct GuestAccess(OrdMap<RoomCode, RoomGuests>);

@@ -113,8 +113,7 @@ impl Playlists {
             Some(Kind::Mirror(_)) => mirrors::owner(),
             _ => expect_named(sender)?,
         };
-        let room = None;
-        let viewer = cx.view(self).viewer(sender.author.id(), sender.operates, room);
+        let viewer = cx.view(self).viewer_of(sender);
         let edit =
             Edit { id: PlaylistId(change.playlist), user, viewer, now_unix: change.now_unix };
         let kind = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;

@@ -234,8 +234,7 @@ impl Plays {
             return Ok(Count(0));
         }
 
-        let room = None;
-        let viewer = cx.view().viewer(sender.author.id(), sender.operates, room);
+        let viewer = cx.view().viewer_of(sender);
         // A song that the sender may not use is ignored.
         let plays = report.plays.iter().filter_map(|claim| {
             let item = cx.view().item_for(&viewer, ItemId::parse(&claim.id)?).ok()?;

@@ -130,8 +130,7 @@ pub(in crate::shard) fn set_position(
     let item = match heard {
         Some(item) => item,
         None => {
-            let room = None;
-            let viewer = cx.view().viewer(person.id(), sender.operates, room);
+            let viewer = cx.view().viewer_of(sender);
             cx.view().item_for(&viewer, id)?
         }
     };

@@ -11,12 +11,18 @@ use crate::ids::{PersonId, RoomCode, TrackId};
 use crate::library::{Item, ItemId, ItemState, Member, Scope, Selection, Source, Viewer};
 use crate::people::Kind;
 use crate::shard::Core;
+use crate::shard::answers::Sender;
 use crate::shard::features::{Unreachable, View};
 
 impl<'a> View<'a> {
     /// Returns what a person may see. Somebody without a login does not count as an operator.
     pub fn personal_viewer(self, person: Option<PersonId>, room: Option<&RoomCode>) -> Viewer {
         self.viewer(person, false, room)
+    }
+
+    /// Returns what the sender of a change may see outside of any room.
+    pub(in crate::shard) fn viewer_of(self, sender: &Sender) -> Viewer {
+        self.viewer(sender.author.id(), sender.operates, None)
     }
 
     /// Returns what a caller may see. `person` is `None` without a login, and `operates` then says
@@ -31,7 +37,10 @@ impl<'a> View<'a> {
         operates: bool,
         room: Option<&RoomCode>,
     ) -> Viewer {
-        let limits = self.core.limits(person, operates, room);
+        let mut limits = self.core.limits(person, room);
+        // Outside of rooms, only an operator needs no region.
+        limits.needs_region = limits.needs_region || !self.core.is_operator(person, operates);
+
         let guest = person
             .and_then(|id| self.core.people.get(id))
             .filter(|person| person.kind == Kind::Guest);

@@ -42,11 +42,10 @@ impl View<'_> {
 
 impl Core {
     /// Returns the limits that apply to a person in a room. A guest has the region of the room, or
-    /// else that of its owner. Outside of rooms, an operator needs no region.
+    /// else that of its owner. A region is needed only in a room.
     pub(in crate::shard) fn limits(
         &self,
         person: Option<PersonId>,
-        operates: bool,
         room: Option<&RoomCode>,
     ) -> Limits {
         let guest =
@@ -61,7 +60,7 @@ impl Core {
         }
 
         limits.account = self.library.account_regions.of(person);
-        limits.needs_region = room.is_some() || !self.is_operator(person, operates);
+        limits.needs_region = room.is_some();
         limits
     }
 
@@ -84,7 +83,7 @@ impl Core {
         }
     }
 
-    fn is_operator(&self, person: Option<PersonId>, operates: bool) -> bool {
+    pub(super) fn is_operator(&self, person: Option<PersonId>, operates: bool) -> bool {
         match person {
             Some(id) => self.people.get(id).is_some_and(|person| person.kind == Kind::Operator),
             None => operates,
@@ -99,8 +98,7 @@ impl Core {
         by: &Author,
         room: &RoomCode,
     ) -> Result<(), Rejection> {
-        let operates = false;
-        let limits = self.limits(by.id(), operates, Some(room));
+        let limits = self.limits(by.id(), Some(room));
         self.restriction_on(track, &limits).map_or(Ok(()), Err)
     }
 

@@ -72,8 +72,7 @@ impl Catalog<'_> {
         remove: &log::RemoveItems,
         sender: &Sender,
     ) -> Result<Count, Rejection> {
-        let room = None;
-        let viewer = self.view().viewer(sender.author.id(), sender.operates, room).unlimited();
+        let viewer = self.view().viewer_of(sender).unlimited();
         for id in remove.items.iter().copied().map(ItemId) {
             let item = self.core.library.item(id).filter(|item| viewer.sees(item));
             let item = item.ok_or_else(|| Rejection::item_unknown(&id))?;

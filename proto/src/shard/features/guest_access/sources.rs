@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Context, GuestAccess};
+use super::{Context, GuestAccess, Recheck};
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -92,14 +92,14 @@ impl GuestAccess {
     pub(in crate::shard) fn settle_guest_access(
         &mut self,
         cx: &mut dyn Context,
-        has_source_changed: bool,
+        recheck: Recheck,
         times: Times,
         applied: &mut Applied,
     ) {
         let is_join = |event: &Event| matches!(event.kind, EventKind::MemberChanged { .. });
         let joined = applied.events.iter().filter(|(_, events)| events.iter().any(is_join));
         let mut codes: BTreeSet<RoomCode> = joined.map(|(code, _)| code.clone()).collect();
-        if has_source_changed {
+        if recheck == Recheck::All {
             codes.extend(self.0.keys().cloned());
         }
 

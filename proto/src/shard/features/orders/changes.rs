@@ -247,7 +247,9 @@ impl RoomOrders {
             Command::Remove { .. } => self.remove_row(cx, id, order, act),
             _ => {
                 let unpins = matches!(kind, Kind::Move(moved) if moved.unpin);
-                self.move_row(cx, id, before, unpins, order, act)
+                let placement =
+                    if unpins { log::Placement::InTurn } else { log::Placement::Pinned };
+                self.move_row(cx, id, before, placement, order, act)
             }
         }
     }

@@ -66,8 +66,7 @@ impl RoomOrders {
             (&Command::Move { entry, before }, _) => {
                 let moved = row(entry)?;
                 let before = before.map(row).transpose()?;
-                let unpins = false;
-                self.move_row(cx, moved, before, unpins, order, act)?
+                self.move_row(cx, moved, before, Placement::Pinned, order, act)?
             }
             (_, Some(EventKind::Jumped { entry })) => self.play_row(cx, row(entry)?, order, act)?,
             (Command::Back { .. }, _) => self.go_back(cx, order, act)?,
@@ -148,14 +147,14 @@ impl RoomOrders {
         Ok(self.store_edit(cx, order, kind, act))
     }
 
-    /// Moves a row ahead of `before`, or to the end. With `unpins`, a request then takes its turn
-    /// again.
+    /// Moves a row ahead of `before`, or to the end. With `Placement::InTurn`, a request then
+    /// takes its turn again.
     pub(super) fn move_row(
         &mut self,
         cx: &mut dyn Context,
         row: RowId,
         before: Option<RowId>,
-        unpins: bool,
+        placement: Placement,
         mut order: Order,
         act: Act<'_>,
     ) -> Changed {
@@ -175,7 +174,7 @@ impl RoomOrders {
         let kind = moved.map(|entry| EventKind::Moved { entry, before: before.and_then(entry_of) });
 
         order.move_row(row, before, act.by)?;
-        if unpins {
+        if placement == Placement::InTurn {
             order.unpin(row);
         }
         Ok(self.store_edit(cx, order, kind, act))

@@ -64,7 +64,7 @@ pub(in crate::shard) fn pick_song(
         // The radio replaces whatever else has filled the queue.
         events.extend(cx.end_background(code, by, times));
         events.extend(cx.end_list(Act { code, by, times }));
-        events.extend(withdraw_picks(cx, code, Some(entry), times));
+        events.extend(withdraw_picks_except(cx, code, Some(entry), times));
 
         let room = &cx.rooms[code];
         let current = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
@@ -184,8 +184,7 @@ fn settle_picks(cx: &mut dyn Context, code: &RoomCode, times: Times) -> Vec<Even
     };
     let at = times.effective_in(room);
     if !radio.is_active(room, at) {
-        let kept_pick = None;
-        return withdraw_picks(cx, code, kept_pick, times);
+        return withdraw_picks(cx, code, times);
     }
 
     // An order keeps its picks last by itself.
@@ -217,15 +216,18 @@ pub(in crate::shard) fn end_station(
     if cx.library.radio.station(code).is_none() {
         return Vec::new();
     }
-    let kept_pick = None;
-    let events = withdraw_picks(cx, code, kept_pick, times);
+    let events = withdraw_picks(cx, code, times);
     cx.radio_mut().stop_station(code);
     events
 }
 
-/// Removes a room's waiting picks. `kept` is a new pick that the radio does not know yet, and that
-/// stays.
-fn withdraw_picks(
+/// Removes a room's waiting picks.
+fn withdraw_picks(cx: &mut dyn Context, code: &RoomCode, times: Times) -> Vec<Event> {
+    withdraw_picks_except(cx, code, None, times)
+}
+
+/// `kept` is a new pick that the radio does not know yet, and that stays.
+fn withdraw_picks_except(
     cx: &mut dyn Context,
     code: &RoomCode,
     kept: Option<EntryId>,

@@ -8,6 +8,7 @@ use crate::command::Rejection;
 use crate::event::{Event, Song};
 use crate::ids::{RoomCode, TrackId};
 use crate::shard::answers::{Proposal, Sender};
+use crate::shard::features::evenings::Requests;
 use crate::shard::features::speakers::HouseCall;
 use crate::shard::features::stations::StationLists;
 use crate::shard::features::{Act, Rooms};
@@ -62,7 +63,7 @@ pub(in crate::shard) trait Context: Rooms {
     fn set_last_song(
         &mut self,
         change: &log::ChangeParty,
-        closes: bool,
+        requests: Requests,
         by: &Author,
         times: Times,
         applied: &mut Applied,

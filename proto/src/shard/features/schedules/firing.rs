@@ -17,6 +17,7 @@ use crate::ids::RoomCode;
 use crate::level::FeatureLevel;
 use crate::live::{Hold, Kind};
 use crate::shard::answers::{Proposal, Sender};
+use crate::shard::features::evenings::Requests;
 use crate::shard::features::orders::RoomOrders;
 use crate::shard::features::{Act, View};
 use crate::shard::{Applied, Core, Outcome, Times};
@@ -212,8 +213,7 @@ impl Schedules {
         match Action::of(time)? {
             Action::Pause => pause(cx, Act { by: &Author::schedule(), ..act }, applied)?,
             Action::LastSong => {
-                let closes_requests = true;
-                cx.set_last_song(&party, closes_requests, by, times, applied)?;
+                cx.set_last_song(&party, Requests::Closed, by, times, applied)?;
 
                 // Nobody may be there to stop the sender at closing time.
                 let pipe = cx.rooms[code].live().filter(|live| live.kind != Kind::Station);
@@ -229,7 +229,7 @@ impl Schedules {
                     problems.extend(dropped_announcements(cx, act));
                 }
                 // A start opens the requests that the last song has closed.
-                cx.set_last_song(&party, false, by, times, applied)?;
+                cx.set_last_song(&party, Requests::Open, by, times, applied)?;
                 problems.extend(self.start_music(cx, time, fire, act, applied)?);
             }
         }
