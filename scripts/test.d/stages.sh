@@ -101,7 +101,7 @@ stage_sim() {
     "$bin/jam-chaos" sim --live --seeds 0..3
     "$bin/jam-chaos" sim --schedules --seeds 0..23
     "$bin/jam-chaos" sim --fades --seeds 0..3
-    "$bin/jam-chaos" sim --links --seeds 0..3
+    "$bin/jam-chaos" sim --links --seeds 0..3,51,61,75,108
 }
 
 stage_seeds() {
