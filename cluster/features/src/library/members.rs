@@ -12,20 +12,13 @@ use jam_proto::playlists::{Playlist, User};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ListPlan;
 
-use super::catalog::{Lists, changes_lists};
+use super::catalog::{Lists, Sequence, changes_lists};
 use super::rows::playlist_of;
 
 /// A cached list takes 8 bytes for each song.
 const CACHED_LISTS_MAX: usize = 32;
 /// A shorter list is read each time, and evicts no other.
 const CACHED_SONGS_MIN: usize = 200;
-
-/// Whether songs are needed in their list's order, which takes longer.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Sequence {
-    Ordered,
-    Any,
-}
 
 /// Finds and caches the songs of lists. Except for [`Self::generation`], its methods may look at
 /// every item: call them off the threads that serve clients.

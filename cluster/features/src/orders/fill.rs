@@ -18,7 +18,8 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::changes::{NO_CALLER, operation};
-use crate::library::members::{Sequence, playlist_revision};
+use crate::library::catalog::Sequence;
+use crate::library::members::playlist_revision;
 use crate::library::queueing::{Queueing, is_temporary};
 
 /// This is also how often a running copy is compared with what the room needs by then.

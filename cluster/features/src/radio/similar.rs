@@ -13,8 +13,7 @@ use jam_proto::shard::Shard;
 use jam_recommend::{Model, Taste};
 
 use super::{Recommender, is_candidate, reasons};
-use crate::library::catalog::SmartLists;
-use crate::library::members::Sequence;
+use crate::library::catalog::{Sequence, SmartLists};
 
 /// A larger selection is represented by an even sample.
 const SEEDS_MAX: usize = 1_000;

@@ -19,11 +19,10 @@ use jam_search::fold;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
-use super::lists::{Query, SmartLists};
+use super::lists::{Query, Sequence, SmartLists};
 use super::search::SearchContext;
 use super::{CatalogService, invalid, page};
 use crate::changes::{browsing_viewer, viewer};
-use crate::library::members::Sequence;
 use crate::library::{encodings, rows};
 
 const TOP_SONGS_MAX: usize = 10;

@@ -26,7 +26,7 @@ use jam_proto::wire::v1::{BrowseEntry, BrowsePage, Row};
 use self::personal::Personal;
 pub use self::query::Query;
 use self::query::{Contents, Filter, Moment, Order};
-pub use self::smart::{SmartLists, check_rules};
+pub use self::smart::{Sequence, SmartLists, check_rules};
 use self::sort::{Listed, Sorted, Sorter};
 use self::table::Table;
 use self::visible::Visible;

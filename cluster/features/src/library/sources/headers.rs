@@ -19,8 +19,7 @@ use jam_world::Cursor;
 use prost::Message;
 
 use super::folder::{Folder, Unindexed};
-use super::prepare::phrased;
-use super::root::{Root, unreadable};
+use super::root::{Root, phrased, unreadable, unreadable_file};
 use super::walk::{Changed, Images, Siblings, name};
 use super::{Sources, stamp};
 use crate::library::details::{self, LIMITS, paths};
@@ -137,10 +136,6 @@ pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries,
     });
     songs.retain(|song| !is_too_long(song));
     if songs.is_empty() { Err(refused(left_out)) } else { Ok(Entries { songs, left_out }) }
-}
-
-pub(super) fn unreadable_file(error: &io::Error) -> Phrased {
-    phrase!(unreadable_file, "it can't be read: {error}").because(Phrased::other(error))
 }
 
 /// Whether the bytes of a file show that it is Jam's. It opens none that is named like a song.

@@ -10,12 +10,12 @@ use jam_media::{Cover, Details, Refusal, SECTORS_PER_SEC};
 use jam_proto::ids::TrackId;
 use jam_proto::phrase::Phrased;
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
-use jam_songs::blobs::{Blobs, SongError};
+use jam_songs::blobs::Blobs;
 use jam_songs::progress::{Progress, Stage};
 use jam_world::{Cursor, File, Open};
 
 use super::headers::IMAGE_LIMITS;
-use super::root::{Root, unreadable};
+use super::root::{Root, phrased, unreadable};
 use super::stamp;
 use crate::library::details::LIMITS;
 
@@ -73,11 +73,6 @@ impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Self {
         Self::Temporary(format!("the song's file can't be copied: {error}"))
     }
-}
-
-/// Gives the English for a refusal its phrase.
-pub(super) fn phrased(english: String, refusal: Refusal) -> Phrased {
-    Phrased::or_other(english, SongError::from(refusal).phrase())
 }
 
 impl From<Refusal> for Failure {

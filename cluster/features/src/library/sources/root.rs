@@ -14,6 +14,7 @@ use jam_files::names;
 use jam_media::Refusal;
 use jam_proto::phrase;
 use jam_proto::phrase::Phrased;
+use jam_songs::blobs::SongError;
 use jam_world::{Cursor, File, FileKind, Stat, World, system};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -195,6 +196,15 @@ impl Root {
 
 pub(super) fn unreadable(error: io::Error) -> Refusal {
     Refusal::Unreadable(error.to_string())
+}
+
+pub(super) fn unreadable_file(error: &io::Error) -> Phrased {
+    phrase!(unreadable_file, "it can't be read: {error}").because(Phrased::other(error))
+}
+
+/// Gives the English for a refusal its phrase.
+pub(super) fn phrased(english: String, refusal: Refusal) -> Phrased {
+    Phrased::or_other(english, SongError::from(refusal).phrase())
 }
 
 pub(super) fn not_responding() -> ApiError {

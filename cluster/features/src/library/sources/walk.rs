@@ -25,10 +25,9 @@ pub(super) use self::layout::Layout;
 use self::layout::subtree;
 use self::pictures::{File, Pictures};
 use super::folder::Unindexed;
-use super::headers::unreadable_file;
 use super::notifications::Notifications;
 use super::obstacle::Obstacle;
-use super::root::Root;
+use super::root::{Root, unreadable_file};
 use super::stamp;
 
 /// This also ends a cycle of mounts, or of links that a file server resolves.

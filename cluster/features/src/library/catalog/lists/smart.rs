@@ -31,13 +31,19 @@ use super::query::{Contents, DAY_SECS, Moment};
 use super::visible::Visible;
 use super::{Audience, Generation, Lists, lock};
 use crate::library::details::hash;
-use crate::library::members::Sequence;
 use crate::library::rows;
 
 /// A playlist that is only listed is evaluated for new plays and tempos at most this often.
 const LISTING_LAG_SECS: i64 = 600;
 const ALL_SONGS: Contents =
     Contents { kind: None, within: Selection::Library, is_main: None, is_ordered: false };
+
+/// Whether songs are needed in their list's order, which takes longer.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Sequence {
+    Ordered,
+    Any,
+}
 
 /// Fills smart playlists with the songs that match their rules now. Its methods may look at every
 /// item: call them off the threads that serve clients. Cheap to clone.
