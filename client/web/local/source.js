@@ -2,7 +2,7 @@
 
 import { failureOf, UNANSWERED } from '../net/failure.js';
 import { downloadOf, urlOf } from '../offline/store.js';
-import { playsOpus } from '../sound/opus.js';
+import { playsOpus } from '../sound/media-formats.js';
 import { nodes } from '../state/app.js';
 import { loadEpisode } from '../state/current.js';
 import { sound } from '../state/sound.js';

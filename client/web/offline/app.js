@@ -3,7 +3,7 @@
 import { keep, recall } from '../kept.js';
 import { local } from '../local/deck.js';
 import { BASE } from '../net/base.js';
-import { playsOpus } from '../sound/opus.js';
+import { playsOpus } from '../sound/media-formats.js';
 import { currentPath, go } from '../state/address.js';
 import { events, nodes, offline, rpc } from '../state/app.js';
 import { h } from '../ui/dom.js';

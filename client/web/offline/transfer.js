@@ -1,7 +1,7 @@
 // Fetches one song into the store, from where an earlier attempt stopped.
 
 import { failureOf, needsToken, UNANSWERED } from '../net/failure.js';
-import { playsOpus } from '../sound/opus.js';
+import { playsOpus } from '../sound/media-formats.js';
 import { nodes } from '../state/app.js';
 import { t } from '../ui/language.js';
 import { append, removeFiles, stored, urlOf } from './store.js';

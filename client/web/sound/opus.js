@@ -23,9 +23,6 @@ const HAS_WEB_CODECS = typeof AudioDecoder === 'function';
 /** The browser takes as long to pass a packet around as to decode it. So it gets them joined, once it has shown that it can. */
 let takesJoined = false;
 
-/** Whether a media element plays Opus in Ogg. */
-export const playsOpus = () => new Audio().canPlayType('audio/ogg; codecs=opus') !== '';
-
 /** Whether this browser decodes a known packet rightly. Some say that they can, and stay silent. */
 export async function decodesOpus() {
   if (!HAS_WEB_CODECS) {
