@@ -22,6 +22,7 @@ const { values } = parseArgs({
     'song-secs': { type: 'string', default: '240' },
     pages: { type: 'string', default: '10' },
     secs: { type: 'string', default: '6' },
+    'no-skips': { type: 'boolean', default: false },
   },
 });
 const FORMATS = ['.mp3', '.m4a', '.ogg', '.flac'];
@@ -77,14 +78,25 @@ class Party {
     console.log(HEADER);
     await phase('Guests join', () => this.#join(browser));
     await phase('All listen', listen);
+    if (values['no-skips']) await phase('A seek', () => this.#seekBeforeEnd(5 * values.secs).then(listen));
 
     this.#isScanning = true;
     const browsing = Promise.all([this.#searchDuringScan(), this.#requestDuringScan()]);
-    const scanning = phase('The scan, with searches, requests and skips', () => this.#scan());
+    const name = `The scan, with searches, requests and ${values['no-skips'] ? 'the end of a song' : 'skips'}`;
+    const scanning = phase(name, () => this.#scan());
     await Promise.race([scanning, browsing]);
     await scanning;
     await phase('The last of these end', () => browsing);
 
+    if (!values['no-skips']) await this.#changeSongs(phase);
+
+    const longestGapsMs = await phase(`Control: a pause of ${PAUSE_MS} ms`, () => this.#pause());
+    assert.ok(Math.min(...longestGapsMs) > PAUSE_MS / 2, 'a recording has missed the pause');
+    console.log(`\n${this.#waits.map((wait) => `- ${wait}`).join('\n')}`);
+  }
+
+  /** @param {(name: string, action: () => Promise<unknown>) => Promise<unknown>} phase */
+  async #changeSongs(phase) {
     await phase('A request in each format, and a skip to it', async () => {
       for (const format of FORMATS) await this.#requestAndSkip(this.#take(({ ext }) => ext === format));
     });
@@ -92,10 +104,6 @@ class Party {
     await phase('An unplayed song in each format, played at once', async () => {
       for (const format of FORMATS) await this.#playNow(this.#take(({ ext }) => ext === format));
     });
-
-    const longestGapsMs = await phase(`Control: a pause of ${PAUSE_MS} ms`, () => this.#pause());
-    assert.ok(Math.min(...longestGapsMs) > PAUSE_MS / 2, 'a recording has missed the pause');
-    console.log(`\n${this.#waits.map((wait) => `- ${wait}`).join('\n')}`);
   }
 
   /** @param {{newPage: Function}} browser */
@@ -128,7 +136,9 @@ class Party {
       await setTimeout(500);
       const titles = await this.#guests[0].newestTitles();
       const song = this.#take(({ title }) => titles.includes(title));
-      if (song) await this.#requestAndSkip(song);
+      if (!song) continue;
+      if (values['no-skips']) await this.#guests[0].request(song.title).then(listen);
+      else await this.#requestAndSkip(song);
     }
   }
 
@@ -162,9 +172,18 @@ class Party {
     await this.#hear(title);
   }
 
-  async #playToEnd() {
+  /**
+   * @param {number} secs
+   * @returns {Promise<string>} The song's title.
+   */
+  async #seekBeforeEnd(secs) {
     const { title, frames, sample_rate: rate } = await this.#host.jam('status');
-    await this.#host.jam('seek', `${Math.floor(frames / rate - values.secs)}`);
+    await this.#host.jam('seek', `${Math.floor(frames / rate - secs)}`);
+    return title;
+  }
+
+  async #playToEnd() {
+    const title = await this.#seekBeforeEnd(values.secs);
     await listen();
     await until('the next song', async () => (await this.#host.jam('status')).title !== title);
     await listen();
