@@ -17,9 +17,9 @@ const TURN_MS = { visible: 50, hidden: 300 };
 /** While its stamps may have stepped, the page takes each new one. */
 const DOUBT_TURN_MS = 10;
 const PLAN_MS = 1_000;
-/** So much is scheduled ahead. In the background a browser may hold timers back. */
-const AHEAD_SECS = { visible: 0.75, hidden: 4 };
-/** The rates of the clocks are not known at first. So a hidden page looks further ahead by only so much of the time that it has run. */
+/** So much is scheduled ahead. A busy phone may take a second to decode, and in the background a browser may hold timers back. */
+const AHEAD_SECS = { first: 0.75, visible: 2, hidden: 4 };
+/** The rates of the clocks are not known at first. So a page looks further ahead by only so much of the time that it has run. */
 const AHEAD_GROWTH = 0.2;
 /** A change counts for the need for so long. */
 const NEED_KEPT_MS = 3_000;
@@ -322,7 +322,7 @@ export class Player {
       return false;
     }
     const { spans, source } = this.clicks ?? { spans: this.#spans, source: this.#source };
-    const aheadSecs = Math.min(AHEAD_SECS[document.visibilityState], AHEAD_SECS.visible + AHEAD_GROWTH * output.context.currentTime);
+    const aheadSecs = Math.min(AHEAD_SECS[document.visibilityState], AHEAD_SECS.first + AHEAD_GROWTH * output.context.currentTime);
     this.gate.apply(output, line);
     const hasMore = scheduler.turn(spans, source, line, aheadSecs);
     const earliest = output.earliest();
