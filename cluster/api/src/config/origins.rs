@@ -5,6 +5,7 @@
 //! `Origin` from a request that writes, and it can't choose `Host`. So all three are checked. The
 //! cluster's own page may call the web endpoints of every node.
 
+pub(crate) mod former;
 pub(super) mod machine;
 
 use std::collections::BTreeSet;

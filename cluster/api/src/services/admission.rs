@@ -230,6 +230,16 @@ impl Admission {
         self.web_origins.of(&members.unwrap_or_default())
     }
 
+    /// A request's origin, if a removed member may have served the page. Such a page must go on
+    /// playing. It gets no cookies, and so has no right but that of its own login.
+    fn former_origin(&self, request: &Request) -> Option<String> {
+        if !self.requires_login || !self.web_origins.named.is_empty() {
+            return None;
+        }
+        let origin = request.headers().get(header::ORIGIN)?.to_str().ok()?;
+        origins::former::is_beside_members(origin, &self.origins()).then(|| origin.to_owned())
+    }
+
     fn peer_token(&self, headers: &HeaderMap) -> PeerToken {
         let Some(given) = headers.get(PEER_TOKEN_KEY) else { return PeerToken::Missing };
         let given = blake3::hash(given.as_bytes());
@@ -306,7 +316,14 @@ async fn check_origin<F: Future<Output = Response>>(
     admission.mark_if_proxied(&mut request);
     download::present_token(&mut request);
 
-    let origin_check = origins::check(&request, &admission.host_names, || admission.origins());
+    let mut origin_check = origins::check(&request, &admission.host_names, || admission.origins());
+    if origin_check.is_err()
+        && let Some(origin) = admission.former_origin(&request)
+    {
+        request.headers_mut().remove(header::COOKIE);
+        origin_check = origins::check(&request, &admission.host_names, || vec![origin]);
+    }
+
     let allowed_origin = match origin_check {
         Ok(()) => request.headers().get(header::ORIGIN).cloned(),
         Err(_) => None,
