@@ -114,7 +114,7 @@ impl FeatureLevel {
     /// A track has its place on its album, so that files outside the library have neighbours.
     pub const ALBUM_PLACES: Self = Self(23);
     /// The highest level that this build knows.
-    pub const CURRENT: Self = Self(23);
+    pub const CURRENT: Self = Self(24);
 }
 
 impl fmt::Display for FeatureLevel {
