@@ -183,7 +183,8 @@ class LocalDeck {
 
   pause() {
     this.isPlaying = false;
-    audio.pause();
+    // After a call, WebKit does not resume an element that a script has paused as well.
+    if (!audio.paused) audio.pause();
     this.#advance();
     this.#hearing?.save();
     changed();

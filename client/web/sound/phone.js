@@ -28,6 +28,9 @@ export function onInterruption(handler) {
   for (const event of ['pause', 'play']) element.addEventListener(event, () => isWanted && handler(element.paused));
 }
 
+/** What the element does. It is `interrupted` if the system has paused it, or has refused to start it. */
+export const elementState = () => (!element.paused ? 'playing' : isWanted && usesElement ? 'interrupted' : 'released');
+
 /** Where an output's sound has to go. Call it inside the tap. @param {AudioContext} context @returns {AudioNode} */
 export function route(context) {
   if (!usesElement) return context.destination;

@@ -1,7 +1,7 @@
 // Shows the current song in the tab's title and on the lock screen, and handles the lock screen's and headset's
 // buttons.
 
-import { holdLockScreen } from '../sound/phone.js';
+import { contextTakesCommands, elementState, holdLockScreen, onInterruption } from '../sound/phone.js';
 import { shownTitle } from '../texts.js';
 import { t } from '../ui/language.js';
 import { attempt } from '../ui/overlays.js';
@@ -18,6 +18,11 @@ import { visit } from './visit.js';
 
 export const JUMP_SECS = { back: 15, forward: 30 };
 const COVER_SIZE = 512;
+
+/** The timer of a `pause` action whose cause is not known yet. */
+let pendingPause = 0;
+/** Whether the next `play` action may be the end of an interruption. */
+let isInterrupted = false;
 
 /**
  * Unlike `control`, this waits for the socket, which a sleeping phone has lost.
@@ -60,12 +65,50 @@ function resume() {
 }
 
 /**
+ * WebKit also sends `pause` when a call, an alarm or another app interrupts the page. It then pauses the element in the
+ * same task, while a button leaves that to the page.
+ */
+function onPauseAction() {
+  if (!contextTakesCommands) {
+    pauseForMe();
+    return;
+  }
+
+  clearTimeout(pendingPause);
+  pendingPause = setTimeout(() => {
+    pendingPause = 0;
+    if (decks.local || elementState() === 'playing') pauseForMe();
+    else if (elementState() === 'interrupted') isInterrupted = true;
+    changed();
+  });
+}
+
+/** WebKit may send `play` when an interruption ends. That must not undo what somebody else has done meanwhile. */
+function onPlayAction() {
+  const mayEndInterruption = isInterrupted || pendingPause !== 0;
+  clearTimeout(pendingPause);
+  pendingPause = 0;
+  isInterrupted = false;
+
+  const isRemote = !decks.local && player.state === 'remote';
+  const affectsOthers = !decks.local && (isRemote || visit.isJam || controlled().length > 0);
+  if (!mayEndInterruption) resume();
+  else if (isRemote && elementState() === 'interrupted') holdLockScreen();
+  else if (!affectsOthers) resume();
+  else if (sound.isInterrupted) sound.setMute(null);
+}
+
+/**
  * Taking the lock screen stops the phone's other audio. So a page without an output takes it only to control its user's
  * speakers.
  */
 function controlsHouse() {
   const hasShared = sound.speaker?.house.some((speaker) => speaker.room === visit.code);
   return player.state === 'remote' && !!remoteAction() && (controlled().length > 0 || !!hasShared);
+}
+
+function forgetInterruption() {
+  if (elementState() === 'playing') isInterrupted = false;
 }
 
 export function startLockScreen() {
@@ -76,6 +119,12 @@ export function startLockScreen() {
   // The element may start only inside a tap.
   addEventListener('click', () => {
     if (holdsLockScreen && player.state === 'remote') holdLockScreen();
+  });
+
+  onInterruption((hasBegun) => {
+    // The system's `play` action comes before this timer.
+    if (!hasBegun) setTimeout(forgetInterruption);
+    changed();
   });
 
   events.addEventListener('tick', () => {
@@ -100,7 +149,10 @@ export function startLockScreen() {
     }
 
     const session = navigator.mediaSession;
-    if (session) updateSession(session, { song, isLive: !!live, isHere, isAudible, isShared, positionMs, rate });
+    if (!session) return;
+    const ownsButtons = !!decks.local || ((isHere || holdsLockScreen) && elementState() !== 'interrupted');
+    session.playbackState = isAudible && ownsButtons ? 'playing' : 'paused';
+    updateSession(session, { song, isLive: !!live, isHere, isAudible, isShared, positionMs, rate });
   });
   changed();
 }
@@ -143,7 +195,6 @@ function sessionUpdater() {
     const artwork = cover ? [{ src: cover }] : [];
     const text = { title: song ? shownTitle(song) : t('Nothing is playing'), artist: song?.artist, album, artwork };
     if (isNewText(text)) session.metadata = new MediaMetadata(text);
-    session.playbackState = isAudible ? 'playing' : 'paused';
 
     // The system advances the position by itself, so it gets an update only after a jump.
     const anchorSecs = Math.round((positionMs - (isAudible ? performance.now() * rate : 0)) / 1000);
@@ -171,8 +222,8 @@ function actions() {
   const jumps = seeks && isEpisode();
   const jump = (/** @type {number} */ secs) => deck().seek(deck().positionMs + 1000 * secs);
   return {
-    play: resume,
-    pause: pauseForMe,
+    play: onPlayAction,
+    pause: onPauseAction,
     nexttrack: deck().may('skip') && (() => deck().skip()),
     previoustrack: deck().may('back') && !deck().forbids?.('go_back') && (() => deck().back()),
     seekto: seeks && (({ seekTime = 0 }) => deck().seek(1000 * seekTime)),

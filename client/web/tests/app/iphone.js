@@ -1,4 +1,5 @@
 // Makes Chromium treat sound as an iPhone does, following WebKit 2.50's PlatformMediaSessionManager.cpp and AudioContext.cpp.
+// An interruption can also follow Safari 27, which calls the page's handlers (WebKit's pull request 56677).
 
 /** Runs before the page, and exposes what the user and the system can do as `ios`. */
 export function iphone() {
@@ -19,6 +20,19 @@ export function iphone() {
     sessions = [...without(session).filter(plays), session, ...without(session).filter((other) => !plays(other))];
   };
 
+  /** The elements that the system will resume, and whether it will send `play`. Null outside an interruption. */
+  let interruption = null;
+  let hasPlayed = false;
+  let playbackState = 'none';
+  Object.defineProperty(navigator.mediaSession, 'playbackState', {
+    get: () => playbackState,
+    set(state) {
+      playbackState = state;
+      hasPlayed ||= state === 'playing';
+      if (interruption && state !== 'playing' && !interruption.ignoresState) interruption.sendsPlay = false;
+    },
+  });
+
   const media = HTMLMediaElement.prototype;
   const { play, pause } = media;
   media.play = function () {
@@ -26,6 +40,7 @@ export function iphone() {
     return play.call(this);
   };
   media.pause = function () {
+    interruption?.elements.delete(this);
     pause.call(this);
     stop(this);
   };
@@ -69,6 +84,33 @@ export function iphone() {
         else session.pause();
       }
     },
+    /**
+     * A call begins. `action` says whether the page's handler is called `before` or `after` the elements are paused, or
+     * `never`. With `ignoresState`, `play` follows even if the page has set `playbackState` to `paused` meanwhile.
+     */
+    interrupt({ action, ignoresState = false }) {
+      const sendsPause = action !== 'never' && hasPlayed;
+      const sendsPlay = sendsPause && playbackState === 'playing';
+      const playing = sessions.filter(plays);
+      const elements = new Set(playing.filter((session) => !(session instanceof Context)));
+      interruption = { elements, sendsPlay, ignoresState };
+
+      if (sendsPause && action === 'before') handlers.pause({ action: 'pause' });
+      for (const session of playing) {
+        if (session instanceof Context) Context.prototype.suspend.call(session);
+        else pause.call(session);
+      }
+      if (sendsPause && action === 'after') handlers.pause({ action: 'pause' });
+    },
+    /** After a call the system resumes the page. After another app's music it does not. */
+    endInterruption({ mayResume }) {
+      const { elements, sendsPlay } = interruption;
+      interruption = null;
+      if (!mayResume) return;
+      for (const element of elements) element.play();
+      if (sendsPlay) handlers.play({ action: 'play' });
+    },
+    isElementPlaying: () => sessions.some((session) => !(session instanceof Context) && plays(session)),
     /** The system stops only the context. */
     suspendContext: () => Context.prototype.suspend.call(ios.context),
     /** The playing element still reports that it plays, but stands still until it has been loaded this many times. */

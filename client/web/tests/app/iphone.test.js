@@ -101,5 +101,15 @@ test('a media element has no volume slider, and one that stays frozen plays agai
   await tab.point('#toggle', 'Play');
   await press('play');
   await tab.point('#toggle', 'Pause');
+});
+
+test('a media element plays on after a call', async () => {
+  for (const action of ['never', 'before', 'after']) {
+    await tab.waitFor('the playback state', () => navigator.mediaSession.playbackState === 'playing');
+    await tab.run((action) => ios.interrupt({ action }), action);
+    await tab.point('#toggle', 'Play');
+    await tab.run(() => ios.endInterruption({ mayResume: true }));
+    await tab.point('#toggle', 'Pause');
+  }
   assert.deepEqual(tab.problems, []);
 });
