@@ -99,7 +99,7 @@
 
 /** @typedef {{person: Person, role: string, may: string[]}} You */
 /** @typedef {{user: string, device: string, state: string, bound_ns: number | null, must_upgrade?: boolean, cannot_fade?: boolean}} Listener */
-/** @typedef {{total: number, people?: number, listeners: Listener[]}} Here */
+/** @typedef {{total: number, people?: number, away?: number, away_names?: string[], listeners: Listener[]}} Here */
 /** @typedef {import('./wire.js').Command} Command */
 
 /**

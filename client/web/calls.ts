@@ -166,7 +166,7 @@ export type Exported = {
 export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } & {
   '/web/accept': Call<{ invite: string }>;
   '/web/account': AccountCall;
-  '/web/address': Call<Empty, { public_url: string | null; origins: string[]; node_urls?: string[] }>;
+  '/web/address': Call<Empty, { public_url: string | null; origins: string[]; node_urls?: string[]; client?: string | null }>;
   '/web/create': Call<{ name: string; session: string; user?: string }, { room: string }>;
   '/web/export': Call<
     { playlist: string; prefix?: string; folders?: Record<string, string>; base: string; user: string },

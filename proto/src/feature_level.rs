@@ -113,6 +113,8 @@ impl FeatureLevel {
     pub const FADED_SLEEP: Self = Self(23);
     /// A track has its place on its album, so that files outside the library have neighbours.
     pub const ALBUM_PLACES: Self = Self(23);
+    /// A speaker says what it plays outside any room, and can be asked to pause that.
+    pub const LOCAL_PLAYBACK: Self = Self(24);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(24);
 }

@@ -117,6 +117,32 @@ async fn guests_from_one_address_fill_a_room_and_evict_only_an_idle_guest() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_guest_whose_page_has_closed_is_away_for_half_an_hour() {
+    let site = Site::start(3, &[]).await;
+    let token = guest(&site, "Sam").await;
+    let node = follower(&site).await;
+    let mut host = Socket::open(&site, node, "/web/room", &site.operator).await;
+    let mut time = Socket::open(&site, node, "/web/time", &token).await;
+    time.send(json!({"type": "report", "device": "phone", "state": "remote", "bound_ns": null}))
+        .await;
+
+    let mut here = host.until("here").await;
+    while here["people"] != 1 {
+        here = host.until("here").await;
+    }
+    assert_eq!(here["away"], 0);
+
+    drop(time);
+    let left_at = Instant::now();
+    let here = host.until("here").await;
+    assert_eq!(here["people"], 0);
+    assert_eq!(here["away_names"], json!(["Sam"]));
+
+    assert_eq!(host.until("here").await["away"], 0);
+    assert_eq!(left_at.elapsed().as_secs() / 60, 30);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_page_on_a_follower_keeps_its_room_playing_for_five_minutes() {
     let site = Site::start(3, &[]).await;
     let token = guest(&site, "Sam").await;

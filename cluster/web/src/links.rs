@@ -10,6 +10,7 @@ use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
+use jam_engine::net::prefix::RemoteAddress;
 use jam_proto::author::Author;
 use jam_proto::ids::{InviteId, RoomCode};
 use jam_proto::people::Purpose;
@@ -104,7 +105,9 @@ pub fn is_wall(shard: &Shard, member: &Author, room: &RoomCode) -> bool {
 
 /// The page may have been opened on loopback, or at a node that has stopped since. So `origins` are
 /// those of this node. `node_urls` are those of all nodes, to which the page can fail over.
-pub async fn address(State(web): State<Arc<Web>>) -> Response {
+/// `client` is the caller's own address, from which a page can tell that it runs on this machine.
+pub async fn address(State(web): State<Arc<Web>>, extensions: Extensions) -> Response {
+    let client = RemoteAddress::of(&extensions).map(|address| address.ip().to_canonical());
     let mut members = web.rooms.group.status().members;
     members.retain(|member| member.place == web.rooms.group.place());
     let public_url = &web.accounts.directory.settings.public_url;
@@ -112,5 +115,6 @@ pub async fn address(State(web): State<Arc<Web>>) -> Response {
         "public_url": public_url,
         "origins": web.settings.origins.of(&members),
         "node_urls": web.node_urls(),
+        "client": client.map(|address| address.to_string()),
     }))
 }

@@ -9,7 +9,7 @@ use jam_engine::net::peers::classify;
 use jam_engine::time::presence::{Measured, NAMES_MAX, StreamId};
 use jam_proto::ids::{Origin, PersonId, RoomCode};
 use jam_proto::wire::peer::v1::forward_client::ForwardClient;
-use jam_proto::wire::peer::v1::{PageReport, PagesReply, PagesRequest};
+use jam_proto::wire::peer::v1::{PageReport, PagesReply, PagesRequest, RoomListeners};
 use tokio::time::{Instant, timeout_at};
 
 use super::MESSAGE_BYTES_MAX;
@@ -60,9 +60,24 @@ impl RoomsService {
         for (index, room) in request.rooms.iter().enumerate() {
             let known_version = request.versions.get(index).copied().unwrap_or(0);
             let code = RoomCode::parse(room)?;
-            rooms.push(self.presence.room_listeners(&code, names, term, known_version));
+            let mut listeners = self.presence.room_listeners(&code, names, term, known_version);
+            if !request.counts_only {
+                self.add_away(&code, &mut listeners);
+            }
+            rooms.push(listeners);
         }
         Ok(PagesReply { rooms, start_over })
+    }
+
+    /// Adds the members whose phones are in their pockets.
+    fn add_away(&self, code: &RoomCode, listeners: &mut RoomListeners) {
+        let shared_now = self.clock.now();
+        self.group.read(|state| {
+            let away = self.presence.away(state, code, shared_now, Instant::now());
+            listeners.away = away.len() as u32;
+            listeners.away_names =
+                away.iter().take(NAMES_MAX).map(|member| member.name().to_owned()).collect();
+        });
     }
 
     /// Records the web pages and the guests of a request in this node's presence.

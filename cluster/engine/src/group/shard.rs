@@ -2,7 +2,7 @@
 //! it.
 
 mod edge_lease;
-mod electorate;
+pub(crate) mod electorate;
 mod holders;
 mod idle_backoff;
 mod inspect;

@@ -4,6 +4,7 @@
 //! None of it is in the Raft log. A new leader knows no listeners until the reports arrive, so it
 //! counts a room as idle only from the start of its leadership.
 
+mod away;
 mod edges;
 mod guests;
 mod metrics;
@@ -26,6 +27,7 @@ use tokio::time::Instant;
 pub use self::edges::EdgeListeners;
 pub use self::outbox::Outbox;
 use self::room::{DirectListener, RoomPresence, SAMPLE_SITES, person_key};
+use crate::group::shard::electorate::RECENT;
 use crate::time::heard::NO_DEVICE;
 
 /// A listener that has not reported for this long is dropped.
@@ -88,6 +90,8 @@ struct Inner {
     known_from: Option<Instant>,
     faults: metrics::PlaybackFaults,
     guests: guests::Guests,
+    /// When a device of each person last left each room, for as long as that is [`RECENT`].
+    left: BTreeMap<(RoomCode, PersonId), Instant>,
     /// Set while rooms wait for their listeners after an outage.
     returns: Option<returns::Returns>,
 }
@@ -155,6 +159,7 @@ impl Presence {
     pub fn drop_silent(&self, now: Instant) {
         let mut inner = self.lock();
         inner.guests.sweep(now);
+        inner.left.retain(|_, at| now < *at + RECENT);
         inner.drop_silent_edges(now);
         let silent: Vec<StreamId> = inner
             .streams
@@ -234,6 +239,7 @@ impl Presence {
             people: in_room.people.len() as u32,
             listeners: named.into_iter().map(|(_, listener)| listener.clone()).collect(),
             version,
+            ..RoomListeners::default()
         }
     }
 
@@ -356,6 +362,11 @@ impl Inner {
 
     fn remove(&mut self, stream: StreamId, now: Instant) {
         let Some((room, _)) = self.streams.remove(&stream) else { return };
+        let listener = self.rooms.get(&room).and_then(|in_room| in_room.listeners.get(&stream));
+        if let Some(person) = listener.and_then(|direct| direct.measured.person) {
+            self.left.insert((room.clone(), person), now);
+        }
+
         self.change(&room, now, |in_room| in_room.set_listener(stream, None));
     }
 

@@ -10,6 +10,8 @@ pub struct Here<'a> {
     total: u32,
     people: u32,
     listeners: Vec<Listener<'a>>,
+    away: u32,
+    away_names: &'a [String],
 }
 
 #[derive(Serialize)]
@@ -35,7 +37,13 @@ impl<'a> Here<'a> {
             must_upgrade: jam_proto::live::must_upgrade(listener),
             cannot_fade: jam_proto::crossfade::must_upgrade(listener),
         });
-        Self { total: room.total, people: room.people, listeners: listeners.collect() }
+        Self {
+            total: room.total,
+            people: room.people,
+            listeners: listeners.collect(),
+            away: room.away,
+            away_names: &room.away_names,
+        }
     }
 }
 

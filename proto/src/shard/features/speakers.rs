@@ -316,6 +316,9 @@ fn checked_volume(volume: u32) -> Result<u32, Malformed> {
 /// The level that a change needs.
 pub(in crate::shard) fn level(change: &log::SpeakersChange) -> FeatureLevel {
     let by_kind = match &change.kind {
+        Some(Kind::Adjust(adjust)) if adjust.local_title.is_some() || adjust.stop_local => {
+            FeatureLevel::LOCAL_PLAYBACK
+        }
         Some(Kind::Share(_) | Kind::SetSleep(_) | Kind::EndSleep(_)) => FeatureLevel::HOUSE,
         Some(Kind::Attach(attach)) if attach.is_house => FeatureLevel::HOUSE,
         Some(Kind::Send(send)) if House::is_id(&send.speaker) => FeatureLevel::HOUSE,

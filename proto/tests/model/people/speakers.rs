@@ -11,7 +11,7 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::speakers_change::Kind;
 use jam_proto::wire::log::v1::{DropSpeaker, RaiseLevel, SpeakersChange};
-use jam_proto::wire::v1::{AttachSpeakerRequest, TakeSoundRequest};
+use jam_proto::wire::v1::{AdjustSpeakerRequest, AttachSpeakerRequest, TakeSoundRequest};
 
 use super::plays::caller;
 use super::steps::{Cluster, ENQUEUE, id};
@@ -109,6 +109,30 @@ fn neither_a_late_repeat_nor_a_waking_laptop_takes_the_sound_back() {
         cluster.sounding_after([dropped(1, 0), take(2, 2, false), attach(1, true, known)]),
         "2"
     );
+}
+
+#[test]
+fn a_request_to_stop_local_playback_lasts_until_the_speaker_reports_again() {
+    let mut cluster = Cluster::at_home();
+    cluster.apply(Op::RaiseLevel(RaiseLevel { level: FeatureLevel::LOCAL_PLAYBACK.0 }));
+    let adjust = AdjustSpeakerRequest { speaker: speaker(1), ..Default::default() };
+    let plays = |title: &str| {
+        Kind::Adjust(AdjustSpeakerRequest { local_title: Some(title.into()), ..adjust.clone() })
+    };
+    let stop = Kind::Adjust(AdjustSpeakerRequest { stop_local: true, ..adjust.clone() });
+
+    assert!(cluster.change_speakers(BOB, plays("two\nlines")).is_err());
+    for (change, title, is_asked) in [
+        (stop.clone(), "", false),
+        (plays("Comets"), "Comets", false),
+        (stop, "Comets", true),
+        (plays(""), "", false),
+    ] {
+        cluster.sounding_after([change]);
+        let listed = cluster.shard.speaker_list(PersonId([BOB; 16])).speakers.remove(0);
+        assert_eq!(listed.local_title, title);
+        assert_eq!(listed.is_asked_to_stop_local, is_asked);
+    }
 }
 
 #[test]

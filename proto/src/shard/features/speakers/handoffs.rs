@@ -2,8 +2,10 @@
 
 use super::checked_volume;
 use crate::command::Rejection;
+use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::ids::PersonId;
+use crate::ids::{PersonId, check_text};
+use crate::limits::TAG_BYTES_MAX;
 use crate::shard::Core;
 use crate::speakers::{SPEAKERS_MAX, Speakers};
 use crate::wire::log::v1::AccountSpeakers;
@@ -133,6 +135,29 @@ pub(super) fn adjust(
     if change.stop {
         speaker.stop(now_ms);
         speaker.clear_request();
+    }
+
+    // A house speaker plays only rooms, and other accounts may adjust it.
+    if speaker.house.is_empty() {
+        adjust_local_playback(speaker, change)?;
+    }
+    Ok(())
+}
+
+/// Records what a speaker plays outside any room, or that it is asked to pause that.
+fn adjust_local_playback(
+    speaker: &mut wire::Speaker,
+    change: &wire::AdjustSpeakerRequest,
+) -> Result<(), Malformed> {
+    if let Some(title) = &change.local_title {
+        if !title.is_empty() {
+            check_text("a title", TAG_BYTES_MAX, title)?;
+        }
+        speaker.local_title.clone_from(title);
+        speaker.is_asked_to_stop_local = false;
+    }
+    if change.stop_local && !speaker.local_title.is_empty() {
+        speaker.is_asked_to_stop_local = true;
     }
     Ok(())
 }
