@@ -47,6 +47,7 @@ mod declared_calls;
 mod edges;
 mod erasure;
 mod failover;
+mod folders;
 mod following;
 mod founder;
 mod guest_copies;

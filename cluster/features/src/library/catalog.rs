@@ -7,6 +7,7 @@
 mod artists;
 mod browse;
 pub mod extras;
+mod folders;
 mod groups;
 mod lists;
 mod search;

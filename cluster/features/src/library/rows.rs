@@ -56,13 +56,18 @@ pub fn song(state: &Shard, item: &Item) -> Row {
 
 /// Where a song's file is within its source. Empty for an upload, and for a guest.
 pub fn path(state: &Shard, viewer: &Viewer, item: &Item) -> String {
-    let person = viewer.person().and_then(|id| state.people().get(id));
-    if person.is_some_and(|person| person.kind == Kind::Guest) {
+    if !sees_paths(state, viewer) {
         return String::new();
     }
 
     let file = item.details().file;
     file.map(|file| String::from_utf8_lossy(&file.path).into_owned()).unwrap_or_default()
+}
+
+/// Whether the viewer may know the names of files and folders. A guest may not.
+pub(super) fn sees_paths(state: &Shard, viewer: &Viewer) -> bool {
+    let person = viewer.person().and_then(|id| state.people().get(id));
+    person.is_none_or(|person| person.kind != Kind::Guest)
 }
 
 /// Whether a song's path leads to no file, or to a whole disc.

@@ -1,5 +1,5 @@
-//! The `Browse` service: sorted and filtered lists, top songs, the files of a song, and duplicates
-//! in a playlist.
+//! The `Browse` service: sorted and filtered lists, top songs, folders, the files of a song, and
+//! duplicates in a playlist.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -12,13 +12,14 @@ use jam_proto::playlists::{BATCH_MAX, LIKES, User};
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::browse_server::Browse;
 use jam_proto::wire::v1::{
-    BrowseItemRequest, BrowsePage, BrowseRequest, DuplicatesReply, DuplicatesRequest, Listing, Row,
-    SongFile, SongFiles,
+    BrowseItemRequest, BrowsePage, BrowseRequest, DuplicatesReply, DuplicatesRequest, FolderPage,
+    FolderRequest, Listing, Row, SongFile, SongFiles,
 };
 use jam_search::fold;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
+use super::folders::Tree;
 use super::lists::{Query, Sequence, SmartLists};
 use super::search::SearchContext;
 use super::{CatalogService, invalid, page};
@@ -92,6 +93,21 @@ impl Browse for CatalogService {
         let items = encodings::all(&state, id).filter_map(|id| state.item_for(&viewer, id).ok());
         let files = items.map(|item| song_file(&state, &viewer, item)).collect();
         Ok(Response::new(SongFiles { files }))
+    }
+
+    async fn folder(&self, request: Request<FolderRequest>) -> Reply<FolderPage> {
+        let requester = Requester::of(request.extensions());
+        let request = request.into_inner();
+        let viewer = browsing_viewer(&self.changes.read().await, &requester, "")?;
+
+        let found = self.with_lists(move |lists, state| {
+            if rows::sees_paths(state, &viewer) {
+                lists.folders(state, &viewer).page(state, &request)
+            } else {
+                Tree::default().page(state, &request)
+            }
+        });
+        Ok(Response::new(found.await?.map_err(ApiError::from)?))
     }
 
     async fn duplicates(&self, request: Request<DuplicatesRequest>) -> Reply<DuplicatesReply> {

@@ -30,6 +30,7 @@ pub use self::smart::{Sequence, SmartLists, check_rules};
 use self::sort::{Listed, Sorted, Sorter};
 use self::table::Table;
 use self::visible::Visible;
+use super::folders::Tree;
 use super::groups::{GroupRows, have_lists_changed};
 use crate::library::rows;
 
@@ -68,6 +69,7 @@ struct Generation {
     visible: Cache<(Contents, Audience), Visible>,
     sorted: Cache<(Query, Audience), Sorted>,
     groups: GroupRows,
+    folders: Cache<Scope, Tree>,
     smart: Mutex<smart::Results>,
 }
 
@@ -106,6 +108,16 @@ impl Lists {
     /// The row of an album, an artist or a genre. `None` if the viewer sees none of its songs.
     pub fn group(&self, state: &Shard, viewer: &Viewer, group: Group) -> Option<Row> {
         self.generation(state.library()).groups.row(state, viewer, group)
+    }
+
+    /// The folders of the songs that a viewer sees.
+    pub(super) fn folders(&self, state: &Shard, viewer: &Viewer) -> Arc<Tree> {
+        let generation = self.generation(state.library());
+        generation.folders.find(viewer.scope()).unwrap_or_else(|| {
+            let tree = Arc::new(Tree::new(state, viewer));
+            generation.folders.put(viewer.scope().clone(), tree.clone());
+            tree
+        })
     }
 
     /// One page of a list. `name` identifies a viewer who has no login.
