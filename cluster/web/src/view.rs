@@ -124,6 +124,28 @@ impl From<&LastAction> for ActionView {
     }
 }
 
+/// A room counts the start of a list or a radio as a skip of the song that it cuts off. A page gets
+/// it as `started`.
+fn last_action(shard: &Shard, room: &Room, at: SharedTime) -> Option<ActionView> {
+    let action = room.last_action()?;
+    let code = room.code();
+    let starts_list = || {
+        let orders = shard.orders();
+        let order = orders.stored_order(code).and_then(|_| orders.order_at(shard.view(), code, at));
+        order.is_some_and(|order| order.is_at_chosen_song())
+    };
+    let starts_radio = || {
+        let station = shard.library().radio().room(code).and_then(|radio| radio.station.as_ref());
+        station.zip(room.at(at).entry).is_some_and(|(station, entry)| station.id == entry.id)
+    };
+
+    let mut view = ActionView::from(action);
+    if action.what == room::Action::Skipped && (starts_list() || starts_radio()) {
+        view.what = "started";
+    }
+    Some(view)
+}
+
 #[derive(Serialize)]
 pub(super) struct EntryView {
     entry: u64,
@@ -187,7 +209,7 @@ impl RoomView {
             members: members
                 .map(|(person, role)| Member { person: person.into(), role: role.as_str() })
                 .collect(),
-            last_action: room.last_action().map(ActionView::from),
+            last_action: last_action(shard, room, at),
             stopped: room.stopped().map(ActionView::from),
             requests_closed: shard.evenings().are_requests_closed(room.code()),
             recap_unix: shard.evenings().recap_unix(room.code()),
@@ -200,7 +222,7 @@ impl RoomView {
     /// effect `at`.
     pub(super) fn with_vote_skip(mut self, at: Option<SharedTime>) -> Self {
         if let Some(action) = &mut self.last_action
-            && action.what == room::Action::Skipped.as_str()
+            && matches!(action.what, "skipped" | "started")
             && Some(action.at_ns) == at.map(SharedTime::as_nanos)
         {
             action.what = "voted";
