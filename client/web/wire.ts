@@ -29,6 +29,7 @@ export type Methods = {
   'Bridges/List': { request: Input<ListBridgesRequest>; reply: BridgeList };
   'Browse/Duplicates': { request: Input<DuplicatesRequest>; reply: DuplicatesReply };
   'Browse/Files': { request: Input<BrowseItemRequest>; reply: SongFiles };
+  'Browse/Folder': { request: Input<FolderRequest>; reply: FolderPage };
   'Browse/Page': { request: Input<BrowseRequest>; reply: BrowsePage };
   'Browse/TopSongs': { request: Input<BrowseItemRequest>; reply: Listing };
   'Catalog/Get': { request: Input<GetRequest>; reply: Listing };
@@ -190,6 +191,8 @@ export type Episode = { song: Row; key: string; book: boolean; published_unix: n
 export type EpisodeList = { shows: PodcastShow[]; episodes: Episode[]; total: number; };
 export type ExportPlaysRequest = { offset: number; user: string; };
 export type FindPeopleRequest = { words: string; list: string; person: string; target: string; offset: number; limit: number; };
+export type FolderPage = { folder: Row | null; parents: Link[]; rows: Row[]; total: number; };
+export type FolderRequest = { id: string; recursive: boolean; seed: number; offset: number; limit: number; };
 export type GetRequest = { ids: string[]; room: string; };
 export type HeardSpan = { entry: number; track: string; from_ms: number; until_ms: number; };
 export type HiddenSongs = { rows: Row[]; total: number; };
@@ -279,7 +282,7 @@ export type Preparation = { title: string; percent: number; };
 export type PrivacyRequest = { history: boolean | null; listening_now: boolean | null; user: string; };
 export type PrivacySettings = { history: boolean; listening_now: boolean; };
 export type ProfileRequest = { person: string; };
-export type QueueReply = { entry: number; revision: number; song: Row | null; following: number; unavailable: number; frames: number; sample_rate: number; replaced: string; left_out: number; row: string; title: string; title_kind: string; replaced_kind: string; preparing: Preparation; };
+export type QueueReply = { entry: number; revision: number; song: Row | null; following: number; unavailable: number; frames: number; sample_rate: number; replaced: string; left_out: number; row: string; title: string; title_kind: string; replaced_kind: string; can_undo: boolean; preparing: Preparation; };
 export type QueueRequest = { room: string; id: string; when: string; shuffle: boolean; first: string; request: string; user: string; ids: string[]; title: string; order: string; order_seed: number; first_entry: number; arrangement: Arrangement; report_progress: boolean; };
 export type RateReply = { };
 export type RateRequest = { id: string; rating: number; request: string; user: string; };

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use jam_proto::wire::v1::StartLiveRequest;
 use jam_proto::wire::v1::live_client::LiveClient;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::time::sleep;
 
+use crate::calls::json_of;
 use crate::cluster::{Cluster, wait};
 use crate::jam::{Jam, text};
 use crate::music::Music;
@@ -105,6 +106,43 @@ async fn a_radio_plays_on_from_its_seed_until_it_is_replaced_or_stopped() {
     let list = host.row(&format!("playlist create Own {}", party.id("Polka7-0").await)).await;
     host.text(&format!("radio {} --now", text(&list, "id"))).await;
     assert_eq!(count_of(&party.queue_of(6).await, "Polka"), 6);
+}
+
+#[tokio::test(start_paused = true)]
+async fn undoing_a_radio_returns_to_the_list_that_it_replaced() {
+    for now in [false, true] {
+        let party = Party::start(1, LONG_SECS).await;
+        let Party { host, room, cluster, .. } = &party;
+        let call = async |method: &str, user: &str, mut request: Value| {
+            request["room"] = json!(room);
+            request["user"] = json!(user);
+            let target = format!("POST /web/api/{method}");
+            json_of(&cluster.http(1, &target, "", &request.to_string()).await)
+        };
+        let mut ids = Vec::new();
+        for title in ["Polka0-0", "Polka1-0", "Polka2-0"] {
+            ids.push(party.id(title).await);
+        }
+        call("Library/Queue", "host", json!({"ids": ids, "when": "now"})).await;
+        let before = party.queue_of(3).await;
+
+        let seed = party.id("Jazz0-0").await;
+        let started = call("Radio/Start", "host", json!({"id": seed, "now": now})).await;
+        assert_eq!(started["can_undo"], true, "{started}");
+        assert!(count_of(&party.queue_of(6).await, "Jazz") >= 5);
+
+        let undo = json!({"action": "undo_list", "undoes": started["revision"]});
+        call("Order/Edit", "ann", undo.clone()).await;
+        assert!(!host.row("status").await["radio"].is_null(), "it is not Ann's radio");
+
+        let undone = call("Order/Edit", "host", undo).await;
+        assert!(host.row("status").await["radio"].is_null(), "{undone}");
+        wait("the list", async || {
+            let queue = host.rows("queue").await;
+            (column(&queue, "title") == column(&before, "title")).then_some(())
+        })
+        .await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -85,9 +85,26 @@ impl Order {
         }
     }
 
-    /// Restores what [`Self::before_start`] has kept. If a song of the new list is playing, it
-    /// ends, and gives way to the song that was cut off, if there is one. Any other song keeps
-    /// playing.
+    /// Whether the current song is from the list or the radio that has taken the place of
+    /// `replaced`.
+    pub(crate) fn plays_successor_of(&self, replaced: &Self) -> bool {
+        let previous = replaced.current.as_ref().map(|row| row.id);
+        self.current.iter().any(|row| match self.list {
+            Some(_) => row.id.is_list_song(),
+            None => row.placement == Placement::Pick && Some(row.id) != previous,
+        })
+    }
+
+    /// Whether the current song is where somebody has started the list or jumped to, so that no
+    /// song has ended since.
+    #[doc(hidden)]
+    pub fn is_at_chosen_song(&self) -> bool {
+        self.history.is_empty() && self.current.iter().any(|row| row.id.is_list_song())
+    }
+
+    /// Restores what [`Self::before_start`] has kept. If a song of the new list or radio is
+    /// playing, it ends, and gives way to the song that was cut off, if there is one. Any other
+    /// song keeps playing.
     pub(crate) fn undo_start(&mut self, replaced: &Self) {
         // Find the song that was current before the start. If it was from the old list, `end_list`
         // gave it the next request id.
@@ -98,10 +115,14 @@ impl Order {
         let previous_has_ended =
             self.history.iter().chain(&self.earlier).any(|row| Some(row.id) == previous_id);
 
-        // End the new list, together with its current song.
-        let ends_song = self.current.take_if(|row| row.id.is_list_song()).is_some();
+        // End the new list or radio, together with its current song.
+        let ends_song = self.plays_successor_of(replaced);
         if ends_song {
+            self.current = None;
             self.switch = None;
+        }
+        if self.list.is_none() {
+            self.picks.clear();
         }
         self.end_list();
 

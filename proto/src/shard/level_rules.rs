@@ -34,4 +34,9 @@ impl Core {
     pub(super) fn has_controls(&self) -> bool {
         self.level >= FeatureLevel::CONTROLS
     }
+
+    /// Whether a radio keeps what it replaces, so that its start can be undone.
+    pub(super) fn has_radio_undo(&self) -> bool {
+        self.level >= FeatureLevel::RADIO_UNDO
+    }
 }

@@ -119,8 +119,10 @@ impl Recommender {
 
         let entry: EntryId = answer.decode();
         let reply = changes.group.read(|state| describe(state, &viewer, &code, entry, item));
+        let can_undo = changes.group.read(|state| state.orders().can_undo_start(&code));
         let replaced = replaced.unwrap_or_default();
         Ok(QueueReply {
+            can_undo,
             entry: entry.0,
             revision: answer.revision,
             replaced: replaced.text,

@@ -142,8 +142,8 @@ impl radio::Context for RoomEditor<'_> {
         cursors::end_background(self, code, by, times)
     }
 
-    fn end_list(&mut self, act: Act<'_>) -> Vec<Event> {
-        self.with_orders(|orders, cx| orders.end_list(cx, act))
+    fn yield_to_radio(&mut self, start: radio::RadioStart, act: Act<'_>) -> Vec<Event> {
+        self.with_orders(|orders, cx| orders.yield_to_radio(cx, start, act))
     }
 
     fn drop_picks(&mut self, code: &RoomCode, kept: Option<EntryId>, times: Times) -> Vec<Event> {

@@ -1,11 +1,14 @@
-//! Returns to what a room played before its list: by *Previous*, or by undoing the list's start.
+//! Returns to what a room played before its list: by *Previous*, or by undoing the start of a list
+//! or a radio.
 
 use super::entries::Cause;
 use super::{Context, RoomOrders, songs};
 use crate::command::Rejection;
 use crate::event::{Entry, Event, EventKind};
-use crate::order::{Order, Row, RowId};
+use crate::ids::RoomCode;
+use crate::order::{Order, Row};
 use crate::reject;
+use crate::shard::features::radio::RadioStart;
 use crate::shard::features::{Act, View};
 
 impl RoomOrders {
@@ -50,6 +53,44 @@ impl RoomOrders {
         }
     }
 
+    /// Ends the room's list for a radio whose first song is queued, and keeps the list or the radio
+    /// that it replaces.
+    pub(in crate::shard) fn yield_to_radio(
+        &mut self,
+        cx: &mut dyn Context,
+        start: RadioStart,
+        act: Act<'_>,
+    ) -> Vec<Event> {
+        let replaced = self.replaced_by_radio(cx.view(), start, act);
+        let events = self.end_list(cx, act);
+        if let Some(replaced) = replaced {
+            self.remember_replaced(replaced, act);
+        }
+        events
+    }
+
+    fn replaced_by_radio(&self, view: View<'_>, start: RadioStart, act: Act<'_>) -> Option<Order> {
+        if !view.has_radio_undo() || self.stored_order(act.code).is_none() {
+            return None;
+        }
+
+        let order = self.order_for(view, act).ok()?;
+        let station = view.library.radio.station(act.code).cloned();
+        // In a silent room, the radio's first song is the current one already.
+        let first = order.row_of(start.entry);
+        let was_silent = order.current.iter().all(|row| Some(row.id) == first);
+        if was_silent || (order.list.is_none() && station.is_none()) {
+            return None;
+        }
+        Some(Order { station, kept_at: start.revision, ..order.before_start(start.interrupts) })
+    }
+
+    /// Whether the room still has what its list or its radio has replaced.
+    #[doc(hidden)]
+    pub fn can_undo_start(&self, code: &RoomCode) -> bool {
+        self.cleared.get(code).is_some_and(|kept| kept.is_replaced)
+    }
+
     /// Refuses to undo an edit if a later clear or list has superseded it. `undoes` is the revision
     /// that the edit led to, or 0 if the change names no edit.
     pub(super) fn expect_no_later_edit(&self, undoes: u64, act: Act<'_>) -> Result<(), Rejection> {
@@ -63,15 +104,20 @@ impl RoomOrders {
         Ok(())
     }
 
-    /// Undoes the start of the room's list, if the sender has started it. The caller has checked
-    /// the rights.
+    /// Undoes the start of the room's list or radio, if the sender has started it. The caller has
+    /// checked the rights.
     pub(super) fn undo_list(
         &mut self,
         cx: &mut dyn Context,
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
         let mut order = self.order_for(cx.view(), act)?;
-        let is_own = order.list.iter().any(|list| list.by == *act.by);
+        let is_radio = order.list.is_none();
+        let starter = match &order.list {
+            Some(list) => Some(&list.by),
+            None => cx.library.radio.station(act.code).map(|station| &station.by),
+        };
+        let is_own = starter == Some(act.by);
         let kept = self.cleared.get(act.code);
         let Some(replaced) = kept.filter(|kept| kept.is_replaced && is_own).cloned() else {
             return Err(reject!(
@@ -80,7 +126,7 @@ impl RoomOrders {
             ));
         };
 
-        let ends_song = order.current.iter().any(|row| matches!(row.id, RowId::List(_)));
+        let ends_song = order.plays_successor_of(&replaced);
         order.undo_start(&replaced);
         self.current.expect_space(act.code, &order)?;
 
@@ -93,7 +139,10 @@ impl RoomOrders {
             _ => Cause::Edit(None),
         };
 
-        let events = self.store_order(cx, order, cause, act);
+        let mut events = self.store_order(cx, order, cause, act);
+        if is_radio {
+            events.extend(cx.end_station(self, act.code, act.times));
+        }
         if let Some(station) = replaced.station {
             cx.set_station(act.code, station);
         }

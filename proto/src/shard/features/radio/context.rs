@@ -11,6 +11,17 @@ use crate::shard::features::{Act, Queues};
 use crate::shard::{Applied, Times};
 use crate::wire::log::v1 as log;
 
+/// How a radio begins.
+#[derive(Clone, Copy)]
+pub(in crate::shard) struct RadioStart {
+    /// Its first song.
+    pub entry: EntryId,
+    /// Whether that cuts off the current song.
+    pub interrupts: bool,
+    /// The room's revision before the start.
+    pub revision: u64,
+}
+
 /// A radio replaces whatever else fills the queue of its room.
 pub(in crate::shard) trait Context: Queues {
     /// The radios' own state, which is stored in the library.
@@ -21,8 +32,9 @@ pub(in crate::shard) trait Context: Queues {
     /// Removes the room's background cursor and its waiting entries.
     fn end_background(&mut self, code: &RoomCode, by: &Author, times: Times) -> Vec<Event>;
 
-    /// Ends the list of the room's order, and removes its songs from the queue.
-    fn end_list(&mut self, act: Act<'_>) -> Vec<Event>;
+    /// Ends the list of the room's order, and removes its songs from the queue. What the radio
+    /// replaces is kept for an undo.
+    fn yield_to_radio(&mut self, start: RadioStart, act: Act<'_>) -> Vec<Event>;
 
     /// Drops all waiting picks of the room's order except `kept`.
     fn drop_picks(&mut self, code: &RoomCode, kept: Option<EntryId>, times: Times) -> Vec<Event>;

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::Context;
+use super::{Context, RadioStart};
 use crate::answer::Revised;
 use crate::author::{AUTOPLAY, Author, RADIO, User};
 use crate::command::{Command, Rejection};
@@ -53,6 +53,7 @@ pub(in crate::shard) fn pick_song(
     let viewer = expect_pick(cx.view(), cx.orders(), cx.evenings(), code, pick, by, times)?;
     let song = cx.view().item_song(&viewer, ItemId(pick.item))?;
 
+    let revision = cx.rooms[code].revision().0;
     let author = if pick.start.is_some() { RADIO.into() } else { author_of_picks(cx, code) };
     let (entry, event) = cx.enqueue(code, song, Position::Before(None), &author, times)?;
     let mut events = vec![event];
@@ -63,7 +64,8 @@ pub(in crate::shard) fn pick_song(
     if let Some(log::StartStation { seed, title, now }) = pick.start.clone() {
         // The radio replaces whatever else has filled the queue.
         events.extend(cx.end_background(code, by, times));
-        events.extend(cx.end_list(Act { code, by, times }));
+        let start = RadioStart { entry, interrupts: now, revision };
+        events.extend(cx.yield_to_radio(start, Act { code, by, times }));
         events.extend(withdraw_picks_except(cx, code, Some(entry), times));
 
         let room = &cx.rooms[code];
