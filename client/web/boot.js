@@ -7,6 +7,25 @@ document.addEventListener('click', (event) => {
   location.reload();
 });
 
+const prefersDark = matchMedia('(prefers-color-scheme: dark)');
+// Another tab, or views/theme-picker.js in this one, may change the choice.
+addEventListener('storage', showTheme);
+prefersDark.onchange = showTheme;
+showTheme();
+
+/** This script blocks rendering, so the other theme never flashes. */
+function showTheme() {
+  let isDark = prefersDark.matches;
+  try {
+    const chosen = localStorage.getItem('jam.theme');
+    if (chosen) isDark = chosen === 'dark';
+  } catch {
+    // A browser that may store nothing follows its system.
+  }
+  document.documentElement.classList.toggle('dark', isDark);
+  document.querySelector('[name=theme-color]')?.setAttribute('content', isDark ? '#16141a' : '#ffffff');
+}
+
 // Every view waits for the login, so the login's round trip overlaps with loading the bundle. main.js takes the answer.
 Object.assign(globalThis, { jamEarlyResume: resumeLogin().catch(() => null) });
 

@@ -24,6 +24,7 @@ import { accountInvites } from '../room/other-links.js';
 import { alarmsLink } from '../schedules/links.js';
 import { scrobbling } from '../scrobbling/scrobbling.js';
 import { chooseSpeakers, shareWithInvite } from '../speakers/speaker-shares.js';
+import { themeSetting } from '../theme-picker.js';
 import { loginMethods } from './methods.js';
 
 const LINK_DAYS = 7;
@@ -79,6 +80,7 @@ export function accountView() {
       'div',
       'group',
       languageSetting(),
+      themeSetting(),
       action(tIn('person', 'Name'), t('Change'), 'rename', rename),
       hasAccount() && later(loginMethods),
       h('div', 'desktop', action(t('Keyboard shortcuts'), t('Show'), 'shortcuts', showShortcuts)),
