@@ -26,7 +26,7 @@ const BACKUP_POLL_MS = 600_000;
 const DETAIL_PATHS = /^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode|people)\/|^\/lyrics/;
 
 /** Whether there is room for the queue panel beside the view. */
-const wide = matchMedia('(min-width: 1180px)');
+const wide = matchMedia('(min-width: 1180px) and (min-height: 500px)');
 wide.onchange = changed;
 
 export function shell() {
@@ -123,7 +123,9 @@ function connectionNotice() {
 
 function troubleText() {
   const trouble = offline.isOn ? 'offline' : visit.trouble;
-  const texts = visit.isPlaying ? linksWhilePlaying : links;
+  // A silent device has no buffer, and can't know whether the others still play.
+  const plays = visit.isPlaying && (trouble !== 'lost' || player.state !== 'remote');
+  const texts = plays ? linksWhilePlaying : links;
   return texts[trouble] ?? '';
 }
 
