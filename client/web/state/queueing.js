@@ -11,6 +11,7 @@ import { listTitle, rowTitle } from './list-titles.js';
 import { ensureRoom } from './new-room.js';
 import { editOrder, findRequest, nullIfLevelNeeded, restorableGroup, showOrder } from './order.js';
 import { rpcWhenPrepared } from './preparing.js';
+import { isSameRecording } from './same-song.js';
 import { noteEdit } from './undo.js';
 import { visit } from './visit.js';
 import { followWait, showOnRow, waitingListText, whenItPlays } from './waits.js';
@@ -272,9 +273,9 @@ async function requestSong(song, placement, say) {
  * @param {Placement} placement
  * @param {Say} say
  */
-async function isWanted({ title, artist, track }, { when }, say) {
-  const isSame = (/** @type {Partial<Row>} */ other) =>
-    (!!track && other.track === track) || (other.title === title && other.artist === artist);
+async function isWanted(song, { when }, say) {
+  const { title } = song;
+  const isSame = (/** @type {Partial<Row>} */ other) => isSameRecording(song, other);
   const ask = (/** @type {string} */ about) => confirm(t('Already in the queue'), about, t('Add it again'));
 
   // The node will refuse the request, and say why.

@@ -15,6 +15,7 @@ import { notices } from './room/status.js';
 /** Each of these loads and starts a part of the shell that belongs to no view. */
 const PARTS = [
   async () => (await lazy.shortcuts()).startShortcuts(),
+  () => lazy.lists(),
   async () => (await lazy.party()).startParty(),
   async () => (await lazy.extras()).startExtras(),
   async () => (await lazy.invite()).watchWall(),

@@ -6,6 +6,7 @@ import { changes, isGuest, rpc, watch } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { loadLyrics } from '../../state/current.js';
 import { deck } from '../../state/deck.js';
+import { isSameFile } from '../../state/same-song.js';
 import { visit } from '../../state/visit.js';
 import { describeListWait } from '../../state/waits.js';
 import { shownTitle } from '../../texts.js';
@@ -245,9 +246,10 @@ async function addRandomSong({ list }) {
  * those are compared by title.
  * @param {Row} row
  */
-function isPlayingFrom({ type, id, title, album }) {
+function isPlayingFrom(row) {
+  const { type, id, title } = row;
   const { song, list } = deck();
-  if (type === 'song') return song?.title === title && song.album === album;
+  if (type === 'song') return !!song && isSameFile(row, song);
   if (!song || !list) return false;
   return list.id ? list.id === id : list.title === title;
 }

@@ -1,8 +1,7 @@
 // Songs as rows, and albums, artists and playlists as cards.
 
 import { add, hasRoomToSelf, mayAdd, requesting } from '../../state/adding.js';
-import { changes, isGuest, watch } from '../../state/app.js';
-import { deck } from '../../state/deck.js';
+import { isGuest } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { shownTitle } from '../../texts.js';
 import { cover } from '../../ui/cover.js';
@@ -60,22 +59,6 @@ export function openMenu(event, row, options) {
   event.preventDefault();
   attempt(async () => (await lazy.menu()).itemMenu(event, row, options));
 }
-
-/**
- * A song has no track hash until it is first queued, so the playing one is found by its tags.
- * @param {Partial<Row> | null} song
- */
-const songKey = (song) => (song ? `${song.title}\n${song.album}` : '');
-
-// Highlights the rows of the playing song.
-const isNewSong = changes();
-watch(undefined, () => {
-  const key = songKey(deck().song);
-  if (!isNewSong(key)) return;
-  for (const row of document.querySelectorAll('[data-song]')) {
-    row.classList.toggle('current', row.getAttribute('data-song') === key);
-  }
-});
 
 /**
  * Links to a row's artists, or their plain name if the library has no page for them.
@@ -154,8 +137,6 @@ export function songRow(song, { within, from, number, albumArtist, detail, items
     });
   }
 
-  row.dataset.song = songKey(song);
-  row.classList.toggle('current', songKey(song) === songKey(deck().song));
   rowOf.set(row, song);
   return row;
 }

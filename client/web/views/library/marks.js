@@ -1,0 +1,60 @@
+// Marks the row of the song that plays, and says on the rows of waiting songs who has queued them.
+
+import { changes, watch } from '../../state/app.js';
+import { resolve } from '../../state/catalog.js';
+import { deck } from '../../state/deck.js';
+import { isSameFile } from '../../state/same-song.js';
+import { visit } from '../../state/visit.js';
+import { write } from '../../ui/dom.js';
+import { t } from '../../ui/language.js';
+import { rowOf } from './rows.js';
+
+/** @import {Entry} from '../../api.js' */
+
+/** The song that plays. It becomes the library's row once that is known. @type {import('../../types.js').Row | null} */
+let playing = null;
+/** The requests that wait. They come with the socket anyway, so many phones add no load. @type {Entry[]} */
+let requests = [];
+
+export function startMarks() {
+  const isNewSong = changes();
+  watch(undefined, async () => {
+    const { song } = deck();
+    if (!isNewSong([song?.id])) return;
+    playing = song;
+    drawMarks();
+
+    const known = song && (await resolve(song));
+    if (playing !== song) return;
+    playing = known;
+    drawMarks();
+  });
+
+  const isNewQueue = changes();
+  watch(undefined, () => {
+    if (!isNewQueue([visit.code, visit.state?.revision, visit.current?.entry])) return;
+    requests = visit.entries.slice(1).filter(({ entry }) => !visit.state?.list?.entries.includes(entry));
+    drawMarks();
+  });
+}
+
+export function drawMarks() {
+  for (const row of document.querySelectorAll('.song-row')) {
+    const song = rowOf.get(row);
+    if (!song) continue;
+    row.classList.toggle('current', song.id === playing?.id || (!!song.track && song.track === playing?.track));
+
+    const request = requests.find((entry) => isSameFile(song, entry));
+    const mark = row.querySelector('.queued');
+    if (mark) write(mark, request ? queuedBy(request.added_by) : '');
+  }
+}
+
+/** @param {Entry['added_by']} person */
+function queuedBy(person) {
+  const { id, name } = person;
+  if (id === null && name === 'radio') return t('Queued from radio');
+  if (id === null && name === 'autoplay') return t('Queued from autoplay');
+  if (id === null && name === 'the schedule') return t('Queued on schedule');
+  return visit.room?.isYou(person) ? t('Queued by you') : t('Queued by {{name}}', { name });
+}
