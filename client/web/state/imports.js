@@ -27,6 +27,7 @@ import { recordImport, songsToAdd } from './import-records.js';
  * @property {string} name
  * @property {string} [file] The path of its file, from the folder that was dropped.
  * @property {ImportedSong[]} songs
+ * @property {boolean} [isLikes] Whether the file calls them liked songs.
  * @property {number[]} [addedUnix] When each of the songs was added, if the file says so.
  * @property {boolean} [hasUnreadDates]
  * @property {Listed[]} missing
@@ -63,12 +64,10 @@ export function partsOf({ songs, lists, smart, ratings }) {
     const own = indexes.map((index) => songs[index]);
     const missing = own.filter(({ found }) => !found).map(asMissing);
     const earlier = saved && { id: saved.id, add: songsToAdd(saved.id, foundIds(own), saved.add) };
-    /** @type {Choice[]} */
-    const fresh = list.is_likes || LIKES_NAME.test(name) ? ['likes', 'new'] : ['new', 'likes'];
-    /** @type {Choice[]} */
-    const choices = earlier ? ['update', ...fresh] : fresh;
+    const isLikes = list.is_likes || LIKES_NAME.test(name);
     const hasOtherNamesake = hasNamesake && !earlier;
-    return newPart(name, missing.length < own.length ? choices : [], {
+    return newPart(name, missing.length < own.length ? listChoices({ isLikes, earlier }) : [], {
+      isLikes,
       songs: own,
       addedUnix: list.added_unix,
       hasUnreadDates: list.has_unread_dates,
@@ -92,6 +91,55 @@ export function partsOf({ songs, lists, smart, ratings }) {
   }
   return parts;
 }
+
+/**
+ * The ways to save a list of songs, with the likeliest first.
+ * @param {Pick<Part, 'isLikes' | 'earlier'>} part
+ * @returns {Choice[]}
+ */
+function listChoices({ isLikes, earlier }) {
+  /** @type {Choice[]} */
+  const fresh = isLikes ? ['likes', 'new'] : ['new', 'likes'];
+  return earlier ? ['update', ...fresh] : fresh;
+}
+
+/**
+ * A copy of a part in which a missing song is a song of the library. If the part was saved, the copy adds that song to
+ * what was saved. Null if the part does not miss the song, or is being saved.
+ * @param {Part} part
+ * @param {Listed} listed
+ * @param {{id: string, title: string, artist?: string}} row
+ * @returns {Part | null}
+ */
+export function withMatch(part, listed, { id, title, artist = '' }) {
+  const isWanted = (/** @type {ImportedSong} */ song) => !song.found && keyOf(song.listed) === keyOf(listed);
+  const added = part.songs.filter(isWanted).map(() => id);
+  if (added.length === 0 || part.state === 'begun') return null;
+
+  const found = { id, title, artist, is_unliked: false };
+  const songs = part.songs.map((song) => (isWanted(song) ? { ...song, found } : song));
+  const missing = songs.filter((song) => !song.found).map(asMissing);
+  const matched = { ...part, songs, missing, request: randomHex(16), stepsDone: 0 };
+
+  if (part.state === 'saved') {
+    const choice = part.choice === 'likes' ? 'likes' : 'update';
+    const earlier = choice === 'update' ? { id: part.playlist, add: added } : null;
+    return { ...matched, earlier, choice, choices: [choice, 'skip'], state: 'chosen' };
+  }
+
+  if (part.earlier) {
+    // An earlier import may have had the same match.
+    const add = songsToAdd(part.earlier.id, foundIds(songs), [...part.earlier.add, ...added]);
+    matched.earlier = { id: part.earlier.id, add };
+  }
+  if (part.choices.length > 1) return matched;
+
+  const choices = listChoices(matched);
+  return { ...matched, choices: [...choices, 'skip'], choice: choices[0] };
+}
+
+/** @param {Listed} song */
+const keyOf = ({ title, artist, album, isrc, path }) => JSON.stringify([title, artist, album, isrc, path]);
 
 /**
  * @param {string} name

@@ -244,6 +244,9 @@ class Walker {
       for (const details of document.querySelectorAll('#import details')) details.open = true;
     });
     await this.see(ann, 'import');
+    await this.press(ann, '#import .find');
+    await this.see(ann, 'import-match');
+    await this.press(ann, '#close-dialog');
   }
 
   async visitUploads() {

@@ -5,7 +5,7 @@ import { webcrypto } from 'node:crypto';
 import { beforeEach, test } from 'node:test';
 import { keep } from '../../kept.js';
 import { previewImport } from '../../net/imports.js';
-import { partsOf, savePart } from '../../state/imports.js';
+import { partsOf, savePart, withMatch } from '../../state/imports.js';
 import { listsAmong } from '../../state/list-files.js';
 import { addWishes, missingCsv, missingSongs, planWishes } from '../../state/missing-songs.js';
 
@@ -215,4 +215,37 @@ test('the liked songs of Spotify become likes unless the person chooses otherwis
     partsOf({ songs, lists }).map(({ choice }) => choice),
     ['likes', 'likes', 'new'],
   );
+});
+
+const CHOSEN = { id: 'song-99', title: 'Nine' };
+
+test('a song that is matched by hand is saved in its place', async () => {
+  const part = listOf(12);
+  const matched = withMatch(part, part.missing[0], CHOSEN);
+  assert.deepEqual(matched.missing, []);
+  assert.equal(part.missing.length, 1, 'an undo needs the part as it was');
+
+  const { calls, rpc } = recorder();
+  await savePart(matched, rpc);
+  assert.deepEqual(calls[0].ids.slice(8, 11), ['song-8', 'song-99', 'song-10']);
+  assert.equal(withMatch(matched, part.missing[0], CHOSEN), null);
+});
+
+test('a match after saving adds only that song, and the same match in a later import adds none', async () => {
+  const part = listOf(12);
+  const { calls, rpc } = recorder();
+  await savePart(part, rpc);
+  await savePart(withMatch(part, part.missing[0], CHOSEN), rpc);
+  const [created, added] = calls;
+  assert.deepEqual([added.method, added.playlist, added.ids], ['Playlists/Add', 'playlist-1', ['song-99']]);
+  assert.notEqual(added.request, created.request);
+
+  const again = listOf(12, { id: 'playlist-1', add: [] });
+  assert.deepEqual(withMatch(again, again.missing[0], CHOSEN).earlier.add, []);
+});
+
+test('a list of which nothing was found can be saved once a song is matched', () => {
+  const [part] = partsOf({ songs: [{ listed: { title: 'One' } }], lists: [{ name: 'Liked', songs: [0] }] });
+  assert.equal(part.choice, 'skip');
+  assert.equal(withMatch(part, part.missing[0], CHOSEN).choice, 'likes');
 });

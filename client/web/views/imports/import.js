@@ -4,7 +4,7 @@ import { previewImport } from '../../net/imports.js';
 import { go } from '../../state/address.js';
 import { events, isGuest, nodes, rpc, userName } from '../../state/app.js';
 import { findFiles } from '../../state/folders.js';
-import { isDue, partsOf, savePart } from '../../state/imports.js';
+import { isDue, partsOf, savePart, withMatch } from '../../state/imports.js';
 import { listsAmong } from '../../state/list-files.js';
 import { explain } from '../../texts.js';
 import { confirm } from '../../ui/dialogs.js';
@@ -12,6 +12,7 @@ import { button, fill, h, heading, lines, section, write } from '../../ui/dom.js
 import { paragraph, plural, t, tIn } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
+import { findMatch } from './match.js';
 import { missingSection } from './missing.js';
 import { partCard } from './part.js';
 
@@ -154,11 +155,53 @@ function choose(part, choice) {
   document.getElementById(`choice-${part.request}`)?.focus();
 }
 
+/**
+ * Takes a song of the library for a missing one, in every list that misses it.
+ * @param {Part} shown The part in which the person has chosen it.
+ * @param {import('../../state/imports.js').Listed} song
+ * @param {import('../../types.js').Row} row
+ */
+function match(shown, song, row) {
+  const changes = allParts().flatMap((part) => {
+    const matched = withMatch(part, song, row);
+    return matched ? { part, before: { ...part }, matched } : [];
+  });
+  const show = (/** @type {'before' | 'matched'} */ version) => {
+    for (const change of changes) {
+      Object.assign(change.part, change[version]);
+      cards.delete(change.part);
+    }
+    write(status, allParts().some(isDue) ? t('Check what was found, and then save.') : '');
+    draw();
+
+    // The person goes on with the next missing song.
+    const missing = cards.get(shown)?.querySelector('details');
+    if (missing) missing.open = true;
+    missing?.querySelector('summary')?.focus({ preventScroll: true });
+  };
+
+  const undo = () => {
+    const isUnchanged = changes.every(
+      ({ part, matched }) => part.state === 'chosen' && part.request === matched.request,
+    );
+    if (isSaving || !isUnchanged) throw new Error(t('That match can no longer be undone here.'));
+    show('before');
+  };
+  show('matched');
+  toast(t('Matched with {{title}}', { title: row.title }), undo);
+}
+
 function draw() {
   const parts = allParts();
   const failed = sources.filter(({ failure }) => failure);
   const cardOf = (/** @type {Part} */ part) => {
-    const card = cards.get(part) ?? partCard(part, (choice) => choose(part, choice));
+    const card =
+      cards.get(part) ??
+      partCard(
+        part,
+        (choice) => choose(part, choice),
+        (song) => findMatch(song, (row) => match(part, song, row)),
+      );
     cards.set(part, card);
     return card;
   };

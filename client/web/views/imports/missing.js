@@ -32,7 +32,14 @@ export function missingSection(parts) {
   return section(
     plural(songs.length, '{{count}} song is not in the library', '{{count}} songs are not in the library'),
     null,
-    h('p', 'quiet', t('Once they have been added, import the same files again to complete your playlists.')),
+    h(
+      'p',
+      'quiet',
+      paragraph(
+        t('Once they have been added, import the same files again to complete your playlists.'),
+        t('If the library has one under another name, choose “Find” beside it below.'),
+      ),
+    ),
     h(
       'div',
       'actions',

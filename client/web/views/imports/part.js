@@ -26,12 +26,20 @@ const LABELS = {
 /**
  * @param {Part} part
  * @param {(choice: Choice) => void} choose
+ * @param {(song: Part['missing'][number]) => void} find Lets the person find a missing song.
  */
-export function partCard(part, choose) {
+export function partCard(part, choose, find) {
   const { name, songs, missing, failure } = part;
   const matches = songs.flatMap(({ listed, found }) => (found ? { listed, found } : []));
-  const missingRow = (/** @type {Part['missing'][number]} */ song) =>
-    lines(titleOf(song), song.artist, song.album, !song.title && song.path);
+  const missingRow = (/** @type {Part['missing'][number]} */ song) => [
+    lines(titleOf(song), song.artist, song.album, !song.title && song.path),
+    !part.ratings &&
+      part.state !== 'begun' &&
+      button(t('Find'), () => find(song), {
+        className: 'find',
+        ariaLabel: t('Find {{title}}', { title: titleOf(song) }),
+      }),
+  ];
   const foundRow = (/** @type {typeof matches[number]} */ { listed, found }) =>
     lines(found.title || titleOf(listed), found.artist, tIn('match', 'for {{title}}', { title: titleOf(listed) }));
 
@@ -127,7 +135,7 @@ function control({ name, state, choices, choice, playlist, request }, choose) {
  * @template Item
  * @param {string} title
  * @param {Item[]} items
- * @param {(item: Item) => Child} content
+ * @param {(item: Item) => Child | Child[]} content
  */
 function folded(title, items, content) {
   if (items.length === 0) return null;
