@@ -20,6 +20,7 @@ import { openMenu, pathOf } from '../library/rows.js';
 import { removers } from '../library/selection.js';
 import { inviteToPlaylist, stopEditing } from '../social/invite.js';
 import { personLink } from '../social/person.js';
+import { editorPicker } from './editors.js';
 import { likeButton, setLikes } from './likes.js';
 import { followRevision } from './revision.js';
 import { editRules } from './rule-editor.js';
@@ -161,10 +162,15 @@ function entryRow(songs, playlist, song, index) {
   });
   if (!list || !mayEdit(playlist) || !songs.isPlain) return row;
 
-  const move = async (/** @type {number} */ before) => {
-    const following = await list.at(before);
+  /** @param {ListedRow} [following] Without one, the song goes to the end. */
+  const moveBefore = async (following) => {
     await rpc('Playlists/Move', { playlist: playlist.row.id, entries: [entry], before: following?.entry });
-    list.refresh();
+    songs.list?.refresh();
+  };
+  const move = async (/** @type {number} */ before) => {
+    const oldNeighbour = await list.at(index + 1);
+    await moveBefore(await list.at(before));
+    toast(t('Moved {{title}}', { title }), () => moveBefore(oldNeighbour));
   };
   row.append(grip(list, { index, id: `reorder-${entry}`, title }, move));
   return row;
@@ -284,27 +290,16 @@ async function share({ row, visibility, smart }) {
 
 /** @param {Playlist} playlist */
 function editDetails({ row, description, visibility, editors, smart }) {
-  const oldEditors = editors.map(({ name }) => name);
+  const picker = smart ? null : editorPicker(editors);
   const fields = [
     field(t('Name'), 'name', { value: row.title }),
     field(t('Description'), 'description', { value: description, required: false }),
     h('label', 'field', t('Visibility'), select(VISIBILITY, visibility, { name: 'visibility' })),
-    !smart && field(t('Editors, separated by commas'), 'names', { value: oldEditors.join(', '), required: false }),
+    picker?.element,
   ];
 
-  ask(t('Edit the playlist'), t('Save'), fields, async ({ names = '', name, description, visibility }) => {
-    const newEditors = names
-      .split(',')
-      .map((editor) => editor.trim())
-      .filter(Boolean);
-    await rpc('Playlists/Change', {
-      playlist: row.id,
-      name,
-      description,
-      visibility,
-      add_editors: newEditors.filter((editor) => !oldEditors.includes(editor)),
-      remove_editors: oldEditors.filter((editor) => !newEditors.includes(editor)),
-    });
+  ask(t('Edit the playlist'), t('Save'), fields, async ({ name, description, visibility }) => {
+    await rpc('Playlists/Change', { playlist: row.id, name, description, visibility, ...picker?.changes() });
     events.dispatchEvent(new Event('playlists'));
   });
 }
