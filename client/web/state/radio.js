@@ -1,12 +1,15 @@
 // Starts a radio, and reads and changes the room's library settings.
 
-import { t } from '../ui/language.js';
+import { paragraph, t } from '../ui/language.js';
 import { toast } from '../ui/overlays.js';
 import { changed, changes, events, rpc, watch } from './app.js';
 import { listTitle } from './list-titles.js';
 import { ensureRoom } from './new-room.js';
+import { editOrder } from './order.js';
+import { inThisRoom } from './queueing.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
+import { describeListWait } from './waits.js';
 
 /** @import {RoomLibrary, Row} from '../types.js' */
 
@@ -22,29 +25,36 @@ export async function startRadio({ id, title, track }) {
   const now = !visit.current || !(visit.isJam || visit.current.track === track);
   // A song that is played now ends a station, but not a pipe or a capture.
   const waitsForLive = !!visit.live && !(now && visit.live.kind === 'station');
+  // Afterwards, the queue no longer shows which songs were from the list.
+  const wait = now && !waitsForLive ? '' : describeListWait();
 
-  const { replaced, replaced_kind: kind } = await rpc('Radio/Start', { room: code, id, now });
+  const reply = await rpc('Radio/Start', { room: code, id, now });
   events.dispatchEvent(new Event('room-library'));
 
-  toast(startText(title, listTitle(replaced ?? '', kind), { now, waitsForLive }));
+  const replaced = reply.replaced === title ? '' : listTitle(reply.replaced ?? '', reply.replaced_kind);
+  const undo = inThisRoom(async () => {
+    await editOrder('undo_list', '', '', reply.revision);
+    events.dispatchEvent(new Event('room-library'));
+    toast(t('Took back the radio'));
+  });
+  toast(startText({ title, replaced }, wait), reply.can_undo && undo);
 }
 
 /**
- * @param {string} title
- * @param {string} replaced The title of the list that the radio ends, or an empty string.
- * @param {{now: boolean, waitsForLive: boolean}} when
+ * @param {{title: string, replaced: string}} titles `replaced` is empty unless the radio ends a list of another name.
+ * @param {string} wait A sentence about when the radio begins, or an empty string if it plays at once.
  */
-function startText(title, replaced, { now, waitsForLive }) {
-  const values = { title, replaced };
-  if (replaced) {
-    if (waitsForLive) return t('Radio from {{title}} follows the live sound instead of {{replaced}}', values);
-    if (now) return t('Playing radio from {{title}} instead of {{replaced}}', values);
-    return t('Radio from {{title}} follows the requests instead of {{replaced}}', values);
+function startText(titles, wait) {
+  if (!wait) {
+    return titles.replaced
+      ? t('Playing radio from {{title}} instead of {{replaced}}', titles)
+      : t('Playing radio from {{title}}', titles);
   }
 
-  if (waitsForLive) return t('Radio from {{title}} follows the live sound', values);
-  if (now) return t('Playing radio from {{title}}', values);
-  return t('Radio from {{title}} follows the requests', values);
+  const started = titles.replaced
+    ? t('Radio from {{title}} replaces {{replaced}}.', titles)
+    : t('Radio from {{title}} is queued.', titles);
+  return paragraph(started, wait);
 }
 
 /** @param {import('../calls.js').Request<'Library/ChangeRoom'>} change */

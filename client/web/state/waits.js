@@ -17,7 +17,10 @@ import { visit } from './visit.js';
 function aheadOfList() {
   if (visit.live) return 'live';
   if (visit.state?.repeat === 'one') return 'repeat';
-  const isRequest = (/** @type {{entry: number}} */ { entry }) => !visit.state?.list?.entries.includes(entry);
+  const isRequest = (/** @type {import('../api.js').Entry} */ { entry, added_by: { id, name } }) => {
+    const isPick = id === null && ['radio', 'autoplay'].includes(name);
+    return !isPick && !visit.state?.list?.entries.includes(entry);
+  };
   return visit.entries.slice(1).some(isRequest) ? 'requests' : 'song';
 }
 
