@@ -9,7 +9,14 @@ import { icon } from './icons.js';
 /** A denser screen would double the bytes for no visible gain. */
 const PIXEL_RATIO_MAX = 2;
 /** The placeholder icons, by the type of the row. @type {Record<string, import('./dom.js').IconName>} */
-const GLYPHS = { artist: 'artist', podcasts: 'podcast', playlist: 'queue', mix: 'radio', live: 'radio' };
+const GLYPHS = {
+  artist: 'artist',
+  podcasts: 'podcast',
+  playlist: 'queue',
+  mix: 'radio',
+  live: 'radio',
+  folder: 'folder',
+};
 
 /** For each cover that has not been visible yet, the function that loads it. @type {WeakMap<Element, () => void>} */
 const loaders = new WeakMap();
@@ -49,7 +56,10 @@ export function cover(row, themed) {
   const pixels = () => element.offsetWidth * Math.min(devicePixelRatio, PIXEL_RATIO_MAX);
   const isWanted = () => element.isConnected;
 
-  const loadCover = async () => show(await coverUrl(row, pixels(), isWanted));
+  // An artist's own picture has their id. Only its source knows whether there is one.
+  const portrait = row.id.startsWith('artist-') && { ...row, cover: row.id };
+  const loadCover = async () =>
+    show((portrait && (await coverUrl(portrait, pixels(), isWanted))) || (await coverUrl(row, pixels(), isWanted)));
   const loadMosaic = async () => {
     try {
       const { mosaicUrls } = await import('./mosaic.js');
@@ -64,8 +74,8 @@ export function cover(row, themed) {
     return element;
   }
 
-  show(cachedCover(row));
-  if (row.cover || row.id.startsWith('track-')) whenVisible(element, loadCover);
+  show((portrait && cachedCover(portrait)) || cachedCover(row));
+  if (portrait || row.cover || row.id.startsWith('track-')) whenVisible(element, loadCover);
   return element;
 }
 

@@ -26,6 +26,7 @@ const PATHS = {
   leave: 'M10 5H5v14h5M15 8l4 4-4 4M19 12h-9',
   home: 'M4 11l8-7 8 7v9h-5.5v-6h-5v6H4z',
   search: `${ring(10.5, 10.5, 6.5)}M15.5 15.5L20 20`,
+  folder: 'M3 6h6l2 2h10v11H3z',
   library: 'M5 4v16M10 4v16M14.5 5l5 15',
   queue: 'M4 6h16M4 12h8M4 18h8M16 12v7l5-3.5z',
   people: `${ring(9, 8, 3.5)}M3 20a6 5.5 0 0 1 12 0M16 5a3.5 3.5 0 0 1 0 6M18 15q3 1.5 3 5`,

@@ -1,8 +1,7 @@
-// The profile on an artist's page: a picture, genres, followers and a biography.
+// The profile on an artist's page: genres, followers and a biography.
 
 import { isGuest, rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
-import { cover } from '../../ui/cover.js';
 import { button, dotted, h, link, section } from '../../ui/dom.js';
 import { plural, t, tIn } from '../../ui/language.js';
 import { pathOf } from './rows.js';
@@ -21,8 +20,7 @@ export async function showProfile(artist, banner) {
   // The page still shows the music without a profile, for example while offline.
   if (!profile) return null;
 
-  const { picture, biography, genres, followers } = profile;
-  if (picture) banner.querySelector('.cover')?.replaceWith(cover({ ...artist, cover: picture }, banner));
+  const { biography, genres, followers } = profile;
   const facts = [
     ...genres.map(({ id, name }) => link(pathOf({ type: 'genre', id }), 'strong', name)),
     followers > 0 && plural(followers, '{{count}} follower here', '{{count}} followers here'),

@@ -86,19 +86,22 @@ function withDiscHeadings(source) {
 }
 
 /**
- * The section with an artist's top songs. Until some have been played or liked, it has a few from across their albums.
- * It is left out if those would only repeat a short list of all their songs.
+ * The section with an artist's top songs. Until enough have been played or liked, it is filled with a few from across
+ * their albums, unless those would only repeat a short list of all their songs.
  * @param {Row} artist
  */
 export async function leadingSongs(artist) {
   const { rows: top } = await rpc('Browse/TopSongs', { id: artist.id, room: isGuest() ? visit.code : '' });
-  if (top.length > 0) return songSection(tIn('artist', 'Top songs'), TITLES.topOf + artist.title, top);
-  if ((artist.songs ?? 0) <= SHORT_LIST_SONGS) return null;
+  if (top.length >= TOP_SONGS_SHOWN || (artist.songs ?? 0) <= SHORT_LIST_SONGS) {
+    return top.length > 0 ? songSection(tIn('artist', 'Top songs'), TITLES.topOf + artist.title, top) : null;
+  }
 
   // The seed is fixed, so that the page is the same on each visit.
-  const request = { type: 'song', within: artist.id, order: 'random', seed: 1, limit: TOP_SONGS_SHOWN };
+  const request = { type: 'song', within: artist.id, order: 'random', seed: 1, limit: 2 * TOP_SONGS_SHOWN };
   const { rows: sample } = await catalog('List', request);
-  return songSection(t('Start with these'), TITLES.someOf + artist.title, sample);
+  const others = sample.filter((song) => !top.some(({ title }) => title === song.title));
+  const songs = [...top, ...others].slice(0, TOP_SONGS_SHOWN);
+  return songSection(t('Start with these'), TITLES.someOf + artist.title, songs);
 }
 
 /**
