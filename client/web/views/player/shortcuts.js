@@ -86,7 +86,9 @@ function handleKey(event) {
 
   const key = { ' ': 'Space', ArrowLeft: '←', ArrowRight: '→' }[event.key] ?? event.key.toUpperCase();
   const shortcut = SHORTCUTS[key];
-  const pressesButton = key === 'Space' && target.closest('button, summary');
+  // Enter plays a row's song. Space would then start it again.
+  const pauses = target.matches('.song-row > .main:not(.selecting *)') && !!deck().song && deck().may('pause');
+  const pressesButton = key === 'Space' && !pauses && target.closest('button, summary');
   if (!shortcut || pressesButton) return;
   event.preventDefault();
   shortcut.run();
