@@ -1,11 +1,12 @@
-// The whole library by albums, artists, songs, genres or playlists.
+// The whole library by albums, artists, songs, genres, playlists or folders.
 
 import { mayAdd, shuffleLibrary, whenListsPlay } from '../../state/adding.js';
 import { isGuest, nodes, offline, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { button, chips, h, heading, iconButton, link } from '../../ui/dom.js';
+import { icon } from '../../ui/icons.js';
 import { t } from '../../ui/language.js';
-import { empty } from '../../ui/states.js';
+import { empty, later } from '../../ui/states.js';
 import { newPlaylist } from '../playlists/collect.js';
 import { followRevision } from '../playlists/revision.js';
 import { newSmartPlaylist } from '../playlists/rule-editor.js';
@@ -13,8 +14,9 @@ import { recentlyDeleted } from '../playlists/trash.js';
 import { chooseForLibrary } from '../room/uploads.js';
 import { scanNotice } from '../server/scan.js';
 import { ArrangedList } from './arranged-list.js';
-import { arrangePlaylists } from './arrangement.js';
+import { arrangePlaylists, isFiltered } from './arrangement.js';
 import { loadRows } from './bulk.js';
+import { folderView } from './folders.js';
 import { TYPE_HEADINGS } from './rows.js';
 
 /** @import {Row, Source} from '../../types.js' */
@@ -45,24 +47,54 @@ const types = () => Object.keys(ORDERS).filter((type) => type !== 'playlist' || 
  */
 export function libraryTabs(current) {
   const labels = Object.fromEntries(types().map((type) => [`/library/${type}s`, TYPE_HEADINGS[type]]));
-  return chips(
-    {
-      ...labels,
-      ...(!isGuest() && {
-        '/mix': t('Mixes'),
-        '/podcasts': t('Podcasts'),
-        '/stations': t('Stations'),
-        '/downloads': t('Downloads'),
-      }),
-    },
-    current,
+  if (isGuest()) return chips(labels, current);
+
+  const others = {
+    '/library/folders': t('Folders'),
+    '/mix': t('Mixes'),
+    '/podcasts': t('Podcasts'),
+    '/stations': t('Stations'),
+    '/downloads': t('Downloads'),
+  };
+  return h('div', { id: 'library-tabs' }, ownLists(current), chips({ ...labels, ...others }, current));
+}
+
+/**
+ * What a desktop has in its sidebar. Among a phone's tabs, it would be off the screen.
+ * @param {string} current
+ */
+function ownLists(current) {
+  /**
+   * @param {string} path
+   * @param {import('../../ui/dom.js').IconName} glyph
+   * @param {string} label
+   */
+  const shortcut = (path, glyph, label) =>
+    Object.assign(link(path, 'tile', icon(glyph), label), { ariaCurrent: path === current ? 'page' : null });
+  return h(
+    'div',
+    { id: 'own-lists' },
+    shortcut('/library/playlists', 'queue', t('Playlists')),
+    shortcut('/playlist/likes', 'heart', t('Liked songs')),
   );
 }
 
 /** @param {import('../../types.js').Context} context */
 export async function browseView(context) {
-  const { id, query } = context;
-  const type = types().find((candidate) => `${candidate}s` === id) ?? 'album';
+  if (context.id === 'folders' && !isGuest()) return folderView(context, libraryTabs('/library/folders'));
+
+  const type = types().find((candidate) => `${candidate}s` === context.id);
+  return listView(context, type ?? 'album', !type);
+}
+
+/**
+ * @param {import('../../types.js').Context} context
+ * @param {string} type
+ * @param {boolean} isDefault Whether the address names no tab.
+ * @returns {Promise<HTMLElement>}
+ */
+async function listView(context, type, isDefault) {
+  const { query } = context;
   const scope = query.get('within');
   const group = scope && (await catalog('Get', { ids: [scope] })).rows[0];
 
@@ -75,6 +107,8 @@ export async function browseView(context) {
     source: playlists?.source,
     empty: () => emptyState(type),
   }).start();
+  // Songs without tags are on no album.
+  if (isDefault && list.total === 0 && !isFiltered(list.shown)) return listView(context, 'song', false);
 
   const deleted = playlists && recentlyDeleted();
   if (playlists && deleted) {
@@ -157,7 +191,19 @@ function emptyState(type) {
       button(t('Create one'), () => newPlaylist()),
     );
   }
-  return emptyLibrary(EMPTY_TITLES[type]);
+  if (type === 'song') return emptyLibrary(EMPTY_TITLES[type]);
+
+  return later(async () => {
+    const { total } = await catalog('List', { type: 'song', limit: 1 });
+    if (total === 0) return emptyLibrary(EMPTY_TITLES[type]);
+    return empty(
+      'library',
+      EMPTY_TITLES[type],
+      t('The songs have no tags for this.'),
+      link('/library/songs', 'button primary', t('All songs')),
+      !isGuest() && link('/library/folders', 'button', t('Folders')),
+    );
+  });
 }
 
 /** @param {string} title */

@@ -24,7 +24,7 @@ import { likeButton } from '../playlists/likes.js';
 import { startedTiles } from '../podcasts/started.js';
 import { popular } from '../social/popular.js';
 import { mixShelf } from './mix-shelf.js';
-import { openMenu, pathOf, shelf } from './rows.js';
+import { openMenu, pathOf, shelf, songRow } from './rows.js';
 
 /** @import {RoomSummary} from '../../types.js' */
 
@@ -33,6 +33,7 @@ const ROOMS_POLL_MS = 5_000;
 /** Fewer items to resume would leave most of a row of covers empty, so they become tiles below the newest albums. */
 const RESUME_COVERS_MIN = 4;
 const SHELF_ITEMS = 10;
+const NEWEST_SONGS = 6;
 const RECENT_PLAYS = 100;
 /** The most listeners for whom Home asks whether the user follows them. */
 const LISTENERS_MAX = 500;
@@ -65,6 +66,7 @@ export async function homeView({ signal }) {
   const resumed = resume();
   const [added, rooms, recent, wishes, lower] = await loading;
   hasShown = true;
+  const songs = added?.length === 0 ? await newestSongs() : [];
 
   const latestRooms = followRooms(signal, rooms);
   const ownRoom = () => latestRooms().find(isOwnPersonal);
@@ -77,15 +79,18 @@ export async function homeView({ signal }) {
   live(signal, () => ownRoom()?.current, tiles, resumeList);
   const resumeSection = tileCount > 0 && section(t('Continue listening'), null, resumeList);
 
-  const newest = added && forRoom(resumed, () => shelf(t('Recently added'), added, '/library/albums?order=added'));
+  const newest =
+    added &&
+    forRoom(resumed, () => shelf(t('Recently added'), added, '/library/albums?order=added') || songSection(songs));
+  const isEmpty = added?.length === 0 && songs.length === 0;
   const shared = roomSection(signal, otherRooms, wishes);
   return h(
     'div',
     'view',
-    forRoom(resumed, () => greeting(!!added?.length)),
+    forRoom(resumed, () => greeting(!!added?.length || songs.length > 0)),
     !isGuest() && phoneLinks(),
     resumeLeads ? [resumeSection, shared, newest] : [newest, h('div', 'pair', resumeSection, shared)],
-    added?.length === 0 && !isGuest() && later(async () => (await lazy.browse()).emptyLibrary(t('No albums yet'))),
+    isEmpty && !isGuest() && later(async () => (await lazy.browse()).emptyLibrary(t('No songs yet'))),
     lower || later(lowerSections),
   );
 }
@@ -99,6 +104,22 @@ const albums = (order) =>
     ({ rows }) => rows,
     () => null,
   );
+
+/** For a library without albums, such as a folder of songs without tags. */
+const newestSongs = () =>
+  catalog('List', { type: 'song', order: 'added', limit: NEWEST_SONGS }).then(
+    ({ rows }) => rows,
+    () => [],
+  );
+
+/** @param {import('../../types.js').Row[]} songs */
+function songSection(songs) {
+  if (songs.length === 0) return false;
+  const within = { type: 'library', id: 'library', title: t('All songs') };
+  const rows = songs.map((song) => songRow(song, { within, from: { order: 'added' } }));
+  const all = link('/library/songs?order=added', 'quiet small', t('Show all'));
+  return section(t('Recently added'), all, h('ul', { id: 'newest-songs' }, rows));
+}
 
 /** A section that fails to load is left out. */
 async function lowerSections() {
@@ -141,11 +162,11 @@ function greetingText() {
   return hour < 12 ? t('Good morning') : t('Good afternoon');
 }
 
-/** @param {boolean} hasAlbums */
-function greeting(hasAlbums) {
+/** @param {boolean} hasSongs */
+function greeting(hasSongs) {
   return heading(
     greetingText(),
-    hasAlbums && mayAdd('now') && button(t('Shuffle all'), shuffleLibrary, { glyph: 'shuffle' }),
+    hasSongs && mayAdd('now') && button(t('Shuffle all'), shuffleLibrary, { glyph: 'shuffle' }),
   );
 }
 
