@@ -30,7 +30,7 @@ use crate::common::view::View;
 pub fn queue_within(options: &Options, limit: Duration) -> Option<Vec<(EntryId, String)>> {
     let runtime = Builder::new_current_thread().enable_all().build().ok()?;
     let reading = async {
-        let options = options.logged_in();
+        let options = Options { quiet: true, ..options.logged_in() };
         let mut target = Target::find(&options, None).await?;
         let view = View::of(&mut target).await?;
         let queue = view.room.queue_at(view.settled());

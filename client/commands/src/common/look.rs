@@ -26,17 +26,11 @@ pub struct LookArgs {
 }
 
 impl View {
-    /// Reads the room that a query names. The user may not expect that it becomes the default room,
-    /// so they are told.
-    pub(crate) async fn for_query(
-        target: &mut Target,
-        args: &LookArgs,
-        output: Output,
-    ) -> Result<Self, Failure> {
-        let is_new_default = target.replaces_default();
+    /// Reads the room that a query names.
+    pub(crate) async fn for_query(target: &mut Target, args: &LookArgs) -> Result<Self, Failure> {
         let freshness = if args.stale { Freshness::Stale } else { Freshness::Confirmed };
         let result = Self::read(target, freshness).await;
-        let view = result.map_err(|failure| match (args.stale, failure.code()) {
+        result.map_err(|failure| match (args.stale, failure.code()) {
             (true, ErrorCode::RoomUnknown) => Failure::refused(
                 ErrorCode::RoomUnknown,
                 format!(
@@ -45,13 +39,7 @@ impl View {
                 ),
             ),
             _ => explain_no_quorum(failure, SHOW_STALE),
-        })?;
-
-        if is_new_default {
-            let name = text::clean(view.room.name());
-            output.remark(&format!("later commands act on '{name}'; `jam use ROOM` changes that"));
-        }
-        Ok(view)
+        })
     }
 
     /// Reads the room, and falls back to one node's state if no majority answers. That is enough

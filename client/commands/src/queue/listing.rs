@@ -37,7 +37,7 @@ impl<'a> Listing<'a> {
         output: Output,
     ) -> Result<Self, Failure> {
         let mut target = Target::find(options, look.room.word()).await?;
-        let view = View::for_query(&mut target, look, output).await?;
+        let view = View::for_query(&mut target, look).await?;
         report_age(output, look.stale, view.reply.stale_ms);
         Ok(Self { target, view, order: None, is_stale: look.stale, format, output })
     }

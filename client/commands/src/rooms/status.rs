@@ -46,7 +46,7 @@ impl Run for StatusArgs {
         let output = context.output();
 
         let mut target = Target::find(options, self.look.room.word()).await?;
-        let view = View::for_query(&mut target, &self.look, output).await?;
+        let view = View::for_query(&mut target, &self.look).await?;
         let is_stale = self.look.stale;
         let stale_ms = view.reply.stale_ms;
         report_age(output, is_stale, stale_ms);

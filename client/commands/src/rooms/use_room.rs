@@ -25,7 +25,7 @@ impl Run for UseArgs {
         let options = &context.logged_in();
         let output = context.output();
 
-        let mut target = Target::find(options, self.room.word()).await?;
+        let mut target = Target::find(options, self.room.word()).await?.without_remark();
         let view = View::of_or_stale(&mut target).await?;
 
         let code = view.room.code();

@@ -71,7 +71,7 @@ async fn find(closed: &Party<'_>, speaker: u64) -> Result<Option<RoomCode>, Fail
     let row = listed(&mut cluster, speaker).await?;
     let Some(code) = row.and_then(|row| RoomCode::parse(&row.room).ok()) else { return Ok(None) };
 
-    let mut target = Target::new(&quiet, cluster, code.clone());
+    let mut target = Target::for_one_command(cluster, code.clone());
     let room = View::of(&mut target).await?.room;
     let is_own = room.owner() == Some(&quiet.author()?);
     Ok((is_own && !room.settings().is_on(Switch::Personal)).then_some(code))

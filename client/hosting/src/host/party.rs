@@ -110,8 +110,9 @@ impl<'a> Party<'a> {
         Ok(party)
     }
 
+    /// The party's room. Using it leaves the default room alone, which the user may have changed.
     pub async fn target(&self) -> Result<Target, Failure> {
-        Ok(Target::new(&self.user, self.user.find().await?, self.room.clone()))
+        Ok(Target::for_one_command(self.user.find().await?, self.room.clone()))
     }
 
     /// The current link. It stays the same until its invite ends, by time or by a ban.
@@ -290,7 +291,7 @@ impl<'a> Party<'a> {
     /// gets its initial settings.
     async fn set_up_room(&self) -> Result<(), Failure> {
         self.folder.announce_party()?;
-        let mut target = self.target().await?;
+        let mut target = Target::new(&self.user, self.user.find().await?, self.room.clone());
         if !self.folder.state().is_room_ready {
             let request = wire::ChangeRoomRequest {
                 room: self.room.to_string(),

@@ -75,6 +75,13 @@ impl KnownRooms {
         self.last.clone()
     }
 
+    /// The name of the room that was used last, or its code if the name is not known.
+    pub(super) fn label_of_last(&self) -> Option<&str> {
+        let code = self.last.as_ref()?.as_str();
+        let named = self.rooms.iter().find(|known| known.room == code && !known.name.is_empty());
+        Some(named.map_or(code, |known| known.name.as_str()))
+    }
+
     /// Takes a room's current name from the cluster. It is saved when a room is used.
     pub(super) fn learn(&mut self, room: &RoomCode, name: &str) {
         self.rooms.retain(|known| known.room != room.as_str());

@@ -11,12 +11,16 @@ use super::{Options, own_rooms, players};
 use crate::error::{Failure, is_refusal};
 use crate::held_file::HeldFile;
 use crate::net::connection::ClusterConnection;
+use crate::print::output::Output;
+use crate::print::text;
 
 /// A room, and a connection to its cluster.
 pub struct Target {
     pub cluster: ClusterConnection,
     pub room: RoomCode,
     known: Option<KnownRooms>,
+    /// Where it says that the default room has changed.
+    output: Output,
 }
 
 /// How much of a room's name a word must be.
@@ -40,7 +44,7 @@ impl Target {
 
         let Some(word) = word else { return Self::by_default(options, cluster, known).await };
         let room = named(options, known.as_ref(), word)?;
-        Ok(Self { cluster, room, known })
+        Ok(Self { cluster, room, known, output: options.output() })
     }
 
     /// As [`Self::find`], for a word that may mean something else. Returns `None` if it names no
@@ -63,7 +67,7 @@ impl Target {
             return Ok(None);
         }
         let room = named(options, known.as_ref(), word)?;
-        Ok(Some(Self { cluster, room, known }))
+        Ok(Some(Self { cluster, room, known, output: options.output() }))
     }
 
     /// As [`Self::find`], for a command that can't be undone. A prefix of a name is not enough.
@@ -114,12 +118,12 @@ impl Target {
     /// The target for a room whose code is known already.
     pub fn new(options: &Options, cluster: ClusterConnection, room: RoomCode) -> Self {
         let known = known(options, &cluster);
-        Self { cluster, room, known }
+        Self { cluster, room, known, output: options.output() }
     }
 
     /// As [`Self::new`], for a room that does not become the default.
     pub fn for_one_command(cluster: ClusterConnection, room: RoomCode) -> Self {
-        Self { cluster, room, known: None }
+        Self { cluster, room, known: None, output: Output::silent() }
     }
 
     /// As [`Self::find`], for a command whose words may begin with a room. Takes the first word if
@@ -150,7 +154,7 @@ impl Target {
             )));
         }
         let room = named(options, known.as_ref(), word)?;
-        Ok((Self { cluster, room, known }, &words[1..]))
+        Ok((Self { cluster, room, known, output: options.output() }, &words[1..]))
     }
 
     /// The room of `--room`, or else the last one used, or else the one that the account is
@@ -169,7 +173,7 @@ impl Target {
         };
 
         if let Some(room) = room {
-            return Ok(Self { cluster, room, known });
+            return Ok(Self { cluster, room, known, output: options.output() });
         }
         let room = heard(options, &mut cluster).await.ok_or_else(|| {
             let first = if options.login.is_some() { "`jam listen` opens your personal room" } else { "`jam create NAME` makes one" };
@@ -179,11 +183,20 @@ impl Target {
         Ok(Self::for_one_command(cluster, room))
     }
 
-    /// Saves that the room was used, and its name if that is known.
+    /// For a command that says by itself that its room is the default.
+    pub fn without_remark(self) -> Self {
+        Self { output: Output::silent(), ..self }
+    }
+
+    /// Saves that the room was used, and its name if that is known. If it replaces another default
+    /// room, the user is told.
     pub fn used(&mut self, name: Option<&str>) {
-        if let Some(known) = &mut self.known {
-            // Names are a convenience: the command itself is not affected.
-            let _ = known.used(&self.room, name);
+        let is_new_default = self.replaces_default();
+        let Some(known) = &mut self.known else { return };
+
+        // Names are a convenience: the command itself is not affected.
+        if known.used(&self.room, name).is_ok() && is_new_default {
+            remark_default(known, self.output);
         }
     }
 
@@ -215,9 +228,19 @@ async fn connect(options: &Options) -> Result<(ClusterConnection, Option<KnownRo
 /// Without a state folder only codes work.
 fn known(options: &Options, cluster: &ClusterConnection) -> Option<KnownRooms> {
     let mut known = KnownRooms::load(&options.state_dir().ok()?, &hex_id(cluster));
+    let before = known.last();
     // If the new default can't be saved, it still applies to this command.
     let _ = players::return_to_party(&players_folder(options, cluster)?, &mut known);
+    if known.last() != before {
+        remark_default(&known, options.output());
+    }
     Some(known)
+}
+
+fn remark_default(known: &KnownRooms, output: Output) {
+    let Some(label) = known.label_of_last() else { return };
+    let label = text::clean(label);
+    output.remark(&format!("later commands act on '{label}'; `jam use ROOM` changes that"));
 }
 
 fn players_folder(options: &Options, cluster: &ClusterConnection) -> Option<PathBuf> {
