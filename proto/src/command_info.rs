@@ -62,8 +62,7 @@ impl CommandInfo {
             Kind::Vote(_) => ("vote", "the vote", L::RULES, Fixed, true),
             Kind::Note(_) => ("note", "writing the note", L::RULES, Fixed, false),
             Kind::Configure(setting) => {
-                let is_crossfade = setting.name == Setting::Crossfade(None).name();
-                let level = if is_crossfade { L::CROSSFADE } else { L::RULES };
+                let level = Setting::level_of(&setting.name);
                 ("configure", "changing the setting", level, Fixed, true)
             }
             Kind::Member(_) => ("change member", "changing the member", L::RULES, Fixed, false),

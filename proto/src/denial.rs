@@ -102,6 +102,10 @@ pub enum Denial {
     HostsMachine,
     #[error("this account was locked when its machine was removed; reset its password first")]
     AccountLocked,
+    #[error("this room admits no more people; ask its owner to run `jam room admit on`")]
+    NotAdmitting,
+    #[error("this room takes no files from guests; choose a song from the library")]
+    NoGuestUploads,
 }
 
 /// The end of the message of [`Denial::Full`]. Operators can raise a limit only if it is a [`Cap`].
@@ -150,6 +154,8 @@ impl Denial {
             Self::TooLongToCount => Phrase::new("queue_full").with("limit", &COUNTED_ENTRIES_MAX),
             Self::OverQuota(..) => Phrase::new("over_quota"),
             Self::ListensOnly => Phrase::new("listens_only"),
+            Self::NotAdmitting => Phrase::new("not_admitting"),
+            Self::NoGuestUploads => Phrase::new("no_guest_uploads"),
             Self::Stolen => Phrase::new("login_copied"),
             Self::Claimed => Phrase::new("claimed"),
             Self::LastOperator => Phrase::new("last_operator"),
@@ -207,6 +213,7 @@ impl Denial {
             | Self::LastOperator => ErrorCode::Forbidden,
             Self::NotInvited | Self::Banned => ErrorCode::NotMember,
             Self::RoomClosed => ErrorCode::RoomClosed,
+            Self::NotAdmitting | Self::NoGuestUploads => ErrorCode::NotAllowed,
             Self::ListensOnly | Self::NeedsRole(_) | Self::NotInInvite | Self::NotOwnSong => {
                 ErrorCode::NotAllowed
             }

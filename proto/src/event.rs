@@ -300,6 +300,9 @@ impl EventKind {
             Self::FadePlanned { .. } | Self::Configured(Setting::Crossfade(_)) => {
                 FeatureLevel::CROSSFADE
             }
+            Self::Configured(Setting::Admit(_) | Setting::GuestsUpload(_)) => {
+                FeatureLevel::ADMISSION
+            }
             _ => FeatureLevel::FIRST,
         }
     }

@@ -117,6 +117,11 @@ impl FeatureLevel {
     pub const LOCAL_PLAYBACK: Self = Self(24);
     /// The start of a radio can be undone, like that of a list.
     pub const RADIO_UNDO: Self = Self(24);
+    /// A time can fire once. An alarm can be stopped and snoozed, and wakes any idle speaker of its
+    /// owner.
+    pub const SNOOZE: Self = Self(24);
+    /// A room can stop admitting people and refuse its guests' files. Walls do not vote.
+    pub const ADMISSION: Self = Self(24);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(24);
 }

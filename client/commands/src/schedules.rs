@@ -1,5 +1,6 @@
 //! The commands with which a room's owner schedules music, announcements and the wall's text.
 
+pub mod alarm;
 pub mod announce;
 mod show;
 pub mod times;

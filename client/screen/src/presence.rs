@@ -28,18 +28,22 @@ pub(crate) struct Here {
     pub listeners: Vec<wire::Listener>,
     /// How many people listen without being in `listeners`.
     pub unlisted: usize,
+    /// The names of the members that are wall screens. `listeners` leaves them out.
+    pub walls: Vec<String>,
 }
 
 impl From<wire::Here> for Here {
-    fn from(wire::Here { devices, people, listeners }: wire::Here) -> Self {
+    fn from(wire::Here { devices, people, mut listeners, walls }: wire::Here) -> Self {
         let unlisted_devices = (devices as usize).saturating_sub(listeners.len());
+        listeners.retain(|listener| !walls.contains(&listener.user));
+
         // An older leader counts only devices.
         let unlisted = if unlisted_devices == 0 || people == 0 {
             unlisted_devices
         } else {
             (people as usize).saturating_sub(one_each(&listeners).len())
         };
-        Self { listeners, unlisted }
+        Self { listeners, unlisted, walls }
     }
 }
 
@@ -86,7 +90,10 @@ async fn follow(node: &NodeClient, room: &RoomCode, here: &watch::Sender<Here>) 
         // An older node takes an unknown call for a write, which it denies to a read-only login.
         Err(status) if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) => {
             if let Ok(Ok(reply)) = timeout(ANSWER_TIMEOUT, rooms.status(request)).await {
-                here.send_replace(Here { listeners: reply.into_inner().listeners, unlisted: 0 });
+                here.send_replace(Here {
+                    listeners: reply.into_inner().listeners,
+                    ..Here::default()
+                });
             }
             sleep(POLL_PAUSE).await;
         }

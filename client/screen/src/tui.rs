@@ -297,6 +297,7 @@ impl<'a> Tui<'a> {
             let here = listening.here.borrow_and_update().clone();
             self.model.here = here.listeners;
             self.model.unlisted = here.unlisted;
+            self.model.walls = here.walls;
         }
         self.model.unheard = listening.unheard.clone();
         self.model.tick(&lines);

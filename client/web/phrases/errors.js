@@ -65,6 +65,8 @@ export const ERRORS = {
   unban_first: () => t('This person is banned from the room; lift the ban first.'),
   private_needs_logins: () => t('The owner and the members of a private room need logins. Create an account first.'),
   listens_only: () => t('You may add songs to none of your rooms; ask an owner for another role.'),
+  not_admitting: () => t('The host admits no more people.'),
+  no_guest_uploads: () => t('The host takes no files from guests; choose a song from the library.'),
   too_many_waiting: ({ count }) =>
     plural(
       Number(count),
@@ -172,6 +174,8 @@ export const ERRORS = {
   choose_day: () => t('Choose at least one day.'),
   choose_music: () => t('Choose the music that this time starts.'),
   choose_speakers: () => t('Choose the speakers that this volume is for.'),
+  no_alarm: () => t('No alarm is ringing.'),
+  snooze_length: () => t('A snooze lasts an hour at most.'),
   time_zone: () => t('That is not a known time zone; give a name such as Europe/Berlin or UTC.'),
   clip_length: () => t('An announcement lasts from one second to two minutes; choose another clip.'),
   clip_interval: () => t('An announcement repeats at least once in 24 hours; choose a shorter interval.'),

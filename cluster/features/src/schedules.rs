@@ -1,5 +1,6 @@
 //! The `Schedule` service: a room's weekly times, its announcements, and the text on its wall.
 
+mod alarm;
 mod calendar;
 mod follow;
 mod list;
@@ -19,7 +20,8 @@ use jam_proto::library::Selection;
 use jam_proto::playlists::LIKES;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_schedule::Kind;
-use jam_proto::wire::log::v1::{Caller, ChangeSchedule, SaveClip, library_change};
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{Caller, ChangeSchedule, SaveClip, SnoozeAlarm, library_change};
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::schedule_server::Schedule;
 use tonic::{Request, Response, Status};
@@ -40,6 +42,13 @@ struct Edit {
     caller: Caller,
     by: Author,
     code: RoomCode,
+}
+
+impl Edit {
+    fn operation(&self, kind: Kind, now_unix: i64) -> Op {
+        let change = ChangeSchedule { room: self.code.to_string(), now_unix, kind: Some(kind) };
+        operation(Some(self.caller.clone()), library_change::Kind::ChangeSchedule(change))
+    }
 }
 
 #[tonic::async_trait]
@@ -105,6 +114,25 @@ impl Schedule for ScheduleService {
         self.commit(edit, Kind::Dismiss(asked.through)).await
     }
 
+    async fn stop_alarm(
+        &self,
+        request: Request<wire::StopAlarmRequest>,
+    ) -> Reply<wire::AlarmReply> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        self.change_alarm(&who, asked.request, Kind::StopAlarm(asked.time)).await
+    }
+
+    async fn snooze_alarm(
+        &self,
+        request: Request<wire::SnoozeAlarmRequest>,
+    ) -> Reply<wire::AlarmReply> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let snooze = SnoozeAlarm { time: asked.time, minutes: asked.minutes };
+        self.change_alarm(&who, asked.request, Kind::SnoozeAlarm(snooze)).await
+    }
+
     async fn set_wall_text(
         &self,
         request: Request<wire::WallTextRequest>,
@@ -162,13 +190,7 @@ impl ScheduleService {
     /// Commits a change of a room's schedule, and replies with the schedule as it is afterwards.
     async fn commit(&self, edit: Edit, kind: Kind) -> Reply<wire::ScheduleReply> {
         let changes = &self.queueing.changes;
-        let change = ChangeSchedule {
-            room: edit.code.to_string(),
-            now_unix: changes.people.now_unix(),
-            kind: Some(kind),
-        };
-        let op = operation(Some(edit.caller), library_change::Kind::ChangeSchedule(change));
-        let answer = changes.commit(op).await?;
+        let answer = changes.commit(edit.operation(kind, changes.people.now_unix())).await?;
         let Id(id) = answer.decode();
 
         // The change was made, so the reply is a success even if the schedule can't be shown.

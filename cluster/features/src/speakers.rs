@@ -12,6 +12,7 @@ use jam_proto::ids::{DeviceId, PersonId, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::people::Denial;
 use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::ShareSpeaker;
 use jam_proto::wire::log::v1::speakers_change::Kind;
 use jam_proto::wire::v1::speakers_server::Speakers;
@@ -61,8 +62,11 @@ impl Asker {
         state.speakers().of(holder)?.get(speaker).map(|_| holder)
     }
 
-    fn list(&self, state: &Shard, speaker: &str) -> SpeakerList {
-        state.speakers().speaker_list_for(state.core(), self.person, &self.device, speaker)
+    fn list(&self, state: &Shard, speaker: &str, now: SharedTime) -> SpeakerList {
+        let speakers = state.speakers();
+        let list = speakers.speaker_list_for(state.core(), self.person, &self.device, speaker);
+        let alarm = state.schedules().alarm_of(state.core(), speakers, self.person, now);
+        SpeakerList { alarm, ..list }
     }
 }
 
@@ -115,7 +119,8 @@ impl SpeakersService {
         } else {
             self.changes.commit(op).await?;
         }
-        Ok(Response::new(group.read(|state| asker.list(state, &speaker))))
+        let now = self.changes.clock.now();
+        Ok(Response::new(group.read(|state| asker.list(state, &speaker, now))))
     }
 }
 
@@ -139,9 +144,10 @@ impl Speakers for SpeakersService {
     }
 
     async fn list(&self, request: Request<wire::ListSpeakersRequest>) -> Reply<SpeakerList> {
-        let person = Requester::of(request.extensions()).account()?;
+        let asker = Asker::of(&Requester::of(request.extensions()))?;
         let state = self.changes.read().await;
-        Ok(Response::new(state.speakers().speaker_list(state.core(), person)))
+        let no_run = "";
+        Ok(Response::new(asker.list(&state, no_run, self.changes.clock.now())))
     }
 
     async fn watch(&self, request: Request<wire::WatchSpeakersRequest>) -> Reply<SpeakerList> {
@@ -174,7 +180,8 @@ impl Speakers for SpeakersService {
             }
             // After a change as after a timeout, the answer is the current list.
             _ = timeout_at(Instant::now() + HOLD, changed) => {
-                Ok(Response::new(group.read(|state| asker.list(state, &asked.speaker))))
+                let now = self.changes.clock.now();
+                Ok(Response::new(group.read(|state| asker.list(state, &asked.speaker, now))))
             }
         }
     }

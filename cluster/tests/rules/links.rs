@@ -7,9 +7,10 @@ use std::time::Duration;
 use futures_util::stream;
 use jam_proto::author::Author;
 use jam_proto::command::Command;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, TrackId};
 use jam_proto::people::Purpose;
-use jam_proto::rules::{MemberChange, Role};
+use jam_proto::rules::{MemberChange, Role, Setting};
 use jam_proto::wire::v1::DataExportRequest;
 use jam_proto::wire::v1::data_export_client::DataExportClient;
 use jam_proto::wire::v1::songs_client::SongsClient;
@@ -261,6 +262,64 @@ async fn a_wall_is_known_by_its_link_and_is_not_counted_as_a_person() {
     let secret = owner.standing_link().await["secret"].clone();
     let preview = owner.post("/web/preview", json!({"invite": secret})).await.expect("a preview");
     assert_eq!(preview["invite"]["members"], members.len() - 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_wall_neither_votes_nor_raises_the_votes_that_are_needed() {
+    let site = Site::start(1, &[]).await;
+    let room = &site.room;
+    request_song(&site, "Long", 120).await;
+    let guest = site.invite("Gil", Purpose::Room(room.clone(), Role::Guest)).await;
+    site.invite("Kim", Purpose::Room(room.clone(), Role::Guest)).await;
+
+    let owner = Caller::owner(&site, 1);
+    let link = json!({
+        "room": room.as_str(), "role": "listener", "secret": "0c".repeat(16), "is_wall": true,
+        "uses": 1, "lifetime_secs": 600,
+    });
+    owner.post("/web/invites", link).await.expect("a link");
+    let purpose = Purpose::Room(room.clone(), Role::Listener);
+    let wall = site.admit(&purpose, credentials("TV", vec![0x0c; 16])).await.expect("a login");
+    sleep(Duration::from_secs(5)).await;
+
+    let vote = Command::Vote { entry: EntryId(1), present: 0 };
+    assert_eq!(site.send(&wall, room, vote.clone()).await, Err(ErrorCode::NotAllowed));
+    assert_eq!(site.send(&guest, room, vote).await, Ok(()));
+
+    // One vote is enough among two people, and would not be among three.
+    let queue = owner.post("/web/queue", json!({"room": room.as_str()})).await.expect("the queue");
+    assert_eq!(queue["total"], 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_link_admits_anybody_while_the_owner_has_turned_that_off() {
+    let mut site = Site::start(1, &[]).await;
+    let room = site.room.clone();
+    let purpose = Purpose::Room(room.clone(), Role::Guest);
+    let member = site.invite("Kim", purpose.clone()).await;
+    let other_link = site.new_invite(&purpose, 5).await;
+    let wall = Caller::owner(&site, 1).wall(true).await;
+
+    let admit = |is_on| Command::Configure(Setting::Admit(is_on));
+    assert_eq!(site.send(&member, &room, admit(false)).await, Err(ErrorCode::NotAllowed));
+    assert_eq!(site.send(&site.operator, &room, admit(false)).await, Ok(()));
+    site.cluster.kill_all();
+    site.cluster.run_all();
+    Caller::owner(&site, 1).standing_link().await;
+
+    let typed = redeem(&site, 1, text(&wall["code"])).await.expect("the standing link");
+    let links = [hex::decode(text(&typed)).expect("hex"), other_link];
+    for link in &links {
+        let refused = site.admit(&purpose, credentials("Sam", link.clone())).await;
+        assert_eq!(refused, Err(ErrorCode::NotAllowed));
+    }
+    let kim = Caller { site: &site, node: 1, token: &member };
+    assert!(kim.post("/web/members", json!({"room": room.as_str()})).await.is_ok());
+
+    assert_eq!(site.send(&site.operator, &room, admit(true)).await, Ok(()));
+    for link in links {
+        site.admit(&purpose, credentials("Sam", link)).await.expect("a login");
+    }
 }
 
 /// Uploads and requests a song as the operator.

@@ -95,3 +95,26 @@ async fn a_guest_who_has_logged_out_is_removed_with_their_requests() {
         assert_eq!(ann.column("added_by", &format!("queue {room}")).await, ["ann"]);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn guests_add_no_files_while_their_uploads_are_off() {
+    let cluster = Cluster::start(1, &[]).await;
+    let [ann, sam] = ["ann", "sam"].map(|name| Jam::at(&cluster, &[1]).named(name));
+    ann.claim(&cluster).await;
+    ann.done("create Kitchen").await;
+    let link = ann.column("link", "invite").await.remove(0);
+    sam.text(&format!("join {link} --headless --output none --for 0.1")).await;
+    for (person, name, number) in [(&sam, "old.wav", 1), (&sam, "new.wav", 2), (&ann, "own.wav", 3)]
+    {
+        std::fs::write(person.path(name), song(number, 30, "")).expect("a file");
+    }
+    sam.done("add ~/old.wav").await;
+
+    ann.done("room guests-upload off").await;
+
+    sam.expect_shown("add ~/new.wav", "takes no files from guests").await;
+    sam.expect_shown("add ~/old.wav", "takes no files from guests").await;
+    ann.all(&["add ~/own.wav", "room guests-upload on"]).await;
+    sam.done("add ~/new.wav").await;
+    assert_eq!(ann.column("added_by", "queue").await, ["sam", "ann", "sam"]);
+}

@@ -84,6 +84,7 @@ fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
             found["name"] = json!(room.name());
             found["host"] = json!(room.owner().map(|owner| owner.name()));
             found["role"] = json!(role.as_str());
+            found["is_admitting"] = json!(room.settings().admits());
             // Somebody who only previews the link is invisible to the room, so they learn no
             // guest's name.
             let mut members = room.members();

@@ -172,6 +172,7 @@ struct Votes {
 struct Member {
     person: Person,
     role: &'static str,
+    is_wall: bool,
 }
 
 impl RoomView {
@@ -207,7 +208,11 @@ impl RoomView {
             },
             settings: room.settings().each().map(|it| (it.name(), it.value())).collect(),
             members: members
-                .map(|(person, role)| Member { person: person.into(), role: role.as_str() })
+                .map(|(person, role)| Member {
+                    person: person.into(),
+                    role: role.as_str(),
+                    is_wall: crate::links::is_wall(shard, person, room.code()),
+                })
                 .collect(),
             last_action: last_action(shard, room, at),
             stopped: room.stopped().map(ActionView::from),

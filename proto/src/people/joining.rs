@@ -105,7 +105,7 @@ impl Applying<'_> {
             return Err(Denial::InviteVoid);
         }
 
-        room.expect_capacity_for(&person.author, self.settings.cap(Cap::Members))?;
+        room.expect_admission_of(&person.author, self.settings.cap(Cap::Members))?;
         let role = match room.role_of(&person.author) {
             Err(Denial::Banned) => return Err(Denial::Banned),
             // A visitor keeps their role if the link gives a lower one.

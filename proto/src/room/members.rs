@@ -78,8 +78,16 @@ impl Room {
         heir.map(|(person, _)| person)
     }
 
+    /// Checks that a link or an invitation may make a person a member, or that they are one.
+    pub(crate) fn expect_admission_of(&self, person: &Author, cap: usize) -> Result<(), Denial> {
+        if !self.settings().admits() && self.member_role(person).is_none() {
+            return Err(Denial::NotAdmitting);
+        }
+        self.expect_capacity_for(person, cap)
+    }
+
     /// Checks that a person is already a member, or that the cap allows one more.
-    pub(crate) fn expect_capacity_for(&self, person: &Author, cap: usize) -> Result<(), Denial> {
+    fn expect_capacity_for(&self, person: &Author, cap: usize) -> Result<(), Denial> {
         let is_full = self.rules.members.len() >= cap && self.member_role(person).is_none();
         if is_full { Err(Denial::at_cap(Cap::Members, cap)) } else { Ok(()) }
     }

@@ -10,6 +10,7 @@ use crate::author::Author;
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind};
 use crate::ids::{EntryId, Revision};
+use crate::level::FeatureLevel;
 use crate::rules::{Role, Setting, Settings};
 use crate::wire::v1 as wire;
 
@@ -91,14 +92,18 @@ impl Rules {
     /// empty.
     pub fn write(&self, items: usize) -> Option<Box<wire::RoomRules>> {
         let default = Settings::default();
-        // Older clients refuse a setting that they do not know, so the crossfade has its own field.
-        let listed = self.settings.with(Setting::Crossfade(None));
-        let changed = listed.each().filter(|setting| default.with(*setting) != default);
+        // Older clients refuse a setting that they do not know, so each later one has a field.
+        let is_listed =
+            |setting: &Setting| Setting::level_of(setting.name()) == FeatureLevel::RULES;
+        let listed = self.settings.each().filter(is_listed);
+        let changed = listed.filter(|setting| default.with(*setting) != default);
         let wire = wire::RoomRules {
             settings: changed.map(Setting::to_wire).collect(),
             owner: self.owner.as_ref().map(Author::to_ref),
             votes_needed: self.votes.needed,
             crossfade_secs: self.settings.crossfade().map_or(0, u32::from),
+            admits_nobody: !self.settings.admits(),
+            refuses_guest_uploads: !self.settings.guests_upload(),
             pinned: self.pinned.iter().map(|entry| entry.0).collect(),
             ..self.write_items(0..items)
         };
@@ -153,6 +158,9 @@ impl Rules {
             let crossfade = Setting::parse(name, &wire.crossfade_secs.to_string())?;
             rules.settings = rules.settings.with(crossfade);
         }
+        rules.settings = rules.settings.with(Setting::Admit(!wire.admits_nobody));
+        rules.settings = rules.settings.with(Setting::GuestsUpload(!wire.refuses_guest_uploads));
+
         for wire::RoomMember { person, role, since } in &wire.members {
             let role = Role::parse(role).ok_or(Malformed::Missing("the role of a member"))?;
             let person = Author::from_ref(person.as_ref())?;

@@ -2,6 +2,7 @@
 
 use super::Role;
 use crate::fade;
+use crate::level::FeatureLevel;
 use crate::limits::COUNTED_ENTRIES_MAX;
 
 /// Who may enter a room.
@@ -53,6 +54,8 @@ pub struct Settings {
     pub waiting: Option<u16>,
     switches: [bool; Switch::ALL.len()],
     crossfade: Option<u8>,
+    admits: bool,
+    guests_upload: bool,
 }
 
 /// One setting with a value.
@@ -70,6 +73,10 @@ pub enum Setting {
     Switch(Switch, bool),
     /// [`Settings::crossfade`]
     Crossfade(Option<u8>),
+    /// [`Settings::admits`]
+    Admit(bool),
+    /// [`Settings::guests_upload`]
+    GuestsUpload(bool),
 }
 
 /// The reason why a name and a value are not a valid setting.
@@ -94,6 +101,8 @@ impl Default for Settings {
             waiting: None,
             switches,
             crossfade: None,
+            admits: true,
+            guests_upload: true,
         }
     }
 }
@@ -109,6 +118,16 @@ impl Settings {
         self.crossfade
     }
 
+    /// Whether links and invitations let new people in.
+    pub fn admits(&self) -> bool {
+        self.admits
+    }
+
+    /// Whether guests may queue files that they have uploaded.
+    pub fn guests_upload(&self) -> bool {
+        self.guests_upload
+    }
+
     /// These settings, with one of them changed.
     pub fn with(mut self, setting: Setting) -> Self {
         match setting {
@@ -118,6 +137,8 @@ impl Settings {
             Setting::Waiting(limit) => self.waiting = limit,
             Setting::Switch(switch, is_on) => self.switches[switch as usize] = is_on,
             Setting::Crossfade(secs) => self.crossfade = secs,
+            Setting::Admit(is_on) => self.admits = is_on,
+            Setting::GuestsUpload(is_on) => self.guests_upload = is_on,
         }
         self
     }
@@ -134,6 +155,7 @@ impl Settings {
         .into_iter()
         .chain(Switch::ALL.map(|switch| Setting::Switch(switch, self.is_on(switch))))
         .chain([Setting::Crossfade(self.crossfade)])
+        .chain([Setting::Admit(self.admits), Setting::GuestsUpload(self.guests_upload)])
     }
 
     /// Whether an edit of the queue has to count each person's songs.
@@ -169,6 +191,8 @@ impl Setting {
             Self::Switch(switch, _) => {
                 find_among(&[true, false].map(|is_on| Self::Switch(switch, is_on)))
             }
+            Self::Admit(_) => find_among(&[true, false].map(Self::Admit)),
+            Self::GuestsUpload(_) => find_among(&[true, false].map(Self::GuestsUpload)),
             Self::Crossfade(_) if value == "0" => Some(Self::Crossfade(None)),
             Self::Crossfade(_) => {
                 let is_length = |secs: &u8| (1..=fade::SECS_MAX).contains(secs);
@@ -187,6 +211,17 @@ impl Setting {
             Self::Waiting(_) => "waiting",
             Self::Switch(switch, _) => switch.name(),
             Self::Crossfade(_) => "crossfade",
+            Self::Admit(_) => "admit",
+            Self::GuestsUpload(_) => "guests-upload",
+        }
+    }
+
+    /// The feature level that has introduced the setting with this name.
+    pub(crate) fn level_of(name: &str) -> FeatureLevel {
+        match Settings::default().each().find(|setting| setting.name() == name) {
+            Some(Self::Crossfade(_)) => FeatureLevel::CROSSFADE,
+            Some(Self::Admit(_) | Self::GuestsUpload(_)) => FeatureLevel::ADMISSION,
+            _ => FeatureLevel::RULES,
         }
     }
 
@@ -199,8 +234,9 @@ impl Setting {
             Self::Visitors(role) | Self::Invite(role) => role.as_str(),
             Self::Waiting(Some(limit)) => return limit.to_string(),
             Self::Waiting(None) => "any",
-            Self::Switch(_, true) => "on",
-            Self::Switch(_, false) | Self::Crossfade(None) => "off",
+            Self::Switch(_, true) | Self::Admit(true) | Self::GuestsUpload(true) => "on",
+            Self::Switch(_, false) | Self::Admit(false) | Self::GuestsUpload(false) => "off",
+            Self::Crossfade(None) => "off",
             Self::Crossfade(Some(secs)) => return secs.to_string(),
         };
         word.to_owned()
@@ -213,7 +249,7 @@ impl Setting {
             Self::Visitors(_) => "listener, guest or dj".to_owned(),
             Self::Invite(_) => "listener, guest, dj or owner".to_owned(),
             Self::Waiting(_) => format!("a number from 1 to {COUNTED_ENTRIES_MAX}, or any"),
-            Self::Switch(..) => "on or off".to_owned(),
+            Self::Switch(..) | Self::Admit(_) | Self::GuestsUpload(_) => "on or off".to_owned(),
             Self::Crossfade(_) => {
                 format!("a number of seconds from 1 to {}, or off", fade::SECS_MAX)
             }

@@ -27,6 +27,7 @@ use crate::rules::Role;
 use crate::speakers::Speakers;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
+use crate::wire::v1::LinkKind;
 use crate::wire::v1::Track;
 
 impl Shard {
@@ -97,6 +98,18 @@ impl Shard {
     #[doc(hidden)]
     pub fn schedules(&self) -> &Schedules {
         &self.features.schedules
+    }
+
+    /// The members of a room that are wall screens.
+    #[doc(hidden)]
+    pub fn walls(&self, code: &RoomCode) -> Vec<&Author> {
+        let people = self.people();
+        // Most rooms have no wall, and some have many members.
+        let has_link = !people.links_of_kind(code, LinkKind::Wall).is_empty();
+        let Some(room) = self.room(code).filter(|_| has_link) else { return Vec::new() };
+
+        let members = room.members().into_iter().map(|(member, _)| member);
+        members.filter(|member| member.id().is_some_and(|id| people.is_wall(id, code))).collect()
     }
 
     /// The connections to scrobbling services.

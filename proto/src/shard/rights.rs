@@ -60,6 +60,13 @@ impl View<'_> {
                 }
                 let named_command = self.core.with_name(code, command)?;
                 room::may(user, role, &settings, &named_command, room, at)?;
+                match command {
+                    Command::Enqueue { track, .. } => {
+                        self.core.may_queue_file(user, room, track)?
+                    }
+                    Command::Vote { .. } => self.core.may_vote(user, code)?,
+                    _ => {}
+                }
 
                 if has_order && matches!(command, Command::Enqueue { .. }) {
                     let waiting = || {
@@ -200,12 +207,50 @@ impl Core {
         };
 
         if person.kind == Kind::Guest {
-            let mut rooms = person.rooms.keys().filter_map(|code| self.room(code));
-            if !rooms.any(|room| may_add_songs(room)) {
+            let mut rooms: Vec<_> =
+                person.rooms.keys().filter_map(|code| self.room(code)).collect();
+            rooms.retain(|room| may_add_songs(room));
+            if rooms.is_empty() {
                 return Err(Denial::ListensOnly);
+            }
+            if rooms.iter().all(|room| self.refuses_files_of(&person.author, room)) {
+                return Err(Denial::NoGuestUploads);
             }
         }
         self.expect_upload_within_quota(person, bytes)
+    }
+
+    /// Checks the setting `guests-upload`. It does not cover the library's songs, or the files that
+    /// others have uploaded.
+    pub(super) fn may_queue_file(
+        &self,
+        user: &Author,
+        room: &Room,
+        track: &TrackId,
+    ) -> Result<(), Denial> {
+        if !self.refuses_files_of(user, room) || self.library.items_of(*track).next().is_some() {
+            return Ok(());
+        }
+
+        let is_own = match self.person(user.id())? {
+            Some(person) => person.uploads.contains(track),
+            // The uploads of people without a login are not recorded.
+            None => self.tracks.contains_key(track),
+        };
+        if is_own { Err(Denial::NoGuestUploads) } else { Ok(()) }
+    }
+
+    fn refuses_files_of(&self, user: &Author, room: &Room) -> bool {
+        !room.settings().guests_upload() && self.role(user, room) == Ok(Role::Guest)
+    }
+
+    /// A wall screen has no vote, even where listeners do.
+    fn may_vote(&self, user: &Author, code: &RoomCode) -> Result<(), Denial> {
+        let is_wall = user.id().is_some_and(|id| self.people.is_wall(id, code));
+        if is_wall && self.level >= FeatureLevel::ADMISSION {
+            return Err(Denial::NeedsRole(Role::Guest));
+        }
+        Ok(())
     }
 
     /// Returns the command with the current name of the person that it is about. Fails if that

@@ -74,6 +74,13 @@ fn levels_of_library_changes() {
     let deserted = log::FireTime { is_deserted: true, ..any() };
     let follow = log::change_schedule::Kind::FollowStart(any());
     check(library, 19, [schedule(log::change_schedule::Kind::Fire(deserted)), schedule(follow)]);
+    let once = jam_proto::wire::v1::WeeklyTime { once: true, ..any() };
+    let of_alarms = [
+        log::change_schedule::Kind::SaveTime(once),
+        log::change_schedule::Kind::StopAlarm(1),
+        log::change_schedule::Kind::SnoozeAlarm(any()),
+    ];
+    check(library, 24, of_alarms.map(schedule));
     check(library, 16, [Some(Kind::SetLoudness(any()))]);
     check(library, 21, [Some(Kind::PlanFade(any()))]);
 

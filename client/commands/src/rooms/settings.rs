@@ -16,7 +16,7 @@ use jam_proto::command::Command;
 use jam_proto::crossfade::must_upgrade;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::rules::{Role, Setting, Switch};
-use jam_proto::wire::v1::Listener;
+use jam_proto::wire::v1::{Listener, StatusReply};
 use jam_screen::commands::JobKind;
 use serde_json::{Map, Value, json};
 
@@ -41,7 +41,7 @@ struct LibrarySetting {
 #[derive(Args, Debug)]
 #[command(
     override_usage = "jam room [OPTIONS] [ROOM] [SETTING VALUE]",
-    after_help = "Examples:\n  jam room\n  jam room fair-turns on\n  jam room crossfade 4                  seconds, or off\n  jam room waiting 3\n  jam room explicit off\n  jam room open-sources Vinyl,Tapes     or none\n  jam room \"Friday night\" access listed"
+    after_help = "Examples:\n  jam room\n  jam room fair-turns on\n  jam room crossfade 4                  seconds, or off\n  jam room waiting 3\n  jam room admit off                    no link lets anybody else in\n  jam room explicit off\n  jam room open-sources Vinyl,Tapes     or none\n  jam room \"Friday night\" access listed"
 )]
 pub struct RoomSettingsArgs {
     /// A setting and its new value. A room may come before them
@@ -159,7 +159,7 @@ fn room_json(View { room, reply }: &View, library_settings: &[LibrarySetting]) -
         settings.insert(setting.name.to_owned(), json!(setting.value));
     }
 
-    let members = room.members().into_iter().map(|(person, role)| member_json(person, role));
+    let members = room.members().into_iter().map(|(person, role)| member_json(person, role, reply));
     let banned = |person: &Author| json!({"name": person.name(), "id": text::id(person)});
     json!({
         "room": room.code().as_str(),
@@ -172,8 +172,17 @@ fn room_json(View { room, reply }: &View, library_settings: &[LibrarySetting]) -
     })
 }
 
-fn member_json(person: &Author, role: Role) -> Value {
-    json!({"name": person.name(), "id": text::id(person), "role": role.as_str()})
+fn member_json(person: &Author, role: Role, status: &StatusReply) -> Value {
+    json!({
+        "name": person.name(),
+        "id": text::id(person),
+        "role": role.as_str(),
+        "is_wall": is_wall(person, status),
+    })
+}
+
+fn is_wall(member: &Author, status: &StatusReply) -> bool {
+    member.id().is_some_and(|id| status.walls.contains(&id.to_wire()))
 }
 
 fn room_text(View { room, reply }: &View, library_settings: &[LibrarySetting]) -> String {
@@ -190,21 +199,27 @@ fn room_text(View { room, reply }: &View, library_settings: &[LibrarySetting]) -
     }
 
     let mut people = Vec::new();
+    let mut walls = Vec::new();
     for (person, role) in room.members() {
-        people.push(person_cells(person, role.as_str()));
+        let list = if is_wall(person, reply) { &mut walls } else { &mut people };
+        list.push(person_cells(person, role.as_str()));
     }
     for person in room.banned() {
         people.push(person_cells(person, "banned"));
     }
 
-    format!(
+    let mut shown = format!(
         "{}  {}\n{}\nSettings:\n{}\n\nPeople:\n{}",
         text::clean(room.name()),
         room.code(),
         text::expiry_line(reply.expires_in_secs),
         text::table(&settings),
         text::table(&people),
-    )
+    );
+    if !walls.is_empty() {
+        shown += &format!("\n\nWalls:\n{}", text::table(&walls));
+    }
+    shown
 }
 
 fn person_cells(person: &Author, role: &str) -> Vec<String> {
@@ -219,6 +234,8 @@ fn meaning(setting: Setting) -> &'static str {
         Setting::Invite(_) => "the lowest role that may invite",
         Setting::Waiting(_) => "how many songs a guest may have waiting",
         Setting::Crossfade(_) => "for how many seconds songs fade into each other",
+        Setting::Admit(_) => "links and invitations let new people in",
+        Setting::GuestsUpload(_) => "guests add files of their own",
         Setting::Switch(Switch::GuestsAdd, _) => "guests add songs",
         Setting::Switch(Switch::GuestsAddNext, _) => "guests add songs right after the current one",
         Setting::Switch(Switch::GuestsSkip, _) => "guests skip the songs of others",

@@ -100,7 +100,12 @@ pub(super) fn time(time: &WeeklyTime, schedule: &RoomSchedule) -> String {
     };
 
     let clock = format!("{:02}:{:02}", time.minute / 60, time.minute % 60);
-    let when = format!("{} {clock} {}", days(&time.days), time.zone);
+    let days = match days(&time.days) {
+        days if !time.once => days,
+        _ if time.days.len() == DAYS.len() => "once".to_owned(),
+        days => format!("once, {days}"),
+    };
+    let when = format!("{days} {clock} {}", time.zone);
     format!("{:>3}  {}", time.id, text::clean(&format!("{when}: {what}; {next}")))
 }
 

@@ -83,6 +83,9 @@ pub(crate) struct When {
         default_value = "daily"
     )]
     pub days: Vec<Days>,
+    /// Fire only on the next of these days, and then turn the time off
+    #[arg(long)]
+    pub once: bool,
     /// The time zone, such as Europe/Berlin [default: this machine's]
     #[arg(long, value_name = "NAME")]
     pub zone: Option<String>,
@@ -172,7 +175,7 @@ impl Run for ScheduleArgs {
 }
 
 impl Editor<'_> {
-    async fn run_verb(&mut self, verb: TimeVerb) -> Result<(), Failure> {
+    pub(super) async fn run_verb(&mut self, verb: TimeVerb) -> Result<(), Failure> {
         let time = match verb {
             TimeVerb::List => {
                 let schedule = self.read().await?;
@@ -193,6 +196,7 @@ impl Editor<'_> {
 
     /// Saves a new or changed time, and prints it.
     async fn save(&mut self, time: wire::WeeklyTime) -> Result<(), Failure> {
+        let is_once = time.once;
         let reply = self.send(Change::Save(time)).await?;
         let schedule = reply.schedule.unwrap_or_default();
         let saved = schedule.times.iter().find(|time| time.id == reply.id).cloned();
@@ -201,6 +205,12 @@ impl Editor<'_> {
         self.output.show(|| json!(saved), || show::time(&saved, &schedule));
         for warning in show::warnings(&saved, &schedule) {
             self.output.warn(&warning);
+        }
+
+        // A node of an earlier release ignores the field.
+        if is_once && !saved.once && !schedule.times.is_empty() {
+            self.output
+                .warn("this time repeats every week, because the node is too old for --once");
         }
 
         // The default room may not be the one that the user has in mind. The time is saved already,
@@ -303,6 +313,7 @@ fn weekly(action: &str, when: When) -> Result<wire::WeeklyTime, Failure> {
         minute: when.minute,
         zone,
         action: action.to_owned(),
+        once: when.once,
         ..Default::default()
     })
 }

@@ -123,6 +123,8 @@ pub(super) struct Model {
     pub here: Vec<wire::Listener>,
     /// How many people listen without being in `here`.
     pub unlisted: usize,
+    /// The names of the members that are wall screens.
+    pub walls: Vec<String>,
     pub unheard: Option<Unheard>,
     pub volume: Volume,
     pub speakers: Speakers,
@@ -186,6 +188,7 @@ impl Model {
             live_details: LiveDetails::default(),
             here: Vec::new(),
             unlisted: 0,
+            walls: Vec::new(),
             unheard: None,
             volume,
 
@@ -337,7 +340,10 @@ impl Model {
     }
 
     pub fn people(&self) -> Vec<Person<'_>> {
-        self.room().map(|room| people::of(room, &self.here, self.at())).unwrap_or_default()
+        let Some(room) = self.room() else { return Vec::new() };
+        let mut people = people::of(room, &self.here, self.at());
+        people.retain(|person| self.walls.iter().all(|wall| wall != person.name));
+        people
     }
 
     pub fn sync(&self) -> Sync<'_> {

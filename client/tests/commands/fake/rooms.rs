@@ -97,6 +97,7 @@ impl Rooms for FakeNode {
             epoch: 1,
             listeners: Vec::new(),
             unlisted: 0,
+            walls: Vec::new(),
             stale_ms,
         };
         Ok(Response::new(reply))

@@ -136,6 +136,7 @@ impl RoomsService {
             unlisted,
             stale_ms: None,
             expires_in_secs,
+            walls: self.wall_ids(code),
         };
         Ok(RoomStatusReply { status: Some(status), applied })
     }
@@ -164,8 +165,15 @@ impl RoomsService {
             listeners: page.listeners,
             stale_ms,
             expires_in_secs,
+            walls: self.wall_ids(code),
         };
         Ok(RoomStatusReply { status: Some(status), applied })
+    }
+
+    fn wall_ids(&self, code: &RoomCode) -> Vec<Vec<u8>> {
+        self.group.read(|shard| {
+            shard.walls(code).iter().filter_map(|wall| Some(wall.id()?.to_wire())).collect()
+        })
     }
 
     /// Checks that a room exists. Returns the applied log index, and the seconds until the room

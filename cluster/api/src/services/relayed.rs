@@ -7,6 +7,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, RequestKind};
 use jam_engine::net::peers::classify;
 use jam_engine::time::presence::{Measured, NAMES_MAX, StreamId};
+use jam_proto::author::Author;
 use jam_proto::ids::{Origin, PersonId, RoomCode};
 use jam_proto::wire::peer::v1::forward_client::ForwardClient;
 use jam_proto::wire::peer::v1::{PageReport, PagesReply, PagesRequest, RoomListeners};
@@ -64,6 +65,7 @@ impl RoomsService {
             if !request.counts_only {
                 self.add_away(&code, &mut listeners);
             }
+            self.set_walls_apart(&code, &mut listeners);
             rooms.push(listeners);
         }
         Ok(PagesReply { rooms, start_over })
@@ -78,6 +80,16 @@ impl RoomsService {
             listeners.away_names =
                 away.iter().take(NAMES_MAX).map(|member| member.name().to_owned()).collect();
         });
+    }
+
+    /// Names a room's walls, and takes those that play it out of the count of people.
+    fn set_walls_apart(&self, code: &RoomCode, listeners: &mut RoomListeners) {
+        let walls: Vec<Author> =
+            self.group.read(|state| state.walls(code).into_iter().cloned().collect());
+        let playing = walls.len() - self.presence.absent(code, &walls);
+
+        listeners.people = listeners.people.saturating_sub(playing as u32);
+        listeners.walls = walls.iter().take(NAMES_MAX).map(|wall| wall.name().to_owned()).collect();
     }
 
     /// Records the web pages and the guests of a request in this node's presence.

@@ -61,8 +61,12 @@ impl ListenerFeeds {
             at.elapsed() >= REFRESH || !(is_crowd || is_same)
         });
         if is_due {
-            let here =
-                Here { devices: new.total, people: new.people, listeners: new.listeners.clone() };
+            let here = Here {
+                devices: new.total,
+                people: new.people,
+                listeners: new.listeners.clone(),
+                walls: new.walls.clone(),
+            };
             feed.message.send_replace(framed(&here));
             feed.sent = Some((here, Instant::now()));
         }

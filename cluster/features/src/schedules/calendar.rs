@@ -3,7 +3,7 @@
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
-use jam_proto::wire::log::v1::{StoredSchedule, StoredTime};
+use jam_proto::wire::log::v1::{FireTime, StoredSchedule, StoredTime};
 use jam_proto::wire::v1::WeeklyTime;
 use jiff::civil::{Date, Time};
 use jiff::tz::{TimeZone, TimeZoneDatabase};
@@ -16,7 +16,7 @@ const DAYS_AHEAD: i64 = 7;
 /// A weekly time on one date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Occurrence {
-    /// The date in the time's zone, as YYYYMMDD.
+    /// The date in the time's zone, as YYYYMMDD, or [`FireTime::SNOOZE_DATE`].
     pub date: i32,
     pub due_unix: i64,
 }
@@ -39,7 +39,10 @@ pub(super) fn zone_name(name: &str) -> Result<String, ApiError> {
 pub(super) fn pending(stored: &StoredTime, now_unix: i64) -> Vec<Occurrence> {
     let all = stored.time.as_ref().and_then(|time| around(time, now_unix));
     let mut all = all.unwrap_or_default();
+    all.push(Occurrence { date: FireTime::SNOOZE_DATE, due_unix: stored.snoozed_until_unix });
+
     all.retain(|occurrence| stored.is_pending(occurrence.date, occurrence.due_unix));
+    all.sort_by_key(|occurrence| occurrence.due_unix);
     all
 }
 

@@ -283,7 +283,7 @@ impl Firing {
         }
 
         // Each attempt shuffles alike, and so finds the copy that an earlier one began.
-        let seed = format!("{} {} {}", self.room, self.time.id, self.due.date);
+        let seed = format!("{} {} {}", self.room, self.time.id, self.due.due_unix);
         let op = |list| self.op(list, String::new());
         self.music.start(&self.room, &by, &self.time, seed, op).await
     }

@@ -10,13 +10,13 @@ use crate::cluster::wait;
 use crate::jam::{Jam, Running, text};
 use crate::stage::Stage;
 
-struct Home {
-    stage: Stage,
-    ann: Jam,
+pub(super) struct Home {
+    pub stage: Stage,
+    pub ann: Jam,
 }
 
 impl Home {
-    async fn start() -> Self {
+    pub async fn start() -> Self {
         let stage = Stage::start(&[]).await;
         let ann = stage.person("Ann");
         ann.claim(&stage.cluster).await;
@@ -24,7 +24,7 @@ impl Home {
     }
 
     /// Another login of Ann's.
-    async fn device(&self, name: &str) -> Jam {
+    pub async fn device(&self, name: &str) -> Jam {
         let device = self.stage.person("Ann");
         device.done(&format!("login Ann --device '{name}' --password-file ~/password")).await;
         device
@@ -38,7 +38,7 @@ impl Home {
         person
     }
 
-    async fn speaker(&self, device: &Jam, name: &str, flags: &str) -> Running {
+    pub async fn speaker(&self, device: &Jam, name: &str, flags: &str) -> Running {
         let speaker = device.spawn(&format!("--json listen --headless --output virtual {flags}"));
         wait(name, async || {
             let rows = self.ann.lines("speakers").await;
@@ -58,7 +58,7 @@ impl Home {
         due
     }
 
-    async fn sleep_until(&self, unix: i64) {
+    pub async fn sleep_until(&self, unix: i64) {
         sleep(Duration::from_secs((unix - self.stage.cluster.date()).unsigned_abs())).await;
     }
 

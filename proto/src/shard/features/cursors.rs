@@ -380,6 +380,9 @@ fn song_to_queue(
     if by.id().is_some_and(|id| !view.may_queue(id, code, &track)) {
         return Err(Rejection::TrackGone(track));
     }
+    if let Some(room) = view.core.room(code) {
+        view.core.may_queue_file(by, room, &track)?;
+    }
 
     let song = view.song(&track, "").ok_or(Rejection::TrackGone(track))?;
     view.expect_available(track, by, code)?;

@@ -10,6 +10,7 @@ mod context;
 mod firing;
 mod misses;
 mod open_start;
+mod ringing;
 mod speakers;
 mod times;
 mod warnings;
@@ -89,6 +90,7 @@ impl Feature for Schedules {
             schedule.clips.retain(|clip| clip.by != person);
             schedule.misses.clear();
             schedule.open_start = None;
+            schedule.begun_alarm = None;
             if schedule.wall_text_by == person {
                 schedule.wall_text.clear();
                 schedule.wall_text_by.clear();
@@ -207,6 +209,8 @@ impl Schedules {
                 self.schedule_mut(code).misses.retain(|miss| miss.number > *through);
             }
             Kind::WallText(text) => set_wall_text(self.schedule_mut(code), text, by)?,
+            Kind::StopAlarm(time) => self.stop_alarm(cx, *time, act, applied)?,
+            Kind::SnoozeAlarm(snooze) => self.snooze_alarm(cx, snooze, now_unix, act, applied)?,
             Kind::Fire(fire) => self.fire(cx, fire, now_unix, act, applied)?,
             Kind::FollowStart(seen) => self.follow_start(cx, seen, now_unix, act, applied),
             Kind::PlayDueClip(id) => {
@@ -315,6 +319,8 @@ fn unknown(id: u64) -> Rejection {
 /// The level that a change needs.
 pub(in crate::shard) fn level(change: &log::ChangeSchedule) -> FeatureLevel {
     match &change.kind {
+        Some(Kind::StopAlarm(_) | Kind::SnoozeAlarm(_)) => FeatureLevel::SNOOZE,
+        Some(Kind::SaveTime(time)) if time.once => FeatureLevel::SNOOZE,
         Some(Kind::FollowStart(_)) => FeatureLevel::ALARMS,
         Some(Kind::Fire(fire)) if fire.is_deserted => FeatureLevel::ALARMS,
         None

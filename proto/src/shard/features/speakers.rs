@@ -7,6 +7,7 @@
 mod context;
 mod handoffs;
 mod house;
+mod namesakes;
 mod personal;
 mod sleep;
 
@@ -145,12 +146,14 @@ impl Speakers {
 
         wire::SpeakerList {
             revision: account.map_or(self.revision, |account| account.revision),
-            speakers: shown.collect(),
+            speakers: namesakes::numbered(shown.collect()),
             cap: self.cap,
             room: latest.map(|speaker| speaker.room.clone()).unwrap_or_default(),
             house: self.house_speakers(core, person),
             takeover: self.last_takeover(core, person),
             sleep: account.and_then(|account| account.sleep.clone()),
+            // The node adds it, because it depends on the time.
+            alarm: None,
         }
     }
 

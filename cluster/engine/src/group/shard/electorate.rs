@@ -35,7 +35,12 @@ pub(super) fn count(
     // For a person with a login, a session holds only the id. So deduplicate by user.
     people.sort();
     people.dedup_by_key(|person| User::of(person));
-    Some(stamper.people(code)? + stamper.absent(code, &people))
+
+    // A wall is no voter, although one that plays the room is among its listeners.
+    let walls: Vec<Author> = state.walls(code).into_iter().cloned().collect();
+    people.retain(|person| walls.iter().all(|wall| wall.id() != person.id()));
+    let playing_walls = walls.len() - stamper.absent(code, &walls);
+    Some(stamper.people(code)?.saturating_sub(playing_walls) + stamper.absent(code, &people))
 }
 
 /// Whether a person is a guest who was present within [`RECENT`]. `was_connected` is what this

@@ -216,7 +216,7 @@ impl Playlists {
             return Ok(());
         }
 
-        room.expect_capacity_for(&author, cx.settings.cap(Cap::Members))?;
+        room.expect_admission_of(&author, cx.settings.cap(Cap::Members))?;
         if let Some(full) = cx.refusal_to_grow(weight::ENTRY_BYTES) {
             return Err(full);
         }

@@ -92,6 +92,7 @@ impl Schedules {
         schedule.times.retain(|time| !is_moved(time));
         schedule.misses.clear();
         schedule.open_start = None;
+        schedule.begun_alarm = None;
     }
 }
 

@@ -4,7 +4,6 @@
 //! has saved it.
 
 use super::context::atomically;
-use super::misses::push_bounded;
 use super::open_start::Begun;
 use super::times::Action;
 use super::{Context, Schedules, speakers};
@@ -27,9 +26,6 @@ use crate::wire::log::v1::{
 };
 use crate::wire::v1::{MissedTime, WeeklyTime};
 
-/// How many dates a time remembers as done, which is a month for a daily time. Remembering only the
-/// last date would block every occurrence after a clock had once been far ahead.
-const SETTLED_DATES_MAX: usize = 32;
 const TOO_LATE: &str =
     "it was over ten minutes late; the server may have been off, asleep or without a majority";
 
@@ -37,6 +33,9 @@ impl FireTime {
     /// An occurrence that is later than this does not fire, unless it closes the room.
     #[doc(hidden)]
     pub const LATE_SECS_MAX: i64 = 10 * 60;
+    /// The `date` of the occurrence with which a snoozed alarm rings again.
+    #[doc(hidden)]
+    pub const SNOOZE_DATE: i32 = 0;
 }
 
 impl Schedules {
@@ -95,6 +94,7 @@ impl Schedules {
                 // The open start records its own outcome.
                 let begun = Begun { stored: &stored, fire, now_unix, problems };
                 self.open_start(cx, begun, act, applied);
+                self.begin_alarm(cx, fire, act);
                 return Ok(());
             }
             problems.extend(speakers::send_all(cx, &time, act, applied));
@@ -136,7 +136,7 @@ impl Schedules {
         };
 
         let stored = schedule.times[at].clone();
-        push_bounded(&mut schedule.times[at].settled_dates, fire.date, SETTLED_DATES_MAX);
+        schedule.times[at].settle(fire.date);
         Ok((at, stored))
     }
 

@@ -187,6 +187,9 @@ impl Monitor<'_> {
         // After a refusal nobody hears the start, which is reported.
         if let Ok(events) = self.cx.edit(code, &Command::Play { entry }, by, times) {
             self.applied.events.push((code.clone(), events));
+            if let Some(alarm) = &mut self.schedules.schedule_mut(code).begun_alarm {
+                alarm.sounds_from = self.cx.rooms[code].last_effective().0;
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 //! Checks and stores weekly times.
 
+use super::misses::push_bounded;
 use super::{Schedules, speakers};
 use crate::author::{Author, User};
 use crate::command::Rejection;
@@ -17,11 +18,14 @@ use crate::shard::features::export::Value;
 use crate::shard::features::speakers::VOLUME_MAX;
 use crate::shard::features::stations::StationLists;
 use crate::speakers::Speakers;
-use crate::wire::log::v1::{SavedStation, StoredTime};
+use crate::wire::log::v1::{FireTime, SavedStation, StoredTime};
 use crate::wire::v1::WeeklyTime;
 
 /// Enough for opening hours that differ on each day, several times over.
 const TIMES_MAX: usize = 50;
+/// How many dates a time remembers as done, which is a month for a daily time. Remembering only the
+/// last date would block every occurrence after a clock had once been far ahead.
+const SETTLED_DATES_MAX: usize = 32;
 const MINUTES_PER_DAY: u32 = 24 * 60;
 /// The longest IANA name is half as long.
 const ZONE_BYTES_MAX: usize = 64;
@@ -114,6 +118,8 @@ impl Schedules {
         // does not.
         if before.minute == time.minute && before.zone == time.zone {
             stored.settled_dates = std::mem::take(&mut old.settled_dates);
+            let is_turned_off = time.off && !before.off;
+            stored.snoozed_until_unix = if is_turned_off { 0 } else { old.snoozed_until_unix };
         }
 
         stored.version = old.version + 1;
@@ -131,9 +137,28 @@ impl StoredTime {
     /// Whether an occurrence has yet to fire, or to be reported as missed.
     #[doc(hidden)]
     pub fn is_pending(&self, date: i32, due_unix: i64) -> bool {
+        if date == FireTime::SNOOZE_DATE && self.snoozed_until_unix != 0 {
+            return due_unix == self.snoozed_until_unix;
+        }
+
         self.time.as_ref().is_some_and(|time| !time.off)
             && due_unix > self.since_unix
+            && date != FireTime::SNOOZE_DATE
             && !self.settled_dates.contains(&date)
+    }
+
+    /// Marks the occurrence of a date as done. The version stays, so that a time which turns itself
+    /// off keeps its open start.
+    pub(super) fn settle(&mut self, date: i32) {
+        self.snoozed_until_unix = 0;
+        if date == FireTime::SNOOZE_DATE {
+            return;
+        }
+
+        push_bounded(&mut self.settled_dates, date, SETTLED_DATES_MAX);
+        if let Some(time) = &mut self.time {
+            time.off |= time.once;
+        }
     }
 }
 
@@ -180,6 +205,7 @@ pub(super) fn export(time: &WeeklyTime) -> Value {
         ("zone", Value::text(&time.zone)),
         ("action", Value::text(&time.action)),
         ("state", Value::text(if time.off { "off" } else { "on" })),
+        ("repeats", Value::text(if time.once { "no" } else { "weekly" })),
         ("list", Value::text(&time.list)),
         ("list_title", Value::text(&time.list_title)),
         ("order", Value::text(if time.shuffle { "shuffled" } else { "in order" })),

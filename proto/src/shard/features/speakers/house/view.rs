@@ -52,6 +52,7 @@ impl Speakers {
             house: vec![self.house_speaker(core, person, record)],
             takeover: None,
             sleep: None,
+            alarm: None,
         };
 
         // Below this level, some nodes would not know the alias.

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use crate::command::Rejection;
 use crate::ids::{DeviceId, PersonId, RoomCode};
+use crate::level::FeatureLevel;
 use crate::room::Room;
 use crate::shard::Core;
 use crate::speakers::Speakers;
@@ -16,6 +17,10 @@ const HOST: &str = "jam host";
 /// The criteria for choosing a speaker to wake, with the most important first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
+    /// It is a player that is in the room, is in none, or belongs to `jam host`.
+    is_at_hand: bool,
+    /// It is no bridge, which may feed every speaker in the house.
+    is_player: bool,
     is_in_room: bool,
     is_host: bool,
     /// It was not started with `--silent`.
@@ -50,20 +55,25 @@ impl Speakers {
         owner: PersonId,
         code: &RoomCode,
     ) -> impl Iterator<Item = &StoredHouseSpeaker> {
+        // Opening hours must not start the speaker in a bedroom, but an alarm has to be heard.
+        let takes_any = core.level >= FeatureLevel::SNOOZE && core.is_personal(code);
+
         let mut found = Vec::new();
         for record in self.house.usable_by(owner) {
             let Some(row) = self.house_row(record) else { continue };
-            if record.owner_id() != owner || row.is_bridge {
+            if record.owner_id() != owner {
                 continue;
             }
 
-            let rank = Rank {
-                is_in_room: row.room == code.as_str(),
-                is_host: record.name == HOST,
-                may_sound: !row.stays_silent,
-            };
+            let is_in_room = row.room == code.as_str();
+            let is_host = record.name == HOST;
             let has_no_room = core.entered_room(Some(record.holder()), &row.room).is_err();
-            if rank.is_in_room || rank.is_host || has_no_room {
+            let is_at_hand = !row.is_bridge && (is_in_room || is_host || has_no_room);
+
+            let may_sound = !row.stays_silent;
+            let rank =
+                Rank { is_at_hand, is_player: !row.is_bridge, is_in_room, is_host, may_sound };
+            if is_at_hand || takes_any {
                 found.push((record, rank));
             }
         }
@@ -109,6 +119,17 @@ impl Speakers {
             let is_aloud = self.house_row(record).is_some_and(|row| !row.is_silenced());
             is_aloud && self.room_played_by(core, record).is_some_and(|room| room.code() == code)
         })
+    }
+
+    /// The names of a person's speakers that play a room, or are about to.
+    pub(in crate::shard) fn names_playing(
+        &self,
+        core: &Core,
+        person: PersonId,
+        code: &RoomCode,
+    ) -> Vec<String> {
+        let rows = self.speaker_list(core, person).speakers.into_iter();
+        rows.filter(|row| row.plays(code)).map(|row| row.name).collect()
     }
 
     /// How many of a person's speakers have the sound of a room, but are muted or at volume 0.

@@ -1,0 +1,127 @@
+//! Alarms that ring once, are stopped or are snoozed, and the speakers that they find.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use tokio::time::sleep;
+
+use super::alarms::Home;
+use crate::cluster::{Cluster, wait};
+use crate::jam::{Jam, text};
+use crate::music::song;
+
+/// Saves an alarm for the next minute but one. Returns when that is due, in Unix seconds.
+async fn set_alarm(cluster: &Cluster, owner: &Jam, flags: &str) -> i64 {
+    let due = (cluster.date() / 60 + 2) * 60;
+    let clock = format!("{}:{:02}", due / 3600 % 24, due / 60 % 60);
+    owner.done(&format!("alarm set {clock} --zone UTC {flags}")).await;
+    due
+}
+
+async fn ringing(owner: &Jam) -> Value {
+    wait("an alarm that rings", async || {
+        let alarm = owner.lines("alarm").await.pop()?["alarm"].clone();
+        (alarm["snoozed_until_unix"] == 0).then_some(alarm)
+    })
+    .await
+}
+
+async fn is_playing(owner: &Jam) -> bool {
+    owner.done("status --room 'My music'").await["playing"] == true
+}
+
+/// Ann's personal room has a long song, and is paused. Nothing pauses it for lack of listeners.
+async fn bedroom(nodes: usize) -> (Cluster, Jam) {
+    let cluster = Cluster::start(nodes, &["--pause-idle-ms=3600000", "--renditions=none"]).await;
+    let ann = Jam::at(&cluster, &Vec::from_iter(1..=nodes)).named("ann");
+    ann.claim(&cluster).await;
+
+    std::fs::write(ann.path("song.wav"), song(1, 30, "")).expect("a file");
+    ann.all(&["alarm", "use 'My music'", "add ~/song.wav", "repeat all", "pause"]).await;
+    (cluster, ann)
+}
+
+async fn sleep_until(cluster: &Cluster, unix: i64) {
+    sleep(Duration::from_secs(u64::try_from(unix - cluster.date()).unwrap_or(0))).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_snooze_outlasts_a_failover_and_a_restart() {
+    let (mut cluster, ann) = bedroom(3).await;
+    let due = set_alarm(&cluster, &ann, "--once").await;
+    sleep_until(&cluster, due).await;
+    assert_eq!(ringing(&ann).await["due_unix"], due);
+
+    let snoozed = ann.done("alarm snooze 3").await;
+    assert_eq!(snoozed["alarm"]["snoozed_until_unix"], due + 180);
+    let (leader, _) = cluster.leader().await;
+    cluster.kill(leader);
+    sleep_until(&cluster, due + 170).await;
+    assert!(!is_playing(&ann).await);
+    sleep_until(&cluster, due + 180).await;
+    assert_eq!(ringing(&ann).await["due_unix"], due + 180);
+
+    ann.done("alarm snooze 2").await;
+    cluster.kill_all();
+    cluster.run_all();
+    sleep_until(&cluster, due + 300).await;
+    assert_eq!(ringing(&ann).await["due_unix"], due + 300);
+    assert!(is_playing(&ann).await);
+
+    assert_eq!(ann.done("alarm stop").await["stopped"], 1);
+    assert!(!is_playing(&ann).await);
+    let after = ann.done("alarm").await;
+    assert_eq!(after["alarm"], Value::Null);
+    assert_eq!(after["times"][0]["off"], true);
+    assert_eq!(after["times"][0]["next_unix"], 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn stopping_a_snoozed_alarm_leaves_the_music_and_the_next_day_alone() {
+    let (cluster, ann) = bedroom(1).await;
+    assert_eq!(ann.refusal("alarm snooze").await.1, "no alarm is ringing");
+    let due = set_alarm(&cluster, &ann, "").await;
+    sleep_until(&cluster, due).await;
+    ringing(&ann).await;
+
+    assert_eq!(ann.done("alarm snooze").await["alarm"]["snoozed_until_unix"], due + 9 * 60);
+    ann.all(&["play", "alarm stop"]).await;
+    assert!(is_playing(&ann).await);
+    assert_eq!(ann.done("alarm").await["times"][0]["next_unix"], due + 86_400);
+
+    ann.done("pause").await;
+    sleep_until(&cluster, due + 10 * 60).await;
+    assert!(!is_playing(&ann).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn music_that_is_resumed_after_an_alarm_is_no_alarm() {
+    let (cluster, ann) = bedroom(1).await;
+    let due = set_alarm(&cluster, &ann, "").await;
+    sleep_until(&cluster, due + 5).await;
+    ringing(&ann).await;
+
+    ann.all(&["pause", "play"]).await;
+
+    assert_eq!(ann.done("alarm stop").await["stopped"], Value::Null);
+    assert!(is_playing(&ann).await);
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn an_alarm_wakes_a_speaker_that_rests_in_a_paused_party() {
+    let home = Home::start().await;
+    let bedroom = home.device("Bedroom").await;
+    let _speaker = home.speaker(&bedroom, "Bedroom", "--silent").await;
+    let party = text(&home.ann.done("create Party").await, "room").to_owned();
+    home.ann.all(&["play --all", "here Party --on Bedroom"]).await;
+    home.ann.expect_listeners(1, "playing").await;
+    home.ann.done("pause").await;
+
+    let due = set_alarm(&home.stage.cluster, &home.ann, "--shuffle").await;
+    home.sleep_until(due).await;
+
+    assert_eq!(ringing(&home.ann).await["speakers"], json!(["Bedroom"]));
+    assert_eq!(home.ann.done("use").await["room"], party);
+    home.ann.expect_shown("schedule --room 'My music'", "later commands act on 'My music'").await;
+    home.ann.expect_listeners(1, "playing").await;
+}
