@@ -87,7 +87,7 @@
  *   older node sends none.
  * @property {string} repeat
  * @property {Record<string, string>} settings
- * @property {{person: Person, role: string}[]} members
+ * @property {{person: Person, role: string, is_wall?: boolean}[]} members
  * @property {Action | null} last_action
  * @property {Action | null} stopped
  * @property {boolean} [from_list] The current song came from a list, which may have ended. An older node does not say.

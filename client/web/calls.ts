@@ -120,7 +120,7 @@ type AccountCall =
   | Call<{ action: 'log_out'; device: string }>
   | Call<{ action: 'delete'; person: string }>
   | Call<{ action: 'set_operator'; person: string; is_operator: boolean }>
-  | Call<{ action: 'people' }, { people: Account[] }>
+  | Call<{ action: 'people' }, { people: Account[]; walls?: string[] }>
   | Call<{ action: 'invites' }, { invites: Invite[] }>
   | Call<{ action: 'invite'; purpose: Purpose; secret: string; lifetime_secs: number }, { invite: Invite }>
   | Call<{ action: 'withdraw'; invite: string }>;
@@ -188,7 +188,7 @@ export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } 
   '/web/logout': Call<Empty>;
   '/web/members': Call<
     { room: string },
-    { members: (RoomState['members'][0] & { is_wall?: boolean })[]; banned: Person[] }
+    { members: RoomState['members']; banned: Person[] }
   >;
   '/web/preview': Call<{ invite?: string; code?: string }, Preview & { secret?: string | null }>;
   '/web/qr': Call<{ text: string }, { rows: string[] }>;

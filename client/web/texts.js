@@ -33,16 +33,16 @@ export const sound = {
   bound: (/** @type {number} */ ms) => t('Within {{ms}} ms of the room', { ms }),
 };
 
-/** What `device_name` in cluster/web/src/session.rs calls a browser. */
-const BROWSER_NAME = /^(browser|Edge|Firefox|Chrome|Safari)(?: on (iPhone|iPad|Android|Windows|Mac|Linux))?$/;
+/** What `device_name` in cluster/web/src/session.rs calls a browser, and the number of a speaker. */
+const BROWSER_NAME = /^(browser|Edge|Firefox|Chrome|Safari)(?: on (iPhone|iPad|Android|Windows|Mac|Linux))?( \d+)?$/;
 
 /** The player of `jam host` logs in under the name of that command. @param {string} name */
 export function speakerName(name) {
   if (name === 'jam host') return tIn('label', 'the host computer');
 
-  const [, browser, system] = name.match(BROWSER_NAME) ?? [];
-  if (browser === 'browser') return system ? t('browser on {{system}}', { system }) : t('browser');
-  return system ? t('{{browser}} on {{system}}', { browser, system }) : name;
+  const [, browser, system, suffix = ''] = name.match(BROWSER_NAME) ?? [];
+  if (browser === 'browser') return (system ? t('browser on {{system}}', { system }) : t('browser')) + suffix;
+  return system ? t('{{browser}} on {{system}}', { browser, system }) + suffix : name;
 }
 
 /**

@@ -65,6 +65,7 @@
  * @property {string} [room]
  * @property {string} [role]
  * @property {number} [members]
+ * @property {boolean} [is_admitting]
  * @property {{title: string, artist: string} | null} [song]
  * @property {number} uses_left
  * @property {number} expires_unix

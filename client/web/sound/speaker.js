@@ -44,6 +44,8 @@ export class Speaker {
   room = '';
   /** The account's sleep timer, which the cluster ends. @type {import('../wire.js').SleepTimer | null} */
   sleep = null;
+  /** The account's alarm that rings or is snoozed. @type {import('../wire.js').Alarm | null} */
+  alarm = null;
   #nodes;
   #player;
   #events;
@@ -298,16 +300,19 @@ export class Speaker {
     const path = `/web/api/Speakers/${method}`;
     /** @type {object} */
     const message = request;
-    const { revision, speakers, room, house = [], takeover, sleep: timer } = await this.#nodes.post(path, message);
+    const reply = await this.#nodes.post(path, message);
+    const { revision, speakers, room, house = [], takeover, sleep: timer, alarm = null } = reply;
     if (revision < this.#revision) return;
 
-    const isNews = revision > this.#revision || room !== this.room;
+    const isNewAlarm = JSON.stringify(alarm) !== JSON.stringify(this.alarm);
+    const isNews = revision > this.#revision || room !== this.room || isNewAlarm;
     const askedBefore = this.#own?.asked_room;
     this.#revision = revision;
     this.list = speakers;
     this.room = room;
     this.house = house;
     this.sleep = timer ?? null;
+    this.alarm = alarm;
 
     if (takeover) this.#events.onTakeover(takeover);
     const own = this.#own;

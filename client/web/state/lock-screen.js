@@ -5,6 +5,8 @@ import { contextTakesCommands, elementState, holdLockScreen, onInterruption } fr
 import { shownTitle } from '../texts.js';
 import { t } from '../ui/language.js';
 import { attempt } from '../ui/overlays.js';
+import { alarm, isRinging } from './alarm.js';
+import { alarmActions, alarmText, pauseAlarm } from './alarm-lock-screen.js';
 import { changed, changes, events, player } from './app.js';
 import { control } from './commands.js';
 import { coverUrl } from './covers.js';
@@ -35,6 +37,7 @@ const send = (kind) => attempt(() => visit.room?.send({ kind, entry: visit.curre
  * also sends this action when headphones are unplugged.
  */
 export async function pauseForMe() {
+  if (pauseAlarm()) return;
   if (decks.local) {
     if (decks.local.isPlaying) decks.local.toggle();
     return;
@@ -132,17 +135,18 @@ export function startLockScreen() {
     const song = live ?? deck().song;
     const isHere = player.state !== 'remote';
     const isMuted = remoteAction() ? areControlledMuted() : sound.isMuted;
-    const isAudible = isPlaying && !!song && !isMuted;
+    const isAudible = isRinging() || (isPlaying && !!song && !isMuted);
 
     const title = [song && shownTitle(song), (!decks.local && visit.state?.name) || 'Jam'].filter(Boolean).join(' · ');
     if (document.title !== title) document.title = title;
 
-    if (isNewState([isHere, isAudible, isPlaying]) && isHere) {
+    if (isNewState([isHere, isAudible, isPlaying, !alarm()]) && isHere) {
       if (isAudible) player.wake();
       // In a jam the page stays awake, since somebody else may resume.
-      else if (!isPlaying && !isShared) player.release();
+      // It also waits for an alarm that is snoozed.
+      else if (!isPlaying && !isShared && !alarm()) player.release();
     }
-    if (holdsLockScreen !== (isAudible && controlsHouse())) {
+    if (holdsLockScreen !== ((isAudible && controlsHouse()) || (isRinging() && !isHere))) {
       holdsLockScreen = !holdsLockScreen;
       if (holdsLockScreen) holdLockScreen();
       else if (!isHere) player.release();
@@ -194,6 +198,7 @@ function sessionUpdater() {
     const album = isShared ? visit.state?.name : song?.album;
     const artwork = cover ? [{ src: cover }] : [];
     const text = { title: song ? shownTitle(song) : t('Nothing is playing'), artist: song?.artist, album, artwork };
+    Object.assign(text, alarmText());
     if (isNewText(text)) session.metadata = new MediaMetadata(text);
 
     // The system advances the position by itself, so it gets an update only after a jump.
@@ -205,7 +210,7 @@ function sessionUpdater() {
     }
 
     const handlers = Object.entries(actions());
-    if (!areNewActions([isHere, handlers.map(([, handler]) => !handler)])) return;
+    if (!areNewActions([isHere, isRinging(), handlers.map(([, handler]) => !handler)])) return;
     for (const [action, handler] of handlers) {
       session.setActionHandler(/** @type {MediaSessionAction} */ (action), handler || null);
     }
@@ -229,5 +234,6 @@ function actions() {
     seekto: seeks && (({ seekTime = 0 }) => deck().seek(1000 * seekTime)),
     seekbackward: jumps && (({ seekOffset = JUMP_SECS.back }) => jump(-seekOffset)),
     seekforward: jumps && (({ seekOffset = JUMP_SECS.forward }) => jump(seekOffset)),
+    ...alarmActions(),
   };
 }

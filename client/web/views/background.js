@@ -5,6 +5,7 @@ import { isOutdated } from '../net/version.js';
 import { events, hasAccount, isGuest, nodes, player, userName } from '../state/app.js';
 import { queuePath } from '../state/deck.js';
 import { whenLinkIsSpare } from '../state/priority.js';
+import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
 import { button, isFramed } from '../ui/dom.js';
 import { t } from '../ui/language.js';
@@ -28,7 +29,7 @@ export function startBackgroundWork() {
   events.addEventListener('room', () => plays.enter(visit.code || null));
 
   once(
-    () => !!queuePath() && player.state !== 'joining',
+    () => (!!queuePath() && player.state !== 'joining') || !!sound.speaker?.alarm,
     () => lazy.lockScreen().then(({ startLockScreen }) => startLockScreen(), noteFailure),
   );
   once(
@@ -42,6 +43,10 @@ export function startBackgroundWork() {
   once(
     () => isFramed() && hasAccount(),
     () => loadInTurn([async () => (await lazy.takeBack()).startTakeBack()]),
+  );
+  once(
+    () => isFramed() && !!sound.speaker?.alarm,
+    () => lazy.alarmBar().then(({ startAlarmBar }) => startAlarmBar(), noteFailure),
   );
 }
 

@@ -67,6 +67,7 @@ const forAllButGuests = {
 
 const forAccounts = {
   speakers: () => import('../state/speakers.js'),
+  alarmBar: () => styled('schedules', import('./schedules/alarm-bar.js')),
   takeBack: () => import('./speakers/take-back.js'),
   unread: () => styled('social', import('./social/unread.js')),
   inbox: () => styled('social', import('./social/inbox.js')),

@@ -57,6 +57,7 @@ export function roomStops({ room }) {
     'close-room': [settings, '#close-room'],
     schedule,
     'add-time': [schedule, '#add-time'],
+    'add-time-once': [schedule, '#add-time', '#time-repeats'],
     'add-announcement': [schedule, '#add-announcement'],
     'wall-text': [schedule, '#edit-wall-text'],
     wishes: '/wishes',

@@ -7,7 +7,7 @@ import { asRow, catalog } from '../../state/catalog.js';
 import { TITLES } from '../../state/list-titles.js';
 import { waitWhile } from '../../state/priority.js';
 import { visit } from '../../state/visit.js';
-import { button, fill, h, iconButton, link, section, write } from '../../ui/dom.js';
+import { button, fill, h, iconButton, link, live, section, write } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { plural, t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
@@ -119,7 +119,9 @@ export async function searchView({ signal, query }) {
   if (shownEntries.has(history.state?.key) && !isTyping) await firstSearch;
   shownEntries.add(history.state?.key);
 
-  const box = h('div', 'inline', h('label', 'search-field', icon('search'), input), mayAdd() && filePicker());
+  const pickerKey = () => [mayUpload(), visit.state?.requests_closed];
+  const picker = live(signal, pickerKey, () => mayUpload() && filePicker());
+  const box = h('div', 'inline', h('label', 'search-field', icon('search'), input), picker);
   return h('div', 'view', h('h1', 'unseen', t('Search')), h('div', 'sticky', box, filters.element), count, found);
 }
 
@@ -176,6 +178,9 @@ function failedWithRetry(failure, signal, retry) {
   return failed(failure, retry);
 }
 
+const mayUpload = () =>
+  mayAdd() && (visit.room?.you?.role !== 'guest' || visit.state?.settings['guests-upload'] !== 'off');
+
 function filePicker() {
   const input = h('input', {
     id: 'files',
@@ -206,7 +211,7 @@ async function results(search) {
 
 /** What the user can do when there is nothing to choose from. */
 export const fallbackButton = () =>
-  mayAdd()
+  mayUpload()
     ? button(t('Add files from this device'), () => document.getElementById('files')?.click(), { glyph: 'upload' })
     : link('/', 'button', t('Home'));
 

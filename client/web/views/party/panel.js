@@ -9,6 +9,7 @@ import { plural, t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { qrCode } from '../../ui/share.js';
 import { empty, later } from '../../ui/states.js';
+import { doorNotice } from '../room/door.js';
 import { describeLink, mayInviteGuests, openInvite, openWall, replaceStandingLink } from '../room/invite.js';
 import { openOtherLinks } from '../room/other-links.js';
 import { peopleSections } from '../room/people.js';
@@ -43,6 +44,11 @@ export async function panelView({ signal }) {
     roomTabs('/people'),
     live(signal, sharesLink, card),
     controls,
+    live(
+      signal,
+      () => visit.isJam,
+      (scope) => visit.isJam && doorNotice(scope, { offer: t('Is everybody here?') }),
+    ),
     await peopleSections(signal),
   );
 }

@@ -114,6 +114,10 @@ async function joinView(code, secret, invite, knownRoom, logIn) {
   const host = invite?.host ?? knownRoom?.owner?.name;
   // The node refuses this to somebody who has not joined.
   const roster = invite && nodes.person ? await nodes.post('/web/members', { room: code }).catch(() => null) : null;
+  if (invite?.is_admitting === false && !roster) {
+    return gate(roomName(invite.name ?? ''), t('The host admits no more people.'), !hasAccount() && logIn);
+  }
+
   const others = countOthers(invite?.members ?? 0, roster?.members ?? [], nodes.person?.id);
   const about = [
     invite && t('You are invited.'),

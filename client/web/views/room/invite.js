@@ -26,6 +26,7 @@ import { linkBox } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 import { inviteToJam } from '../social/invite.js';
+import { doorNotice } from './door.js';
 import { notices } from './status.js';
 
 /** @import {Link} from '../../state/room-links.js' */
@@ -64,11 +65,18 @@ export const describeLink = ({ uses_left: uses, expires_unix: expires }) =>
 export const inviteBox = async (link) => linkBox(await roomUrl(link.secret), describeLink(link));
 
 /**
- * Shows the link that replaces those which a ban has ended.
+ * Offers to stop admitting people after a ban, and shows the link that replaces those which it has ended.
  * @param {string} title
- * @param {import('../../api.js').ClosedLink} closed
+ * @param {import('../../api.js').ClosedLink | null | undefined} closed
  */
-export function showLinkAfterBan(title, closed) {
+export function showAfterBan(title, closed) {
+  const offer = t('They can come back under another name if they see a link, or the code on a wall.');
+  const replacement = closed && replacementLink(closed);
+  dialog(title, ({ signal }) => [doorNotice(signal, { offer }), replacement]);
+}
+
+/** @param {import('../../api.js').ClosedLink} closed */
+function replacementLink(closed) {
   // An older cluster ends only the person's own link, and does not report its uses.
   const isStanding = closed.role === 'guest' && closed.uses > 0;
   const about = isStanding
@@ -81,7 +89,7 @@ export function showLinkAfterBan(title, closed) {
     checkWall();
     return inviteBox(replacement);
   };
-  dialog(title, () => [h('p', '', about), later(build)]);
+  return h('div', 'contents', h('p', '', about), later(build));
 }
 
 export async function replaceStandingLink() {
@@ -111,7 +119,8 @@ export async function openInvite() {
 
   const panel = link(`/j/${visit.code}/people`, 'button', t('Wall screen and other links'));
   panel.id = 'open-party';
-  dialog(t('Invite people'), ({ close }) => [
+  dialog(t('Invite people'), ({ signal, close }) => [
+    doorNotice(signal),
     mayInviteGuests() && later(async () => inviteBox(await standingLink())),
     inviteToJam(visit.code, invitableRoles(), close),
     !document.getElementById('guest-link') && panel,
@@ -131,6 +140,7 @@ export function openWall() {
       checkWall();
 
       return [
+        doorNotice(signal),
         h('p', 'quiet', t('A wall shows the music and a guest link, and controls nothing.')),
         hasAccount() && h('p', 'quiet', t('Open this address on the TV, and enter the code that it shows.'), address),
         hasAccount() && codeForm(signal, close, { wallOnly: true }),

@@ -155,11 +155,11 @@ async function askToModerate(person) {
 async function finish(person, { change, withRequests, closedLink }) {
   const { name } = person;
   const title = change === 'ban' ? t('{{name}} is banned', { name }) : t('{{name}} was removed', { name });
-  if (closedLink) (await lazy.invite()).showLinkAfterBan(title, closedLink);
+  if (change === 'ban') (await lazy.invite()).showAfterBan(title, closedLink);
 
   const count = withRequests ? await removeRequests(person) : 0;
   if (count > 0) toast(outcomeWithRequests(change, name, count));
-  else if (!closedLink) toast(title);
+  else if (change === 'kick') toast(title);
 }
 
 /**

@@ -26,6 +26,7 @@ const ENDED_AS_ASKED = ['room_closed', 'room_unknown', 'not_member'];
 /** The labels of the guests' rights, by the name of their setting. */
 const GUESTS_MAY = {
   'guests-add': t('Add songs'),
+  'guests-upload': t('Add files from their devices'),
   'guests-add-next': t('Put a song next'),
   'guests-skip': t('Skip songs'),
   'guests-pause': t('Pause and play'),
@@ -213,6 +214,7 @@ function ruleSettings(library, crossfade) {
     crossfade,
     group(
       t('Access'),
+      flag('admit', t('Links let new people in')),
       choice('access', t('Who can enter'), {
         private: t('Invited people'),
         open: t('Anyone with the code'),

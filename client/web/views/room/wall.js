@@ -34,6 +34,7 @@ const AVATARS_MAX = 8;
 const VIDEO = { width: 16, height: 9, frameMs: 1_000 };
 
 const isOver = () => !!visit.state?.requests_closed && !visit.hasSound;
+const isShut = () => visit.state?.settings.admit === 'off';
 const addressKey = () => location.hash.match(/&wall=([0-9a-f]{64})/)?.[1];
 
 /** @param {import('../../types.js').Context} context */
@@ -141,7 +142,10 @@ function orderParts(signal) {
 
 /** @param {AbortSignal} signal */
 function topBar(signal) {
-  const names = () => [...new Set(visit.room?.here.listeners.map(({ user }) => user))].slice(0, AVATARS_MAX);
+  const isPerson = (/** @type {string} */ name) =>
+    !visit.state?.members.some((member) => member.is_wall && member.person.name === name);
+  const names = () =>
+    [...new Set(visit.room?.here.listeners.map(({ user }) => user))].filter(isPerson).slice(0, AVATARS_MAX);
   const isSilent = () => ['remote', 'blocked'].includes(player.state);
   const toggleSound = () => (isSilent() ? player.listen() : player.stopListening());
   return h(
@@ -190,12 +194,12 @@ function guestLink(signal, secret) {
   const check = async () => {
     if (signal.aborted) return;
     try {
-      const invite = await guestInvite(secret);
+      const invite = isShut() ? null : await guestInvite(secret);
       const base = await publicLink('');
       const fragment = invite?.secret ? `#${invite.secret}` : '';
       const url = invite && `${base}/j/${visit.code}${fragment}`;
-      const caption = url ? t('Scan to join') : t('The guest link has ended. The host can replace it in Jam.');
-      if (isNew([url, invite?.code])) {
+      const caption = url ? t('Scan to join') : whyNoLink();
+      if (isNew([url, invite?.code, caption])) {
         fill(figure, url && (await qrCode(url)), h('figcaption', '', caption));
         fill(address, url && (invite.code ? howToJoinByCode(base, invite.code) : howToJoin(url)));
       }
@@ -209,6 +213,9 @@ function guestLink(signal, secret) {
   check();
   return [figure, address];
 }
+
+const whyNoLink = () =>
+  isShut() ? t('The host admits no more people.') : t('The guest link has ended. The host can replace it in Jam.');
 
 /**
  * A browser assumes `http://`, so nobody has to type it.

@@ -1,7 +1,8 @@
 // A room's schedule, which its owner sets up in advance: weekly times, announcements, and the text on the wall.
 
 import { upload } from '../../net/upload.js';
-import { changed, nodes, rpc } from '../../state/app.js';
+import { alarm } from '../../state/alarm.js';
+import { changed, changes, nodes, rpc, watch } from '../../state/app.js';
 import { watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, lines, live, section } from '../../ui/dom.js';
@@ -33,11 +34,15 @@ const DAY_MINUTES = 1440;
 const TIMES = {
   title: t('Weekly times'),
   add: t('Add a time'),
+  edit: t('Edit the time'),
+  isAlarm: false,
   about: t('Open and close the room at the same hours each week.'),
 };
 const ALARMS = {
   title: t('Alarms'),
   add: t('Add an alarm'),
+  edit: t('Edit the alarm'),
+  isAlarm: true,
   about: t('Wake up to a playlist or a station, on any speaker.'),
 };
 
@@ -78,11 +83,19 @@ async function liveSchedule(signal, room, build) {
     schedule = latest ?? schedule;
     changed();
   };
-  watchOrder(signal, async () => {
+  const refresh = async () => {
     const versionBefore = version;
     // The shell already shows connection trouble.
     const latest = await rpc('Schedule/Show', { room }).catch(() => null);
     if (versionBefore === version) update(latest);
+  };
+  watchOrder(signal, refresh);
+
+  // An alarm also rings while another room is open.
+  const isNewAlarm = changes();
+  isNewAlarm([alarm()]);
+  watch(signal, () => {
+    if (isNewAlarm([alarm()])) refresh();
   });
 
   /** @type {Editor} */
@@ -123,9 +136,9 @@ const saveTime = ({ room, show }, time) => rpc('Schedule/SaveTime', { room, time
  */
 function timesSection(editor, schedule, words) {
   const sorted = [...schedule.times].sort((a, b) => a.minute - b.minute);
-  const rows = sorted.map((time) => timeRow(editor, schedule, time));
-  const add = () =>
-    attempt(() => editTime({ room: editor.room, title: words.add, existing: null }, (time) => saveTime(editor, time)));
+  const rows = sorted.map((time) => timeRow(editor, schedule, time, words));
+  const subject = { room: editor.room, title: words.add, isAlarm: words.isAlarm, existing: null };
+  const add = () => attempt(() => editTime(subject, (time) => saveTime(editor, time)));
   return section(
     words.title,
     button(t('Add'), add, { id: 'add-time', glyph: 'add', ariaLabel: words.add }),
@@ -137,14 +150,13 @@ function timesSection(editor, schedule, words) {
  * @param {Editor} editor
  * @param {RoomSchedule} schedule
  * @param {WeeklyTime} time
+ * @param {typeof TIMES} words
  */
-function timeRow(editor, schedule, time) {
+function timeRow(editor, schedule, time, words) {
   const { id, off, zone } = time;
   const name = describeTime(time);
-  const edit = () =>
-    attempt(() =>
-      editTime({ room: editor.room, title: t('Edit the time'), existing: time }, (edited) => saveTime(editor, edited)),
-    );
+  const subject = { room: editor.room, title: words.edit, isAlarm: words.isAlarm, existing: time };
+  const edit = () => attempt(() => editTime(subject, (edited) => saveTime(editor, edited)));
   const remove = async () => {
     const reply = await rpc('Schedule/Remove', { room: editor.room, id });
     editor.show(reply);

@@ -7,33 +7,38 @@ import { artistOf } from '../../ui/default-names.js';
 import { button, fill, h } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { ask, select, setting } from '../../ui/forms.js';
-import { locale, t, tIn } from '../../ui/language.js';
+import { icon } from '../../ui/icons.js';
+import { locale, number, t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { proposedSpeakers } from './proposal.js';
 import { ACTIONS, clockOf, dayName, ownZone, zoneName } from './wording.js';
 
 /** @import {HouseSpeaker, Input, ScheduledSpeaker, WeeklyTime} from '../../wire.js' */
 /** @typedef {ScheduledSpeaker & {isOn: boolean, lender?: string}} SpeakerChoice A `lender` has shared it. */
+/** @typedef {{room: string, title: string, isAlarm: boolean, existing: WeeklyTime | null}} Subject */
 
 const PLAYLISTS_MAX = 500;
 const MATCHES_MAX = 8;
 const SEARCH_AFTER_MS = 250;
 /** A new time starts out as 07:00 from Monday to Friday. */
 const DEFAULT_TIME = { minute: 7 * 60, days: [1, 2, 3, 4, 5] };
+/** The volume that is proposed if the speaker has none. */
+const DEFAULT_VOLUME = 50;
 const DAYS = [1, 2, 3, 4, 5, 6, 7];
 
 /**
- * @param {{room: string, title: string, existing: WeeklyTime | null}} subject Without `existing`, it adds a new time.
+ * @param {Subject} subject Without `existing`, it adds a new time.
  * @param {(time: Input<WeeklyTime>) => Promise<unknown>} save
  */
-export async function editTime({ room, title, existing }, save) {
+export async function editTime(subject, save) {
+  const { room, title, isAlarm, existing } = subject;
   const [{ playlists }, house, stations] = await Promise.all([
     rpc('Playlists/List', { limit: PLAYLISTS_MAX }),
     hasAccount() ? rpc('Speakers/List').then((list) => list.house) : [],
     isGuest() ? [] : rpc('Stations/List').then((list) => list.stations),
   ]);
 
-  const days = new Set(existing?.days ?? DEFAULT_TIME.days);
+  const days = new Set(existing && !existing.once ? existing.days : DEFAULT_TIME.days);
   const speakers = speakerChoices(house, existing ? existing.speakers : proposedSpeakers(house, room));
   const action = select(ACTIONS, existing?.action ?? 'start', { id: 'time-action', name: 'action' });
   const lists = [
@@ -42,11 +47,14 @@ export async function editTime({ room, title, existing }, save) {
   ];
 
   // The music and the speakers matter only for a time that starts the music.
-  const starting = h('div', 'starting', musicFields(existing, lists), speakerFields(existing, speakers));
+  const volume = volumeFields(subject, house.find(({ id }) => speakers.some((it) => it.id === id && it.isOn))?.volume);
+  const starting = h('div', 'starting', musicFields(existing, lists), speakerFields(speakers), volume);
   const showFields = () => {
     starting.hidden = action.value !== 'start';
+    volume.hidden = !starting.querySelector('.speaker-choice :checked');
   };
   action.onchange = showFields;
+  starting.onchange = showFields;
   showFields();
 
   const fields = [
@@ -54,17 +62,16 @@ export async function editTime({ room, title, existing }, save) {
       'div',
       'action-and-time',
       field(t('Time'), 'time', { type: 'time', value: clockOf(existing?.minute ?? DEFAULT_TIME.minute) }),
-      h('label', 'field', t('What'), action),
+      // An alarm always starts the music.
+      h('label', { className: 'field', hidden: isAlarm && action.value === 'start' }, t('What'), action),
     ),
-    dayButtons(days),
+    repeatFields(existing, days),
     h('label', 'field', t('Time zone'), zoneSelect(existing?.zone ?? ownZone())),
     starting,
   ];
 
   ask(title, t('Save'), fields, (values) => {
-    if (days.size === 0) throw new Error(t('Choose at least one day.'));
-    const [hours, minutes] = values.time.split(':').map(Number);
-    const when = { id: existing?.id ?? 0, days: [...days], minute: 60 * hours + minutes, zone: values.zone };
+    const when = { id: existing?.id ?? 0, ...chosenWhen(values, existing, days) };
     if (values.action !== 'start') return save({ ...when, action: values.action });
 
     const chosen = speakers.filter(({ id }) => values[id]).map(({ id, name }) => ({ id, name }));
@@ -74,9 +81,40 @@ export async function editTime({ room, title, existing }, save) {
       list: values.list,
       shuffle: !!values.list && !!values.shuffle,
       speakers: chosen,
-      volume: values.volume ? Number(values.volume) : null,
+      volume: chosen.length > 0 && values['sets-volume'] ? Number(values.volume) : null,
     });
   });
+}
+
+/**
+ * When the form's time fires. One that does not repeat takes the next day that it can.
+ * @param {Record<string, string>} values
+ * @param {WeeklyTime | null} existing
+ * @param {Set<number>} days
+ */
+function chosenWhen(values, existing, days) {
+  const [hours, minutes] = values.time.split(':').map(Number);
+  const clock = { minute: 60 * hours + minutes, zone: values.zone };
+  if (!values.repeats) return { ...clock, once: true, days: existing?.once ? existing.days : DAYS };
+
+  if (days.size === 0) throw new Error(t('Choose at least one day.'));
+  return { ...clock, days: [...days] };
+}
+
+/**
+ * The switch between once and weekly, and the days of a weekly time.
+ * @param {WeeklyTime | null} existing
+ * @param {Set<number>} days
+ */
+function repeatFields(existing, days) {
+  const repeats = Object.assign(switchBox('repeats', !existing?.once), { id: 'time-repeats' });
+  const buttons = dayButtons(days);
+  const showDays = () => {
+    buttons.hidden = !repeats.checked;
+  };
+  repeats.onchange = showDays;
+  showDays();
+  return h('div', '', setting(t('Repeat every week'), repeats), buttons);
 }
 
 /**
@@ -191,11 +229,8 @@ function speakerChoices(house, chosen) {
   });
 }
 
-/**
- * @param {WeeklyTime | null} existing
- * @param {SpeakerChoice[]} speakers
- */
-function speakerFields(existing, speakers) {
+/** @param {SpeakerChoice[]} speakers */
+function speakerFields(speakers) {
   if (speakers.length === 0) {
     const warning = t(
       'You have no speaker that stays on. It plays only on devices that are in the room then, such as this page.',
@@ -203,16 +238,33 @@ function speakerFields(existing, speakers) {
     return [h('p', { id: 'no-speaker', className: 'quiet small' }, warning)];
   }
 
-  const limits = { type: 'number', min: '0', max: '100', required: false, placeholder: t('As it is then') };
   return [
     ...speakers.map(speakerSwitch),
     h('p', 'quiet small', t('Any speaker that is still in this room plays too, even if it is not chosen here.')),
-    field(t('Volume of these speakers, from 0 to 100'), 'volume', {
-      ...limits,
-      id: 'time-volume',
-      value: `${existing?.volume ?? ''}`,
-    }),
   ];
+}
+
+/**
+ * The slider for the volume of the chosen speakers. A new alarm sets it, in case they are turned down in the evening.
+ * @param {Subject} subject
+ * @param {number | undefined} current The volume that one of those speakers has now.
+ */
+function volumeFields({ isAlarm, existing }, current) {
+  const isSet = existing ? existing.volume !== null : isAlarm;
+  const sets = Object.assign(switchBox('sets-volume', isSet), { id: 'time-sets-volume' });
+  const value = `${existing?.volume ?? (current || DEFAULT_VOLUME)}`;
+  const slider = h('input', { type: 'range', id: 'time-volume', name: 'volume', value, ariaLabel: t('Volume') });
+  const percent = h('span', { ariaHidden: 'true' });
+  const level = h('div', 'time-level', icon('sound'), slider, percent);
+
+  const draw = () => {
+    level.hidden = !sets.checked;
+    percent.textContent = number(slider.valueAsNumber / 100, { style: 'percent' });
+  };
+  sets.onchange = draw;
+  slider.oninput = draw;
+  draw();
+  return h('div', '', setting(t('Set the volume'), sets), level);
 }
 
 /** @param {SpeakerChoice} speaker */
@@ -222,7 +274,7 @@ function speakerSwitch({ id, name, isOn, lender }) {
     t('It belongs to {{name}}. If somebody else’s music is playing on it then, yours will not.', { name: lender });
   return h(
     'div',
-    '',
+    'speaker-choice',
     setting(t('Play on {{speaker}}', { speaker: speakerName(name) }), switchBox(id, isOn)),
     warning && h('p', 'quiet small', warning),
   );

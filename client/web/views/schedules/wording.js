@@ -53,10 +53,12 @@ export const clockOf = (minute) =>
   [Math.floor(minute / 60), minute % 60].map((part) => `${part}`.padStart(2, '0')).join(':');
 
 /**
- * Such as `07:00 Weekdays` or `18:30 Fri, Sat`.
+ * Such as `07:00 Weekdays`, `18:30 Fri, Sat` or `05:30 Once`.
  * @param {WeeklyTime} time
  */
-export function describeTime({ minute, days }) {
+export function describeTime({ minute, days, once }) {
+  if (once) return `${clockOf(minute)} ${t('Once')}`;
+
   const dayNames = DAY_SETS[days.join()] ?? days.map((day) => dayName(day, 'short')).join(COMMA);
   return `${clockOf(minute)} ${dayNames}`;
 }
@@ -65,13 +67,16 @@ export function describeTime({ minute, days }) {
 const dayOf = (unix) => dateOf(unix, { month: 'short', day: 'numeric' });
 
 /**
- * A date and a time, on the same 24-hour clock as `describeTime`, but in the browser's zone.
+ * A time of day, on the same 24-hour clock as `describeTime`, but in the browser's zone.
  * @param {number} unix
  */
-export function describeInstant(unix) {
+export function clockAt(unix) {
   const date = new Date(unix * 1000);
-  return dayOf(unix) + COMMA + clockOf(date.getHours() * 60 + date.getMinutes());
+  return clockOf(date.getHours() * 60 + date.getMinutes());
 }
+
+/** @param {number} unix */
+export const describeInstant = (unix) => dayOf(unix) + COMMA + clockAt(unix);
 
 /**
  * When a time fires next. For a time in another zone, this includes the hour in the browser's zone.

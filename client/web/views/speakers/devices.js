@@ -162,9 +162,16 @@ function thisDevice() {
     'li',
     soundsHere() ? 'row current' : 'row',
     icon('speaker'),
-    lines(t('This device'), soundsHere() ? soundState(sound.isMuted) : t('Silent')),
+    lines(t('This device'), soundsHere() ? soundState(sound.isMuted) : t('Silent'), nameAmongNamesakes()),
     actions,
   );
+}
+
+/** The name under which other devices list this one, if one of them differs from it only by a number. */
+function nameAmongNamesakes() {
+  const own = sound.speaker?.list.find(({ id }) => id === sound.speaker?.id)?.name;
+  const unnumbered = (/** @type {string} */ name) => name.replace(/ \d+$/, '');
+  return !!own && otherDevices().some(({ name }) => unnumbered(name) === unnumbered(own)) && speakerTitle(own);
 }
 
 /** @param {import('../../sound/speaker.js').SpeakerRow} row */
