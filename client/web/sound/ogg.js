@@ -10,7 +10,7 @@ const LAST_PAGE = 4;
 /** A packet of 20 ms needs six lacing values at most, and a page has 255. */
 const PAGE_PACKETS = 40;
 /** Version 1, stereo, no pre-skip, 48 kHz, no gain, no channel mapping. */
-const HEAD = Uint8Array.of(...ascii('OpusHead'), 1, 2, 0, 0, 0x80, 0xbb, 0, 0, 0, 0, 0);
+export const OPUS_HEAD = Uint8Array.of(...ascii('OpusHead'), 1, 2, 0, 0, 0x80, 0xbb, 0, 0, 0, 0, 0);
 const TAGS = Uint8Array.of(...ascii('OpusTags'), ...new Uint8Array(8));
 const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte << 24;
@@ -24,7 +24,7 @@ const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
  * @returns {ArrayBuffer}
  */
 export function oggFile(packets) {
-  const pages = [page([HEAD], 0, 0, FIRST_PAGE), page([TAGS], 1, 0, 0)];
+  const pages = [page([OPUS_HEAD], 0, 0, FIRST_PAGE), page([TAGS], 1, 0, 0)];
   for (let at = 0; at < packets.length; at += PAGE_PACKETS) {
     const own = packets.slice(at, at + PAGE_PACKETS);
     const data = own.map((packet) => packet.data);

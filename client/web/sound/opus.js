@@ -1,6 +1,6 @@
-// Decodes Opus segments by WebCodecs, which browsers have on secure origins only, or else as Ogg files.
+// Decodes Opus segments by WebCodecs, which browsers have on secure origins only, or else as files.
 
-import { decodeAsOgg, decodesOggExactly } from './ogg-decoder.js';
+import { chooseContainer, decodeAsFile } from './file-decoder.js';
 import { joined, mergedPacket, packetsOf } from './packets.js';
 import { Scratch } from './scratch.js';
 
@@ -25,9 +25,7 @@ let takesJoined = false;
 
 /** Whether this browser decodes a known packet rightly. Some say that they can, and stay silent. */
 export async function decodesOpus() {
-  if (!HAS_WEB_CODECS) {
-    return Promise.race([decodesOggExactly(), new Promise((resolve) => setTimeout(resolve, TRIAL_TIMEOUT_MS, false))]);
-  }
+  if (!HAS_WEB_CODECS) return chooseContainer();
   if (!(await passes(TRIALS.single))) return false;
   passes(TRIALS.joined).then((hasPassed) => (takesJoined = hasPassed));
   return true;
@@ -62,7 +60,7 @@ export class Decoding {
     this.until = this.first;
     const end = packets[packets.length - 1].end;
     this.channels = memory.take(end - this.first);
-    (HAS_WEB_CODECS ? this.#decode(packets, end, tell) : this.#decodeAsOgg(packets, tell)).then(
+    (HAS_WEB_CODECS ? this.#decode(packets, end, tell) : this.#decodeAsFile(packets, tell)).then(
       () => {
         this.spare = memory;
         tell(this.until === end);
@@ -72,10 +70,10 @@ export class Decoding {
   }
 
   /** A file comes out whole, so the first sound gets a short one. @param {Packet[]} packets @param {(succeeds: boolean) => void} tell */
-  async #decodeAsOgg(packets, tell) {
+  async #decodeAsFile(packets, tell) {
     const head = packets.filter((packet) => packet.first < this.from + 2 * FIRST_FRAMES);
     for (const part of head.length < packets.length ? [head, packets] : [packets]) {
-      const decoded = await decodeAsOgg(part);
+      const decoded = await decodeAsFile(part);
       for (const [n, channel] of this.channels.entries()) channel.set(decoded[n]);
       this.until = this.first + decoded[0].length;
       if (part !== packets) tell(true);

@@ -215,7 +215,7 @@ step('a room is closed, and a new one starts with its first song', async () => {
 
 test('no page had an error', async (context) => {
   const isExact = await sam.run(
-    async (url) => (await import(`${url}/web/app/sound/ogg-decoder.js`)).decodesOggExactly(),
+    async (url) => (await import(`${url}/web/app/sound/file-decoder.js`)).chooseContainer(),
     server.url,
   );
   context.diagnostic(`${name} gets ${isExact ? 'Opus' : 'PCM'} over plain HTTP`);

@@ -4,6 +4,7 @@
 import { oggFile } from './ogg.js';
 
 /** @import {Packet} from './packets.js' */
+/** @typedef {(packets: Packet[]) => ArrayBuffer} Container */
 
 const RATE = 48_000;
 const PACKET_FRAMES = 960;
@@ -22,38 +23,66 @@ const TRIAL_SAMPLES = [
 ];
 /** Allows a fixed-point decoder. A shift by one frame is off by thirty times as much. */
 const TOLERANCE = 0.002;
+/** A decoder may never answer. The module has longer, because a slow link gains the most from Opus. */
+const TIMEOUT_MS = { trial: 2_000, module: 8_000 };
 
 /** It runs at Opus's own rate, so that the browser does not resample. @type {OfflineAudioContext | undefined} */
 let context;
+/** @type {Container} */
+let chosen = oggFile;
 
 /**
  * Rejects unless every frame came out.
  * @param {Packet[]} packets
  * @returns {Promise<Float32Array[]>}
  */
-export async function decodeAsOgg(packets) {
+export async function decodeAsFile(packets, container = chosen) {
   context ??= new OfflineAudioContext(2, 1, RATE);
-  const sound = await context.decodeAudioData(oggFile(packets));
+  const sound = await context.decodeAudioData(container(packets));
   if (sound.length !== packets[packets.length - 1].end - packets[0].first) {
     throw new Error('the browser changed the length');
   }
   return [sound.getChannelData(0), sound.getChannelData(1)];
 }
 
+/** Finds the container for `decodeAsFile`, and returns whether there is one. Before version 27, Safari needs WebM. */
+export async function chooseContainer() {
+  if (await decodesExactly(oggFile)) return true;
+
+  const webm = await orNull(import('./webm.js'), TIMEOUT_MS.module);
+  if (!webm || !(await decodesExactly(webm.webmFile))) return false;
+  chosen = webm.webmFile;
+  return true;
+}
+
 /**
  * Whether this browser puts each sample of a known sound at its frame.
- * @returns {Promise<boolean>}
+ * @param {Container} container
  */
-export async function decodesOggExactly() {
+export async function decodesExactly(container) {
   const packets = TRIAL_PACKETS.map((text, n) => ({
     data: Uint8Array.from(atob(text), (byte) => byte.charCodeAt(0)),
     first: n * PACKET_FRAMES,
     end: (n + 1) * PACKET_FRAMES,
   }));
-  const channels = await decodeAsOgg(packets).catch(() => null);
+  const channels = await orNull(decodeAsFile(packets, container), TIMEOUT_MS.trial);
   if (!channels) return false;
 
   return TRIAL_SAMPLES.every(({ frame, samples }) =>
     samples.every((sample, n) => Math.abs(channels[n][frame] - sample) < TOLERANCE),
   );
+}
+
+/**
+ * Resolves with null if the promise rejects or is late.
+ * @template Value
+ * @param {Promise<Value>} promise
+ * @param {number} timeoutMs
+ * @returns {Promise<Value | null>}
+ */
+function orNull(promise, timeoutMs) {
+  return new Promise((resolve) => {
+    promise.then(resolve, () => resolve(null));
+    setTimeout(resolve, timeoutMs, null);
+  });
 }
