@@ -32,9 +32,15 @@ const STAMP_AGE_SECS = 0.5;
 const STAMP_SLACK_SECS = 0.1;
 /** Every browser has a few wrong stamps at a start or an underrun. After so many in a row, `currentTime` replaces them for good. */
 const WRONG_STAMPS = { count: 8, secs: 0.3 };
+/**
+ * After 30 s of exact zeros, Chromium stops the device, and plays the next sound late (silent_sink_suspender.cc). A `level` far below
+ * one bit prevents that. An open device costs battery and keeps a computer awake, so a hidden page ends it `secs` after its last sound.
+ */
+const OFFSET = { level: 1e-7, secs: 1_800, renewalSecs: 10 };
 
+const isChromium = () => /Chrom(e|ium)\//.test(navigator.userAgent);
 /** Safari, every browser on iOS, and WebKitGTK. Chromium names WebKit in its user agent too. */
-const isWebKit = () => /AppleWebKit/.test(navigator.userAgent) && !/Chrom(e|ium)\//.test(navigator.userAgent);
+const isWebKit = () => /AppleWebKit/.test(navigator.userAgent) && !isChromium();
 export const isAppleWebKit = () => isWebKit() && !/Linux|X11/.test(navigator.userAgent);
 
 export class Output {
@@ -43,6 +49,9 @@ export class Output {
   /** As `pick` takes it. It holds for what is scheduled from now on. */
   channel = 'stereo';
   #volume;
+  /** @type {AudioParam | undefined} */
+  #offset;
+  #offsetRenewedSecs = -Infinity;
   #renderSecs = RENDER_SECS.min;
   /** WebKit stamps a frame when it is rendered, other browsers when it leaves the device. */
   #stampsOmitLatency = isWebKit();
@@ -75,7 +84,14 @@ export class Output {
     this.#volume = this.context.createGain();
     this.gate = this.context.createGain();
     this.#volume.connect(this.gate);
-    this.gate.connect(route(this.context));
+    const destination = route(this.context);
+    this.gate.connect(destination);
+    if (isChromium()) {
+      const source = new ConstantSourceNode(this.context, { offset: 0 });
+      source.connect(destination);
+      source.start();
+      this.#offset = source.offset;
+    }
     this.context.onstatechange = () => this.#followState();
     this.resume();
   }
@@ -93,6 +109,7 @@ export class Output {
   resume() {
     const isStopped = this.isSuspended || this.context.state !== 'running';
     this.isSuspended = false;
+    this.#keepDeviceOpen();
     // The browser may refuse outside a tap. Then `runs` stays false, and the page asks for one.
     if (isStopped) this.context.resume().catch(() => {});
   }
@@ -119,6 +136,7 @@ export class Output {
   /** Checks the output's clock, and takes its newest time stamp. */
   look() {
     if (this.context.state !== 'running' || this.isSuspended) return;
+    if (this.#offset && !document.hidden) this.#keepDeviceOpen();
     if (this.#watchdog.read(this.context.currentTime, performance.now())) {
       this.#isFrozen = false;
       this.#takeStamp();
@@ -149,6 +167,7 @@ export class Output {
     const isLate = frame < this.#unrendered(0);
     this.#renderSecs = Math.max(RENDER_SECS.min, Math.min(RENDER_SECS.max, this.#renderSecs * (isLate ? 2 : RENDER_DECAY)));
     if (isLate) return null;
+    this.#keepDeviceOpen();
     source.connect(ramp).connect(this.#volume);
     source.onended = () => {
       ramp.disconnect();
@@ -166,6 +185,13 @@ export class Output {
         source.stop((from + frames) / rate);
       },
     };
+  }
+
+  #keepDeviceOpen() {
+    const nowSecs = this.context.currentTime;
+    if (nowSecs - this.#offsetRenewedSecs < OFFSET.renewalSecs) return;
+    this.#offsetRenewedSecs = nowSecs;
+    this.#offset?.cancelScheduledValues(nowSecs).setValueAtTime(OFFSET.level, nowSecs).setValueAtTime(0, nowSecs + OFFSET.secs);
   }
 
   #followState() {

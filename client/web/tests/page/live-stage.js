@@ -105,6 +105,11 @@ globalThis.AudioBufferSourceNode = class {
     if (secs === undefined) sources = sources.filter((source) => source !== this);
   }
 };
+globalThis.ConstantSourceNode = class {
+  offset = { cancelScheduledValues: () => this.offset, setValueAtTime: () => this.offset };
+  connect() {}
+  start() {}
+};
 globalThis.AudioContext = class {
   state = 'running';
   sampleRate = RATE;

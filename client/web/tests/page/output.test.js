@@ -14,6 +14,26 @@ const OTHERS = {
   firefox: 'Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0',
 };
 
+globalThis.document = { hidden: false };
+/** The changes that are scheduled for the last constant source. */
+let offsets = [];
+globalThis.ConstantSourceNode = class {
+  offset = {
+    cancelScheduledValues(from) {
+      offsets = offsets.filter(({ secs }) => secs < from);
+      return this;
+    },
+    setValueAtTime(value, secs) {
+      offsets.push({ value, secs });
+      return this;
+    },
+  };
+  connect() {}
+  start() {
+    offsets = [];
+  }
+};
+
 /** An output whose card drifts, and whose stamps jitter and are rounded down to the clock's step. */
 function device({ userAgent, outputLatency, resolutionMs = 0.02, ppm = 80, frames = 128, distort = (stamp) => stamp }) {
   Object.defineProperty(globalThis, 'navigator', { value: { userAgent }, configurable: true });
@@ -42,7 +62,7 @@ function device({ userAgent, outputLatency, resolutionMs = 0.02, ppm = 80, frame
     const foundMs = stamps.localAt(context.currentTime * 1e9) / 1e6 - renderedMs(context.currentTime);
     assert.ok(Math.abs(foundMs - latencyMs) < toleranceMs, `${foundMs} ms instead of ${latencyMs} ms`);
   };
-  return { context, stamps, expectLatency };
+  return { output, context, stamps, expectLatency };
 }
 
 for (const [name, userAgent] of Object.entries({ ...WEBKIT, ...OTHERS })) {
@@ -104,4 +124,25 @@ test('a clock with steps of 1 ms causes no false underrun and hides no real one'
       assert.equal(stamps.steps, 1);
     }
   }
+});
+
+test("Chromium's device gets no exact zeros, unless the page is hidden and has been silent for half an hour", (t) => {
+  const { output, context } = device({ userAgent: OTHERS.chrome, outputLatency: 0.015 });
+  const levelAfter = (minutes) => {
+    for (let secs = 0; secs < 60 * minutes; secs += 1) {
+      context.currentTime += 1;
+      output.look();
+    }
+    return offsets.findLast(({ secs }) => secs <= context.currentTime).value;
+  };
+  const level = levelAfter(0);
+  assert.ok(level > 0 && level < 2 ** -17, `${level} must round to 0 in 16 bits`);
+  assert.equal(levelAfter(90), level);
+
+  document.hidden = true;
+  t.after(() => Object.assign(document, { hidden: false }));
+  assert.equal(levelAfter(29), level);
+  assert.equal(levelAfter(2), 0);
+  output.resume();
+  assert.equal(levelAfter(0), level);
 });
