@@ -9,7 +9,7 @@ import { randomHex } from './random.js';
 
 /** @import {Failure, Person} from '../api.js' */
 /** @import {Exact, Login, ReplyTo, Routes, SessionRequest} from '../calls.js' */
-/** Called as an answer's body arrives. The total is 0 if it is not stated. @typedef {(receivedBytes: number, totalBytes: number) => void} Progress */
+/** Called as an answer's body arrives. The total is 0 if it is not stated. @typedef {(receivedBytes: number, totalBytes: number, chunk?: Uint8Array) => void} Progress */
 /** @typedef {RequestInit & {onProgress?: Progress}} Request */
 
 /** A request is given up when nothing of its answer comes for so long. */
@@ -263,7 +263,7 @@ async function receive(url, { onProgress, ...request }, timeoutMs) {
     for (let chunk; (chunk = (await reader?.read())?.value); ) {
       chunks.push(chunk);
       length += chunk.length;
-      if (status === 200) onProgress?.(length, Number(headers.get('content-length')));
+      if (status === 200) onProgress?.(length, Number(headers.get('content-length')), chunk);
       clearTimeout(timer);
       timer = setTimeout(() => abort.abort(), timeoutMs);
     }

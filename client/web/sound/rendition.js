@@ -17,6 +17,8 @@ const lastRead = new Scratch();
 export class Rendition {
   /** By the segment's index. @type {Map<number, ArrayBuffer>} */
   held = new Map();
+  /** The segments of PCM that are on their way from a node. They are so large that their start plays meanwhile. @type {Map<number, {bytes: Uint8Array, length: number}>} */
+  arriving = new Map();
   /** Those of the manifest, which may name a CDN. */
   headers = new Headers();
   /** Of the one that was asked for last, or 0. Opus may be far above its nominal bitrate. */
@@ -45,6 +47,14 @@ export class Rendition {
     return `${this.path}/${index}/${this.manifest.segments[index].hash}${this.isPcm ? '/pcm' : ''}`;
   }
 
+  /** @param {number} index @param {Uint8Array} chunk @param {number} length Of all that has arrived, with this chunk. */
+  addChunk(index, chunk, length) {
+    const bytes = this.arriving.get(index)?.bytes ?? new Uint8Array(4 * this.manifest.segments[index].frames);
+    if (length > bytes.length) return;
+    bytes.set(chunk, length - chunk.length);
+    this.arriving.set(index, { bytes, length });
+  }
+
   /** The first segment from a position on that is not here. @param {number} ns */
   firstMissing(ns) {
     let index = this.#indexAt(Math.floor((ns * this.manifest.sample_rate) / 1e9));
@@ -65,7 +75,10 @@ export class Rendition {
   /** Whether `read` has all that it needs. @param {number} fromNs @param {number} toNs */
   holds(fromNs, toNs) {
     const { first, end } = this.#around(fromNs, toNs);
-    return this.#indices(first, end).every((index) => this.held.has(index));
+    return this.#indices(first, end).every((index) => {
+      const { first_frame: firstFrame, frames } = this.manifest.segments[index];
+      return this.held.has(index) || (this.arriving.get(index)?.length ?? 0) >= 4 * Math.min(end - firstFrame, frames);
+    });
   }
 
   /** The samples last until the next read. Null while they are being decoded. @param {number} fromNs @param {number} toNs */
@@ -112,7 +125,7 @@ export class Rendition {
 
   /** @param {number} index */
   #bytes(index) {
-    return /** @type {ArrayBuffer} */ (this.held.get(index));
+    return /** @type {ArrayBuffer} */ (this.held.get(index) ?? this.arriving.get(index)?.bytes.buffer);
   }
 
   /** The frames that the resampler needs. @param {number} fromNs @param {number} toNs */

@@ -63,6 +63,11 @@ export class Songs {
     return this.#fetching.size > 0 && this.#needs().some(({ want }) => want.kind !== 'upgrade');
   }
 
+  /** False once the browser's decoder has failed. */
+  get decodesOpus() {
+    return this.#rules.decodesOpus;
+  }
+
   /** @param {Quality} quality */
   setQuality(quality) {
     this.#rules.quality = quality;
@@ -169,7 +174,9 @@ export class Songs {
     const { signal } = abort;
     let firstBytesMs = 0;
     /** @type {Progress} */
-    const onProgress = (receivedBytes, totalBytes) => {
+    const onProgress = (receivedBytes, totalBytes, chunk) => {
+      // A CDN passes no chunks, because its bytes count only once their hash is checked.
+      if (chunk && rendition.isPcm) rendition.addChunk(index, chunk, receivedBytes);
       if (transfer.receivedBytes === 0) firstBytesMs = performance.now();
       link.timeBody({ ms: performance.now() - firstBytesMs, bytes: receivedBytes });
       const isUpdated = link.add(receivedBytes - transfer.receivedBytes);
@@ -199,6 +206,7 @@ export class Songs {
         if (/** @type {{code?: string}} */ (failure).code === 'manifest_changed') this.#buffers.delete(song.track);
         throw failure;
       } finally {
+        rendition.arriving.delete(index);
         this.#transfers.delete(transfer);
       }
     };

@@ -292,3 +292,14 @@ test('a slow link does not wait if it carries the PCM of a low sample rate', asy
   await stage.pass(2);
   assert.ok(hasAskedForPcm(stage));
 });
+
+test('PCM plays while its segment is still arriving', async () => {
+  for (const seed of SEEDS) {
+    // A whole segment takes 1.5 s.
+    const stage = new Stage(5_000, seed);
+    stage.play([song('a', [])]);
+    assertAtMost((await stage.pass(20)).silentMs, 300);
+    stage.play([song('z', [])], 101);
+    assertAtMost((await stage.pass(20)).silentMs, 600);
+  }
+});
