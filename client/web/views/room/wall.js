@@ -25,13 +25,12 @@ import { wallLyrics } from '../player/lyrics.js';
 import { timeline, waveforms } from '../player/timeline.js';
 import { requesterName } from './requester-name.js';
 import { activity, soundOrigin } from './status.js';
+import { stayAwake } from './stay-awake.js';
 import { headcount } from './tabs.js';
 
 const CHECK_LINK_MS = 3_000;
 const NEXT_SONGS = 3;
 const AVATARS_MAX = 8;
-/** The blank video that keeps the screen on. */
-const VIDEO = { width: 16, height: 9, frameMs: 1_000 };
 
 const isOver = () => !!visit.state?.requests_closed && !visit.hasSound;
 const isShut = () => visit.state?.settings.admit === 'off';
@@ -242,34 +241,4 @@ function howToJoinByCode(base, code) {
     code: h('b', { id: 'wall-code' }, code),
   });
   return [scan, ' ', h('span', 'by-code', type)];
-}
-
-/**
- * Keeps the screen on. Plain HTTP has no wake lock, but browsers also keep the screen on while a large video plays.
- * @param {AbortSignal} signal
- */
-function stayAwake(signal) {
-  if (navigator.wakeLock) {
-    // The lock ends whenever the page is hidden. A battery saver may refuse it, which the wall cannot change.
-    const lock = () =>
-      navigator.wakeLock.request('screen').then(
-        (held) => signal.addEventListener('abort', () => held.release()),
-        () => {},
-      );
-    document.addEventListener('visibilitychange', lock, { signal });
-    lock();
-    return null;
-  }
-
-  const canvas = h('canvas', { width: VIDEO.width, height: VIDEO.height });
-  const context = canvas.getContext('2d');
-  const timer = setInterval(() => context?.fillRect(0, 0, VIDEO.width, VIDEO.height), VIDEO.frameMs);
-  signal.addEventListener('abort', () => clearInterval(timer));
-  return h('video', {
-    srcObject: canvas.captureStream?.(),
-    muted: true,
-    autoplay: true,
-    playsInline: true,
-    ariaHidden: 'true',
-  });
 }
