@@ -47,6 +47,14 @@ export function route(context) {
   return stream ?? context.destination;
 }
 
+/** Returns a function that undoes the `route` of a second output. */
+export function saveRoute() {
+  const { srcObject } = element;
+  return () => {
+    if (element.srcObject !== srcObject) element.srcObject = srcObject;
+  };
+}
+
 /** Starts the media element again, as after a call. */
 export function keepAwake() {
   isWanted = true;

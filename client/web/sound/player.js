@@ -117,6 +117,11 @@ export class Player {
     return this.state === 'joining' || this.#songs.needsLink;
   }
 
+  /** If not, every song comes as PCM. */
+  get decodesOpus() {
+    return this.#songs.decodesOpus;
+  }
+
   /** Starts again what `release` or an interruption has stopped. */
   wake() {
     if (!this.#sound) return;

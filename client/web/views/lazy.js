@@ -48,6 +48,7 @@ const forAll = {
   wishes: () => styled('party', import('./party/wishes.js')),
   schedule: () => styled('schedules', import('./schedules/schedule.js')),
   speakersPage: () => styled('player', styled('schedules', import('./speakers/speakers.js'))),
+  deviceTest: () => styled('device-test', import('./device-test/device-test.js')),
   mosaic: () => import('../ui/mosaic.js'),
   discovery: () => import('../state/discovery.js'),
 };

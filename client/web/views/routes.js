@@ -54,6 +54,7 @@ const VIEWS = new Map(
     import: async () => (await lazy.imports()).importView,
     party: panel,
     speakers: async () => (await lazy.speakersPage()).speakersView,
+    'speakers/test': async () => (await lazy.deviceTest()).deviceTestView,
     'j/': async () => (await lazy.queue()).queueView,
     'j/played': async () => (await lazy.queue()).playedView,
     'j/people': panel,
@@ -111,7 +112,8 @@ async function chooseView({ section, id, part }) {
 
   // Home resumes the room itself, and does not wait for it.
   if (!section) return (await lazy.home()).homeView;
-  const [view] = await Promise.all([VIEWS.get(section)?.(), resume()]);
+  const load = (id && VIEWS.get(`${section}/${id}`)) || VIEWS.get(section);
+  const [view] = await Promise.all([load?.(), resume()]);
   return view ?? notFound;
 }
 

@@ -9,6 +9,8 @@ export const guestStops = ({ room, album }) => ({
   'guest-queue': `/j/${room}`,
   'guest-reactions': [`/j/${room}`, '#react'],
   'guest-devices': [`/j/${room}`, '#step'],
+  'guest-device-test': '/speakers/test',
+  'guest-device-report': ['/speakers/test', '#start-test', '#skip-lock'],
   'guest-people': `/j/${room}/people`,
   'guest-about': `/j/${room}/settings`,
   'guest-leave': [`/j/${room}/settings`, 'Leave for good'],

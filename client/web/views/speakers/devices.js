@@ -2,6 +2,7 @@
 
 import { moveToRoom } from '../../local/routing.js';
 import { CLICK_SPANS, clicks } from '../../sound/clicks.js';
+import { playsOpus } from '../../sound/media-formats.js';
 import { changed, hasAccount, offline, player } from '../../state/app.js';
 import { decks } from '../../state/deck.js';
 import { sound } from '../../state/sound.js';
@@ -28,7 +29,11 @@ const QUALITY_ABOUT = {
   saver: t('Uses as little data as possible.'),
   highest: t('The best that the server has and your connection carries.'),
 };
+const PCM_ABOUT = t(
+  'This browser gets only uncompressed sound, about 640 MB an hour, whatever you choose. A newer browser or system may help.',
+);
 
+const testLink = () => link('/speakers/test', 'button', icon('check'), t('Test this device'));
 const soundsHere = () => sound.speaker?.sounds ?? player.state !== 'remote';
 /** The account's other devices, apart from the house's speakers. */
 const otherDevices = () => sound.speaker?.list.filter(({ id, house }) => id !== sound.speaker?.id && !house) ?? [];
@@ -41,6 +46,7 @@ export function openDevices() {
     channelSetting(),
     delaySetting(signal),
     hasAccount() && link('/speakers', 'button', icon('bell'), t('Speakers and alarms')),
+    testLink(),
   ]);
 }
 
@@ -74,6 +80,7 @@ function openLocalDevices() {
       visit.isJam
         ? button(t('Listen to the jam'), listenToJam)
         : button(t('Play on other speakers'), move, { id: 'move-to-room', disabled: offline.isOn }),
+      testLink(),
     ];
   });
 }
@@ -125,6 +132,9 @@ function qualitySetting(signal) {
 }
 
 function qualityNote() {
+  if (decks.local && !playsOpus()) return t('This browser cannot play Opus, so the setting has no effect.');
+  if (!decks.local && !player.decodesOpus) return PCM_ABOUT;
+
   const followsBrowser = sound.quality === 'automatic' && sound.savesData;
   const about = followsBrowser ? t('Saves data, as your browser asks.') : QUALITY_ABOUT[sound.quality];
   const kbps = sound.state === 'playing' && player.report().kbps;
