@@ -2,6 +2,7 @@
 // browser is tested first.
 
 import { oggFile } from './ogg.js';
+import { webmFile } from './webm.js';
 
 /** @import {Packet} from './packets.js' */
 /** @typedef {(packets: Packet[]) => ArrayBuffer} Container */
@@ -23,8 +24,8 @@ const TRIAL_SAMPLES = [
 ];
 /** Allows a fixed-point decoder. A shift by one frame is off by thirty times as much. */
 const TOLERANCE = 0.002;
-/** A decoder may never answer. The module has longer, because a slow link gains the most from Opus. */
-const TIMEOUT_MS = { trial: 2_000, module: 8_000 };
+/** A decoder may never answer. */
+const TRIAL_TIMEOUT_MS = 2_000;
 
 /** It runs at Opus's own rate, so that the browser does not resample. @type {OfflineAudioContext | undefined} */
 let context;
@@ -47,12 +48,12 @@ export async function decodeAsFile(packets, container = chosen) {
 
 /** Finds the container for `decodeAsFile`, and returns whether there is one. Before version 27, Safari needs WebM. */
 export async function chooseContainer() {
-  if (await decodesExactly(oggFile)) return true;
-
-  const webm = await orNull(import('./webm.js'), TIMEOUT_MS.module);
-  if (!webm || !(await decodesExactly(webm.webmFile))) return false;
-  chosen = webm.webmFile;
-  return true;
+  for (const container of [oggFile, webmFile]) {
+    if (!(await decodesExactly(container))) continue;
+    chosen = container;
+    return true;
+  }
+  return false;
 }
 
 /**
@@ -65,24 +66,12 @@ export async function decodesExactly(container) {
     first: n * PACKET_FRAMES,
     end: (n + 1) * PACKET_FRAMES,
   }));
-  const channels = await orNull(decodeAsFile(packets, container), TIMEOUT_MS.trial);
+  /** @type {Promise<null>} */
+  const timeout = new Promise((resolve) => setTimeout(resolve, TRIAL_TIMEOUT_MS, null));
+  const channels = await Promise.race([decodeAsFile(packets, container), timeout]).catch(() => null);
   if (!channels) return false;
 
   return TRIAL_SAMPLES.every(({ frame, samples }) =>
     samples.every((sample, n) => Math.abs(channels[n][frame] - sample) < TOLERANCE),
   );
-}
-
-/**
- * Resolves with null if the promise rejects or is late.
- * @template Value
- * @param {Promise<Value>} promise
- * @param {number} timeoutMs
- * @returns {Promise<Value | null>}
- */
-function orNull(promise, timeoutMs) {
-  return new Promise((resolve) => {
-    promise.then(resolve, () => resolve(null));
-    setTimeout(resolve, timeoutMs, null);
-  });
 }

@@ -1,6 +1,5 @@
 // Decodes Opus segments by WebCodecs, which browsers have on secure origins only, or else as files.
 
-import { chooseContainer, decodeAsFile } from './file-decoder.js';
 import { joined, mergedPacket, packetsOf } from './packets.js';
 import { Scratch } from './scratch.js';
 
@@ -18,17 +17,31 @@ const TRIALS = {
   joined: { bytes: Uint8Array.of(1, 38, 0x80, 0x2d, ...mergedPacket(Array(6).fill(Uint8Array.of(0xfc, 0xff, 0xfe)))), frames: 5_760 },
 };
 const TRIAL_TIMEOUT_MS = 2_000;
+/** For the file decoder's module. It gets long, because a slow link gains the most from Opus. */
+const IMPORT = { tries: 3, timeoutMs: 10_000 };
 const HAS_WEB_CODECS = typeof AudioDecoder === 'function';
 
 /** The browser takes as long to pass a packet around as to decode it. So it gets them joined, once it has shown that it can. */
 let takesJoined = false;
+/** Loaded only without WebCodecs. @type {typeof import('./file-decoder.js')} */
+let files;
 
 /** Whether this browser decodes a known packet rightly. Some say that they can, and stay silent. */
 export async function decodesOpus() {
-  if (!HAS_WEB_CODECS) return chooseContainer();
+  if (!HAS_WEB_CODECS) return Promise.race([decodesFiles(), new Promise((resolve) => setTimeout(resolve, IMPORT.timeoutMs, false))]);
   if (!(await passes(TRIALS.single))) return false;
   passes(TRIALS.joined).then((hasPassed) => (takesJoined = hasPassed));
   return true;
+}
+
+/** @returns {Promise<boolean>} */
+async function decodesFiles(tries = IMPORT.tries) {
+  try {
+    files = await import('./file-decoder.js');
+  } catch {
+    return tries > 1 && decodesFiles(tries - 1);
+  }
+  return files.chooseContainer();
 }
 
 /** @param {{bytes: Uint8Array, frames: number}} trial @returns {Promise<boolean>} */
@@ -73,7 +86,7 @@ export class Decoding {
   async #decodeAsFile(packets, tell) {
     const head = packets.filter((packet) => packet.first < this.from + 2 * FIRST_FRAMES);
     for (const part of head.length < packets.length ? [head, packets] : [packets]) {
-      const decoded = await decodeAsFile(part);
+      const decoded = await files.decodeAsFile(part);
       for (const [n, channel] of this.channels.entries()) channel.set(decoded[n]);
       this.until = this.first + decoded[0].length;
       if (part !== packets) tell(true);
