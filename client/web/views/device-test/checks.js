@@ -99,7 +99,7 @@ export async function checkClock({ output }) {
     'rate of the audio clock': rounded(rate),
     'timestamp jitter in ms': rounded(output.stamps.noiseNs / 1e6),
     'timestamp jumps': output.stamps.steps,
-    'timer resolution in ms': clock.resolutionNs / 1e6,
+    'timer resolution in ms': rounded(clock.resolutionNs / 1e6),
     'round trip in ms': boundNs === null ? null : rounded(clock.roundTripNs / 1e6),
     'clock bound in ms': boundNs === null ? null : rounded(boundNs / 1e6),
   };
