@@ -269,6 +269,12 @@ impl Rejection {
         Self::other(code.with_phrase(message.phrase.worded()), message.english)
     }
 
+    /// Rejects a request that the page never sends, so it needs no phrase.
+    #[doc(hidden)]
+    pub fn for_programs(code: ErrorCode, message: impl Into<String>) -> Self {
+        Self::other(code, message)
+    }
+
     /// Released functions remove the phrase, because their callers may match on the field `code`.
     #[doc(hidden)]
     pub fn with_phrase(mut self, phrase: Option<Phrase>) -> Self {

@@ -19,7 +19,6 @@ pub use self::row::{Row, RowId};
 pub(crate) use self::table::Orders;
 use crate::author::Author;
 use crate::command::Rejection;
-use crate::error_code::ErrorCode;
 use crate::ids::EntryId;
 use crate::library::radio::Station;
 use crate::limits::QUEUE_ENTRIES_MAX;
@@ -321,8 +320,10 @@ impl Order {
     pub(crate) fn put_back(&mut self, id: RowId) -> Result<(), Rejection> {
         let removed = self.list_mut().and_then(|list| list.removed.remove(&id.key()?));
         if removed.is_none() {
-            let message = "only a song that was removed from the playing list can be restored";
-            return Err(Rejection::other(ErrorCode::Invalid, message));
+            return Err(reject!(
+                Invalid::not_removed,
+                "only a song that was removed from the playing list can be restored"
+            ));
         }
 
         self.version += 1;

@@ -88,7 +88,7 @@ impl AppPasswords {
                 None
             }
             (Some(_), Some(_)) => {
-                return Err(ApiError::Invalid("send either `create` or `revoke`".to_owned()));
+                return Err(ApiError::bad_request("send either `create` or `revoke`"));
             }
         };
 
@@ -101,9 +101,13 @@ impl AppPasswords {
         };
 
         if let Some(short_id) = created {
-            let revoked = "this app password has been revoked since; create another one";
             let new = own.iter().find(|password| password.short_id() == short_id);
-            let new = new.ok_or_else(|| ApiError::Invalid(revoked.to_owned()))?;
+            let new = new.ok_or_else(|| {
+                refuse!(
+                    Invalid::gone,
+                    "this app password has been revoked since; create another one"
+                )
+            })?;
             reply.password = self.keys.password(new).ok_or(ApiError::Unknown)?;
             reply.id = describe(new).id;
         }
@@ -153,8 +157,12 @@ impl AppPasswords {
 fn find(own: &[AppPassword], named: &str) -> Result<u64, ApiError> {
     let by_id = own.iter().find(|password| describe(password).id == named);
     let found = by_id.or_else(|| own.iter().find(|password| password.name == named.trim()));
-    let unknown = "you have no app password of this name or id; `jam app-password list` shows them";
-    found.map(AppPassword::short_id).ok_or_else(|| ApiError::Invalid(unknown.to_owned()))
+    found.map(AppPassword::short_id).ok_or_else(|| {
+        refuse!(
+            Invalid::gone,
+            "you have no app password of this name or id; `jam app-password list` shows them"
+        )
+    })
 }
 
 fn describe(password: &AppPassword) -> wire::AppPassword {

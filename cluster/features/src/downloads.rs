@@ -67,7 +67,7 @@ impl Offline for OfflineService {
         expect_member(&who)?;
         check_text("a sender", TEXT_BYTES_MAX, &sender).map_err(ApiError::from)?;
         if number == 0 {
-            return Err(ApiError::Invalid("number the batches from 1".into()).into());
+            return Err(ApiError::bad_request("number the batches from 1").into());
         }
 
         let person = author(&who, &user)?;

@@ -250,7 +250,7 @@ fn row_id(view: &View, text: &str) -> Result<Option<RowId>, ApiError> {
     let invalid = "name a row by its id, such as r12 or l345, or by its entry number";
     match (text.parse().map(EntryId), RowId::parse(text)) {
         (Ok(entry), _) => Ok(Some(view.order.row_of(entry).ok_or(Rejection::EntryUnknown(entry))?)),
-        (_, None) if !text.is_empty() => Err(ApiError::Invalid(invalid.to_owned())),
+        (_, None) if !text.is_empty() => Err(ApiError::bad_request(invalid)),
         (_, row) => Ok(row),
     }
 }
@@ -286,7 +286,7 @@ fn action(
         _ => {
             let message = "the action must be play, remove, move, move_back, next, upvote, withdraw_upvote, remove_group, remove_requests or restore with a row, \
                            or shuffle_on, shuffle_off, end_list, undo_clear, undo_list or withdraw_vote without one";
-            return Err(ApiError::Invalid(message.to_owned()));
+            return Err(ApiError::bad_request(message));
         }
     })
 }

@@ -112,9 +112,7 @@ impl Podcasts for PodcastsService {
                 reply.kept = Some(self.keep(&who, &asked.user, new).await?)
             }
             Some(_) => {
-                return Err(
-                    ApiError::Invalid("give `keep` or `remove`, not both".to_owned()).into()
-                );
+                return Err(ApiError::bad_request("give `keep` or `remove`, not both").into());
             }
             None => reply.removed = self.remove(&who, &asked.user, &asked.remove).await?,
         }
@@ -149,8 +147,7 @@ impl PodcastsService {
         };
         let file = self.blobs.file(&id.into()).await.ok_or_else(absent)?;
         let tags = changes.compute(move || details::of_upload(file, &track, "")).await?;
-        let invalid =
-            || ApiError::Invalid("each key must be 16 hex digits, not all zero".to_owned());
+        let invalid = || ApiError::bad_request("each key must be 16 hex digits, not all zero");
         let details = spoken::of_episode(new, &owner, tags).ok_or_else(invalid)?;
         let details = Box::pin(books::adopt(changes, &owner, id, details)).await?;
 

@@ -88,7 +88,7 @@ impl Schedule for ScheduleService {
         let asked = request.into_inner();
         let edit = self.begin(&who, &asked.room, &asked.user, asked.request).await?;
         let track = hex::decode(&asked.track)
-            .map_err(|_| ApiError::Invalid("a track is named by 64 hex digits".to_owned()))?;
+            .map_err(|_| ApiError::bad_request("a track is named by 64 hex digits"))?;
         let title = asked.title.trim().to_owned();
         let clip = SaveClip { track, title, every_minutes: asked.every_minutes, next: asked.next };
         self.commit(edit, Kind::SaveClip(clip)).await

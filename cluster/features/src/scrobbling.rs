@@ -89,9 +89,13 @@ impl wire::scrobbling_server::Scrobbling for ScrobblingService {
         };
 
         let own = self.list_of(who.account()?).await.scrobblers;
-        let gone = "this connection has been removed or replaced since; look at `jam scrobble`";
         let added = own.into_iter().find(|scrobbler| scrobbler.id == id);
-        let added = added.ok_or_else(|| ApiError::Invalid(gone.to_owned()))?;
+        let added = added.ok_or_else(|| {
+            refuse!(
+                Invalid::gone,
+                "this connection has been removed or replaced since; look at `jam scrobble`"
+            )
+        })?;
         Ok(Response::new(wire::AddScrobblerReply { added: Some(added) }))
     }
 
@@ -172,7 +176,7 @@ impl ScrobblingService {
                 new.user = session.user;
                 token = parse_token("session key", &session.key)?;
             }
-            _ => return Err(ApiError::Invalid("choose listenbrainz or lastfm".to_owned())),
+            _ => return Err(ApiError::bad_request("choose listenbrainz or lastfm")),
         }
 
         new.token = Some(self.client.passwords.keys.seal(&token, &new.url).await?);
@@ -226,9 +230,11 @@ fn parse_url(text: &str, default: &str) -> Result<String, ApiError> {
     let has_secret =
         !url.username().is_empty() || url.password().is_some() || url.query().is_some();
     if has_secret || url.as_str().len() > URL_BYTES_MAX {
-        return Err(ApiError::Invalid(format!(
-            "give the address without a user name, a password or a '?', and in {URL_BYTES_MAX} bytes at most"
-        )));
+        return Err(refuse!(
+            Invalid::service_address,
+            "give the address without a user name, a password or a '?', and in {URL_BYTES_MAX} bytes at most",
+            limit = URL_BYTES_MAX
+        ));
     }
     Ok(url.into())
 }

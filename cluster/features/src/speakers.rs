@@ -227,7 +227,7 @@ impl Speakers for SpeakersService {
             }
         };
         let invite = hex::decode(&request.get_ref().invite)
-            .map_err(|_| ApiError::Invalid("an invite's id has 32 hex digits".into()))?;
+            .map_err(|_| ApiError::bad_request("an invite's id has 32 hex digits"))?;
 
         let share = |asked: wire::ShareSpeakerRequest| {
             let wire::ShareSpeakerRequest { speaker, withdraw, .. } = asked;

@@ -95,7 +95,7 @@ impl Stations for StationService {
 
         let bytes = STANDARD
             .decode(&asked.file)
-            .map_err(|_| ApiError::Invalid("send the file in base64".to_owned()))?;
+            .map_err(|_| ApiError::bad_request("send the file in base64"))?;
         let list = self.changes.compute(move || jam_files::stations::parse(&bytes)).await?;
         let list = list.map_err(list_problem).map_err(|why| {
             let message = phrase!(bad_station_file, "can't use this file: {why}");

@@ -133,9 +133,7 @@ impl Directory {
         let payload = self.verify(token)?.payload;
         let secs_left = payload.exp.saturating_sub(self.now_unix());
         if !payload.opens(track) || secs_left < -LEEWAY_SECS {
-            return Err(ApiError::Forbidden(
-                "this URL has expired, or is for another song".to_owned(),
-            ));
+            return Err(ApiError::bad_caller("this URL has expired, or is for another song"));
         }
         Ok(secs_left.max(0))
     }

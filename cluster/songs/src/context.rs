@@ -6,6 +6,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::Forwarder;
 use jam_engine::group::shard::{Group, Member};
+use jam_engine::refuse;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard};
@@ -123,8 +124,7 @@ impl NodeContext for SongCluster {
         match self.forwarder.propose(op, REGISTER_TIMEOUT).await? {
             Outcome::Track(track) => Ok(track),
             Outcome::TracksFull(limit) => {
-                let message = format!("the cluster has {limit} songs, its limit");
-                Err(ApiError::Limit(message).into())
+                Err(refuse!(Limit::server_limit, "the cluster has {limit} songs, its limit").into())
             }
             other => Err(ApiError::strange(&other).into()),
         }

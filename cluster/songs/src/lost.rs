@@ -98,11 +98,11 @@ pub async fn mark_for_operator(group: &Group, blobs: &Blobs, id: &TrackId) -> Re
         )));
     }
     if !is_known {
-        return Err(ApiError::Invalid(format!("the cluster has no song {id}")));
+        return Err(ApiError::bad_request(format!("the cluster has no song {id}")));
     }
 
     if blobs.holds_every([&(*id).into()]) {
-        return Err(ApiError::Invalid(format!(
+        return Err(ApiError::bad_request(format!(
             "the leader has an intact copy of song {id}, so it is not lost; the other nodes fetch it from there"
         )));
     }

@@ -171,6 +171,6 @@ fn wall_path(directory: &Directory, wall: &Wall) -> Result<String, ApiError> {
         Some(Purpose::Room(room, Role::Listener)) => {
             Ok(format!("/j/{room}/screen#{}&wall={}", secret.reveal(), hex::encode(wall.key)))
         }
-        _ => Err(ApiError::Invalid("a wall needs an invite with the role listener".to_owned())),
+        _ => Err(ApiError::bad_request("a wall needs an invite with the role listener")),
     }
 }

@@ -92,7 +92,7 @@ pub async fn qr(
     web.accounts.directory.limits.account.take(Requester::of(&extensions).person())?;
     let Qr { text } = parse(&body)?;
 
-    let too_long = || ApiError::Invalid(format!("a QR code may have {QR_BYTES_MAX} bytes"));
+    let too_long = || ApiError::bad_request(format!("a QR code may have {QR_BYTES_MAX} bytes"));
     if text.len() > QR_BYTES_MAX {
         return Err(too_long().into());
     }

@@ -127,7 +127,7 @@ pub async fn upload(
     body: Body,
 ) -> Result<Response, HttpError> {
     let bytes = headers.get(header::CONTENT_LENGTH).and_then(|it| it.to_str().ok()?.parse().ok());
-    let unknown_length = || ApiError::Invalid("an upload needs a Content-Length".to_owned());
+    let unknown_length = || ApiError::bad_request("an upload needs a Content-Length");
     let bytes = bytes.ok_or_else(unknown_length)?;
     let who = Requester::of(&extensions);
     who.expect_upload(bytes).await?;

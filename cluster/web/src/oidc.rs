@@ -108,7 +108,7 @@ pub(super) async fn finish(
 
 fn configured(web: &Web) -> Result<&Oidc, ApiError> {
     let none = "this node has no single sign-on; an operator sets it up with --oidc-issuer";
-    web.settings.oidc.as_ref().ok_or_else(|| ApiError::Forbidden(none.to_owned()))
+    web.settings.oidc.as_ref().ok_or_else(|| ApiError::bad_caller(none))
 }
 
 /// The browser must return to the origin that has its secret. Admission has checked that origin,
@@ -117,7 +117,7 @@ fn attempt_of(web: &Web, headers: &HeaderMap, secret: [u8; 32]) -> Result<Attemp
     let origin = headers.get(header::ORIGIN).and_then(|it| it.to_str().ok()).unwrap_or_default();
     let base = web.settings.origins.base_path_at(origin);
     Attempt::new(secret, format!("{origin}{base}/login/callback"))
-        .ok_or_else(|| ApiError::Invalid("single sign-on needs an Origin header".to_owned()))
+        .ok_or_else(|| ApiError::bad_request("single sign-on needs an Origin header"))
 }
 
 /// Details go only to the log. The error is final, or the page would leave a healthy node and send

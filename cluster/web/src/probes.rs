@@ -93,7 +93,7 @@ impl Conversation for Probes {
                     // A page chooses this name itself, unlike that of a sound card.
                     if report.device.contains(char::is_control) {
                         let why = "a device name cannot contain control characters";
-                        return Err(ApiError::Invalid(why.to_owned()).into());
+                        return Err(ApiError::bad_request(why).into());
                     }
 
                     let mut report = report.of(&visitor);

@@ -31,7 +31,7 @@ pub async fn issue(
 ) -> Result<Response, HttpError> {
     let Wanted { song } = parse(&body)?;
     if !matches!(Selection::parse(&song), Some(Selection::Song(_))) {
-        return Err(ApiError::Invalid("name a song by its id, such as song-7".to_owned()).into());
+        return Err(ApiError::bad_request("name a song by its id, such as song-7").into());
     }
 
     let given = headers.get(header::AUTHORIZATION).and_then(|it| it.to_str().ok());

@@ -9,9 +9,9 @@ use super::{DETAILS_BYTES_MAX, Group, GroupKind, ItemId, Regions, SourceId};
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::cut_tag;
-use crate::error_code::ErrorCode;
 use crate::event::Song;
 use crate::ids::TrackId;
+use crate::reject;
 use crate::time::SharedTime;
 use crate::wire::log::v1::{CopyState, ItemDetails};
 
@@ -156,9 +156,10 @@ impl ItemDetails {
     /// Encodes the details for an [`Item`], unless they are too large.
     pub(crate) fn to_stored(&self) -> Result<Bytes, Rejection> {
         if self.encoded_len() > DETAILS_BYTES_MAX {
-            let message =
-                format!("the tags of a song may have {DETAILS_BYTES_MAX} bytes; shorten them");
-            return Err(Rejection::other(ErrorCode::Limit, message));
+            return Err(reject!(
+                Limit::long_tags,
+                "the tags of a song may have {DETAILS_BYTES_MAX} bytes; shorten them"
+            ));
         }
         Ok(self.encode_to_vec().into())
     }

@@ -9,7 +9,6 @@ use imbl::OrdMap;
 
 use crate::command::Rejection;
 use crate::convert::Malformed;
-use crate::error_code::ErrorCode;
 use crate::ids::PersonId;
 use crate::reject;
 use crate::wire::log::v1 as log;
@@ -31,8 +30,10 @@ impl Regions {
 
     pub(crate) fn parse_phrased(list: &str) -> Result<Self, Rejection> {
         if list.len() > LIST_BYTES_MAX {
-            let message = format!("a list of regions may have {LIST_BYTES_MAX} bytes; name fewer");
-            return Err(Rejection::other(ErrorCode::Limit, message));
+            return Err(reject!(
+                Limit::too_many_regions,
+                "a list of regions may have {LIST_BYTES_MAX} bytes; name fewer"
+            ));
         }
 
         let list = list.to_ascii_uppercase();

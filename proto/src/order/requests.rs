@@ -142,7 +142,7 @@ impl Order {
         by: &Author,
         is_on: bool,
     ) -> Result<usize, Rejection> {
-        let refuse = |message: &str| Rejection::other(ErrorCode::Invalid, message);
+        let refuse = |message: &str| Rejection::for_programs(ErrorCode::Invalid, message);
         let Some(row) = self.requests.iter_mut().find(|row| row.id == id) else {
             return Err(reject!(
                 Invalid::upvote_request,

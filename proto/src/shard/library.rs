@@ -20,11 +20,11 @@ use super::rooms::RoomEditor;
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
-use crate::error_code::ErrorCode;
 use crate::level::FeatureLevel;
 use crate::library::{ITEMS_MAX, Item, ItemId, Library};
 use crate::playlists::Playlists;
 use crate::plays::Plays;
+use crate::reject;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
@@ -188,9 +188,11 @@ impl Core {
             return Ok(());
         }
 
-        let message =
-            format!("the library is at its limit of {ITEMS_MAX} songs; index a smaller folder");
-        Err(Rejection::other(ErrorCode::Limit, message))
+        Err(reject!(
+            Limit::library_full,
+            "the library is at its limit of {ITEMS_MAX} songs; index a smaller folder",
+            limit = ITEMS_MAX
+        ))
     }
 
     pub(super) fn next_item_id(&mut self) -> ItemId {

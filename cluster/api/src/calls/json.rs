@@ -13,7 +13,7 @@ pub const VERSION: u32 = 1;
 
 pub fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, ApiError> {
     serde_json::from_slice(json).map_err(|error| {
-        ApiError::Invalid(format!(
+        ApiError::bad_request(format!(
             "this is not a message of the web API, version {VERSION}: {error}"
         ))
     })

@@ -119,7 +119,7 @@ impl Accounts for AccountsService {
         let change = match request.who {
             Some(Who::Person(person)) => Kind::Forget(person),
             Some(Who::Unverified(name)) => Kind::ForgetUnverified(name),
-            None => return Err(ApiError::Invalid("name the person to delete".to_owned()).into()),
+            None => return Err(ApiError::bad_request("name the person to delete").into()),
         };
         self.change_rooms(&who, change).await
     }
@@ -225,7 +225,7 @@ impl Accounts for AccountsService {
         let track = TrackId::from_wire(&request.track).map_err(ApiError::from)?;
         if self.directory.settings.cdn_url.is_none() {
             let message = "this node has no --cdn-url; fetch the song from it, with your token";
-            return Err(ApiError::Forbidden(message.to_owned()).into());
+            return Err(ApiError::bad_caller(message).into());
         }
         who.expect_hear(track).await?;
 

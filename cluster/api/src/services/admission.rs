@@ -170,7 +170,7 @@ impl Admission {
             Ok(Who::Client | Who::Stranger)
                 if self.exceptions.is_legacy() && !legacy_mode_allows(call, credential) =>
             {
-                Err(ApiError::Forbidden(legacy::ADVICE.to_owned()))
+                Err(ApiError::bad_caller(legacy::ADVICE))
             }
             Ok(Who::Node) if self.is_removed(caller, request.uri().path()) => Err(
                 ApiError::Unavailable("the calling node was removed from the cluster".to_owned()),

@@ -5,6 +5,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, LeaderEndpoint, RequestKind};
 use jam_engine::net::peers::{classify, is_forwarded};
+use jam_engine::refuse;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use tokio::time::Instant;
 use tonic::transport::Channel;
@@ -46,7 +47,7 @@ impl ClusterService {
             let request = self.forwarder.links().request(message.clone());
             let reply = there(ClusterClient::new(channel), request).await;
             reply.map(Response::into_inner).map_err(|status| match status.code() {
-                Code::Unimplemented => ApiError::Invalid(OLDER_LEADER.to_owned()),
+                Code::Unimplemented => refuse!(Invalid::older_leader, "{OLDER_LEADER}"),
                 _ => classify(&status),
             })
         };

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jam_engine::disk::identity::Id;
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_engine::task::cpu_share;
 use jam_people::tokens::{Grant, LIFETIME_SECS};
 use jam_people::{Directory, names, ticket};
@@ -165,8 +166,10 @@ impl AuthService {
         if let Some(stored_hash) = stored_hash
             && !self.directory.passwords.verify(password, stored_hash).await?
         {
-            let message = "an earlier attempt was applied, with another password; run `jam login` with that one";
-            return Err(ApiError::Invalid(message.to_owned()));
+            return Err(refuse!(
+                Invalid::earlier_password,
+                "an earlier attempt was applied, with another password; run `jam login` with that one"
+            ));
         }
 
         let hashed = self.directory.passwords.hash(password).await?;
@@ -186,9 +189,8 @@ impl AuthService {
         let device = old.device();
         // If both were the same, a thief could use a token without anybody noticing.
         if next.device() != device || next == old {
-            return Err(ApiError::Invalid(
-                "the next refresh token must have the first 16 bytes of the old one, and 32 new ones"
-                    .to_owned(),
+            return Err(ApiError::bad_request(
+                "the next refresh token must have the first 16 bytes of the old one, and 32 new ones",
             ));
         }
 

@@ -52,9 +52,8 @@ impl ClusterService {
     /// once the majority is gone.
     pub(super) async fn last_state(&self) -> Result<Pieces, ApiError> {
         if !self.group.lacks_majority() {
-            return Err(ApiError::Invalid(
-                "this node reaches a majority, so nothing has to be recovered; `jam cluster replace` replaces a lost node"
-                    .to_owned(),
+            return Err(ApiError::bad_request(
+                "this node reaches a majority, so nothing has to be recovered; `jam cluster replace` replaces a lost node",
             ));
         }
 

@@ -164,7 +164,7 @@ impl Cluster for ClusterService {
             let message = format!(
                 "node {node_id} was set up by --found or --join, so it can't be replaced; if its disk is lost, follow the advice of `jam cluster check`"
             );
-            return Err(ApiError::Invalid(message).into());
+            return Err(ApiError::bad_request(message).into());
         }
 
         // The leader refuses this if a node with this id is running.

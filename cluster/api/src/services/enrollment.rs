@@ -125,7 +125,7 @@ fn hash(secret: &[u8]) -> String {
 }
 
 fn invalid(message: &str) -> Status {
-    ApiError::Invalid(message.to_owned()).into()
+    ApiError::bad_request(message).into()
 }
 
 fn unavailable(error: impl ToString) -> Status {

@@ -60,7 +60,7 @@ impl Failover for FailoverService {
         let ends_party = request.get_ref().ends_party;
         if ends_party && !(self.is_host_machine() && self.own_record.borrow().is_some()) {
             let message = "only the host's machine can end the party";
-            return Err(ApiError::Invalid(message.to_owned()).into());
+            return Err(ApiError::bad_request(message).into());
         }
 
         self.change_own_record(|own| own.ends_party = ends_party);

@@ -51,7 +51,7 @@ impl Forward for ForwardService {
                     let proposing = self.propose_forwarded(op, Instant::now() + timeout);
                     request::scope(request_id, proposing).await
                 }
-                None => Err(ApiError::Invalid("the operation is missing".to_owned())),
+                None => Err(ApiError::bad_request("the operation is missing")),
             };
             answer::to_wire(proposed)
         });

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_features::changes::{Changes, operation, viewer};
 use jam_features::library::queueing::{Queueing, parse_id};
 use jam_features::library::{details, rows};
@@ -373,8 +374,8 @@ fn items_to_remove(state: &Shard, viewer: &Viewer, ids: &[String]) -> Result<Vec
                 state.library().items_in(album).collect()
             }
             _ => {
-                return Err(ApiError::Invalid(
-                    "only songs and albums of the library can be removed".to_owned(),
+                return Err(ApiError::bad_request(
+                    "only songs and albums of the library can be removed",
                 ));
             }
         };
@@ -386,9 +387,11 @@ fn items_to_remove(state: &Shard, viewer: &Viewer, ids: &[String]) -> Result<Vec
 
         items.extend(visible.map(|item| item.id.0));
         if items.len() > REMOVED_MAX {
-            return Err(ApiError::Limit(format!(
-                "one request removes {REMOVED_MAX} songs at most; name fewer"
-            )));
+            return Err(refuse!(
+                Limit::too_many_chosen,
+                "one request removes {REMOVED_MAX} songs at most; name fewer",
+                limit = REMOVED_MAX
+            ));
         }
     }
     Ok(items.into_iter().collect())
@@ -414,8 +417,9 @@ fn configuration(
         Some((id, _)) => id.0,
         None if source.is_empty() && !needs_source => NO_SOURCE,
         None => {
-            return Err(ApiError::Invalid(
-                "there is no such source; `jam library status` lists them".to_owned(),
+            return Err(refuse!(
+                Invalid::no_source,
+                "there is no such source; `jam library status` lists them"
             ));
         }
     };

@@ -25,7 +25,7 @@ async fn chunks(
     extensions: Extensions,
 ) -> Result<Response, HttpError> {
     let usage = "ask for /web/live/ROOM/STREAM/EPOCH/FROM/opus or /pcm, with whole numbers";
-    let (request, wants_pcm) = parse(&parts).ok_or_else(|| ApiError::Invalid(usage.to_owned()))?;
+    let (request, wants_pcm) = parse(&parts).ok_or_else(|| ApiError::bad_request(usage))?;
 
     let body = relay.fetch_for_page(&Requester::of(&extensions), &request, wants_pcm).await?;
     let headers =

@@ -22,7 +22,7 @@ pub(super) async fn locate(
     ids: &[String],
 ) -> Result<LocateReply, ApiError> {
     if ids.len() > SONGS_MAX {
-        return Err(ApiError::Limit(format!("name {SONGS_MAX} songs at most")));
+        return Err(ApiError::oversized(format!("name {SONGS_MAX} songs at most")));
     }
 
     let state = changes.read().await;

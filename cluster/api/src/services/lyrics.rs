@@ -82,7 +82,7 @@ impl SourcesService {
                 who.expect_hear(track).await?;
                 in_own_task(async move { sources.lyrics_of_track(&state, track).await }).await
             }
-            Some(_) => Err(ApiError::Invalid("only songs have lyrics; name a song".to_owned())),
+            Some(_) => Err(ApiError::bad_request("only songs have lyrics; name a song")),
             None => Err(Rejection::item_unknown(&"such song").into()),
         }
     }

@@ -45,7 +45,7 @@ impl ClusterService {
                     "node {node_id} is still being removed"
                 )));
             }
-            return Err(ApiError::Invalid(format!(
+            return Err(ApiError::bad_request(format!(
                 "node {node_id} is a member already; `jam cluster replace {node_id}` is for a node whose disk was lost"
             )));
         }
@@ -54,7 +54,7 @@ impl ClusterService {
         match self.group.propose(op, TIMEOUT).await? {
             Outcome::Node(id) if jam_proto::place::is_edge(id) != is_edge => {
                 let role = if is_edge { "a voter" } else { "an edge" };
-                Err(ApiError::Invalid(format!(
+                Err(ApiError::bad_request(format!(
                     "node {node_id} was added as {role}, and a node never changes its role; run `jam cluster remove {node_id}` first"
                 )))
             }
@@ -250,7 +250,7 @@ fn lacked_by_all(reports: &[NodeReport]) -> Vec<Vec<u8>> {
 }
 
 fn check_address(address: &str) -> Result<(), ApiError> {
-    Address::parse(address).map(drop).map_err(|error| ApiError::Invalid(error.to_string()))
+    Address::parse(address).map(drop).map_err(|error| ApiError::bad_request(error.to_string()))
 }
 
 /// Returns the `--peers` for a new node. No other member may have its address.
@@ -261,7 +261,7 @@ fn peers_with(members: &[Member], node_id: u64, address: &str) -> Result<String,
     if let Some((other, _)) =
         peers.iter().find(|(other, taken)| **other != node_id && **taken == address)
     {
-        return Err(ApiError::Invalid(format!(
+        return Err(ApiError::bad_request(format!(
             "{address} is the address of node {other}; give node {node_id} its own"
         )));
     }

@@ -1,11 +1,11 @@
 //! Finds the person that a change of a room's members refers to by name.
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_people::names;
 use jam_proto::author::Author;
 use jam_proto::command::{Command, Rejection};
 use jam_proto::denial::Denial;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::people::{Kind, Person};
 use jam_proto::room::Room;
@@ -41,9 +41,11 @@ pub(super) fn explain(error: ApiError, command: &Command) -> ApiError {
         return error;
     }
 
-    let message = "no account has this name, and no guest of this room; `jam room` lists the \
-                   members, and `jam invites withdraw` ends a link that somebody could return by";
-    Rejection::other(ErrorCode::PersonUnknown, message).into()
+    refuse!(
+        PersonUnknown::gone,
+        "no account has this name, and no guest of this room; `jam room` lists the \
+                   members, and `jam invites withdraw` ends a link that somebody could return by"
+    )
 }
 
 /// Finds a former guest by their name or the start of their id. Of several, it returns the one who

@@ -112,7 +112,7 @@ async fn receive(body: Body) -> Result<Vec<u8>, ApiError> {
     let mut bytes = Vec::new();
     let mut chunks = body.into_data_stream();
     while let Some(chunk) = chunks.next().await {
-        let chunk = chunk.map_err(|error| ApiError::Invalid(format!("it is cut off: {error}")))?;
+        let chunk = chunk.map_err(|error| refuse!(Invalid::cut_off, "it is cut off: {error}"))?;
         expect_size(bytes.len() + chunk.len())?;
         bytes.extend_from_slice(&chunk);
     }
@@ -132,7 +132,11 @@ fn expect_size(bytes: usize) -> Result<(), ApiError> {
 }
 
 fn too_slow(what: &str, limit: Duration) -> ApiError {
-    ApiError::Limit(format!("{what} took more than {} seconds; split it", limit.as_secs()))
+    refuse!(
+        Limit::slow_import,
+        "{what} took more than {limit} seconds; split it",
+        limit = limit.as_secs()
+    )
 }
 
 fn decode(text: &[u8]) -> String {

@@ -32,7 +32,7 @@ impl ClusterService {
         let status = self.group.status();
         let raft_id = self.group.read(|shard| shard.replacement(node_id)).unwrap_or(node_id);
         if jam_proto::place::is_edge(raft_id) {
-            return Err(ApiError::Invalid(format!(
+            return Err(ApiError::bad_request(format!(
                 "node {node_id} is an edge, and never votes; remove it, and join it again with an empty data folder and without --edge"
             )));
         }

@@ -1,6 +1,7 @@
 //! The `Regions` service, for operators.
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_features::changes::operation;
 use jam_features::library::queueing::parse_id;
 use jam_people::{Requester, names};
@@ -53,11 +54,15 @@ impl regions_server::Regions for SourcesService {
 
 /// Turns a rule into its operation, by resolving the name of its target.
 fn change(state: &Shard, rule: &RegionRule) -> Result<SetRegions, ApiError> {
-    let invalid = |message: &str| ApiError::Invalid(message.to_owned());
     let mut set = SetRegions { regions: rule.regions.join(","), ..SetRegions::default() };
     match rule.r#type.as_str() {
         "source" => {
-            let unknown = || invalid("there is no such source; `jam library status` lists them");
+            let unknown = || {
+                refuse!(
+                    Invalid::no_source,
+                    "there is no such source; `jam library status` lists them"
+                )
+            };
             let (id, _) = state.library().source_named(&rule.id).ok_or_else(unknown)?;
             set.source = id.0;
         }
@@ -67,7 +72,7 @@ fn change(state: &Shard, rule: &RegionRule) -> Result<SetRegions, ApiError> {
         }
         "room" => set.room.clone_from(&rule.id),
         "item" => set.items = items(state, &rule.id)?,
-        _ => return Err(invalid("the type must be source, item, account or room")),
+        _ => return Err(ApiError::bad_request("the type must be source, item, account or room")),
     }
     Ok(set)
 }
@@ -78,18 +83,18 @@ fn items(state: &Shard, id: &str) -> Result<Vec<u32>, ApiError> {
         Selection::Song(song) => state.library().item(song).iter().map(|item| item.id.0).collect(),
         Selection::Group(group) => state.library().items_in(group).map(|item| item.id.0).collect(),
         _ => {
-            return Err(ApiError::Invalid(
-                "name a song, an album or an artist of the library".to_owned(),
-            ));
+            return Err(ApiError::bad_request("name a song, an album or an artist of the library"));
         }
     };
 
     match items.len() {
         0 => Err(Rejection::item_unknown(&id).into()),
         1..=ITEMS_MAX => Ok(items),
-        _ => Err(ApiError::Limit(format!(
-            "one request limits {ITEMS_MAX} songs at most; limit their source"
-        ))),
+        _ => Err(refuse!(
+            Limit::too_many_chosen,
+            "one request limits {ITEMS_MAX} songs at most; limit their source",
+            limit = ITEMS_MAX
+        )),
     }
 }
 

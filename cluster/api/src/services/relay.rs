@@ -66,8 +66,7 @@ pub enum Format {
 impl Wanted {
     /// Reads the query of a URL. Unknown parameters are ignored.
     fn parse(query: &str) -> Result<Self, ApiError> {
-        let usage =
-            || ApiError::Invalid("this address takes kbps=NUMBER and format=opus".to_owned());
+        let usage = || ApiError::bad_request("this address takes kbps=NUMBER and format=opus");
         let mut wanted = Self::default();
         for (name, value) in query.split('&').filter_map(|pair| pair.split_once('=')) {
             match name {

@@ -11,7 +11,7 @@ pub fn check_node_id(node_id: u64) -> Result<(), ApiError> {
     if (1..=PLACE_MAX).contains(&node_id) {
         return Ok(());
     }
-    Err(ApiError::Invalid(format!(
+    Err(ApiError::bad_request(format!(
         "{node_id} is not a valid node id: ids are 1 to {PLACE_MAX}, the --id of each jamd; `jam cluster members` lists them"
     )))
 }

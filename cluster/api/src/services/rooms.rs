@@ -201,7 +201,7 @@ impl Rooms for RoomsService {
                 "this node serves {} watchers, its limit (--max-connections); try another node",
                 self.watchers_max
             );
-            return Err(ApiError::Limit(message).into());
+            return Err(ApiError::oversized(message).into());
         }
 
         // A revision from another cluster means nothing here, so such a watcher starts with a

@@ -14,7 +14,7 @@ const ID_BYTES: usize = size_of::<SessionId>();
 /// [`ApiError::Invalid`] if it is shorter than an id or longer than [`SESSION_KEY_BYTES_MAX`].
 pub fn session_id(key: &[u8]) -> Result<SessionId, ApiError> {
     if !(ID_BYTES..=SESSION_KEY_BYTES_MAX).contains(&key.len()) {
-        return Err(ApiError::Invalid(format!(
+        return Err(ApiError::bad_request(format!(
             "a session must have {ID_BYTES} bytes, or be a key of up to {SESSION_KEY_BYTES_MAX}; this one has {}",
             key.len()
         )));

@@ -40,7 +40,7 @@ impl ClusterService {
         if setting.name == SONGS_HOME {
             // The stored value has a store's id after a colon, which only nodes may append.
             if setting.value.contains(':') {
-                return Err(ApiError::Invalid(format!(
+                return Err(ApiError::bad_request(format!(
                     "`{SONGS_HOME}` must be `nodes` or `store`"
                 )));
             }
@@ -68,7 +68,7 @@ impl ClusterService {
 
         let before = self.group.read(|shard| *shard.settings());
         let after = before.with(&setting.name, &setting.value);
-        after.map_err(|invalid| ApiError::Invalid(invalid.to_string()))
+        after.map_err(|invalid| ApiError::bad_request(invalid.to_string()))
     }
 }
 

@@ -7,6 +7,7 @@ use axum::response::IntoResponse;
 use axum::routing::get;
 use http::{Extensions, HeaderMap, StatusCode, Uri, header};
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_engine::task::on_runtime::in_own_task;
 use jam_features::changes::{Changes, browsing_viewer, viewer};
 use jam_features::library::sources::{Sources, folder_change, summarize};
@@ -184,7 +185,7 @@ impl sources_server::Sources for SourcesService {
         let Some(artist) =
             Group::parse(&request.id).filter(|group| group.kind == GroupKind::Artist)
         else {
-            return Err(ApiError::Invalid("`id` must be that of an artist".to_owned()).into());
+            return Err(ApiError::bad_request("`id` must be that of an artist").into());
         };
 
         let state = self.changes.read().await;
@@ -202,7 +203,7 @@ impl sources_server::Sources for SourcesService {
 }
 
 fn unknown_source() -> ApiError {
-    ApiError::Invalid("there is no source of this name; `jam library status` lists them".to_owned())
+    refuse!(Invalid::no_source, "there is no source of this name; `jam library status` lists them")
 }
 
 /// Serves a cover over HTTP.
@@ -215,7 +216,7 @@ async fn cover(
 ) -> Result<axum::response::Response, HttpError> {
     let parameter = |name: &str| uri.query()?.split('&').find_map(|pair| pair.strip_prefix(name));
     let size = parameter("size=").map_or(Ok(0), str::parse);
-    let size = size.map_err(|_| ApiError::Invalid("size must be a number of pixels".to_owned()))?;
+    let size = size.map_err(|_| ApiError::bad_request("size must be a number of pixels"))?;
     let room = parameter("room=").unwrap_or_default().to_owned();
 
     let request = CoverRequest { cover, size, room };

@@ -275,7 +275,7 @@ impl Exchange {
 
         self.probes_in_second += 1;
         if self.probes_in_second > PROBES_PER_SECOND_MAX {
-            return Err(ApiError::Limit(format!(
+            return Err(ApiError::oversized(format!(
                 "more than {PROBES_PER_SECOND_MAX} clock probes in a second on one stream"
             )));
         }

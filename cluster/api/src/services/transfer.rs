@@ -69,7 +69,7 @@ impl ClusterService {
             Ok(Ok(reply)) => Ok(reply.into_inner()),
             Ok(Err(status)) if never_sent(&status) => Err(silent()),
             Ok(Err(status)) if status.code() == Code::Unimplemented => {
-                Err(ApiError::Invalid(format!(
+                Err(ApiError::bad_request(format!(
                     "node {node_id} runs an older build, which can't be drained; SIGTERM makes it hand over leadership and exit"
                 )))
             }

@@ -165,6 +165,25 @@ impl ApiError {
         Rejection::phrased(code, message).into()
     }
 
+    /// An invalid request that the page never sends: a malformed one, or a call that only `jam`, an
+    /// app or a node makes. It needs no phrase.
+    #[doc(hidden)]
+    pub fn bad_request(message: impl Into<String>) -> Self {
+        Self::Invalid(message.into())
+    }
+
+    /// Like [`Self::bad_request`], for a request that exceeds a limit which the page keeps.
+    #[doc(hidden)]
+    pub fn oversized(message: impl Into<String>) -> Self {
+        Self::Limit(message.into())
+    }
+
+    /// Like [`Self::bad_request`], for a caller at the wrong port or with the wrong credential.
+    #[doc(hidden)]
+    pub fn bad_caller(message: impl Into<String>) -> Self {
+        Self::Forbidden(message.into())
+    }
+
     /// The code, with the phrase of the message if it has one.
     #[doc(hidden)]
     pub fn phrased_code(&self) -> ErrorCode {

@@ -90,12 +90,12 @@ impl<C: TypeConfig> Handle<C> {
         })?;
 
         if answer.incarnation[..] != incarnation[..] {
-            return Err(ApiError::Invalid(format!(
+            return Err(ApiError::bad_request(format!(
                 "the node at {address} does not have the data folder of node {place}; check the address"
             )));
         }
         if answer.address != address {
-            return Err(ApiError::Invalid(format!(
+            return Err(ApiError::bad_request(format!(
                 "node {place} answers at {address}, but does not advertise that as its address; start it with this build, and with \
                  {place}={address} in --peers"
             )));

@@ -7,9 +7,11 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
 use jam_proto::author::Author;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, check_text};
 use jam_proto::people::Denial;
-use jam_proto::phrase::Phrase;
+use jam_proto::phrase;
+use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::rules::Role;
 use jam_proto::wire::v1::{Bridge, BridgeList, BridgeOutcome, BridgeReport, ChangeBridgeRequest};
 use prost::Message;
@@ -78,7 +80,7 @@ impl Registry {
         }
         let entry = self.0.entry(key.clone()).or_insert_with(|| Entry::new(caller, now));
         if entry.run_by != caller.author {
-            return Err(ApiError::Forbidden("somebody else's bridge has this id".into()));
+            return Err(ApiError::bad_caller("somebody else's bridge has this id"));
         }
 
         let waiting = entry.waiting.subscribe();
@@ -103,7 +105,9 @@ impl Registry {
     ) -> Result<oneshot::Receiver<Outcome>, ApiError> {
         check_text("a request id", NAME_BYTES_MAX, &change.request)?;
         if change.encoded_len() > CHANGE_BYTES_MAX {
-            return Err(ApiError::Limit(format!("a change has at most {CHANGE_BYTES_MAX} bytes")));
+            return Err(ApiError::oversized(format!(
+                "a change has at most {CHANGE_BYTES_MAX} bytes"
+            )));
         }
 
         let gone = || refuse!(Invalid::bridge_stopped, "this bridge is not running");
@@ -201,7 +205,9 @@ impl Entry {
             if let Some(outcome) = outcomes.iter().find(|outcome| outcome.request == change.request)
             {
                 let printable = outcome.error.chars().filter(|letter| !letter.is_control());
-                let error = ApiError::Invalid(printable.take(ERROR_CHARS_MAX).collect());
+                let why = Phrased::other(String::from_iter(printable.take(ERROR_CHARS_MAX)));
+                let message = phrase!(bridge_refused, "{why}").because(why);
+                let error = ApiError::phrased(ErrorCode::Invalid, message);
                 // The caller may have given up.
                 let _ = done.send(if outcome.error.is_empty() { Ok(()) } else { Err(error) });
             } else if !done.is_closed() {
@@ -219,13 +225,13 @@ fn validate(bridge: &Bridge) -> Result<(), ApiError> {
     check_text("a bridge's name", NAME_BYTES_MAX, &bridge.name)?;
     if bridge.devices.len() > DEVICES_MAX || bridge.streams.len() > STREAMS_MAX {
         let limit = format!("a bridge has at most {DEVICES_MAX} devices and {STREAMS_MAX} streams");
-        return Err(ApiError::Limit(limit));
+        return Err(ApiError::oversized(limit));
     }
 
     // Other people's pages word these phrases, so a bridge may not choose just any.
     let mut phrases = bridge.devices.iter().filter_map(|it| Phrase::from_wire(&it.problem_phrase));
     if phrases.any(|it| !it.id.starts_with("device_") || it.before.is_some() || it.why.is_some()) {
-        return Err(ApiError::Invalid("a device's problem has a phrase of another kind".into()));
+        return Err(ApiError::bad_request("a device's problem has a phrase of another kind"));
     }
     Ok(())
 }

@@ -279,5 +279,5 @@ pub(crate) fn page(offset: u32, limit: u32) -> Range<usize> {
 }
 
 fn invalid(message: String) -> Status {
-    ApiError::Invalid(message).into()
+    ApiError::bad_request(message).into()
 }

@@ -266,7 +266,7 @@ impl Start {
             "" | "end" | "list" => (false, false),
             "next" => (true, false),
             "now" => (false, true),
-            _ => return Err(ApiError::Invalid("`when` must be end, next, now or list".to_owned())),
+            _ => return Err(ApiError::bad_request("`when` must be end, next, now or list")),
         };
         let queue = QueueItem { room: request.room.clone(), next, now, ..QueueItem::default() };
 

@@ -70,7 +70,7 @@ impl Relay {
         let live = self.live(&key)?;
         if !is_sender {
             let message = "only the device that started this live sound may send it";
-            return Err(Rejection::other(ErrorCode::NotAllowed, message).into());
+            return Err(Rejection::for_programs(ErrorCode::NotAllowed, message).into());
         }
 
         self.buffer(&key).count_push(pushed.chunks.len())?;
@@ -228,7 +228,7 @@ impl Relay {
     ) -> Result<(), ApiError> {
         if pushed.chunks.len() > chunk::PUSHED_MAX {
             let limit = chunk::PUSHED_MAX;
-            return Err(ApiError::Invalid(format!("push at most {limit} chunks at a time")));
+            return Err(ApiError::bad_request(format!("push at most {limit} chunks at a time")));
         }
         chunk::check_text(&pushed.problem)?;
 
@@ -243,7 +243,7 @@ impl Relay {
             if chunk::due(pushed_chunk.number) > latest {
                 let message =
                     "a chunk is due later than the stream's delay allows; send it in its time";
-                return Err(ApiError::Invalid(message.to_owned()));
+                return Err(ApiError::bad_request(message));
             }
         }
 

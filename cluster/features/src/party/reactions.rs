@@ -163,7 +163,7 @@ pub(super) fn check_kind(kind: &str) -> Result<(), ApiError> {
     if KINDS.contains(&kind) {
         return Ok(());
     }
-    Err(ApiError::Invalid(format!("a reaction must be one of {}", KINDS.join(", "))))
+    Err(ApiError::bad_request(format!("a reaction must be one of {}", KINDS.join(", "))))
 }
 
 #[cfg(test)]

@@ -37,8 +37,8 @@ impl Change for wire::CreatePlaylistRequest {
             (true, _) if !self.evening => songs(reader, &self.ids)?,
             (false, true) => room_songs::of(reader, &self.room, self.evening, now)?,
             _ => {
-                return Err(ApiError::Invalid(
-                    "give either ids or a room; an evening needs a room".to_owned(),
+                return Err(ApiError::bad_request(
+                    "give either ids or a room; an evening needs a room",
                 ));
             }
         };
@@ -67,8 +67,7 @@ impl Change for wire::SaveSmartPlaylistRequest {
         }
 
         let Self { playlist, name, description, visibility, rules, .. } = *self;
-        let rules =
-            rules.ok_or_else(|| ApiError::Invalid("a smart playlist needs `rules`".to_owned()))?;
+        let rules = rules.ok_or_else(|| ApiError::bad_request("a smart playlist needs `rules`"))?;
         check_rules(&rules)?;
 
         let is_new = playlist.is_empty();

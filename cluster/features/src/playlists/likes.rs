@@ -48,7 +48,7 @@ impl Change for wire::LikeRequest {
         let liked_unix = self.liked_unix;
         if !liked_unix.is_empty() && (liked_unix.len() != song_ids.len() || !others.is_empty()) {
             let message = "`liked_unix` needs one date for each id, and only songs";
-            return Err(ApiError::Invalid(message.to_owned()));
+            return Err(ApiError::bad_request(message));
         }
 
         let mut set =
@@ -119,9 +119,7 @@ pub(super) fn list(reader: &Reader, asked: wire::LikesRequest) -> Result<wire::L
                 .collect();
             Ok(wire::Listing { rows, total: all.len() as u32 })
         }
-        _ => Err(ApiError::Invalid(
-            "the type must be song, album, artist, playlist or person".to_owned(),
-        )),
+        _ => Err(ApiError::bad_request("the type must be song, album, artist, playlist or person")),
     }
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_people::{Requester, names};
 use jam_proto::command::Rejection;
 use jam_proto::library::{Item, ItemId, ItemState, PlaylistId, Selection, Viewer};
@@ -264,7 +265,9 @@ pub(super) fn playlist_id(text: &str) -> Result<PlaylistId, ApiError> {
 
 pub(super) fn not_an_id(text: &str, what: &str) -> ApiError {
     let start: String = text.chars().take(QUOTED_CHARS_MAX).collect();
-    ApiError::Invalid(format!("{start:?} is not the id of {what}; `jam search WORDS` shows ids"))
+    ApiError::bad_request(format!(
+        "{start:?} is not the id of {what}; `jam search WORDS` shows ids"
+    ))
 }
 
 pub(super) fn page_size(limit: u32) -> usize {
@@ -273,9 +276,11 @@ pub(super) fn page_size(limit: u32) -> usize {
 
 pub(super) fn expect_one_page(count: usize) -> Result<(), ApiError> {
     if count > PAGE_MAX {
-        return Err(ApiError::Limit(format!(
-            "this request may name {PAGE_MAX} songs; split it into several"
-        )));
+        return Err(refuse!(
+            Limit::too_many_chosen,
+            "this request may name {PAGE_MAX} songs; split it into several",
+            limit = PAGE_MAX
+        ));
     }
     Ok(())
 }

@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::command::Rejection;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::library::ItemId;
@@ -83,8 +81,10 @@ pub(super) fn of(
                 "this room has played nothing yet; save its queue instead"
             )
         } else {
-            let message = "this room's queue is empty; --evening saves what it has played";
-            Rejection::other(ErrorCode::NoSongs, message)
+            reject!(
+                NoSongs::empty_queue,
+                "this room's queue is empty; --evening saves what it has played"
+            )
         };
         return Err(rejection.into());
     }

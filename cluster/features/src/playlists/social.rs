@@ -152,7 +152,7 @@ fn target(text: &str) -> Result<String, ApiError> {
     match (Selection::parse(text), RoomCode::parse(text)) {
         (Some(Selection::Playlist(id)), _) => Ok(id.to_string()),
         (_, Ok(code)) => Ok(code.to_string()),
-        _ => Err(ApiError::Invalid("the target must be a room's code or a playlist's id".into())),
+        _ => Err(ApiError::bad_request("the target must be a room's code or a playlist's id")),
     }
 }
 

@@ -176,9 +176,7 @@ pub(super) fn limit(asked: u32, default: u32) -> usize {
 pub(super) fn period(from_unix: i64, to_unix: i64) -> Result<Range<i64>, ApiError> {
     let end = if to_unix == 0 { i64::MAX } else { to_unix };
     if end <= from_unix {
-        return Err(ApiError::Invalid(
-            "the period ends before it begins; swap its two ends".into(),
-        ));
+        return Err(ApiError::bad_request("the period ends before it begins; swap its two ends"));
     }
     Ok(from_unix..end)
 }

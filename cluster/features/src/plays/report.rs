@@ -37,7 +37,7 @@ impl Reader {
             let why = format!(
                 "a report has {LINES_MAX} lines at most; choose a shorter period, or one room"
             );
-            return Err(ApiError::Invalid(why));
+            return Err(ApiError::bad_request(why));
         } else {
             heard.sort_by_key(|heard| heard.play.at_unix);
             report.lines = heard.into_iter().map(|heard| self.line(heard)).collect();

@@ -53,7 +53,7 @@ impl Recommender {
         let kinds: Vec<&'static str> =
             KINDS.into_iter().filter(|kind| asked.kind.is_empty() || asked.kind == *kind).collect();
         if kinds.is_empty() {
-            return Err(ApiError::Invalid("the kind must be daily, weekly or new".to_owned()));
+            return Err(ApiError::bad_request("the kind must be daily, weekly or new"));
         }
         if who.person().is_none() {
             check_user_name(&asked.user)?;

@@ -4,10 +4,10 @@ use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::library::Selection;
 use jam_proto::playlists::{LIKES, User};
+use jam_proto::reject;
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::StartStation;
@@ -108,11 +108,13 @@ impl Recommender {
                     changes.compute(move || first_pick(&smart, &state, &person, &asked, now));
                 let criteria = first.await??;
 
-                let message =
-                    "this room can play no song of the library now; see `jam library status`";
                 let queued = self.queue_pick(Some(caller), criteria).await?;
-                let (answer, item) =
-                    queued.ok_or_else(|| Rejection::other(ErrorCode::NotCopied, message))?;
+                let (answer, item) = queued.ok_or_else(|| {
+                    reject!(
+                        NotCopied::music_unavailable,
+                        "this room can play no song of the library now; see `jam library status`"
+                    )
+                })?;
                 (answer, Some(item))
             }
         };

@@ -1,6 +1,7 @@
 //! Starts the list of a weekly time, as its owner's *Play* would.
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_proto::author::Author;
 use jam_proto::convert::cut_tag;
 use jam_proto::ids::RoomCode;
@@ -81,8 +82,10 @@ impl ScheduledMusic {
         } else {
             match parse_id(&time.list)? {
                 Selection::Track(_) => {
-                    let message = "a schedule plays from the library; add this song to it first";
-                    return Err(ApiError::Invalid(message.to_owned()));
+                    return Err(refuse!(
+                        Invalid::not_schedulable,
+                        "a schedule plays from the library; add this song to it first"
+                    ));
                 }
                 // As a list of one, a song replaces what the room has played before.
                 Selection::Song(id) => {

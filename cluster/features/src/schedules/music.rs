@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_fetch::{Fetcher, address};
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
@@ -49,8 +50,10 @@ impl ScheduledMusic {
             return Err(ApiError::LevelNeeded { command, needed, in_force });
         }
         if let Some(Selection::Mix(_)) = Selection::parse(&time.list) {
-            let advice = "this mix expires; schedule `daily mix` instead, which is new each day";
-            return Err(ApiError::Invalid(advice.to_owned()));
+            return Err(refuse!(
+                Invalid::not_schedulable,
+                "this mix expires; schedule `daily mix` instead, which is new each day"
+            ));
         }
 
         if let Some(station) = state.schedules().scheduled_station(state.stations(), time, by)? {

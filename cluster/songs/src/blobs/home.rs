@@ -154,7 +154,9 @@ impl Blobs {
 /// The error for a change of the setting that a node's problem prevents.
 pub(super) fn not_ready(node: u64, problem: &str) -> ApiError {
     let node = place::of(node);
-    ApiError::Invalid(format!("`songs-home` was not changed, because of node {node}: {problem}"))
+    ApiError::bad_request(format!(
+        "`songs-home` was not changed, because of node {node}: {problem}"
+    ))
 }
 
 /// The service through which another node checks a change of the setting.
@@ -171,7 +173,7 @@ impl SongsHome for HomeService {
         request: Request<CheckHomeRequest>,
     ) -> Result<Response<CheckHomeReply>, Status> {
         self.0.cluster.admit(request.metadata())?;
-        self.0.check_ready(request.into_inner().store_id).await.map_err(ApiError::Invalid)?;
+        self.0.check_ready(request.into_inner().store_id).await.map_err(ApiError::bad_request)?;
         Ok(Response::new(CheckHomeReply {}))
     }
 }

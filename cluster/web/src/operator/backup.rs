@@ -61,7 +61,7 @@ pub(super) async fn download(
     let with_songs = match uri.query() {
         None => false,
         Some("songs") => true,
-        Some(_) => return Err(ApiError::Invalid("the only parameter is ?songs".to_owned()).into()),
+        Some(_) => return Err(ApiError::bad_request("the only parameter is ?songs").into()),
     };
 
     let cluster = operator.machines.cluster.clone();

@@ -123,7 +123,7 @@ impl Queues {
         let sent = self.acknowledged + self.outbox.len() as u64;
         if batch.first > self.received || batch.received > sent {
             let received = self.received;
-            return Err(ApiError::Invalid(format!(
+            return Err(ApiError::bad_request(format!(
                 "on this socket, `first` can be at most {received}, and `received` at most {sent}"
             )));
         }
@@ -134,7 +134,7 @@ impl Queues {
         let repeated = usize::try_from(self.received - batch.first).unwrap_or(usize::MAX);
         let new = batch.messages.len().saturating_sub(repeated);
         if self.inbox.len() + new > INBOX_MESSAGES_MAX {
-            return Err(ApiError::Limit(format!(
+            return Err(ApiError::oversized(format!(
                 "at most {INBOX_MESSAGES_MAX} messages can wait on one socket; wait for their answers"
             )));
         }

@@ -28,5 +28,5 @@ impl<E: Into<ApiError>> From<E> for End {
 /// The error of both transports for a page's message above `MESSAGE_BYTES_MAX`.
 pub fn message_too_long() -> ApiError {
     let kib = MESSAGE_BYTES_MAX / 1024;
-    ApiError::Invalid(format!("a message must be at most {kib} KiB"))
+    ApiError::bad_request(format!("a message must be at most {kib} KiB"))
 }

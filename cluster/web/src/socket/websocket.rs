@@ -48,7 +48,7 @@ impl WebSocket {
                     return Ok(text.into());
                 }
                 Ok(Some(Ok(Message::Binary(_)))) => {
-                    return Err(ApiError::Invalid("a message must be JSON text".to_owned()).into());
+                    return Err(ApiError::bad_request("a message must be JSON text").into());
                 }
                 Ok(Some(Err(Error::Capacity(_)))) => return Err(message_too_long().into()),
                 Ok(Some(Ok(_))) => self.heard = Instant::now(),

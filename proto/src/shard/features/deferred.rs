@@ -12,11 +12,11 @@ use super::{Feature, Upkeep};
 use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
-use crate::error_code::ErrorCode;
 use crate::event::EventKind;
 use crate::ids::TrackId;
 use crate::level::FeatureLevel;
 use crate::library::ItemId;
+use crate::reject;
 use crate::room::Room;
 use crate::shard::{Core, Outcome, Times};
 use crate::time::{Flicks, SharedTime};
@@ -103,8 +103,10 @@ impl DeferredTracks {
     ) -> Result<(), Rejection> {
         let EventKind::WentBack { entry } = kind else { return Ok(()) };
         if room.entry(*entry).is_some_and(|entry| self.is_deferred(core, &entry.track)) {
-            let message = "that song is not on a majority of the nodes yet; try again";
-            return Err(Rejection::other(ErrorCode::NotCopied, message));
+            return Err(reject!(
+                NotCopied::still_copying,
+                "that song is not on a majority of the nodes yet; try again"
+            ));
         }
         Ok(())
     }

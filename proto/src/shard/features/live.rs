@@ -195,7 +195,7 @@ impl LiveRooms {
         sender: &Sender,
         code: &RoomCode,
     ) -> Result<Kind, Rejection> {
-        let invalid = |message: &str| Rejection::other(ErrorCode::Invalid, message);
+        let invalid = |message: &str| Rejection::for_programs(ErrorCode::Invalid, message);
         let kind = Kind::parse(&start.kind)
             .ok_or_else(|| invalid("the kind of live sound must be pipe, capture or station"))?;
         check_text("the name of live sound", live::NAME_BYTES_MAX, &start.name)

@@ -263,7 +263,7 @@ fn expect_at_most(count: usize, limit: usize, what: &'static str) -> Result<(), 
 }
 
 fn invalid(message: impl Into<String>) -> Rejection {
-    Rejection::other(ErrorCode::Invalid, message)
+    Rejection::for_programs(ErrorCode::Invalid, message)
 }
 
 /// The level that a change needs.

@@ -164,7 +164,7 @@ impl Plays {
     ) -> Result<(), Rejection> {
         if record.spans.len() > BATCH_SPANS_MAX {
             let message = format!("a batch has {BATCH_SPANS_MAX} spans at most; send several");
-            return Err(Rejection::other(ErrorCode::Limit, message));
+            return Err(Rejection::for_programs(ErrorCode::Limit, message));
         }
 
         let code = cx.entered_room(sender.author.id(), &record.room)?;
@@ -228,7 +228,7 @@ impl Plays {
     ) -> Result<Count, Rejection> {
         if report.plays.len() > BATCH_SPANS_MAX {
             let message = format!("a batch has {BATCH_SPANS_MAX} plays at most; send several");
-            return Err(Rejection::other(ErrorCode::Limit, message));
+            return Err(Rejection::for_programs(ErrorCode::Limit, message));
         }
         if !self.privacy(&sender.author).history {
             return Ok(Count(0));

@@ -119,7 +119,7 @@ pub(in crate::shard) fn set_position(
     }
     if set.comment.as_ref().is_some_and(|comment| comment.len() > COMMENT_BYTES_MAX) {
         let message = format!("a comment may have {COMMENT_BYTES_MAX} bytes; shorten it");
-        return Err(Rejection::other(ErrorCode::Limit, message));
+        return Err(Rejection::for_programs(ErrorCode::Limit, message));
     }
 
     // A person may also save their position in somebody else's episode that they hear in a room.

@@ -9,11 +9,11 @@ use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::library::{AccountRegions, ItemId, Regions, Source, SourceId};
 use crate::people::Kind;
+use crate::reject;
 use crate::shard::answers::Proposal;
 use crate::shard::{Applied, Core, Times};
 use crate::wire::log::v1 as log;
@@ -97,8 +97,10 @@ pub(in crate::shard) fn set_regions(
     }
 
     if regions.names().count() > 1 {
-        let message = "an account or a room is in one region; name only one";
-        return Err(Rejection::other(ErrorCode::Invalid, message));
+        return Err(reject!(
+            Invalid::one_region,
+            "an account or a room is in one region; name only one"
+        ));
     }
     if set.room.is_empty() {
         let id = PersonId::from_wire(&set.account).map_err(Malformed::from)?;

@@ -282,7 +282,10 @@ fn new_speaker(
     now_ms: i64,
 ) -> Result<wire::Speaker, Rejection> {
     if hex::decode_to_slice(&attach.speaker, &mut [0; 8]).is_err() {
-        return Err(Rejection::other(ErrorCode::Invalid, "a speaker's id has 16 hex digits"));
+        return Err(Rejection::for_programs(
+            ErrorCode::Invalid,
+            "a speaker's id has 16 hex digits",
+        ));
     }
 
     let name = if attach.name.is_empty() {

@@ -10,6 +10,7 @@ use crate::event::Song;
 use crate::ids::{PersonId, RoomCode, TrackId};
 use crate::library::{Item, ItemId, ItemState, Member, Scope, Selection, Source, Viewer};
 use crate::people::Kind;
+use crate::reject;
 use crate::shard::Core;
 use crate::shard::answers::Sender;
 use crate::shard::features::{Unreachable, View};
@@ -206,8 +207,10 @@ impl<'a> View<'a> {
     ) -> Result<Arc<Song>, Rejection> {
         let item = self.item_for(viewer, id)?;
         let Some(song) = item.current_track().and_then(|track| self.song(&track, "")) else {
-            let message = "the song has no copy on the nodes; add it again";
-            return Err(Rejection::other(ErrorCode::NotCopied, message));
+            return Err(reject!(
+                NotCopied::music_unavailable,
+                "the song has no copy on the nodes; add it again"
+            ));
         };
         Ok(item.retagged(song))
     }

@@ -13,7 +13,6 @@ use crate::answer::{Id, Revised};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, check_text};
 use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId, SOURCE_NAME_BYTES_MAX, SOURCES_MAX, Source, SourceId};
@@ -258,9 +257,10 @@ impl Catalog<'_> {
             && !change.forget
             && !self.core.library.items().any(|item| is_limited_by_source(item))
         {
-            let message =
-                "this source was renamed or forgotten; `jam library status` lists the sources";
-            return Err(Rejection::other(ErrorCode::Invalid, message));
+            return Err(reject!(
+                Invalid::no_source,
+                "this source was renamed or forgotten; `jam library status` lists the sources"
+            ));
         }
 
         if let Some(is_restricted) = change.restricted {

@@ -41,9 +41,7 @@ impl AccountsService {
             return Ok(MadeInvite { id: standing.id(), standing_secret: Some(standing) });
         }
         if kind == LinkKind::Standing {
-            return Err(ApiError::Invalid(
-                "a standing link is for the guests of a room".to_owned(),
-            ));
+            return Err(ApiError::bad_request("a standing link is for the guests of a room"));
         }
 
         let secret = InviteSecret::from_wire(&secret)?;

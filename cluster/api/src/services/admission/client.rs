@@ -102,7 +102,7 @@ impl Credential {
                     return Ok(Self::Own(Principal::Admin));
                 }
                 let rule = "an admin token is valid only at its own node, over loopback or at --admin-listen";
-                Err(ApiError::Forbidden(rule.to_owned()))
+                Err(ApiError::bad_caller(rule))
             }
             _ => Ok(Self::Shared),
         }

@@ -115,13 +115,13 @@ pub fn authorize(serves: Serves, rule: PeerRule, facts: RequestFacts) -> Result<
     }
     if is_node_call && !serves.nodes {
         let elsewhere = if serves.clients { USE_PEER_PORT } else { USE_CLIENT_PORT };
-        return Err(ApiError::Forbidden(elsewhere.to_owned()));
+        return Err(ApiError::bad_caller(elsewhere));
     }
 
     let is_public = call.rights == Rights::Anybody;
     let is_on_this_port = serves.clients || call.is_on_any_port;
     if is_public && !is_on_this_port {
-        return Err(ApiError::Forbidden(USE_CLIENT_PORT.to_owned()));
+        return Err(ApiError::bad_caller(USE_CLIENT_PORT));
     }
     let is_client = facts.has_token || facts.has_login;
     if is_public {
@@ -140,10 +140,10 @@ pub fn authorize(serves: Serves, rule: PeerRule, facts: RequestFacts) -> Result<
 
     let is_for_operators = matches!(call.rights, Rights::Monitor | Rights::Operator);
     if is_for_operators && !serves.operators {
-        return Err(ApiError::Forbidden(USE_ADMIN_PORT.to_owned()));
+        return Err(ApiError::bad_caller(USE_ADMIN_PORT));
     }
     if !is_for_operators && !is_on_this_port {
-        return Err(ApiError::Forbidden(USE_CLIENT_PORT.to_owned()));
+        return Err(ApiError::bad_caller(USE_CLIENT_PORT));
     }
     Ok(Who::Client)
 }

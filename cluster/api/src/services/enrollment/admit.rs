@@ -88,7 +88,7 @@ impl EnrollmentService {
         if !self.cluster.group.read(|shard| shard.is_removed(node)) {
             return Ok(());
         }
-        Err(ApiError::Forbidden(format!(
+        Err(ApiError::bad_caller(format!(
             "node {node} was removed from the cluster; to join again, pass a new token to --join"
         )))
     }
@@ -104,7 +104,7 @@ impl EnrollmentService {
         let group = &self.cluster.group;
         if ledger.invites.get(&invite).is_none_or(|expires| *expires <= issuer.now_unix()) {
             let message = "the join token has expired or was already used; get a new one with `jam cluster invite`";
-            return Err(ApiError::Forbidden(message.to_owned()).into());
+            return Err(ApiError::bad_caller(message).into());
         }
         if request.credential.len() != CREDENTIAL_BYTES {
             return Err(invalid("a node's credential has 32 bytes"));
@@ -122,7 +122,7 @@ impl EnrollmentService {
         };
         if !group.read(has_control) {
             let message = "the join token has ended with the login or the machine that made it; get a new one with `jam cluster invite`";
-            return Err(ApiError::Forbidden(message.to_owned()).into());
+            return Err(ApiError::bad_caller(message).into());
         }
         if request.level < group.read(Shard::level).0 {
             return Err(invalid(
@@ -190,7 +190,7 @@ impl EnrollmentService {
         let forwarder = &self.cluster.forwarder;
         match forwarder.propose(Op::SetMachineKey(key), LOG_TIMEOUT).await? {
             Outcome::Node(_) => forwarder.catch_up(LOG_TIMEOUT).await,
-            _ => Err(ApiError::Invalid("the key of the node's authority is malformed".to_owned())),
+            _ => Err(ApiError::bad_request("the key of the node's authority is malformed")),
         }
     }
 

@@ -86,7 +86,7 @@ impl Cursor {
 
     pub fn parse(text: &str) -> Result<Self, ApiError> {
         let invalid = "this is not the cursor of an export; start again with an empty one";
-        serde_json::from_str(text).map_err(|_| ApiError::Invalid(invalid.to_owned()))
+        serde_json::from_str(text).map_err(|_| ApiError::bad_request(invalid))
     }
 
     pub fn encode(self) -> String {

@@ -25,7 +25,7 @@ pub(super) async fn check(
     let track = parse_track(&name).filter(|id| pages.group.read(|shard| shard.track(id).is_some()));
     let (Some(token), Some(track)) = (token, track) else {
         let rule = "this needs the signed URL of a song that the cluster has";
-        return Err(ApiError::Forbidden(rule.to_owned()).into());
+        return Err(ApiError::bad_caller(rule).into());
     };
 
     let secs = pages.people.check_address(token.as_bytes(), track)?.min(CHECK_SECS_MAX);

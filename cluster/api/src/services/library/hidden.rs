@@ -36,7 +36,7 @@ pub(super) fn restoration(state: &Shard, ids: &[String]) -> Result<ConfigureLibr
     let mut restore_items = Vec::new();
     for id in ids {
         let Selection::Song(song) = parse_id(id)? else {
-            return Err(ApiError::Invalid("only songs can be restored".to_owned()));
+            return Err(ApiError::bad_request("only songs can be restored"));
         };
         let item = state.library().item(song).filter(|item| has_source(state, item));
         restore_items.push(item.ok_or_else(|| Rejection::item_unknown(id))?.id.0);

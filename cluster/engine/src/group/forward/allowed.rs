@@ -22,7 +22,7 @@ use crate::error::api_error::ApiError;
 pub fn check(op: &Op, in_force: FeatureLevel) -> Result<(), ApiError> {
     if let Some(name) = op_info::leader_only_name(op) {
         let sentence = format!("{name} comes from the leader itself, never from another node");
-        return Err(ApiError::Forbidden(sentence));
+        return Err(ApiError::bad_caller(sentence));
     }
     let needed = level::needed(op);
     if needed > in_force {

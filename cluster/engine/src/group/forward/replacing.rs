@@ -82,11 +82,13 @@ fn still_up_error(member: &Member) -> ApiError {
         true => format!("node {place} is up and healthy"),
         false => format!("the new node {place} is up and catching up"),
     };
-    ApiError::Invalid(format!("{who}; only a node whose disk was lost is replaced (stop it first)"))
+    ApiError::bad_request(format!(
+        "{who}; only a node whose disk was lost is replaced (stop it first)"
+    ))
 }
 
 fn refuses_calls_error(place: u64) -> ApiError {
-    ApiError::Invalid(format!(
+    ApiError::bad_request(format!(
         "node {place} is up and refuses the leader's calls: give both the same --peer-token-file, or stop it first"
     ))
 }

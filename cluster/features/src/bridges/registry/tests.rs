@@ -76,7 +76,8 @@ fn a_change_is_repeated_until_its_outcome_arrives() {
     let answered = BridgeReport { outcomes: outcomes.into(), ..report("a") };
     registry.report(&own, answered, now).expect("listed");
     assert_eq!(done.try_recv(), Ok(Ok(())));
-    assert_eq!(refused.try_recv(), Ok(Err(ApiError::Invalid("too loud".into()))));
+    let error = refused.try_recv().expect("an outcome").expect_err("a refusal");
+    assert_eq!((error.code(), error.to_string().as_str()), (ErrorCode::Invalid, "too loud"));
     assert!(waiting.borrow().is_empty());
 }
 

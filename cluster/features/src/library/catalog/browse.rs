@@ -175,7 +175,7 @@ fn duplicates(
     let library = state.library();
     let user = User::new(viewer.person(), &request.user);
     let Some(Selection::Playlist(playlist)) = Selection::parse(&request.playlist) else {
-        return Err(ApiError::Invalid("`playlist` must be the id of a playlist".to_owned()));
+        return Err(ApiError::bad_request("`playlist` must be the id of a playlist"));
     };
 
     let entries = state.playlists().playlist_for(state.view(), &user, playlist)?.entries.iter();

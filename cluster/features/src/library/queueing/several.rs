@@ -180,7 +180,7 @@ fn plan(request: &QueueRequest) -> Result<ListPlan, ApiError> {
     }
 
     if request.arrangement.is_some() {
-        return Err(ApiError::Invalid("`arrangement` can't be used with `ids`".to_owned()));
+        return Err(ApiError::bad_request("`arrangement` can't be used with `ids`"));
     }
     if request.ids.len() > List::CHOSEN_MAX {
         let limit = List::CHOSEN_MAX;
@@ -197,7 +197,7 @@ fn plan(request: &QueueRequest) -> Result<ListPlan, ApiError> {
         Some(items) if request.id.is_empty() => items,
         _ => {
             let message = "`ids` takes songs of the library, and can't be used with `id`";
-            return Err(ApiError::Invalid(message.to_owned()));
+            return Err(ApiError::bad_request(message));
         }
     };
 

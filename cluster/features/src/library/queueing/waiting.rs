@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::command::Rejection;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::TrackId;
 use jam_proto::library::ItemId;
@@ -148,7 +147,7 @@ impl Wait<'_> {
     async fn count_failure(&mut self, error: &ApiError) -> Result<(), ApiError> {
         self.history.failures += 1;
         if self.has_given_up() {
-            return Err(Rejection::other(ErrorCode::NotCopied, error.to_string()).into());
+            return Err(ApiError::phrased(ErrorCode::NotCopied, error.clone().into()));
         }
         sleep(REPORT_AFTER).await;
         Ok(())

@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Library, Source, SourceId};
 use jam_proto::shard::Shard;
@@ -226,9 +227,9 @@ async fn find_predecessor(
 
     let found =
         folder.root.clone().run(Lane::Scan, move |root| predecessor(root, &library, &absent));
-    found
-        .await?
-        .map_err(|error| ApiError::Unavailable(format!("the folder can't be read: {error}")))
+    found.await?.map_err(|error| {
+        refuse!(Unavailable::folder_unreadable, "the folder can't be read: {error}")
+    })
 }
 
 /// This node's role, unless the source must be changed.

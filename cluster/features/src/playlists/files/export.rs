@@ -67,7 +67,7 @@ impl Draft {
         let named = request.folders.iter().flat_map(BTreeMap::values);
         if named.chain([&request.prefix, &request.base]).any(|text| text.len() > PREFIX_BYTES_MAX) {
             let message = format!("`prefix` and `base` may have {PREFIX_BYTES_MAX} bytes each");
-            return Err(ApiError::Limit(message));
+            return Err(ApiError::oversized(message));
         }
 
         let list = reader.filled(&reader.playlist(&request.playlist)?);

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_files::nsp;
 use jam_import::lists::{Lists, found_ids, has_lost_letters, name_for};
 use jam_import::origins::{self, Joined};
@@ -63,8 +64,11 @@ pub(super) fn smart(reader: &Reader, list: nsp::SmartList, file: &str) -> Result
     let mut earlier = owned(reader);
     earlier.retain(|own| own.rules.is_some() && smart::is_same_name(&own.name, &name));
     if earlier.len() > 1 {
-        let message = format!("you have several smart playlists called '{name}'; rename one");
-        return Err(ApiError::Invalid(message));
+        return Err(refuse!(
+            Invalid::same_names,
+            "you have several smart playlists called '{name}'; rename one",
+            name
+        ));
     }
 
     let unknown_keys = list.unknown_keys.clone();

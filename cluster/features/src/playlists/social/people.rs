@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
 use jam_people::names;
 use jam_proto::people::{Denial, Kind};
 use jam_proto::playlists::{Mark, User, Visibility};
@@ -29,8 +30,10 @@ pub(super) fn find(
     now_unix: i64,
 ) -> Result<wire::PersonCards, ApiError> {
     if asked.words.len() > WORDS_BYTES_MAX {
-        let message = format!("a search for people may have {WORDS_BYTES_MAX} bytes; shorten it");
-        return Err(ApiError::Invalid(message));
+        return Err(refuse!(
+            Invalid::long_search,
+            "a search for people may have {WORDS_BYTES_MAX} bytes; shorten it"
+        ));
     }
     let state = &reader.state;
     let words = names::fold(&asked.words);
@@ -97,7 +100,7 @@ fn listed(reader: &Reader, asked: &wire::FindPeopleRequest) -> Result<Vec<User>,
         "blocked" => {
             Ok(lists.inbox(&reader.user).blocked.iter().filter_map(|id| User::parse(id)).collect())
         }
-        _ => Err(ApiError::Invalid("the list must be followers, following or blocked".to_owned())),
+        _ => Err(ApiError::bad_request("the list must be followers, following or blocked")),
     }
 }
 

@@ -220,7 +220,7 @@ let count = missing.len();
     /// this file.
     pub(crate) async fn expect_not_stored(&self, id: ContentHash) -> Result<(), ApiError> {
         let unknown = |problem: String| {
-            ApiError::Invalid(format!("song {id} may still be in the song store: {problem}"))
+            ApiError::bad_request(format!("song {id} may still be in the song store: {problem}"))
         };
         self.probe_store().await.map_err(unknown)?;
 
@@ -233,7 +233,7 @@ let count = missing.len();
         let is_intact =
             mirror.is_intact(id, bytes).await.map_err(|error| unknown(error.to_string()))?;
         if is_intact {
-            return Err(ApiError::Invalid(format!(
+            return Err(ApiError::bad_request(format!(
                 "song {id} is intact in the song store, so it is not lost"
             )));
         }

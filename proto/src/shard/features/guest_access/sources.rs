@@ -7,11 +7,11 @@ use super::{Context, GuestAccess, Recheck};
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
-use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
 use crate::ids::{EntryId, PersonId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::library::{Scope, Selection, Source, SourceId, Viewer};
+use crate::reject;
 use crate::rules::Role;
 use crate::shard::answers::Proposal;
 use crate::shard::features::View;
@@ -127,8 +127,10 @@ impl GuestAccess {
         named.retain(|(_, source, _)| open.names.contains(&source.name));
         let is_unknown = |name: &String| named.iter().all(|(_, source, _)| source.name != *name);
         if open.names.iter().any(is_unknown) {
-            let message = "you have no restricted source of this name; `jam library status` lists the sources";
-            return Err(Rejection::other(ErrorCode::Invalid, message));
+            return Err(reject!(
+                Invalid::no_source,
+                "you have no restricted source of this name; `jam library status` lists the sources"
+            ));
         }
 
         let ids = named.into_iter().map(|(id, ..)| id).collect();

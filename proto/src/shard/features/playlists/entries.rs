@@ -13,6 +13,7 @@ use crate::library::{ITEMS_MAX, ItemId, PlaylistId};
 use crate::playlists::{
     BATCH_MAX, ENTRIES_MAX, Entry, NewEntry, OWN_ENTRIES_MAX, Playlist, Playlists,
 };
+use crate::reject;
 use crate::shard::features::View;
 use crate::shard::uses::count_down;
 use crate::shard::{Core, Edited};
@@ -79,9 +80,9 @@ impl Playlists {
         let what = if list.is_likes { "liked songs" } else { "songs in a playlist" };
         expect_at_most(list.entries.len() + more, ENTRIES_MAX, what)?;
         if list.last_entry.checked_add(more as u32).is_none() {
-            return Err(Rejection::other(
-                ErrorCode::Limit,
-                "this playlist has used all entry numbers; make a copy of it",
+            return Err(reject!(
+                Limit::copy_playlist,
+                "this playlist has used all entry numbers; make a copy of it"
             ));
         }
 

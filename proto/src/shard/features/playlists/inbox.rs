@@ -184,7 +184,7 @@ impl Playlists {
     ) -> Result<(), Rejection> {
         let other = User::parse(&asked.person).ok_or(Denial::PersonUnknown)?;
         if other == *user {
-            return Err(invalid("choose somebody other than yourself"));
+            return Err(reject!(Invalid::yourself, "choose somebody other than yourself"));
         }
 
         let id = other.to_string();

@@ -292,7 +292,7 @@ impl Playlists {
         let inviter = expect_account(view.core, &sender)?;
         let invited = expect_account(view.core, to)?;
         if sender == *to {
-            return Err(invalid("you can't invite yourself"));
+            return Err(reject!(Invalid::yourself, "you can't invite yourself"));
         }
         self.expect_reachable(view.core, to, &sender)?;
 

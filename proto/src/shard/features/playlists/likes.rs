@@ -11,6 +11,7 @@ use crate::ids::TrackId;
 use crate::level::FeatureLevel;
 use crate::library::{ItemId, PlaylistId};
 use crate::playlists::{Entry, MARKS_MAX, Mark, Marked, Playlist, Playlists, Visibility};
+use crate::reject;
 use crate::shard::features::View;
 use crate::wire::log::v1 as log;
 
@@ -199,7 +200,9 @@ impl Playlists {
                 let is_seen = view.library.items_in(*group).any(|item| edit.viewer.sees(item));
                 if is_seen { Ok(()) } else { Err(Rejection::item_unknown(group)) }
             }
-            Mark::Person(user) if *user == edit.user => Err(invalid("you can't follow yourself")),
+            Mark::Person(user) if *user == edit.user => {
+                Err(reject!(Invalid::yourself, "you can't follow yourself"))
+            }
             Mark::Person(user) => self.expect_reachable(view.core, user, &edit.user),
             Mark::Playlist(id) => match self.playlist_for(view, &edit.user, *id)?.visibility {
                 Visibility::Private => Err(invalid(

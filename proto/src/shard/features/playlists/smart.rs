@@ -9,7 +9,6 @@ use super::{Context, Edit, expect_at_most, invalid};
 use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
-use crate::error_code::ErrorCode;
 use crate::playlists::{Playlist, Playlists};
 use crate::reject;
 use crate::wire::log::v1 as log;
@@ -73,6 +72,8 @@ pub(super) fn expect_not_smart(list: &Playlist) -> Result<&Playlist, Rejection> 
     if list.rules.is_none() {
         return Ok(list);
     }
-    let message = "a smart playlist gets its songs from its rules, and has no editors; change the rules in Jam, or add its songs to an ordinary playlist";
-    Err(Rejection::other(ErrorCode::Forbidden, message))
+    Err(reject!(
+        Forbidden::smart_playlist,
+        "a smart playlist gets its songs from its rules, and has no editors; change the rules in Jam, or add its songs to an ordinary playlist"
+    ))
 }

@@ -15,6 +15,7 @@ use crate::event::EventKind;
 use crate::ids::RoomCode;
 use crate::level::FeatureLevel;
 use crate::live::{Hold, Kind};
+use crate::reject;
 use crate::shard::answers::{Proposal, Sender};
 use crate::shard::features::evenings::Requests;
 use crate::shard::features::orders::RoomOrders;
@@ -49,8 +50,10 @@ impl Schedules {
         let user = User::parse(&time.by).ok_or(Malformed::Missing("who set a time"))?;
         let author = Author::new(user.id(), core.name_of(&user));
         self.may_schedule(core, code, &author).map_err(|_| {
-            let message = "the person who set it no longer owns the room; set it again";
-            Rejection::other(ErrorCode::NotAllowed, message)
+            reject!(
+                NotAllowed::former_owner,
+                "the person who set it no longer owns the room; set it again"
+            )
         })?;
         Ok(author)
     }

@@ -11,6 +11,7 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode, check_text};
 use crate::limits::USER_NAME_BYTES_MAX;
+use crate::reject;
 use crate::shard::features::Act;
 use crate::shard::features::speakers::HouseCall;
 use crate::shard::{Applied, Core};
@@ -67,17 +68,20 @@ fn find(house: &[HouseSpeaker], asked: &ScheduledSpeaker) -> Result<ScheduledSpe
 
     let message = match meant.as_slice() {
         [one] => return Ok(ScheduledSpeaker { id: one.id.clone(), name: one.name.clone() }),
-        [] => format!(
-            "'{}' is no `jam host`, headless player or bridge that you may use; `jam speakers` lists them",
-            asked.name
-        ),
+        [] => {
+            return Err(reject!(
+                Invalid::speaker_not_shared,
+                "'{name}' is no `jam host`, headless player or bridge that you may use; `jam speakers` lists them",
+                name = asked.name
+            ));
+        }
         several => {
             let ids = several.iter().map(|speaker| format!("{} ({}'s)", speaker.id, speaker.owner));
             let ids = ids.collect::<Vec<_>>().join(", ");
             format!("several speakers are called '{}'; give an id: {ids}", asked.name)
         }
     };
-    Err(Rejection::other(ErrorCode::Invalid, message))
+    Err(Rejection::for_programs(ErrorCode::Invalid, message))
 }
 
 /// Sends the room to each speaker that can play it, and returns why the others cannot. From

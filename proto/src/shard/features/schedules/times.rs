@@ -216,5 +216,5 @@ pub(super) fn export(time: &WeeklyTime) -> Value {
 }
 
 fn invalid(message: &str) -> Rejection {
-    Rejection::other(ErrorCode::Invalid, message)
+    Rejection::for_programs(ErrorCode::Invalid, message)
 }

@@ -18,7 +18,6 @@ mod waking;
 use super::{Context, Edit, checked_volume};
 use crate::command::Rejection;
 use crate::denial::Denial;
-use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode};
 use crate::reject;
 use crate::shard::{Applied, Core, Times};
@@ -57,8 +56,11 @@ impl Speakers {
             self.room_played_by(cx, record).is_some_and(|played| played.code() != room);
         if !take_over && is_elsewhere && self.is_busy_for(cx, person, record) {
             let user = view::speaker_user_name(cx, record.holder());
-            let message = format!("{user} was using it, and only its owner's times take it over");
-            return Err(Rejection::other(ErrorCode::NotAllowed, message));
+            return Err(reject!(
+                NotAllowed::speaker_was_in_use,
+                "{user} was using it, and only its owner's times take it over",
+                name = user
+            ));
         }
 
         let send = SendSoundRequest {

@@ -133,7 +133,10 @@ fn new_sleep(
 ) -> Result<SleepTimer, Rejection> {
     let code = view.entered_room(Some(person), &asked.room)?;
     if asked.after_secs > AFTER_SECS_MAX {
-        return Err(Rejection::other(ErrorCode::Invalid, "a sleep timer runs a day at most"));
+        return Err(Rejection::for_programs(
+            ErrorCode::Invalid,
+            "a sleep timer runs a day at most",
+        ));
     }
     if !asked.mutes {
         expect_may_pause(view, orders, person, &code, now)?;

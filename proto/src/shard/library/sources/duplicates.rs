@@ -21,7 +21,7 @@ impl Catalog<'_> {
         let is_current = song.details().file_version() == merge.file_version;
         if !is_current || !self.can_replace(song, upload) {
             let message = format!("{} can't replace the upload {}", song.id, upload.id);
-            return Err(Rejection::other(ErrorCode::Invalid, message));
+            return Err(Rejection::for_programs(ErrorCode::Invalid, message));
         }
 
         let keep = song.id;

@@ -284,7 +284,7 @@ impl Filter {
 }
 
 fn invalid<T>(message: &str) -> Result<T, ApiError> {
-    Err(ApiError::Invalid(message.to_owned()))
+    Err(ApiError::bad_request(message))
 }
 
 #[cfg(test)]

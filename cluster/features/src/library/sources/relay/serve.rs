@@ -7,8 +7,6 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
-use jam_proto::command::Rejection;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::library::{ItemId, SourceId};
 use jam_proto::shard::Shard;
@@ -286,8 +284,7 @@ fn explain(failure: Failure) -> ApiError {
             ApiError::Unavailable(format!("the song's file can't be read: {error}"))
         }
         Failure::CutOff(reason) | Failure::Unplayable(reason) => {
-            let message = format!("this song can't be played: {reason}");
-            Rejection::other(ErrorCode::UnsupportedSong, message).into()
+            refuse!(UnsupportedSong::unplayable_file, "this song can't be played: {reason}")
         }
     }
 }

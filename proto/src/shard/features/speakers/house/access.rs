@@ -4,7 +4,6 @@ use std::ops::Range;
 
 use crate::author::Author;
 use crate::command::Rejection;
-use crate::error_code::ErrorCode;
 use crate::ids::{DeviceId, PersonId, RoomCode, TrackId};
 use crate::reject;
 use crate::room::Room;
@@ -136,7 +135,7 @@ impl Speakers {
 
     pub(super) fn running_row(&self, record: &StoredHouseSpeaker) -> Result<&Speaker, Rejection> {
         self.house_row(record).ok_or_else(|| {
-            Rejection::other(ErrorCode::Invalid, format!("{} is not running", record.name))
+            reject!(Invalid::not_running, "{speaker} is not running", speaker = record.name)
         })
     }
 

@@ -40,7 +40,7 @@ impl Speakers {
             RoomCode::parse(&attach.bridged_room).map_err(Malformed::from)?;
         }
         if self.speakers_of(owner).get(&new.id).is_some_and(|listed| listed.is_borrowed) {
-            return Err(Rejection::other(ErrorCode::Invalid, "another speaker has this id"));
+            return Err(Rejection::for_programs(ErrorCode::Invalid, "another speaker has this id"));
         }
         // This only checks that the owner's list has space, before anything changes.
         self.speakers_with(owner, new.clone())?;

@@ -3,10 +3,10 @@
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::error_code::ErrorCode;
 use crate::event::Event;
 use crate::ids::{DeviceId, InviteId, PersonId, RoomCode};
 use crate::people::Purpose;
+use crate::reject;
 use crate::shard::features::speakers::{Context, Edit};
 use crate::shard::{Applied, Core, Outcome, Times};
 use crate::speakers::Speakers;
@@ -33,8 +33,10 @@ impl Speakers {
 
         let gives_up = share.withdraw && person == Some(by) && invite.is_none();
         if by != record.owner_id() && !gives_up {
-            let message = "only its owner decides who may use this speaker";
-            return Err(Rejection::other(ErrorCode::NotAllowed, message));
+            return Err(reject!(
+                NotAllowed::needs_owner,
+                "only its owner decides who may use this speaker"
+            ));
         }
 
         record.invites.retain(|id| is_open_to_register(cx, id, edit.times));
