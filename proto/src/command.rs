@@ -358,6 +358,12 @@ impl Reply {
     }
 }
 
+impl From<Rejection> for Phrased {
+    fn from(rejection: Rejection) -> Self {
+        Self::or_other(&rejection, rejection.phrase())
+    }
+}
+
 impl From<Denial> for Rejection {
     fn from(denial: Denial) -> Self {
         Self::other(denial.code().with_phrase(denial.phrase()), denial.to_string())

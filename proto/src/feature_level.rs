@@ -122,6 +122,8 @@ impl FeatureLevel {
     pub const SNOOZE: Self = Self(24);
     /// A room can stop admitting people and refuse its guests' files. Walls do not vote.
     pub const ADMISSION: Self = Self(24);
+    /// The node's own texts are stored with their phrases.
+    pub const PHRASES: Self = Self(24);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(24);
 }

@@ -1,13 +1,19 @@
 //! Names a message by an id and values, so that the web app can word it in its user's language.
 
+pub mod titles;
+
 use std::collections::BTreeMap;
 use std::fmt;
 
 use prost::Message;
 use serde::Serialize;
 
+use crate::level::FeatureLevel;
+
 /// The metadata of a gRPC status that holds the phrase.
 pub const METADATA_KEY: &str = "jam-phrase-bin";
+/// A text with a longer phrase is stored only in English.
+const STORED_BYTES_MAX: usize = 4096;
 
 /// Makes a [`Phrased`] from an id, an English format string, and the values that the page gets.
 ///
@@ -71,6 +77,12 @@ impl Phrase {
         self.encode_to_vec()
     }
 
+    /// The form that the log and the state hold at a feature level. It is empty if they hold none.
+    pub fn to_stored(&self, level: FeatureLevel) -> Vec<u8> {
+        let is_stored = level >= FeatureLevel::PHRASES && self.encoded_len() <= STORED_BYTES_MAX;
+        if is_stored { self.to_wire() } else { Vec::new() }
+    }
+
     /// The phrase that a status carries.
     #[cfg(feature = "rpc")]
     pub fn of(status: &tonic::Status) -> Option<Self> {
@@ -96,6 +108,16 @@ impl Phrased {
         Self { english: english.to_string(), phrase }
     }
 
+    /// A text with its encoded phrase, which is empty for a name or a text of an earlier release.
+    pub fn from_wire(english: impl fmt::Display, phrase: &[u8]) -> Self {
+        Self::new(english, Phrase::from_wire(phrase).unwrap_or_default())
+    }
+
+    /// A text that people have worded. Its phrase is empty.
+    pub fn name(text: impl fmt::Display) -> Self {
+        Self::new(text, Phrase::default())
+    }
+
     /// See [`Phrase::other`].
     pub fn other(english: impl fmt::Display) -> Self {
         Self::or_other(english, None)
@@ -107,6 +129,10 @@ impl Phrased {
         Self { phrase: phrase.unwrap_or_else(|| Phrase::other(&english)), english }
     }
 
+    pub fn has_phrase(&self) -> bool {
+        !self.phrase.id.is_empty()
+    }
+
     /// Lets the page say `before` first.
     pub fn after(mut self, before: Self) -> Self {
         self.phrase.before = Some(Box::new(before.phrase));
@@ -115,6 +141,7 @@ impl Phrased {
 
     /// Lets the page say `why` last.
     pub fn because(mut self, why: Self) -> Self {
+        let why = if why.has_phrase() { why } else { Self::other(why) };
         self.phrase.why = Some(Box::new(why.phrase));
         self
     }

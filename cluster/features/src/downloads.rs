@@ -11,6 +11,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{TrackId, check_text};
 use jam_proto::library::{Group, GroupKind, Item, ItemState, Selection, Viewer};
 use jam_proto::people::Denial;
+use jam_proto::phrase::titles::liked_songs;
 use jam_proto::playlists::{LIKES, Playlist, User};
 use jam_proto::plays::BATCH_SPANS_MAX;
 use jam_proto::shard::Shard;
@@ -22,6 +23,7 @@ use tonic::{Request, Response, Status};
 
 use crate::changes::{Changes, author, viewer};
 use crate::library::catalog::SmartLists;
+use crate::library::titles;
 use crate::library::{encodings, rows};
 use crate::plays::operation;
 
@@ -149,7 +151,15 @@ fn page(
     let revision = format!("{:016x}", short_hash(&ids));
     let title_kind = rows::kind_of_title(state, &asked.id).to_owned();
     let total = items.len() as u32;
-    Ok(wire::DownloadPage { title, title_kind, songs: songs.collect(), total, revision })
+    let title_phrase = titles::fixed(state, &asked.id).unwrap_or_default().phrase.to_wire();
+    Ok(wire::DownloadPage {
+        title,
+        title_kind,
+        title_phrase,
+        songs: songs.collect(),
+        total,
+        revision,
+    })
 }
 
 /// The page of one song that is named by the hash of its file, as a search names an upload that is
@@ -196,7 +206,7 @@ fn contents<'a>(
     match Selection::parse(id) {
         None if id == LIKES => Ok(match state.playlists().likes_of(user) {
             Some(list) => listed(state, viewer, list),
-            None => Contents { title: "Liked songs".to_owned(), items: Vec::new() },
+            None => Contents { title: liked_songs().english, items: Vec::new() },
         }),
         Some(Selection::Playlist(id)) => {
             let list = state.playlists().playlist_for(state.view(), user, id)?;

@@ -8,3 +8,4 @@ pub mod members;
 pub mod queueing;
 pub mod rows;
 pub mod sources;
+pub mod titles;

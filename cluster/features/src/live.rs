@@ -49,7 +49,8 @@ impl Live for LiveService {
     async fn end(&self, request: Request<wire::EndLiveRequest>) -> Reply<wire::EndLiveReply> {
         let who = Requester::of(request.extensions());
         let wire::EndLiveRequest { room, stream, user, request } = request.into_inner();
-        let change = ChangeLive { room, stream, kind: Some(Change::End(true)) };
+        let change =
+            ChangeLive { room, stream, kind: Some(Change::End(true)), ..Default::default() };
 
         let caller = caller(&self.changes, "live", &who, &user, request).await?;
         let answer = self.changes.commit(live_operation(caller, change)).await?;
@@ -91,7 +92,11 @@ async fn start(
 
     let caller = caller(changes, "live", who, &user, request).await?;
     let operation_for = |start: StartLive| {
-        let change = ChangeLive { room: room.clone(), stream: 0, kind: Some(Change::Start(start)) };
+        let change = ChangeLive {
+            room: room.clone(),
+            kind: Some(Change::Start(start)),
+            ..Default::default()
+        };
         live_operation(caller.clone(), change)
     };
 

@@ -15,6 +15,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
 use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::plays_change::Kind;
@@ -127,8 +128,9 @@ impl Plays for PlaysService {
         let who = Requester::of(request.extensions());
         let person = who.person();
         self.commit(who, request.into_inner()).await?;
-        let notice = self.changes.group.read(|state| state.scrobbling().notice(person?));
-        Ok(Response::new(wire::RecordPlaysReply { notice: notice.unwrap_or_default() }))
+        let notice = self.changes.group.read(|state| state.scrobbling().phrased_notice(person?));
+        let Phrased { english: notice, phrase } = notice.unwrap_or_default();
+        Ok(Response::new(wire::RecordPlaysReply { notice, notice_phrase: phrase.to_wire() }))
     }
 
     async fn recent(&self, request: Request<wire::RecentPlaysRequest>) -> Reply<wire::PlayList> {

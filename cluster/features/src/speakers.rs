@@ -24,6 +24,7 @@ use tonic::{Request, Response, Status};
 use self::heartbeats::{Liveness, operation, unbridged};
 use crate::bridges::BridgesService;
 use crate::changes::Changes;
+use crate::library::titles;
 
 /// How long a watch waits for a change. The next call is the speaker's heartbeat.
 const HOLD: Duration = Duration::from_secs(2);
@@ -138,8 +139,13 @@ impl Speakers for SpeakersService {
 
         let state = self.changes.group.read(Shard::clone);
         let room = state.personal_room(person).ok_or(ApiError::from(Denial::RoomClosed))?;
-        let reply =
-            wire::PersonalRoomReply { room: room.code().to_string(), name: room.name().to_owned() };
+        let reply = wire::PersonalRoomReply {
+            room: room.code().to_string(),
+            name: room.name().to_owned(),
+            name_phrase: titles::of_room(&state, room.code(), room.name())
+                .unwrap_or_default()
+                .to_wire(),
+        };
         Ok(Response::new(reply))
     }
 

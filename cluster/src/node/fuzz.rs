@@ -61,7 +61,7 @@ pub fn device_code(typed: &str) {
 
 /// A phrase holds only parts of its text, and a header carries it unchanged in printable ASCII.
 pub fn phrases(text: &str) {
-    let kinds = [Kind::Message, Kind::Pick, Kind::Title, Kind::Radio, Kind::Name];
+    let kinds = [Kind::Message, Kind::Pick, Kind::Title];
     for kind in kinds {
         assert!(bytes_of_values(&json!(stored::phrase_of(kind, text)), text) <= text.len());
     }

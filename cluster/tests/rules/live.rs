@@ -64,6 +64,7 @@ impl Stream {
             user: DJ.to_owned(),
             chunks,
             problem: String::new(),
+            ..Default::default()
         };
         let node = LiveChunksClient::new(node.clone());
         settled(async || node.clone().push(pushed.clone()).await).await.map(drop)

@@ -8,7 +8,6 @@ use bytes::Bytes;
 use http::Extensions;
 use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
-use jam_api::calls::phrases::stored::{self, Kind};
 use jam_proto::wire::v1::accounts_server::Accounts;
 use jam_proto::wire::v1::forget_request::Who;
 use jam_proto::wire::v1::{self as wire, Done, purpose};
@@ -16,6 +15,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::Web;
+use super::session::phrase_of_device;
 
 #[derive(Default, Deserialize)]
 struct Hex(#[serde(with = "hex")] Vec<u8>);
@@ -124,7 +124,7 @@ fn me(me: &wire::MeReply) -> Value {
         json!({
             "id": hex::encode(&device.id),
             "name": device.name,
-            "name_phrase": stored::find(Kind::Name, &device.name),
+            "name_phrase": phrase_of_device(&device.name),
             "seen_unix": device.seen_unix,
             "is_this": device.is_this,
         })

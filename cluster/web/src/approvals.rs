@@ -9,7 +9,6 @@ use bytes::Bytes;
 use http::{Extensions, HeaderMap};
 use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
-use jam_api::calls::phrases::stored;
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
@@ -25,7 +24,7 @@ use serde_json::json;
 
 use super::Web;
 use super::cookie::Caller;
-use super::session::{device_name, first_token, start_login};
+use super::session::{device_name, first_token, phrase_of_device, start_login};
 
 #[derive(Deserialize)]
 struct Waiting {
@@ -138,7 +137,7 @@ pub async fn approval(
             "name": applicant.name,
             // The page sends `name` back, and shows this in its own language.
             "label": applicant.name,
-            "label_phrase": stored::find(stored::Kind::Name, &applicant.name),
+            "label_phrase": phrase_of_device(&applicant.name),
             "code": entry.code,
             "is_wall": applicant.is_wall,
             "address": applicant.address,

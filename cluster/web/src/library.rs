@@ -9,10 +9,10 @@ use bytes::Bytes;
 use http::{Extensions, HeaderMap, header};
 use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
-use jam_api::calls::phrases::stored;
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_features::library::catalog::extras::known_to;
+use jam_features::library::titles;
 use jam_people::Requester;
 use jam_proto::ids::{PersonId, RoomCode, TrackId};
 use jam_proto::playing::Playing;
@@ -54,7 +54,7 @@ pub async fn rooms(
             json!({
                 "room": code.to_string(),
                 "name": room.name(),
-                "name_phrase": stored::of_room(room),
+                "name_phrase": titles::of_room(shard, room.code(), room.name()),
                 "owner": room.owner().map(Person::from),
                 "personal": room.settings().is_on(Switch::Personal),
                 "playing": room.is_sounding() && playing.has_sound(),

@@ -11,6 +11,7 @@ use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::net::prefix::RemoteAddress;
+use jam_features::library::titles;
 use jam_proto::author::Author;
 use jam_proto::ids::{InviteId, RoomCode};
 use jam_proto::people::Purpose;
@@ -82,6 +83,7 @@ fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
             let room = shard.room(code)?;
             found["room"] = json!(code.to_string());
             found["name"] = json!(room.name());
+            found["name_phrase"] = json!(titles::of_room(shard, code, room.name()));
             found["host"] = json!(room.owner().map(|owner| owner.name()));
             found["role"] = json!(role.as_str());
             found["is_admitting"] = json!(room.settings().admits());

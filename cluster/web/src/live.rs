@@ -49,7 +49,8 @@ impl From<&Live> for LiveView {
 impl From<&FailedLive> for LiveFailure {
     fn from(failed: &FailedLive) -> Self {
         let at_ns = SharedTime(failed.at).as_nanos();
-        let problem_phrase = stored::phrase_of(Kind::Message, &failed.problem);
+        let problem_phrase = Phrase::from_wire(&failed.problem_phrase)
+            .or_else(|| stored::phrase_of(Kind::Message, &failed.problem));
         Self { name: failed.name.clone(), problem: failed.problem.clone(), problem_phrase, at_ns }
     }
 }

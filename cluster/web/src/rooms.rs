@@ -12,6 +12,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
 use jam_proto::event::Entry;
 use jam_proto::ids::RoomCode;
+use jam_proto::phrase::Phrase;
 use jam_proto::playing::listed;
 use jam_proto::room::Room;
 use jam_proto::shard::Shard;
@@ -123,6 +124,8 @@ pub async fn queue(
                     shard.evenings().origin_of(shard.core(), shard.orders(), room.code(), entry);
                 view["requested"] = json!(!origin.by.is_empty());
                 view["list"] = json!(origin.list);
+                view["list_phrase"] = json!(Phrase::from_wire(&origin.list_phrase));
+                view["is_client_list"] = json!(origin.is_client_list);
             }
             view
         });

@@ -18,6 +18,8 @@ use jam_api::services::admission::Proxied;
 use jam_api::services::auth::AuthService;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::secrets::RefreshToken;
+use jam_proto::phrase;
+use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::wire::v1::accounts_server::Accounts;
 use jam_proto::wire::v1::auth_server::Auth;
 use jam_proto::wire::v1::{Credentials, LogOutRequest, Login, RefreshRequest};
@@ -26,8 +28,16 @@ use serde_json::{Value, json};
 
 use super::{Web, cookie};
 
-/// What `jam devices` calls an unknown browser.
-const DEVICE: &str = "browser";
+/// Each marker in a user agent with its browser. The first match wins.
+const BROWSERS: [(&str, &str); 6] = [
+    ("Edg", "Edge"),
+    ("Firefox", "Firefox"),
+    ("FxiOS", "Firefox"),
+    ("Chrome", "Chrome"),
+    ("CriOS", "Chrome"),
+    ("Safari", "Safari"),
+];
+const SYSTEMS: [&str; 6] = ["iPhone", "iPad", "Android", "Windows", "Mac", "Linux"];
 
 #[derive(Deserialize)]
 #[serde(tag = "action", rename_all = "snake_case")]
@@ -210,21 +220,29 @@ pub async fn log_out(
 /// matters.
 pub(super) fn device_name(headers: &HeaderMap) -> String {
     let agent = headers.get(header::USER_AGENT).and_then(|it| it.to_str().ok()).unwrap_or_default();
-    let browsers = [
-        ("Edg", "Edge"),
-        ("Firefox", "Firefox"),
-        ("FxiOS", "Firefox"),
-        ("Chrome", "Chrome"),
-        ("CriOS", "Chrome"),
-        ("Safari", "Safari"),
-    ];
+    let browser = BROWSERS.into_iter().find(|(marker, _)| agent.contains(marker));
+    let system = SYSTEMS.into_iter().find(|system| agent.contains(*system));
+    default_name(browser.map(|(_, name)| name), system).english
+}
 
-    let known = browsers.into_iter().find(|(marker, _)| agent.contains(marker));
-    let browser = known.map_or(DEVICE, |(_, name)| name);
-    let systems = ["iPhone", "iPad", "Android", "Windows", "Mac", "Linux"];
-    match systems.into_iter().find(|system| agent.contains(*system)) {
-        Some(system) => format!("{browser} on {system}"),
-        None => browser.to_owned(),
+/// The phrase of a device's name, if [`device_name`] could have given it.
+pub(super) fn phrase_of_device(name: &str) -> Option<Phrase> {
+    let browsers = BROWSERS.into_iter().map(|(_, name)| Some(name)).chain([None]);
+    let mut defaults = browsers.flat_map(|browser| {
+        let systems = SYSTEMS.into_iter().map(Some).chain([None]);
+        systems.map(move |system| default_name(browser, system))
+    });
+    Some(defaults.find(|default| default.english == name && default.has_phrase())?.phrase)
+}
+
+fn default_name(browser: Option<&str>, system: Option<&str>) -> Phrased {
+    match (browser, system) {
+        (Some(browser), Some(system)) => {
+            phrase!(named_browser_on, "{browser} on {system}", browser, system)
+        }
+        (Some(browser), None) => Phrased::name(browser),
+        (None, Some(system)) => phrase!(browser_on, "browser on {system}", system),
+        (None, None) => phrase!(browser, "browser"),
     }
 }
 

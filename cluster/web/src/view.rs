@@ -8,7 +8,10 @@ mod you;
 use std::collections::BTreeMap;
 
 use jam_api::calls::phrases::stored::{self, Kind};
-use jam_features::library::rows::{kind_of_title, list_title, shown_id, title_kind};
+use jam_features::library::rows::{
+    kind_of_title, list_title, reason_of_pick, shown_id, title_kind,
+};
+use jam_features::library::titles;
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::phrase::Phrase;
 use jam_proto::playing::Playing;
@@ -98,8 +101,9 @@ impl ListView {
         let list = order.list()?;
         let title = list_title(shard, room.code(), list);
         let kind = kind_of_title(shard, &list.plan.selection);
-        let title_phrase =
-            if kind == title_kind::NODE { stored::find(Kind::Title, &title) } else { None };
+        let title_phrase = Phrase::from_wire(&list.plan.title_phrase).or_else(|| {
+            if kind == title_kind::NODE { stored::find(Kind::Title, &title) } else { None }
+        });
         Some(Self {
             id: shown_id(&list.plan.selection),
             title_phrase,
@@ -190,7 +194,7 @@ impl RoomView {
             revision: room.revision().0,
             stamp_ns: stamp.map(SharedTime::as_nanos),
             name: room.name().to_owned(),
-            name_phrase: stored::of_room(room),
+            name_phrase: titles::of_room(shard, room.code(), room.name()),
             spans: Spans::of(shard, room, now),
             entries: entries.iter().map(|entry| EntryView::of(shard, room, entry)).collect(),
             entries_total: room.queue_len_at(at),
@@ -250,7 +254,8 @@ impl EntryView {
             has_cover: cover.is_some(),
             added_by: (&entry.added_by).into(),
             note: note.map(str::to_owned),
-            note_phrase: note.and_then(|note| stored::of_note(note, &entry.added_by.to_string())),
+            note_phrase: reason_of_pick(shard, room, entry)
+                .or_else(|| stored::of_note(note?, &entry.added_by.to_string())),
         }
     }
 }

@@ -12,9 +12,10 @@ use crate::author::{Author, User};
 use crate::denial::Denial;
 use crate::event::Repeat;
 use crate::ids::{EntryId, RoomCode};
+use crate::phrase::Phrase;
 use crate::room::Room;
 use crate::time::{Flicks, SharedTime};
-use crate::wire::log::v1::{MixSet, StoredMix};
+use crate::wire::log::v1::{MixSet, StoredMix, StoredReason};
 
 /// Songs in one mix.
 pub const MIX_SONGS_MAX: usize = 100;
@@ -53,6 +54,8 @@ pub struct RoomRadio {
     pub skipped: Vec<ItemId>,
     /// The picks that were in the queue at the time of the last pick.
     pub(crate) entries: Vec<EntryId>,
+    /// The phrases of the notes that picks have in the queue.
+    pub(crate) reasons: Vec<StoredReason>,
 }
 
 /// A radio that somebody started.
@@ -65,6 +68,9 @@ pub struct Station {
     pub seed: String,
     /// The name of that selection.
     pub title: String,
+    /// The encoded phrase of the title, if it has one.
+    #[doc(hidden)]
+    pub title_phrase: Vec<u8>,
     /// The person who started it. It plays only songs that they may see.
     pub by: Author,
 }
@@ -176,6 +182,12 @@ impl Radio {
 }
 
 impl RoomRadio {
+    /// The phrase of the reason for a pick, given the note of its entry.
+    #[doc(hidden)]
+    pub fn phrase_of_note(&self, note: &str) -> Option<Phrase> {
+        Phrase::from_wire(&self.reasons.iter().find(|reason| reason.note == note)?.phrase)
+    }
+
     /// The picks that are current or waiting at `time`, in order, with their positions. The current
     /// one has 0.
     pub fn queued(&self, room: &Room, time: SharedTime) -> Vec<(usize, EntryId)> {

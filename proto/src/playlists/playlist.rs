@@ -7,6 +7,7 @@ use super::entries::{Entries, Entry};
 use super::ids::Visibility;
 use crate::author::User;
 use crate::library::{ItemId, PlaylistId, SourceId};
+use crate::phrase::titles;
 use crate::wire::log::v1::RemovedEntry;
 use crate::wire::v1::SmartRules;
 
@@ -82,7 +83,8 @@ impl Playlist {
 
     /// An empty list of liked songs.
     pub fn empty_likes(id: PlaylistId, owner: User, now_unix: i64) -> Self {
-        Self { name: "Liked songs".into(), is_likes: true, ..Self::new(id, owner, now_unix) }
+        let name = titles::liked_songs().english;
+        Self { name, is_likes: true, ..Self::new(id, owner, now_unix) }
     }
 
     /// Whether a person owns or edits it.

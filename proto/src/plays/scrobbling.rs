@@ -15,6 +15,8 @@ use imbl::OrdMap;
 use crate::convert::{Malformed, cut_tag};
 use crate::denial::Denial;
 use crate::ids::PersonId;
+use crate::phrase;
+use crate::phrase::Phrased;
 use crate::wire::log::v1::scrobble_outcome::Kind as Outcome;
 use crate::wire::log::v1::{
     ItemDetails, LastFmKey, Listen, NewScrobbler, ScrobbleOutcome, ScrobblingSnapshot,
@@ -93,18 +95,25 @@ impl Scrobbling {
 
     /// The notice that a person's players show while one of their connections needs a new token.
     pub fn notice(&self, person: PersonId) -> Option<String> {
+        self.phrased_notice(person).map(|notice| notice.english)
+    }
+
+    #[doc(hidden)]
+    pub fn phrased_notice(&self, person: PersonId) -> Option<Phrased> {
         let stopped = self.of(person).iter().find(|scrobbler| scrobbler.stored.token.is_none())?;
-        let title = stopped.title();
-        let problem = &stopped.stored.problem;
-        let service = match stopped.stored.url.as_str() {
+        let problem = stopped.problem();
+        let arguments = match stopped.stored.url.as_str() {
             _ if stopped.stored.is_lastfm => "lastfm".to_owned(),
             LISTENBRAINZ_URL => "listenbrainz".to_owned(),
             url => format!("listenbrainz {url}"),
         };
 
-        Some(format!(
-            "Your plays are waiting for {title}: {problem}. Connect it again in your account's settings, or with `jam scrobble connect {service}`."
-        ))
+        let notice = phrase!(
+            plays_waiting,
+            "Your plays are waiting for {service}: {problem}. Connect it again in your account's settings, or with `jam scrobble connect {arguments}`.",
+            service = stopped.title()
+        );
+        Some(notice.because(problem))
     }
 
     /// Adds a connection, and returns its id. It replaces any connection to the same service, and
@@ -135,6 +144,7 @@ impl Scrobbling {
                 token: new.token.clone(),
                 connected_unix: new.now_unix,
                 problem: String::new(),
+                problem_phrase: Vec::new(),
                 ..std::mem::take(stored)
             };
         });
@@ -183,7 +193,7 @@ impl Scrobbling {
             let addressed =
                 own.iter_mut().find(|scrobbler| scrobbler.stored.id == outcome.scrobbler);
             if let Some(scrobbler) = addressed {
-                scrobbler.settle(outcome.listen, kind);
+                scrobbler.settle(outcome.listen, kind, &outcome.why_phrase);
             }
         });
         Ok(())
@@ -247,6 +257,14 @@ impl Scrobbler {
         !(self.stored.is_lastfm && (1..=LASTFM_LENGTH_MS).contains(&listen.length_ms))
     }
 
+    fn problem(&self) -> Phrased {
+        // A backup drops the tokens at any feature level, so it stores no phrase.
+        if self.stored.problem == restored().english {
+            return restored();
+        }
+        Phrased::from_wire(&self.stored.problem, &self.stored.problem_phrase)
+    }
+
     /// The connection's status, as its owner sees it.
     pub fn describe(&self) -> wire::Scrobbler {
         let stored = &self.stored;
@@ -264,6 +282,7 @@ impl Scrobbler {
             user: stored.user.clone(),
             state: state.to_owned(),
             problem: stored.problem.clone(),
+            problem_phrase: self.problem().phrase.to_wire(),
             connected_unix: stored.connected_unix,
             waiting: self.waiting.len() as u64,
             sent: stored.sent,
@@ -285,7 +304,7 @@ impl Scrobbler {
 
     /// Records the outcome of sending a listen. A sent or rejected listen stops waiting, and a
     /// delayed one stays. A refusal drops the token.
-    fn settle(&mut self, id: u64, outcome: &Outcome) {
+    fn settle(&mut self, id: u64, outcome: &Outcome, why_phrase: &[u8]) {
         let stored = &mut self.stored;
         let Some(listen) = self.waiting.get(&id).cloned() else { return };
 
@@ -305,12 +324,14 @@ impl Scrobbler {
             Outcome::Refused(why) => {
                 stored.token = None;
                 stored.problem.clone_from(why);
+                why_phrase.clone_into(&mut stored.problem_phrase);
             }
         }
 
         // Without a token, the reason for the refusal stays visible.
         if stored.token.is_some() {
             problem.clone_into(&mut stored.problem);
+            why_phrase.clone_into(&mut stored.problem_phrase);
         }
     }
 }
@@ -353,8 +374,13 @@ pub(crate) fn drop_secrets(snapshot: &mut ScrobblingSnapshot) {
     snapshot.lastfm_key = None;
     for stored in &mut snapshot.scrobblers {
         stored.token = None;
-        stored.problem = "this server was restored from a backup, which has no tokens".to_owned();
+        stored.problem = restored().english;
+        stored.problem_phrase.clear();
     }
+}
+
+fn restored() -> Phrased {
+    phrase!(token_not_restored, "this server was restored from a backup, which has no tokens")
 }
 
 /// A MusicBrainz id, or an empty text if it is not a UUID. ListenBrainz would reject the whole

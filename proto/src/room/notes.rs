@@ -36,6 +36,10 @@ impl Room {
         }
     }
 
+    pub(crate) fn has_note(&self, text: &str) -> bool {
+        self.rules.notes.values().any(|note| **note == *text)
+    }
+
     /// Drops the notes of entries that have left the queue.
     pub(super) fn drop_past_notes(&mut self) {
         let noted = self.rules.notes.keys().copied();

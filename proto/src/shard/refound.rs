@@ -159,7 +159,7 @@ impl Shard {
     fn end_all_live(&mut self) {
         for code in self.features.live.codes() {
             let kind = Some(log::change_live::Kind::SenderGone(true));
-            let change = log::ChangeLive { room: code.to_string(), stream: 0, kind };
+            let change = log::ChangeLive { room: code.to_string(), kind, ..Default::default() };
             let kind = Some(log::library_change::Kind::ChangeLive(change));
             self.apply_directly(Op::Library(Box::new(log::LibraryChange { caller: None, kind })));
             self.features.live.forget_failure(&self.core, &code);

@@ -205,6 +205,7 @@ impl Sender {
             user: DJ.to_owned(),
             chunks: (unfinished - CHUNKS_PER_PUSH..unfinished).map(silent_chunk).collect(),
             problem: String::new(),
+            ..Default::default()
         }
     }
 }

@@ -419,5 +419,5 @@ impl<'a> Party<'a> {
 
 /// The name of a new party's room.
 pub(super) fn name(host: &str) -> String {
-    format!("{host}'s party")
+    jam_proto::phrase::titles::party_of(host).english
 }

@@ -6,9 +6,8 @@ use bytes::Bytes;
 use http::HeaderValue;
 use jam_features::library::rows::title_kind;
 use jam_proto::library::Selection;
-use jam_proto::phrase::Phrase;
+use jam_proto::phrase::{Phrase, titles};
 use jam_proto::playlists::LIKES;
-use jam_proto::wire::v1::WeeklyTime;
 use serde_json::{Value, json};
 
 use self::stored::Kind;
@@ -70,8 +69,8 @@ fn annotate(reply: &mut Value, path: &str, kind: Kind) {
     let phrase = match path {
         _ if reply[&phrase_field].is_object() => None,
         "note" => stored::of_note(text, reply["by"].as_str().unwrap_or_default()),
+        "title" if reply["id"] == LIKES => Some(titles::liked_songs().phrase),
         _ if kind == Kind::Title && !is_worded_by_node(reply, path) => None,
-        "replaced" if !is_worded_by_node(reply, path) => None,
         _ => stored::phrase_of(kind, text),
     };
     if let Some(phrase) = phrase {
@@ -85,10 +84,8 @@ fn is_worded_by_node(object: &Value, field: &str) -> bool {
         return kind == title_kind::NODE;
     }
 
-    let id_field = if field == "list_title" { "list" } else { "id" };
-    let id = object[id_field].as_str().unwrap_or_default();
-    [LIKES, WeeklyTime::DAILY_MIX].contains(&id)
-        || matches!(Selection::parse(id), Some(Selection::Library | Selection::Mix(_)))
+    let id = object["id"].as_str().unwrap_or_default();
+    matches!(Selection::parse(id), Some(Selection::Library | Selection::Mix(_)))
 }
 
 /// The fields of a call's reply that hold stored English, or that of an earlier release.
@@ -97,13 +94,10 @@ fn fields_of(route: &str) -> &'static [(&'static str, Kind)] {
     match call.unwrap_or_default() {
         ("Bridges", _) => &[("bridges.devices.problem", Kind::Message)],
         ("Library", "Queue") | ("Radio", "Start") => {
-            &[("title", Kind::Title), ("replaced", Kind::Title), ("replaced", Kind::Radio)]
+            &[("title", Kind::Title), ("replaced", Kind::Title)]
         }
-        ("Library", "ShowRoom" | "ChangeRoom") => {
-            &[("cursors.title", Kind::Title), ("cursors.title", Kind::Radio)]
-        }
+        ("Library", "ShowRoom" | "ChangeRoom") => &[("cursors.title", Kind::Title)],
         ("Live", "Show") => &[("problem", Kind::Message)],
-        ("Offline", "List") => &[("title", Kind::Title)],
         ("Order", "Show") => &[
             ("current.note", Kind::Pick),
             ("rows.note", Kind::Pick),
@@ -112,19 +106,14 @@ fn fields_of(route: &str) -> &'static [(&'static str, Kind)] {
             ("radio", Kind::Title),
         ],
         ("Playlists", "Show") => &[("playlist.row.title", Kind::Title)],
-        ("Plays", "Record") => &[("notice", Kind::Message)],
         ("Radio", "Mixes") => &[("mixes.title", Kind::Title)],
-        ("Schedule", _) => &[
-            ("times.list_title", Kind::Title),
-            ("misses.reason", Kind::Message),
-            ("schedule.times.list_title", Kind::Title),
-            ("schedule.misses.reason", Kind::Message),
-        ],
+        ("Schedule", _) => {
+            &[("misses.reason", Kind::Message), ("schedule.misses.reason", Kind::Message)]
+        }
         ("Scrobbling", _) => &[("scrobblers.problem", Kind::Message)],
         ("Sources", "Status" | "Scan") => {
             &[("sources.problem", Kind::Message), ("sources.skipped_files.reason", Kind::Message)]
         }
-        ("Speakers", "PersonalRoom") => &[("name", Kind::Name)],
         _ => &[],
     }
 }

@@ -9,7 +9,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
 use jam_features::changes::{Changes, operation, viewer};
 use jam_features::library::queueing::{Queueing, parse_id};
-use jam_features::library::{details, rows};
+use jam_features::library::{details, rows, titles};
 use jam_people::{Requester, names};
 use jam_proto::answer::Count;
 use jam_proto::command::Rejection;
@@ -242,6 +242,7 @@ impl LibraryService {
                 cursor: cursor.id.0,
                 id: rows::shown_id(&cursor.plan.selection),
                 title: cursor.plan.title.clone(),
+                title_phrase: Vec::new(),
                 shuffle: cursor.plan.seed != 0,
                 background: cursor.plan.background,
                 by: cursor.by.to_string(),
@@ -253,9 +254,11 @@ impl LibraryService {
 
         let radio = state.library().radio().room(code).cloned().unwrap_or_default();
         if let Some(station) = &radio.station {
+            let title = titles::of_radio(state, station);
             cursors.push(RoomCursor {
                 cursor: station.id.0,
-                title: format!("{} radio", station.title),
+                title: title.english,
+                title_phrase: title.phrase.to_wire(),
                 background: true,
                 by: station.by.to_string(),
                 entries: radio.queued(room, now).into_iter().map(|(_, entry)| entry.0).collect(),
@@ -334,6 +337,7 @@ fn cursors_of_order(state: &Shard, room: &Room, now: SharedTime) -> Vec<RoomCurs
             cursor: list.id,
             id: rows::shown_id(&list.plan.selection),
             title: list.plan.title.clone(),
+            title_phrase: list.plan.title_phrase.clone(),
             shuffle: list.seed != 0,
             background: true,
             by: list.by.to_string(),
@@ -352,6 +356,7 @@ fn cursors_of_order(state: &Shard, room: &Room, now: SharedTime) -> Vec<RoomCurs
                 cursor: group.id,
                 id: rows::shown_id(&group.selection),
                 title: group.title.clone(),
+                title_phrase: group.title_phrase.clone(),
                 shuffle: group.shuffle,
                 background: false,
                 by: first_row.by.to_string(),

@@ -4,7 +4,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
 use jam_people::names;
 use jam_proto::author::Author;
-use jam_proto::command::{Command, Rejection};
+use jam_proto::command::Command;
 use jam_proto::denial::Denial;
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::people::{Kind, Person};

@@ -83,7 +83,7 @@ impl Members {
 
         let playlist_revision = playlist_revision(state, room, list);
         let key = Key {
-            plan: ListPlan { title: String::new(), ..list.plan.clone() },
+            plan: ListPlan { title: String::new(), title_phrase: Vec::new(), ..list.plan.clone() },
             viewer,
             user: filtering_user(list),
             playlist_revision,

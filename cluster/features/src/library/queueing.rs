@@ -20,6 +20,7 @@ use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{GroupKind, Item, ItemId, ItemState, Selection, Viewer, in_play_order};
 use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::playlists::{LIKES, User};
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::time::SharedTime;
@@ -39,6 +40,7 @@ use super::members::Members;
 use super::rows;
 use super::sources::Sources;
 use crate::changes::{Changes, operation, viewer};
+use crate::library::titles;
 
 /// This many damaged files at the start of a selection are skipped before the request is refused.
 const ATTEMPTS_MAX: usize = 8;
@@ -138,7 +140,8 @@ impl Queueing {
             let mut start = Start::of(&state, &members, &planning_viewer, &request, now_unix)?;
             if start.is_list && earlier_answer.is_none() {
                 let replaced = playing_from(&state, &room, now).unwrap_or_default();
-                start.reply.replaced = replaced.text;
+                start.reply.replaced = replaced.text.english;
+                start.reply.replaced_phrase = replaced.text.phrase.to_wire();
                 start.reply.replaced_kind = replaced.kind.to_owned();
             }
             Ok::<_, ApiError>(start)
@@ -316,7 +319,7 @@ impl Start {
         let any_member = members.first().ok_or_else(|| no_songs(state, viewer, Some(selection)))?;
         let plan = CursorPlan {
             selection: selection.to_string(),
-            title: title(state, viewer, selection, any_member.item),
+            title: title(state, viewer, selection, any_member.item).english,
             seed: if request.shuffle { seed(&request.request) } else { 0 },
             first: first.map_or(0, |member| member.key),
             background: starts_list(request, Some(selection)),
@@ -389,7 +392,7 @@ fn not_in(
 
 #[derive(Default)]
 pub(crate) struct Title {
-    pub text: String,
+    pub text: Phrased,
     /// See [`rows::title_kind`].
     pub kind: &'static str,
 }
@@ -398,14 +401,16 @@ pub(crate) struct Title {
 pub(crate) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<Title> {
     let station = state.library().radio().room(room).and_then(|radio| radio.station.as_ref());
     if let Some(station) = station {
-        let text = format!("{} radio", station.title);
-        return Some(Title { text, kind: rows::title_kind::NODE });
+        return Some(Title {
+            text: titles::of_radio(state, station),
+            kind: rows::title_kind::NODE,
+        });
     }
 
     let order = state.orders().order_at(state.view(), room, now)?;
     let list = order.list()?;
     Some(Title {
-        text: rows::list_title(state, room, list),
+        text: Phrased::from_wire(rows::list_title(state, room, list), &list.plan.title_phrase),
         kind: rows::kind_of_title(state, &list.plan.selection),
     })
 }
@@ -424,30 +429,39 @@ pub(crate) fn seed(request: &str) -> u64 {
 }
 
 /// The title of a selection. `member` is any of its songs, whose tags have the name of a group.
-pub(crate) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member: &Item) -> String {
+pub(crate) fn title(
+    state: &Shard,
+    viewer: &Viewer,
+    selection: Selection,
+    member: &Item,
+) -> Phrased {
+    if let Some(title) = titles::fixed(state, &selection.to_string()) {
+        return title;
+    }
+
     let group = match selection {
         Selection::Group(group) => state.library().resolve(group),
         Selection::Playlist(id) => {
             let playlist = state.playlists().playlist_seen_by(state.view(), viewer, id);
-            return playlist.map(|playlist| playlist.name.clone()).unwrap_or_default();
+            return playlist.map(|playlist| Phrased::name(&playlist.name)).unwrap_or_default();
         }
         Selection::Mix(id) => {
             let mix = state.library().radio().mix(viewer, id);
-            return mix.map(|mix| mix.title.clone()).unwrap_or_default();
+            return mix
+                .map(|mix| Phrased::from_wire(&mix.title, &mix.title_phrase))
+                .unwrap_or_default();
         }
-        _ => return "All songs".to_owned(),
+        _ => return phrase::titles::all_songs(),
     };
 
     let details = member.details();
     let credits = match group.kind {
-        GroupKind::Album => return details.album,
+        GroupKind::Album => return Phrased::name(details.album),
         GroupKind::Artist => [details.artists, details.album_artists].concat(),
         GroupKind::Genre => details.genres,
     };
-    credits
-        .into_iter()
-        .find(|credit| credit.key == group.key)
-        .map_or(details.artist, |credit| credit.name)
+    let credit = credits.into_iter().find(|credit| credit.key == group.key);
+    Phrased::name(credit.map_or(details.artist, |credit| credit.name))
 }
 
 /// Refuses a song that has no copy and can't be copied now.

@@ -1,10 +1,13 @@
 //! Songs as clients see them. The caller has checked who may see them.
 
+use jam_proto::event::Entry;
 use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::library::{Group, GroupKind, Item, ItemState, Selection, Viewer};
 use jam_proto::order::List;
 use jam_proto::people::Kind;
+use jam_proto::phrase::Phrase;
 use jam_proto::playlists::{LIKES, Playlist};
+use jam_proto::room::Room;
 use jam_proto::shard::Shard;
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::Credit;
@@ -143,6 +146,14 @@ pub fn kind_of_title(state: &Shard, selection: &str) -> &'static str {
         None if selection.is_empty() => title_kind::CLIENT,
         _ => title_kind::NAME,
     }
+}
+
+/// The phrase of an entry's note, if that is the reason for a pick.
+pub fn reason_of_pick(state: &Shard, room: &Room, entry: &Entry) -> Option<Phrase> {
+    if !entry.added_by.is_automatic() {
+        return None;
+    }
+    state.library().radio().room(room.code())?.phrase_of_note(room.note(entry.id)?)
 }
 
 /// The playlist that a room's list plays, if it is one and its author can still read it.

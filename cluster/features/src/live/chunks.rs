@@ -48,5 +48,6 @@ impl LiveRelay for ChunksService {
 
 fn list(fetched: Fetched) -> ChunkList {
     let chunks = fetched.chunks.iter().map(|kept| kept.chunk.clone()).collect();
-    ChunkList { chunks, problem: fetched.problem }
+    let problem_phrase = fetched.problem.phrase.to_wire();
+    ChunkList { chunks, problem: fetched.problem.english, problem_phrase }
 }

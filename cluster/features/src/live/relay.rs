@@ -17,8 +17,11 @@ use jam_people::Requester;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
+use jam_proto::level::FeatureLevel;
 use jam_proto::live::{Live, chunk};
 use jam_proto::people::Actor;
+use jam_proto::phrase::Phrased;
+use jam_proto::shard::Shard;
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::change_live::Kind as Change;
 use jam_proto::wire::log::v1::{ChangeLive, library_change};
@@ -42,6 +45,19 @@ const UNUSED_TIMEOUT: Duration = Duration::from_secs(90);
 pub(super) struct Key {
     pub room: RoomCode,
     pub stream: EntryId,
+}
+
+impl Key {
+    pub(super) fn change(&self, kind: Change) -> ChangeLive {
+        let room = self.room.to_string();
+        ChangeLive { room, stream: self.stream.0, kind: Some(kind), failed_phrase: Vec::new() }
+    }
+
+    /// The change that ends a station for a problem.
+    pub(super) fn failure(&self, problem: &Phrased, level: FeatureLevel) -> ChangeLive {
+        let change = self.change(Change::Failed(chunk::clean_text(&problem.english)));
+        ChangeLive { failed_phrase: problem.phrase.to_stored(level), ..change }
+    }
 }
 
 pub struct Relay {
@@ -74,7 +90,8 @@ impl Relay {
         }
 
         self.buffer(&key).count_push(pushed.chunks.len())?;
-        self.accept(&key, &live, pushed)
+        // Other people's pages would word the phrase, so a client may not choose one.
+        self.accept(&key, &live, PushChunksRequest { problem_phrase: Vec::new(), ..pushed })
     }
 
     /// Takes a chunk of a station that this node fetches.
@@ -84,23 +101,24 @@ impl Relay {
         stream: EntryId,
         chunk: LiveChunk,
     ) -> Result<(), ApiError> {
-        self.push_own(&Key { room: room.clone(), stream }, vec![chunk], String::new())
+        self.push_own(&Key { room: room.clone(), stream }, vec![chunk], &Phrased::default())
     }
 
     /// Says why a station has no sound at the moment. Every member sees `problem`, until the next
     /// chunk.
-    pub fn report(&self, room: &RoomCode, stream: EntryId, problem: &str) {
+    pub fn report(&self, room: &RoomCode, stream: EntryId, problem: &Phrased) {
         let key = Key { room: room.clone(), stream };
-        if let Err(error) = self.push_own(&key, Vec::new(), chunk::clean_text(problem)) {
+        if let Err(error) = self.push_own(&key, Vec::new(), problem) {
             tracing::debug!(%error, "could not report a station's problem");
         }
     }
 
     /// Ends a station that cannot be played. Every member sees `problem`.
-    pub async fn fail(&self, room: &RoomCode, stream: EntryId, problem: &str) {
+    pub async fn fail(&self, room: &RoomCode, stream: EntryId, problem: &Phrased) {
         // If the proposal is lost, the watchdog ends the station with this problem.
         self.report(room, stream, problem);
-        self.propose(room, stream, Change::Failed(chunk::clean_text(problem))).await;
+        let key = Key { room: room.clone(), stream };
+        self.propose(key.failure(problem, self.changes.group.read(Shard::level))).await;
     }
 
     /// Waits for the chunks that a client asks for.
@@ -157,7 +175,9 @@ impl Relay {
                 buffer.wait(self.changes.clock.epoch(), number).await;
             }
             shown.title = buffer.title_at(number);
-            shown.problem = buffer.activity().problem;
+            let problem = buffer.activity().problem;
+            shown.problem = problem.english;
+            shown.problem_phrase = problem.phrase.to_wire();
         }
         shown
     }
@@ -166,7 +186,8 @@ impl Relay {
     /// start yet.
     pub(super) fn take_from_node(&self, pushed: PushChunksRequest) -> Result<(), ApiError> {
         let key = key_of(&pushed.room, pushed.stream)?;
-        self.buffer(&key).insert(pushed.chunks, pushed.problem);
+        self.buffer(&key)
+            .insert(pushed.chunks, Phrased::from_wire(pushed.problem, &pushed.problem_phrase));
         Ok(())
     }
 
@@ -189,8 +210,7 @@ impl Relay {
 
     /// Commits a change that this node has decided on. A failure is logged, and whatever caused the
     /// change causes it again.
-    pub(super) async fn propose(&self, room: &RoomCode, stream: EntryId, kind: Change) {
-        let change = ChangeLive { room: room.to_string(), stream: stream.0, kind: Some(kind) };
+    pub(super) async fn propose(&self, change: ChangeLive) {
         let op = operation(NO_CALLER, library_change::Kind::ChangeLive(change));
         if let Err(error) = self.changes.propose(op).await {
             tracing::debug!(%error, "could not change a room's live sound");
@@ -212,10 +232,20 @@ impl Relay {
         }
     }
 
-    fn push_own(&self, key: &Key, chunks: Vec<LiveChunk>, problem: String) -> Result<(), ApiError> {
-        let room = key.room.to_string();
-        let pushed =
-            PushChunksRequest { room, stream: key.stream.0, user: String::new(), chunks, problem };
+    fn push_own(
+        &self,
+        key: &Key,
+        chunks: Vec<LiveChunk>,
+        problem: &Phrased,
+    ) -> Result<(), ApiError> {
+        let pushed = PushChunksRequest {
+            room: key.room.to_string(),
+            stream: key.stream.0,
+            user: String::new(),
+            chunks,
+            problem: chunk::clean_text(&problem.english),
+            problem_phrase: problem.phrase.to_wire(),
+        };
         self.accept(key, &self.live(key)?, pushed)
     }
 
@@ -250,7 +280,8 @@ impl Relay {
         let oldest = self.oldest_number();
         pushed.chunks.retain(|chunk| chunk.number >= oldest);
         peers::pass_on(&self.changes, &pushed);
-        self.buffer(key).insert(pushed.chunks, pushed.problem);
+        self.buffer(key)
+            .insert(pushed.chunks, Phrased::from_wire(pushed.problem, &pushed.problem_phrase));
         Ok(())
     }
 

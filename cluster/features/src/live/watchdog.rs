@@ -9,7 +9,10 @@ use futures_util::future::join_all;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::ids::EntryId;
 use jam_proto::live::Kind;
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::ChangeLive;
 use jam_proto::wire::log::v1::change_live::Kind as Change;
 use tokio::time::Instant;
 
@@ -25,7 +28,7 @@ const STATION_TIMEOUT: Duration = Duration::from_secs(60);
 const BREAK_MAX: Duration = Duration::from_secs(3);
 
 /// The suffix of a station's problem for as long as the station is tried again.
-pub(crate) const RECONNECTING: &str = "; reconnecting";
+const RECONNECTING: &str = "; reconnecting";
 
 pub struct Watchdog {
     relay: Arc<Relay>,
@@ -39,8 +42,8 @@ impl Watchdog {
         Self { relay, expected: BTreeMap::new(), last_round: Instant::now() }
     }
 
-    /// The streams whose sender has been silent for too long, each with the change that ends it.
-    fn overdue(&mut self, state: &Shard) -> Vec<(Key, Change)> {
+    /// The changes that end the streams whose sender has been silent for too long.
+    fn overdue(&mut self, state: &Shard) -> Vec<ChangeLive> {
         let now = Instant::now();
         let mut earlier = std::mem::take(&mut self.expected);
         if now > self.last_round + BREAK_MAX {
@@ -62,17 +65,31 @@ impl Watchdog {
             };
 
             if is_station && silence(activity.new_chunk_at) >= STATION_TIMEOUT {
-                let problem = match activity.problem.as_str() {
-                    "" => "the station sent no sound for a minute",
-                    problem => problem.trim_end_matches(RECONNECTING),
-                };
-                overdue.push((key.clone(), Change::Failed(problem.to_owned())));
+                overdue.push(key.failure(&final_problem(activity.problem), state.level()));
             } else if !is_station && silence(activity.pushed_at) >= SENDER_TIMEOUT {
-                overdue.push((key.clone(), Change::SenderGone(true)));
+                overdue.push(key.change(Change::SenderGone(true)));
             }
             self.expected.insert(key, since);
         }
         overdue
+    }
+}
+
+/// A station's problem for as long as the station is tried again.
+pub(crate) fn reconnecting(why: Phrased) -> Phrased {
+    // The advice after the cause is for somebody who has just typed the address.
+    let cause = why.english.split(';').next().unwrap_or_default();
+    phrase!(reconnecting, "{cause}{RECONNECTING}").after(why)
+}
+
+/// Why a station is given up, given its last report. This undoes [`reconnecting`].
+fn final_problem(Phrased { english, phrase }: Phrased) -> Phrased {
+    if english.is_empty() {
+        return phrase!(station_timed_out, "the station sent no sound for a minute");
+    }
+    match english.strip_suffix(RECONNECTING) {
+        Some(cause) => Phrased::new(cause, *phrase.before.unwrap_or_default()),
+        None => Phrased { english, phrase },
     }
 }
 
@@ -93,13 +110,11 @@ impl Job for Watchdog {
         let ending =
             state.live().ending_interruptions(state.view(), state.orders(), leader.clock.now());
         for (room, at) in ending {
-            changes.push((Key { room, stream: EntryId(0) }, Change::EndInterruption(at.0)));
+            changes.push(Key { room, stream: EntryId(0) }.change(Change::EndInterruption(at.0)));
         }
         self.last_round = Instant::now();
 
-        let relay = &self.relay;
-        let proposals =
-            changes.iter().map(|(key, kind)| relay.propose(&key.room, key.stream, kind.clone()));
+        let proposals = changes.into_iter().map(|change| self.relay.propose(change));
         join_all(Vec::from_iter(proposals)).await;
     }
 }

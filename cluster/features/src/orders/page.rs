@@ -23,6 +23,7 @@ use super::recent::Rest;
 use super::removed;
 use crate::library::rows;
 use crate::library::rows::kind_of_title;
+use crate::library::titles;
 
 /// Waiting times need the length of every earlier song, so only this many songs of a list have one.
 const TIMED_MAX: usize = 1_000;
@@ -82,6 +83,9 @@ impl View {
             picks: order.picks.len() as u32,
             list: whole.map(|list| describe(&self.state, code, list)),
             radio: station.map(|station| station.title.clone()).unwrap_or_default(),
+            radio_phrase: station
+                .map(|it| titles::seed_of(&self.state, it).phrase.to_wire())
+                .unwrap_or_default(),
             radio_kind: station.map_or("", |it| kind_of_title(&self.state, &it.seed)).into(),
             can_undo_clear: self.state.evenings().can_undo_clear(self.state.orders(), code),
             can_restore_requests: self.state.owns_requests(),
@@ -232,10 +236,15 @@ impl View {
             upvoted: row.upvotes.iter().any(|voter| User::of(voter) == self.user),
             group: row.group,
             group_title: group.map(|group| group.title.clone()).unwrap_or_default(),
+            group_title_phrase: group.map(|group| group.title_phrase.clone()).unwrap_or_default(),
             group_title_kind: group
                 .map_or("", |it| kind_of_title(&self.state, &it.selection))
                 .into(),
             note: entry.and_then(|entry| self.room.note(entry.id)).unwrap_or_default().to_owned(),
+            note_phrase: entry
+                .and_then(|entry| rows::reason_of_pick(&self.state, &self.room, entry))
+                .unwrap_or_default()
+                .to_wire(),
             after_ms: None,
             round: None,
             sorted: can_move_back && section == "request" && row.placement == Placement::InTurn,
@@ -270,6 +279,7 @@ fn describe(state: &Shard, room: &RoomCode, list: &List) -> PlayingList {
     PlayingList {
         id: rows::shown_id(&list.plan.selection),
         title: rows::list_title(state, room, list),
+        title_phrase: list.plan.title_phrase.clone(),
         title_kind: kind_of_title(state, &list.plan.selection).to_owned(),
         by: list.by.to_string(),
         shuffle: list.seed != 0,

@@ -11,7 +11,7 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::SetListSong;
 use jam_proto::wire::v1::{Recap, RecapSong, Row, Wish};
 
-use crate::library::rows;
+use crate::library::{rows, titles};
 
 const MOST_UPVOTED: usize = 5;
 
@@ -43,6 +43,7 @@ pub(super) fn recap(
 
     Ok(Some(Recap {
         name: recap.name.clone(),
+        name_phrase: titles::of_room(state, code, &recap.name).unwrap_or_default().to_wire(),
         called_unix: recap.called_unix,
         songs: seen.iter().map(show).collect(),
         most_upvoted: upvoted.into_iter().take(MOST_UPVOTED).map(show).collect(),

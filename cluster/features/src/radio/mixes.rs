@@ -9,6 +9,8 @@ use jam_proto::author::Author;
 use jam_proto::ids::check_user_name;
 use jam_proto::library::radio::MIX_SONGS_MAX;
 use jam_proto::library::{GroupKind, ItemId, Selection, Viewer};
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::playlists::{Mark, User};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
@@ -138,24 +140,32 @@ impl MixSpec {
         let ids = |picks: &[Pick]| picks.iter().map(|pick| pick.song).collect::<Vec<u32>>();
 
         let mut mixes = Vec::new();
-        let mut add = |title: String, items: Vec<u32>| {
+        let mut add = |title: Phrased, items: Vec<u32>| {
             if !items.is_empty() {
                 let id = key(mixes.len() as i64);
-                mixes.push(StoredMix { id, title, items });
+                let title_phrase = title.phrase.to_stored(state.level());
+                mixes.push(StoredMix { id, title: title.english, title_phrase, items });
             }
         };
+
         match self.kind {
             "daily" => {
                 for (index, mix) in model.daily_mixes(&taste, random, &allowed).iter().enumerate() {
-                    let genre = genre_name(state, mix).map(|name| format!(": {name}"));
-                    let title = format!("Daily mix {}{}", index + 1, genre.unwrap_or_default());
+                    let count = index + 1;
+                    let title = match genre_name(state, mix) {
+                        Some(genre) => {
+                            phrase!(daily_mix_genre, "Daily mix {count}: {genre}", count, genre)
+                        }
+                        None => phrase!(daily_mix_number, "Daily mix {count}", count),
+                    };
                     add(title, ids(&mix.songs));
                 }
             }
-            "weekly" => {
-                add("Weekly mix".to_owned(), ids(&model.weekly_mix(&taste, random, &allowed)))
-            }
-            _ => add("New arrivals".to_owned(), self.arrivals(state, &user)),
+            "weekly" => add(
+                phrase!(weekly_mix, "Weekly mix"),
+                ids(&model.weekly_mix(&taste, random, &allowed)),
+            ),
+            _ => add(phrase!(new_arrivals, "New arrivals"), self.arrivals(state, &user)),
         }
 
         let until_unix = if mixes.is_empty() { 0 } else { self.until_unix };
@@ -197,6 +207,7 @@ fn list(state: &Shard, viewer: &Viewer, user: &User, kinds: &[&str], is_export: 
             id: Selection::Mix(mix.id).to_string(),
             kind: set.kind.clone(),
             title: mix.title.clone(),
+            title_phrase: mix.title_phrase.clone(),
             until_unix: set.until_unix,
             songs: mix.items.iter().filter_map(|id| row(ItemId(*id))).collect(),
         }));

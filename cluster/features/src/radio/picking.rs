@@ -6,6 +6,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::library::{ItemId, Viewer};
+use jam_proto::phrase;
 use jam_proto::room::Room;
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::time::SharedTime;
@@ -112,14 +113,15 @@ impl Criteria {
             }
             (pick.song, in_words(item(pick.song)?, pick.reason, self.basis))
         } else {
-            (openers[random as usize % openers.len()], "The radio starts here".to_owned())
+            (openers[random as usize % openers.len()], phrase!(pick_first, "The radio starts here"))
         };
 
         Some(PickSong {
             room: self.room.clone(),
             picks: self.picks,
             item,
-            reason,
+            reason_phrase: reason.phrase.to_stored(state.level()),
+            reason: reason.english,
             start: self.start.clone(),
         })
     }

@@ -20,14 +20,18 @@ pub(super) enum Basis {
     Room,
 }
 
-/// The reason for a pick, as the log stores it.
-pub(super) fn in_words(item: &Item, reason: Reason, basis: Basis) -> String {
-    let whom = match (reason, basis) {
-        (Reason::Popular | Reason::Variety, _) | (_, Basis::Seed) => "",
-        (_, Basis::People) => ", for the people here",
-        (_, Basis::Room) => ", after what this room played",
+/// The reason for a pick. A basis adds a suffix to the id of its phrase.
+pub(super) fn in_words(item: &Item, reason: Reason, basis: Basis) -> Phrased {
+    let (whom, suffix) = match (reason, basis) {
+        (Reason::Popular | Reason::Variety, _) | (_, Basis::Seed) => ("", ""),
+        (_, Basis::People) => (", for the people here", "_people"),
+        (_, Basis::Room) => (", after what this room played", "_room"),
     };
-    phrased(item, reason).english + whom
+
+    let mut words = phrased(item, reason);
+    words.english += whom;
+    words.phrase.id += suffix;
+    words
 }
 
 /// The reason without its basis.

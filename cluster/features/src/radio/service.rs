@@ -6,6 +6,7 @@ use jam_proto::author::Author;
 use jam_proto::command::Rejection;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::library::Selection;
+use jam_proto::phrase::Phrased;
 use jam_proto::playlists::{LIKES, User};
 use jam_proto::reject;
 use jam_proto::shard::Shard;
@@ -127,7 +128,8 @@ impl Recommender {
             can_undo,
             entry: entry.0,
             revision: answer.revision,
-            replaced: replaced.text,
+            replaced: replaced.text.english,
+            replaced_phrase: replaced.text.phrase.to_wire(),
             replaced_kind: replaced.kind.to_owned(),
             ..reply.unwrap_or_default()
         })
@@ -169,7 +171,7 @@ fn first_pick(
     let (seed, title) = match seed {
         // The copy of a song may be evicted while its radio runs.
         Selection::Song(_) | Selection::Track(_) => {
-            (Selection::Song(items[0].id), items[0].details().title)
+            (Selection::Song(items[0].id), Phrased::name(items[0].details().title))
         }
         _ => (seed, title(state, &viewer, seed, &items[0])),
     };
@@ -183,7 +185,12 @@ fn first_pick(
     let automatic = state.guest_access().automatic_viewer(state.view(), person.id(), &code);
     let mut criteria = Criteria::new(state, room, now, automatic, taste, basis);
     criteria.openers = items.iter().map(|item| item.id.0).collect();
-    criteria.start = Some(StartStation { seed: seed.to_string(), title, now: asked.now });
+    criteria.start = Some(StartStation {
+        seed: seed.to_string(),
+        title: title.english,
+        title_phrase: title.phrase.to_stored(state.level()),
+        now: asked.now,
+    });
     Ok(criteria)
 }
 

@@ -19,6 +19,7 @@ use tokio::time::timeout;
 
 use crate::fetching::{phrased, refusal};
 use crate::library::queueing::Queueing;
+use crate::library::titles;
 use crate::live::station_client::probe;
 use crate::live::unplayable;
 use crate::radio::Recommender;
@@ -60,7 +61,7 @@ impl ScheduledMusic {
             time.list_title.clone_from(&station.name);
             time.shuffle = false;
         } else if time.list == WeeklyTime::DAILY_MIX {
-            "Daily mix".clone_into(&mut time.list_title);
+            time.list_title = titles::daily_mix().english;
         } else {
             time.list_title = self.list_title(code, by, time).await?;
         }

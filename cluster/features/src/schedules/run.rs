@@ -11,6 +11,8 @@ use jam_engine::time::presence::Presence;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_schedule::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -223,7 +225,7 @@ impl Firing {
         }
 
         // While this is empty, the log gives "too late" as the reason of the miss.
-        let mut failure = String::new();
+        let mut failure = Phrased::default();
         while self.late_secs() <= FireTime::LATE_SECS_MAX {
             if !has_majority(&leader).await {
                 return;
@@ -236,15 +238,17 @@ impl Firing {
             // A music folder that is offline may come back, and so may a station.
             let may_return = matches!(error.code(), ErrorCode::NotCopied | ErrorCode::FetchFailed);
             if error.code() == ErrorCode::ItemUnknown && !self.time.has_station_or_mix() {
-                "its music was deleted, is empty, or is no longer shared".clone_into(&mut failure);
+                failure =
+                    phrase!(music_gone, "its music was deleted, is empty, or is no longer shared");
                 break;
             }
             if !is_temporary(&error) && !may_return {
-                failure = error.to_string();
+                failure = error.into();
                 break;
             }
             if error.kind() == ErrorKind::Refused || error.code() == ErrorCode::Unavailable {
-                failure = format!("it kept failing for ten minutes: {error}");
+                failure = phrase!(kept_failing, "it kept failing for ten minutes: {error}")
+                    .because(error.into());
             }
             sleep(BACKOFF).await;
         }
@@ -279,17 +283,17 @@ impl Firing {
             .group
             .read(|state| state.schedules().scheduler_of(state.core(), &self.room, &self.stored))?;
         if self.time.list.is_empty() {
-            return changes.commit(self.op(None, String::new())).await.map(drop);
+            return changes.commit(self.op(None, Phrased::default())).await.map(drop);
         }
 
         // Each attempt shuffles alike, and so finds the copy that an earlier one began.
         let seed = format!("{} {} {}", self.room, self.time.id, self.due.due_unix);
-        let op = |list| self.op(list, String::new());
+        let op = |list| self.op(list, Phrased::default());
         self.music.start(&self.room, &by, &self.time, seed, op).await
     }
 
     /// Commits that the time has failed and why, and logs a warning if that counts as a miss.
-    async fn give_up(&self, failure: String) {
+    async fn give_up(&self, failure: Phrased) {
         let outcome = self.queueing.changes.commit(self.op(None, failure)).await;
         let room = ShortHash::of_room(self.room.as_str());
 
@@ -307,7 +311,7 @@ impl Firing {
         }
     }
 
-    fn op(&self, list: Option<ChangeOrder>, failure: String) -> Op {
+    fn op(&self, list: Option<ChangeOrder>, failure: Phrased) -> Op {
         let changes = &self.queueing.changes;
         let fire = FireTime {
             id: self.time.id,
@@ -315,7 +319,8 @@ impl Firing {
             date: self.due.date,
             due_unix: self.due.due_unix,
             read_at: changes.clock.now().0,
-            failure,
+            failure_phrase: failure.phrase.to_stored(changes.group.read(Shard::level)),
+            failure: failure.english,
             list,
             is_deserted: self.follows_starts() && !self.presence.has_listeners(&self.room),
         };

@@ -12,6 +12,7 @@ use jam_proto::wire::v1 as wire;
 
 use super::{ScheduleService, calendar};
 use crate::library::queueing::is_temporary;
+use crate::library::titles;
 
 impl ScheduleService {
     /// Describes a room's schedule, with warnings about the times that would not fire. Fails unless
@@ -39,7 +40,7 @@ impl ScheduleService {
 
         let reader = User::of(reader).to_string();
         for stored in &schedule.times {
-            let mut time = shown_time(stored, &reader, now_unix);
+            let mut time = shown_time(state, stored, &reader, now_unix);
             if !time.off {
                 view.warnings.extend(state.schedules().time_warnings(
                     state.view(),
@@ -96,10 +97,11 @@ impl ScheduleService {
     }
 }
 
-fn shown_time(stored: &StoredTime, reader: &str, now_unix: i64) -> wire::WeeklyTime {
+fn shown_time(state: &Shard, stored: &StoredTime, reader: &str, now_unix: i64) -> wire::WeeklyTime {
     let mut time = stored.time.clone().unwrap_or_default();
     let next = calendar::pending(stored, now_unix).into_iter().find(|due| due.due_unix > now_unix);
     time.next_unix = next.map_or(0, |due| due.due_unix);
+    time.list_title_phrase = titles::fixed(state, &time.list).unwrap_or_default().phrase.to_wire();
     // The id of a playlist is also its link, which does not pass to the room's next owner.
     if stored.by != reader {
         time.list.clear();

@@ -49,7 +49,8 @@ impl Failure {
             Self::Internal => Phrase::new("service_down"),
             Self::Refused(_) => Phrase::new("token_refused"),
             Self::TokenLost => Phrase::new("token_lost"),
-            Self::Fetch(_) | Self::Rejected(_) => return Phrased::other(self),
+            Self::Fetch(error) => return crate::fetching::phrased(error),
+            Self::Rejected(_) => return Phrased::other(self),
         };
         Phrased::new(self, phrase)
     }

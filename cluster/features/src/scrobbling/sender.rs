@@ -11,6 +11,7 @@ use std::time::Duration;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::phrase::Phrased;
 use jam_proto::plays::scrobbling::Scrobbler;
+use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::scrobble_outcome::Kind as Outcome;
 use jam_proto::wire::log::v1::scrobbling_change::Kind;
 use jam_proto::wire::log::v1::{Listen, ScrobbleOutcome, StoredScrobbler};
@@ -132,11 +133,16 @@ impl Attempt {
             Err(failure) => Outcome::Delayed(failure.to_string()),
         };
 
+        let why = match &result {
+            Ok(()) | Err(Failure::Rejected(_)) => Phrased::default(),
+            Err(failure) => failure.phrased(),
+        };
         let settle = Kind::Settle(ScrobbleOutcome {
             person: self.scrobbler.person.clone(),
             scrobbler: self.scrobbler.id,
             listen: self.listen.id,
             kind: Some(outcome),
+            why_phrase: why.phrase.to_stored(client.changes.group.read(Shard::level)),
         });
         if let Err(error) = client.changes.propose(operation(NO_CALLER, change(settle))).await {
             tracing::debug!(%error, "could not store the answer to a listen; it will be sent again");

@@ -12,6 +12,7 @@ use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_fetch::Fetcher;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::live::{Kind, Station};
+use jam_proto::phrase::Phrased;
 use jam_sender::{Encoder, POLL_INTERVAL, Sender};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -22,7 +23,7 @@ use crate::live::station_client::connect::connect;
 use crate::live::station_client::history::History;
 use crate::live::station_client::problem::Problem;
 use crate::live::station_client::receive::receive;
-use crate::live::watchdog::RECONNECTING;
+use crate::live::watchdog::reconnecting;
 
 const INTERVAL: Duration = Duration::from_millis(500);
 /// This leaves time for all addresses of a list.
@@ -87,17 +88,21 @@ impl Fetching {
     async fn play(self, station: Station) {
         let sender = Sender::new(Kind::Station, station.delay_ms);
         let problem = tokio::select! {
-            problem = self.stay_connected(&station, &sender) => problem,
-            Err(error) = self.publish(&station, &sender) => error.to_string(),
+                    problem = self.stay_connected(&station, &sender) => problem,
+                    Err(error) = self.publish(&station, &sender) => Phrased::other(error),
         };
-        tracing::info!(stream = station.stream.0, problem, "a station can't be played");
+        tracing::info!(
+            stream = station.stream.0,
+            problem = problem.english,
+            "a station can't be played"
+        );
         self.relay.fail(&station.room, station.stream, &problem).await;
     }
 
     /// Reconnects until there is a problem that a new connection would not solve, and returns it.
     /// Once a station has played, any failure may be temporary: servers answer with 404 while their
     /// source reconnects. The watchdog ends a station that stays silent.
-    async fn stay_connected(&self, station: &Station, sender: &Sender) -> String {
+    async fn stay_connected(&self, station: &Station, sender: &Sender) -> Phrased {
         let started = Instant::now();
         let mut history = History::default();
         let mut pause = RETRY_PAUSE_MIN;
@@ -112,14 +117,14 @@ impl Fetching {
 
             let may_give_up = sender.written_frames() == 0 && started.elapsed() >= GRACE;
             match problem {
-                Problem::Permanent(why) if may_give_up => return why.english,
+                Problem::Permanent(why) if may_give_up => return why,
                 Problem::Permanent(why) | Problem::Temporary(why) => {
-                    let why = why.english;
-                    tracing::debug!(stream = station.stream.0, why, "reconnecting to a station");
-                    // The advice after the cause is for somebody who has just typed the address.
-                    let cause = why.split(';').next().unwrap_or_default();
-                    let problem = format!("{cause}{RECONNECTING}");
-                    self.relay.report(&station.room, station.stream, &problem);
+                    tracing::debug!(
+                        stream = station.stream.0,
+                        why = why.english,
+                        "reconnecting to a station"
+                    );
+                    self.relay.report(&station.room, station.stream, &reconnecting(why));
                 }
             }
 

@@ -22,6 +22,7 @@ impl Radio {
             station: room.station.as_ref().map(Station::to_wire),
             picks: room.picks,
             entries: room.entries.iter().map(|entry| entry.0).collect(),
+            reasons: room.reasons.clone(),
             skipped: room.skipped.iter().map(|item| item.0).collect(),
         });
         let profiles = self.profiles.iter().map(|(user, profile)| log::StoredProfile {
@@ -52,6 +53,7 @@ impl Radio {
                 picks: room.picks,
                 skipped: room.skipped.iter().copied().map(ItemId).collect(),
                 entries: room.entries.iter().copied().map(EntryId).collect(),
+                reasons: room.reasons.clone(),
             };
             radio.rooms.insert(RoomCode::parse(&room.room)?, room_radio);
         }
@@ -76,6 +78,7 @@ impl Station {
             id: self.id.0,
             seed: self.seed.clone(),
             title: self.title.clone(),
+            title_phrase: self.title_phrase.clone(),
             by_id: self.by.id_to_wire(),
             by: self.by.to_string(),
         }
@@ -86,6 +89,7 @@ impl Station {
             id: EntryId(wire.id),
             seed: wire.seed.clone(),
             title: wire.title.clone(),
+            title_phrase: wire.title_phrase.clone(),
             by: Author::from_wire(&wire.by_id, &wire.by)?,
         })
     }

@@ -13,7 +13,13 @@ fn song(title: &str, artist: &str) -> ItemDetails {
 }
 
 fn settle(all: &mut Scrobbling, scrobbler: u64, listen: u64, kind: Outcome) {
-    let outcome = ScrobbleOutcome { person: ANN.to_wire(), scrobbler, listen, kind: Some(kind) };
+    let outcome = ScrobbleOutcome {
+        person: ANN.to_wire(),
+        scrobbler,
+        listen,
+        kind: Some(kind),
+        ..Default::default()
+    };
     all.settle(&outcome).expect("an outcome");
 }
 

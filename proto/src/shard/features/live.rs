@@ -26,6 +26,8 @@ use crate::ids::{DeviceId, EntryId, RoomCode, check_text, check_user_name};
 use crate::level::FeatureLevel;
 use crate::live::{self, Change, Kind, Live, Station, chunk};
 use crate::people;
+use crate::phrase;
+use crate::phrase::Phrased;
 use crate::reject;
 use crate::room::Room;
 use crate::rules::Role;
@@ -172,12 +174,13 @@ impl LiveRooms {
             (_, None) => return Ok(Vec::new()),
             (Asked::End(_), Some(live)) => append_live(cx, Change::Ended, live, act),
             (Asked::SenderGone(_), Some(live)) => {
-                self.note_failure(cx, &live, "its sender is gone", act);
+                self.note_failure(cx, &live, phrase!(sender_gone, "its sender is gone"), act);
                 append_live(cx, Change::SenderGone, live, act)
             }
             (Asked::Failed(problem), Some(live)) => {
                 let problem = chunk::clean_text(problem);
-                self.note_failure(cx, &live, &problem, act);
+                let why = Phrased::from_wire(&problem, &change.failed_phrase);
+                self.note_failure(cx, &live, why, act);
                 let live = Arc::new(live);
                 let kind = EventKind::LiveChanged { change: Change::Failed, live, problem };
                 cx.append(act.code, kind, act.by, act.times)
@@ -278,9 +281,13 @@ impl LiveRooms {
         events
     }
 
-    fn note_failure(&mut self, core: &Core, live: &Live, problem: &str, act: Act<'_>) {
-        let name = live.name.clone();
-        let failed = log::FailedLive { name, problem: problem.to_owned(), at: act.times.stamp.0 };
+    fn note_failure(&mut self, core: &Core, live: &Live, problem: Phrased, act: Act<'_>) {
+        let failed = log::FailedLive {
+            name: live.name.clone(),
+            problem: problem.english,
+            problem_phrase: problem.phrase.to_stored(core.level),
+            at: act.times.stamp.0,
+        };
         self.edit_live(core, act.code, |stored| stored.failed = Some(failed));
     }
 

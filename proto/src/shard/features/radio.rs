@@ -20,6 +20,7 @@ use crate::ids::{EntryId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::library::Selection;
 use crate::library::radio::{Radio, Station};
+use crate::phrase::titles;
 use crate::room::Room;
 use crate::shard::Core;
 use crate::time::SharedTime;
@@ -91,6 +92,13 @@ impl Radio {
         radio.picks += 1;
     }
 
+    /// Keeps the phrase of a new note, and forgets those of the notes that are gone.
+    fn add_reason(&mut self, room: &Room, reason: log::StoredReason) {
+        let reasons = &mut self.room_mut(room.code()).reasons;
+        reasons.retain(|old| old.note != reason.note && room.has_note(&old.note));
+        reasons.push(reason);
+    }
+
     /// Stops treating an entry as a pick.
     fn release_pick(&mut self, code: &RoomCode, entry: EntryId) {
         self.room_mut(code).entries.retain(|id| *id != entry);
@@ -100,7 +108,8 @@ impl Radio {
     pub(in crate::shard) fn widen_station(&mut self, code: &RoomCode) {
         if let Some(station) = &mut self.room_mut(code).station {
             station.seed = Selection::Library.to_string();
-            station.title = "All songs".to_owned();
+            station.title = titles::all_songs().english;
+            station.title_phrase.clear();
         }
     }
 

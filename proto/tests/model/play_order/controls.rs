@@ -139,7 +139,12 @@ impl Jam {
             }
             Control::Radio(item, now) => {
                 self.copy(item);
-                let start = Some(log::StartStation { seed: album(1), title: "Radio".into(), now });
+                let start = Some(log::StartStation {
+                    seed: album(1),
+                    title: "Radio".into(),
+                    now,
+                    ..Default::default()
+                });
                 self.ask(
                     by,
                     Kind::PickSong(log::PickSong {
@@ -148,6 +153,7 @@ impl Jam {
                         item,
                         reason: "Similar".into(),
                         start,
+                        ..Default::default()
                     }),
                 )
             }

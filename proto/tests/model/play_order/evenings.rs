@@ -124,7 +124,14 @@ fn nothing_is_queued_after_the_last_song() {
     let upload = Command::Enqueue { track: track(1), next: false, title: String::new() };
     assert_eq!(jam.send(CAT, upload), closed);
     assert_eq!(jam.send(ANN, Command::Repeat { repeat: Repeat::One }), closed);
-    let pick = log::PickSong { room, picks: 1, item: 2, reason: "Similar".into(), start: None };
+    let pick = log::PickSong {
+        room,
+        picks: 1,
+        item: 2,
+        reason: "Similar".into(),
+        start: None,
+        ..Default::default()
+    };
     assert_eq!(jam.ask(NODE, Kind::PickSong(pick)), closed);
     assert_eq!(jam.listen(9), [153]);
 }

@@ -38,7 +38,12 @@ fn start(kind: &str) -> log::StartLive {
 }
 
 fn change(kind: Change) -> Kind {
-    Kind::ChangeLive(log::ChangeLive { room: code().to_string(), stream: 0, kind: Some(kind) })
+    Kind::ChangeLive(log::ChangeLive {
+        room: code().to_string(),
+        stream: 0,
+        kind: Some(kind),
+        ..Default::default()
+    })
 }
 
 impl Jam {

@@ -1,13 +1,12 @@
-//! Finds the phrases of texts that exist only in English: those in the replicated state, and those
-//! from nodes of earlier releases. Any other message gets its phrase where it is made.
+//! Finds the phrases of texts that exist only in English: those that earlier releases send, and
+//! those that were stored below feature level 24. Any other message gets its phrase where it is
+//! made.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use jam_proto::author::{AUTOPLAY, RADIO};
 use jam_proto::phrase::Phrase;
-use jam_proto::room::Room;
-use jam_proto::rules::Switch;
 
 /// This also bounds how deep phrases nest.
 const TEXT_BYTES_MAX: usize = 2000;
@@ -23,10 +22,6 @@ pub enum Kind {
     Pick,
     /// The title of a mix, of the liked songs or of the whole library.
     Title,
-    /// The title of a radio.
-    Radio,
-    /// The name of a room or a device.
-    Name,
 }
 
 /// Returns `None` if no pattern matches.
@@ -47,12 +42,6 @@ pub fn phrase_of(kind: Kind, text: &str) -> Option<Phrase> {
 /// The phrase of a queue entry's note, which has one only if the node has picked the song.
 pub fn of_note(note: &str, added_by: &str) -> Option<Phrase> {
     if [RADIO, AUTOPLAY].contains(&added_by) { find(Kind::Pick, note) } else { None }
-}
-
-/// The phrase of a room's name, which has one only if a personal room has kept its first name.
-pub fn of_room(room: &Room) -> Option<Phrase> {
-    let is_personal = room.settings().is_on(Switch::Personal);
-    find(Kind::Name, room.name()).filter(|phrase| is_personal && phrase.id == "my_music")
 }
 
 struct Pattern {
@@ -118,8 +107,6 @@ fn is_valid(name: &str, value: &str) -> bool {
     match name {
         "count" | "limit" => value.parse::<u64>().is_ok(),
         "host" => !value.contains(' '),
-        "browser" => ["Edge", "Firefox", "Chrome", "Safari"].contains(&value),
-        "system" => ["iPhone", "iPad", "Android", "Windows", "Mac", "Linux"].contains(&value),
         _ => true,
     }
 }
@@ -132,8 +119,6 @@ fn parse(table: &'static str) -> Vec<Pattern> {
             "[message]" => kind = Kind::Message,
             "[pick]" => kind = Kind::Pick,
             "[title]" => kind = Kind::Title,
-            "[radio]" => kind = Kind::Radio,
-            "[name]" => kind = Kind::Name,
             _ => {
                 let (id, pattern) = line.split_once(" = ").expect("a line is `ID = PATTERN`");
                 patterns.push(Pattern::new(kind, id, pattern));
@@ -182,11 +167,7 @@ mod tests {
         for pattern in PATTERNS.iter() {
             let mut text = pattern.start.clone();
             for slot in &pattern.slots {
-                text += match slot.name.as_str() {
-                    "browser" => "Edge",
-                    "system" => "Mac",
-                    _ => "7",
-                };
+                text += "7";
                 text += &slot.followed_by;
             }
 

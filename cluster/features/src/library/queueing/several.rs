@@ -10,6 +10,8 @@ use jam_proto::ids::{RoomCode, check_text};
 use jam_proto::library::{Item, ItemId, Selection, Viewer};
 use jam_proto::limits::{QUEUE_ENTRIES_MAX, TAG_BYTES_MAX};
 use jam_proto::order::{List, Order, RowId, Slot};
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{
@@ -23,6 +25,7 @@ use super::{
 use crate::library::catalog::Query;
 use crate::library::members::Members;
 use crate::library::rows::kind_of_title;
+use crate::library::titles;
 
 /// Plans a request for several songs. `queue` names the room, and says when the songs are to play.
 pub(super) fn start(
@@ -58,7 +61,9 @@ pub(super) fn start(
     let any_song = any_song.ok_or_else(|| no_songs(state, viewer, selection))?;
 
     if let Some(selection) = selection {
-        list.plan.title = list_title(state, viewer, request, selection, any_song);
+        let title = list_title(state, viewer, request, selection, any_song);
+        list.plan.title = title.english;
+        list.plan.title_phrase = title.phrase.to_stored(state.level());
     }
     let list = List::new(list.plan, list.by, seed, first);
     start_of_list(state, request, queue, &list, &all, first, any_song)
@@ -71,14 +76,24 @@ fn list_title(
     request: &QueueRequest,
     selection: Selection,
     any_song: &Item,
-) -> String {
+) -> Phrased {
     let unfiltered = title(state, viewer, selection, any_song);
     let Some(arrangement) = request.arrangement.as_deref() else { return unfiltered };
 
-    let genre =
-        Selection::parse(&arrangement.genre).map(|genre| title(state, viewer, genre, any_song));
+    let genre = Selection::parse(&arrangement.genre)
+        .map(|genre| title(state, viewer, genre, any_song).english);
     let is_library = selection == Selection::Library;
-    filtered::title(&unfiltered, is_library, genre.as_deref(), arrangement)
+    let english = filtered::title(&unfiltered.english, is_library, genre.as_deref(), arrangement);
+    if !unfiltered.has_phrase() {
+        return Phrased::name(english);
+    }
+
+    // A genre replaces the title of the whole library.
+    let (title, filters) = match english.strip_prefix(&unfiltered.english) {
+        Some(filters) => (unfiltered, filters),
+        None => (Phrased::name(&english), ""),
+    };
+    titles::around(phrase!(filtered, "{title}{filters}", title, filters), title)
 }
 
 /// Makes an attempt for each of the first playable songs of a list. `all` has the list's songs, and
@@ -133,6 +148,7 @@ fn start_of_list(
             following: songs.len().saturating_sub(1) as u32,
             unavailable: (songs.len() - playable.len()) as u32,
             title: list.plan.title.clone(),
+            title_phrase: list.plan.title_phrase.clone(),
             title_kind: kind_of_title(state, &list.plan.selection).to_owned(),
             ..QueueReply::default()
         },
@@ -247,8 +263,9 @@ fn as_requests(list: &List, songs: &[Slot], first: Slot, queue: &QueueItem) -> C
     let songs = [first].into_iter().chain(songs.iter().copied().filter(|slot| *slot != first));
     let items = songs.take(QUEUE_ENTRIES_MAX).map(|slot| slot.item.0).collect();
 
-    let ListPlan { selection, title, .. } = list.plan.clone();
-    let group = Some(RequestGroup { id: 0, selection, title, shuffle: list.seed != 0 });
+    let ListPlan { selection, title, title_phrase, .. } = list.plan.clone();
+    let group =
+        Some(RequestGroup { id: 0, selection, title, title_phrase, shuffle: list.seed != 0 });
     let kind = change_order::Kind::RequestSongs(RequestSongs { group, items, next: queue.next });
     ChangeOrder { room: queue.room.clone(), excerpt: None, undoes: 0, kind: Some(kind) }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::task::bucket::Bucket;
 use jam_proto::live::chunk::FETCHED_MAX;
+use jam_proto::phrase::Phrased;
 use jam_proto::wire::v1::LiveChunk;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
@@ -55,7 +56,7 @@ pub struct Fetched {
     pub chunks: Vec<Arc<BufferedChunk>>,
     /// The chunk before the first, as preroll.
     pub(super) previous: Option<Arc<BufferedChunk>>,
-    pub problem: String,
+    pub problem: Phrased,
 }
 
 /// When a stream's sender was last heard from, and what it reported.
@@ -64,7 +65,7 @@ pub struct SenderActivity {
     pub pushed_at: Option<Instant>,
     /// When the last new chunk arrived.
     pub new_chunk_at: Option<Instant>,
-    pub problem: String,
+    pub problem: Phrased,
 }
 
 impl Default for Buffer {
@@ -97,7 +98,7 @@ impl Buffer {
 
     /// Keeps the chunks that are new. The first version of a chunk stays, because listeners may
     /// have it.
-    pub fn insert(&self, chunks: Vec<LiveChunk>, problem: String) {
+    pub fn insert(&self, chunks: Vec<LiveChunk>, problem: Phrased) {
         let now = Instant::now();
         let mut inner = self.lock();
         inner.activity.pushed_at = Some(now);
@@ -223,7 +224,7 @@ mod tests {
 
     fn insert(buffer: &Buffer, epoch: u64, numbers: impl IntoIterator<Item = i64>) {
         let chunk = |number| LiveChunk { epoch, number, ..LiveChunk::default() };
-        buffer.insert(numbers.into_iter().map(chunk).collect(), String::new());
+        buffer.insert(numbers.into_iter().map(chunk).collect(), Phrased::default());
     }
 
     async fn numbers(buffer: &Buffer, epoch: u64, from: i64) -> Vec<i64> {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::net::peers::classify;
 use jam_proto::live::chunk;
+use jam_proto::phrase::Phrased;
 use jam_proto::wire::peer::v1::live_relay_client::LiveRelayClient;
 use jam_proto::wire::v1::{ChunkList, FetchChunksRequest, PushChunksRequest};
 use tokio::time::{sleep, timeout};
@@ -104,7 +105,7 @@ async fn pull_from_half(changes: &Changes, key: &Key, buffer: &Buffer, half: usi
         match fetch(changes, address, asked.clone()).await {
             Ok(list) => {
                 last = list.chunks.last().map(|chunk| chunk.number);
-                buffer.insert(list.chunks, list.problem);
+                buffer.insert(list.chunks, Phrased::from_wire(list.problem, &list.problem_phrase));
             }
             Err(error) => {
                 tracing::debug!(address, %error, "could not fetch live sound from a voter");

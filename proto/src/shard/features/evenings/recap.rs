@@ -178,6 +178,7 @@ pub(super) fn next_song(
 fn recap_of(name: &str, called_unix: i64, mut songs: Vec<SetListSong>) -> StoredRecap {
     for song in &mut songs {
         song.list.clear();
+        song.list_phrase.clear();
     }
     StoredRecap { name: name.to_owned(), called_unix, songs, readers: Vec::new() }
 }

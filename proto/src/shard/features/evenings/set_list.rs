@@ -224,6 +224,9 @@ pub(super) fn set_list_song(
         by: by.map(|by| User::of(by).to_string()).unwrap_or_default(),
         upvotes: row.map_or(0, |row| row.upvotes.len() as u32),
         list: list.map(|list| shortened(&list.plan.title)).unwrap_or_default(),
+        list_phrase: list.map(|list| list.plan.title_phrase.clone()).unwrap_or_default(),
+        is_client_list: core.level >= FeatureLevel::PHRASES
+            && list.is_some_and(|list| list.plan.selection.is_empty()),
     }
 }
 

@@ -146,7 +146,13 @@ fn adopt_album(view: View<'_>, order: &mut Order, cursor: &Cursor, room: &Room) 
 
     let selection = plan.selection.clone();
     let title = plan.title.clone();
-    order.groups.push(RequestGroup { id: group, selection, title, shuffle: plan.seed != 0 });
+    order.groups.push(RequestGroup {
+        id: group,
+        selection,
+        title,
+        shuffle: plan.seed != 0,
+        ..RequestGroup::default()
+    });
 }
 
 /// Takes a cursor's entries out of the requests. Returns the cursor's current song, and the keys of

@@ -10,6 +10,7 @@ use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind, Repeat};
 use crate::ids::{EntryId, RoomCode, check_text, check_user_name};
+use crate::level::FeatureLevel;
 use crate::library::radio::{Radio, Station};
 use crate::library::{ItemId, Viewer};
 use crate::limits::NOTE_CHARS_MAX;
@@ -58,10 +59,10 @@ pub(in crate::shard) fn pick_song(
     let (entry, event) = cx.enqueue(code, song, Position::Before(None), &author, times)?;
     let mut events = vec![event];
     // A room at its limit of notes still gets the song.
-    let note = Command::Note { entry, text };
+    let note = Command::Note { entry, text: text.clone() };
     events.extend(cx.edit(code, &note, &author, times).unwrap_or_default());
 
-    if let Some(log::StartStation { seed, title, now }) = pick.start.clone() {
+    if let Some(log::StartStation { seed, title, title_phrase, now }) = pick.start.clone() {
         // The radio replaces whatever else has filled the queue.
         events.extend(cx.end_background(code, by, times));
         let start = RadioStart { entry, interrupts: now, revision };
@@ -74,12 +75,17 @@ pub(in crate::shard) fn pick_song(
         // The radio starts even if the room refuses the command.
         events.extend(cx.edit(code, &play, by, times).unwrap_or_default());
 
-        cx.radio_mut().set_station(code, Station { id: entry, seed, title, by: by.clone() });
+        let station = Station { id: entry, seed, title, title_phrase, by: by.clone() };
+        cx.radio_mut().set_station(code, station);
         cx.mark_used(code, times);
     }
 
     let room = Arc::clone(&cx.rooms[code]);
     cx.radio_mut().add_pick(&room, entry, times.effective_in(&room));
+    if cx.level >= FeatureLevel::PHRASES {
+        let reason = log::StoredReason { note: text, phrase: pick.reason_phrase.clone() };
+        cx.radio_mut().add_reason(&room, reason);
+    }
     cx.mark_item_used(ItemId(pick.item), times.aged);
 
     let revision = events.last().map_or(0, |event| event.revision.0);

@@ -4,6 +4,7 @@
 //! has saved it.
 
 use super::context::atomically;
+use super::misses::reason_of;
 use super::open_start::Begun;
 use super::times::Action;
 use super::{Context, Schedules, speakers};
@@ -15,6 +16,8 @@ use crate::event::EventKind;
 use crate::ids::RoomCode;
 use crate::level::FeatureLevel;
 use crate::live::{Hold, Kind};
+use crate::phrase;
+use crate::phrase::Phrased;
 use crate::reject;
 use crate::shard::answers::{Proposal, Sender};
 use crate::shard::features::evenings::Requests;
@@ -80,11 +83,11 @@ impl Schedules {
         let times = Times { is_scheduled: cx.level >= FeatureLevel::SCHEDULED, ..times };
 
         let (has_fired, problems) = if !fire.failure.is_empty() {
-            (false, vec![fire.failure.clone()])
+            (false, vec![Phrased::from_wire(&fire.failure, &fire.failure_phrase)])
         } else if is_late {
             match self.close_late(cx, &stored, fire, Act { times, ..act }, applied) {
                 Some(left_out) => (true, left_out),
-                None => (false, vec![TOO_LATE.to_owned()]),
+                None => (false, vec![phrase!(too_late, "{TOO_LATE}")]),
             }
         } else {
             let by = &self.scheduler_of(cx, code, &stored)?;
@@ -108,15 +111,15 @@ impl Schedules {
         if has_fired && let Some(time) = &mut schedule.times[at].time {
             time.fired_unix = now_unix;
         }
-        if !problems.is_empty() {
-            schedule.add_miss(MissedTime {
+        if let Some(reason) = reason_of(problems) {
+            let miss = MissedTime {
                 time: time.id,
                 due_unix: fire.due_unix,
                 action: time.action,
                 partly: has_fired,
-                reason: problems.join("; "),
                 ..MissedTime::default()
-            });
+            };
+            schedule.add_miss(miss, reason, cx.level);
         }
         Ok(())
     }
@@ -153,7 +156,7 @@ impl Schedules {
         fire: &FireTime,
         act: Act<'_>,
         applied: &mut Applied,
-    ) -> Option<Vec<String>> {
+    ) -> Option<Vec<Phrased>> {
         let time = stored.time.as_ref()?;
         let action = Action::of(time).ok()?;
         if cx.level < FeatureLevel::SCHEDULED || action == Action::Start {
@@ -178,7 +181,7 @@ impl Schedules {
         fire: &FireTime,
         act: Act<'_>,
         applied: &mut Applied,
-    ) -> Result<Vec<String>, Rejection> {
+    ) -> Result<Vec<Phrased>, Rejection> {
         let mut problems = self.perform(cx, time, fire, fire.due_unix, act, applied)?;
         if Action::of(time)? != Action::LastSong {
             return Ok(problems);
@@ -208,7 +211,7 @@ impl Schedules {
         now_unix: i64,
         act: Act<'_>,
         applied: &mut Applied,
-    ) -> Result<Vec<String>, Rejection> {
+    ) -> Result<Vec<Phrased>, Rejection> {
         let Act { code, by, times } = act;
         let party = ChangeParty { room: code.to_string(), now_unix, kind: None };
 
@@ -248,7 +251,7 @@ impl Schedules {
         fire: &FireTime,
         act: Act<'_>,
         applied: &mut Applied,
-    ) -> Result<Option<String>, Rejection> {
+    ) -> Result<Option<Phrased>, Rejection> {
         let Act { code, by, times } = act;
         if time.list.is_empty() {
             let room = &cx.rooms[code];
@@ -257,8 +260,11 @@ impl Schedules {
 
             let is_silent =
                 entry.is_none() && !has_more_to_play(cx.view(), cx.orders(), code, times.audible);
-            let problem = "the room had nothing to play; choose music for this time";
-            return Ok(is_silent.then(|| problem.to_owned()));
+            let problem = phrase!(
+                nothing_to_play,
+                "the room had nothing to play; choose music for this time"
+            );
+            return Ok(is_silent.then_some(problem));
         }
 
         let kind = by.id().and_then(|id| cx.people.get(id)).map(|person| person.kind);
@@ -284,12 +290,18 @@ fn secs_waited(fire: &FireTime, times: Times) -> i64 {
 }
 
 /// Describes the announcements that are dropped unplayed when an evening ends.
-fn dropped_announcements(core: &Core, act: Act<'_>) -> Vec<String> {
+fn dropped_announcements(core: &Core, act: Act<'_>) -> Vec<Phrased> {
     let room = &core.rooms[act.code];
     let queue = room.queue_at(act.times.effective_in(room));
     let announcements = queue.iter().filter(|entry| entry.added_by.is_announcement());
     announcements
-        .map(|entry| format!("the evening was over before the announcement '{}'", entry.title))
+        .map(|entry| {
+            phrase!(
+                evening_over,
+                "the evening was over before the announcement '{title}'",
+                title = entry.title
+            )
+        })
         .collect()
 }
 
@@ -322,7 +334,8 @@ fn start_station(
         delay_ms: Kind::Station.default_delay_ms(&[]),
     };
     let kind = Some(change_live::Kind::Start(start));
-    let change = ChangeLive { room: act.code.to_string(), stream: 0, kind };
+    let change =
+        ChangeLive { room: act.code.to_string(), stream: 0, kind, ..ChangeLive::default() };
 
     let events = cx.change_live(&change, sender, act)?;
     applied.events.push((act.code.clone(), events));
@@ -335,11 +348,15 @@ fn end_paused_pipe(
     cx: &mut dyn Context,
     act: Act<'_>,
     applied: &mut Applied,
-) -> Result<Option<String>, Rejection> {
+) -> Result<Option<Phrased>, Rejection> {
     let live = cx.rooms[act.code].live().filter(|live| live.kind != Kind::Station);
     let Some(live) = live else { return Ok(None) };
     if live.hold.is_none() {
-        return Ok(Some(format!("its music had to wait for the live sound '{}'", live.name)));
+        return Ok(Some(phrase!(
+            waited_for_live,
+            "its music had to wait for the live sound '{name}'",
+            name = live.name
+        )));
     }
 
     let skip = Command::Skip { entry: live.stream };

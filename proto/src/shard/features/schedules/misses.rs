@@ -1,5 +1,8 @@
 //! *Misses*: the occurrences of times that did not fire, or fired only in part.
 
+use crate::level::FeatureLevel;
+use crate::phrase;
+use crate::phrase::Phrased;
 use crate::wire::log::v1::StoredSchedule;
 use crate::wire::v1::MissedTime;
 
@@ -8,13 +11,29 @@ const REASON_CHARS_MAX: usize = 400;
 
 impl StoredSchedule {
     /// Adds a miss, and returns the number that it got.
-    pub(super) fn add_miss(&mut self, miss: MissedTime) -> u64 {
+    pub(super) fn add_miss(
+        &mut self,
+        miss: MissedTime,
+        reason: Phrased,
+        level: FeatureLevel,
+    ) -> u64 {
         self.last_miss += 1;
-        let reason = miss.reason.chars().take(REASON_CHARS_MAX).collect();
-        let miss = MissedTime { number: self.last_miss, reason, ..miss };
+        let miss = MissedTime {
+            number: self.last_miss,
+            reason: reason.english.chars().take(REASON_CHARS_MAX).collect(),
+            reason_phrase: reason.phrase.to_stored(level),
+            ..miss
+        };
         push_bounded(&mut self.misses, miss, MISSES_MAX);
         self.last_miss
     }
+}
+
+/// Joins the problems of one occurrence to the reason of its miss.
+pub(super) fn reason_of(problems: Vec<Phrased>) -> Option<Phrased> {
+    problems
+        .into_iter()
+        .reduce(|first, next| phrase!(both, "{first}; {next}").after(first).because(next))
 }
 
 /// Appends an item, and drops the oldest one if the list then has more than `max`.

@@ -5,12 +5,15 @@
 //! anything here. The owner gets a report as soon as something is wrong, and that report is
 //! replaced or withdrawn if a speaker joins later.
 
+use super::misses::reason_of;
 use super::speakers::{self, Call};
 use super::{Context, Schedules};
 use crate::author::Author;
 use crate::command::Command;
 use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
+use crate::phrase;
+use crate::phrase::{Phrase, Phrased};
 use crate::room::Action;
 use crate::shard::features::Act;
 use crate::shard::{Applied, Outcome, Times};
@@ -57,7 +60,7 @@ impl Schedules {
             name: speaker.name.clone(),
             run: String::new(),
         });
-        let start = OpenStart {
+        let mut start = OpenStart {
             time: time.id,
             version: stored.version,
             due_unix: fire.due_unix,
@@ -65,9 +68,11 @@ impl Schedules {
             fired_before_unix: time.fired_unix,
             called_unix: now_unix,
             speakers: awaited.collect(),
-            problems,
             ..OpenStart::default()
         };
+        for problem in problems {
+            start.add_problem(problem, cx.level);
+        }
 
         let mut monitor = Monitor { schedules: self, cx, applied, act, time, start, now_unix };
         let has_called = monitor.call_speakers();
@@ -100,6 +105,24 @@ impl Schedules {
     }
 }
 
+impl OpenStart {
+    fn add_problem(&mut self, problem: Phrased, level: FeatureLevel) {
+        if level >= FeatureLevel::PHRASES {
+            // The start may have begun at a lower level.
+            self.problem_phrases.resize(self.problems.len(), Vec::new());
+            self.problem_phrases.push(problem.phrase.to_stored(level));
+        }
+        self.problems.push(problem.english);
+    }
+
+    fn final_problems(&self) -> impl Iterator<Item = Phrased> {
+        self.problems.iter().enumerate().map(|(at, english)| {
+            let phrase = self.problem_phrases.get(at).and_then(|wire| Phrase::from_wire(wire));
+            Phrased::or_other(english, phrase)
+        })
+    }
+}
+
 /// Works on an open start, which is taken out of its schedule meanwhile. The start ends unless
 /// [`Self::keep_open`] puts it back.
 struct Monitor<'a> {
@@ -119,7 +142,7 @@ pub(super) struct Begun<'a> {
     pub fire: &'a FireTime,
     pub now_unix: i64,
     /// What had to be left out of the music.
-    pub problems: Vec<String>,
+    pub problems: Vec<Phrased>,
 }
 
 /// What is known of a start when it is reported.
@@ -210,7 +233,8 @@ impl Monitor<'_> {
                 Call::Answered if self.start.is_heard => continue,
                 Call::Answered | Call::Preparing => {}
                 Call::Refused(refusal) => {
-                    self.start.problems.push(speakers::problem(&speaker.name, &refusal));
+                    let problem = speakers::problem(&speaker.name, refusal.into());
+                    self.start.add_problem(problem, self.cx.level);
                     continue;
                 }
             }
@@ -245,7 +269,7 @@ impl Monitor<'_> {
     /// Records whether the time counts as fired, and replaces the start's miss if its reason has
     /// changed.
     fn report(&mut self, status: Status) {
-        let reason = self.problems(status).join("; ");
+        let reason = reason_of(self.problems(status)).unwrap_or_default();
         let start = &mut self.start;
         let schedule = self.schedules.schedule_mut(self.act.code);
 
@@ -255,25 +279,25 @@ impl Monitor<'_> {
                 if status.is_unheard { start.fired_before_unix } else { start.began_unix };
         }
 
-        if reason == start.reported {
+        if reason.english == start.reported {
             return;
         }
         schedule.misses.retain(|miss| miss.number != start.miss);
-        start.reported.clone_from(&reason);
-        if !reason.is_empty() {
-            start.miss = schedule.add_miss(MissedTime {
+        start.reported.clone_from(&reason.english);
+        if !reason.english.is_empty() {
+            let miss = MissedTime {
                 time: start.time,
                 due_unix: start.due_unix,
                 action: self.time.action.clone(),
                 partly: !status.is_unheard,
-                reason,
                 ..MissedTime::default()
-            });
+            };
+            start.miss = schedule.add_miss(miss, reason, self.cx.level);
         }
     }
 
     /// The parts of the reason of the start's miss. There are none if all is well.
-    fn problems(&self, status: Status) -> Vec<String> {
+    fn problems(&self, status: Status) -> Vec<Phrased> {
         if status.is_unheard
             && let Some(problem) = self.station_problem()
         {
@@ -282,13 +306,13 @@ impl Monitor<'_> {
 
         let mut problems = Vec::new();
         if status.is_unheard {
-            problems.push("no device played it".to_owned());
+            problems.push(phrase!(unheard, "no device played it"));
         }
-        problems.extend(self.start.problems.iter().cloned());
+        problems.extend(self.start.final_problems());
 
         let lacks_speaker = self.time.speakers.is_empty() && self.start.problems.is_empty();
         if status.is_unheard && lacks_speaker && self.person().is_some() {
-            problems.push("choose a speaker for this time".to_owned());
+            problems.push(phrase!(choose_speaker, "choose a speaker for this time"));
         }
 
         let is_named = |awaited: &&AwaitedSpeaker| {
@@ -296,22 +320,25 @@ impl Monitor<'_> {
         };
         for AwaitedSpeaker { name, run, .. } in self.start.speakers.iter().filter(is_named) {
             if run.is_empty() {
-                problems.push(speakers::problem(name, &format_args!("{name} is not running")));
+                let why = phrase!(not_running, "{speaker} is not running", speaker = name);
+                problems.push(speakers::problem(name, why));
             } else if status.is_overdue {
-                problems.push(speakers::problem(name, &"check its sound card and its volume"));
+                let why = phrase!(check_sound_card, "check its sound card and its volume");
+                problems.push(speakers::problem(name, why));
             }
         }
         problems
     }
 
     /// Why the time's station has failed, if it has. No speaker could have played it then.
-    fn station_problem(&self) -> Option<String> {
+    fn station_problem(&self) -> Option<Phrased> {
         if self.cx.level < FeatureLevel::CROSSFADE || self.time.station().is_none() {
             return None;
         }
 
         let failed = self.cx.live_failure(self.act.code)?;
-        Some(format!("the station failed: {}", failed.problem))
+        let why = Phrased::from_wire(&failed.problem, &failed.problem_phrase);
+        Some(phrase!(station_unplayable, "the station failed: {why}").because(why))
     }
 
     fn keep_open(self) {

@@ -1,8 +1,6 @@
 //! The speakers of a weekly time. They are house speakers, because only those keep their ids from
 //! one run to the next.
 
-use std::fmt::Display;
-
 use super::Context;
 use crate::author::Author;
 use crate::command::Rejection;
@@ -11,6 +9,8 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode, check_text};
 use crate::limits::USER_NAME_BYTES_MAX;
+use crate::phrase;
+use crate::phrase::Phrased;
 use crate::reject;
 use crate::shard::features::Act;
 use crate::shard::features::speakers::HouseCall;
@@ -92,7 +92,7 @@ pub(super) fn send_all(
     time: &WeeklyTime,
     act: Act<'_>,
     applied: &mut Applied,
-) -> Vec<String> {
+) -> Vec<Phrased> {
     let Act { code, by, times } = act;
     let Some(person) = by.id() else { return Vec::new() };
 
@@ -100,7 +100,7 @@ pub(super) fn send_all(
     for ScheduledSpeaker { id, name } in &time.speakers {
         let call = HouseCall { person, speaker: id, room: code, volume: time.volume };
         if let Err(refusal) = cx.send_house_speaker(call, times, applied) {
-            problems.push(problem(name, &refusal));
+            problems.push(problem(name, refusal.into()));
         }
     }
     problems
@@ -162,6 +162,6 @@ pub(super) fn first_idle(
 }
 
 /// The message that reports why a speaker did not play.
-pub(super) fn problem(name: &str, why: &dyn Display) -> String {
-    format!("it did not play on {name}: {why}")
+pub(super) fn problem(speaker: &str, why: Phrased) -> Phrased {
+    phrase!(speaker_silent, "it did not play on {speaker}: {why}", speaker).because(why)
 }

@@ -93,6 +93,7 @@ impl Schedules {
         check(asked, core.level)?;
 
         let mut time = WeeklyTime { next_unix: 0, fired_unix: 0, ..asked.clone() };
+        time.list_title_phrase.clear();
         time.days.sort_unstable();
         time.days.dedup();
         time.speakers = speakers::resolve(core, speakers, asked, act.by)?;

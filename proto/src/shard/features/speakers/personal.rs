@@ -11,6 +11,7 @@ use crate::convert::Malformed;
 use crate::event::EventKind;
 use crate::ids::{EntryId, PersonId, RoomCode};
 use crate::level::FeatureLevel;
+use crate::phrase::titles;
 use crate::room::{Action, Room};
 use crate::rules::{Access, Role, Setting, Switch};
 use crate::shard::answers::Sender;
@@ -114,7 +115,7 @@ pub(in crate::shard) fn create_personal(
     times: Times,
     applied: &mut Applied,
 ) -> Result<(), Rejection> {
-    let events = cx.create(code, "My music", &SETTINGS, owner, times)?;
+    let events = cx.create(code, &titles::my_music().english, &SETTINGS, owner, times)?;
     cx.mark_used(code, times);
     applied.events.push((code.clone(), events));
     Ok(())

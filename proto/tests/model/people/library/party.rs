@@ -139,6 +139,7 @@ fn autoplay_leaves_restricted_songs_out_while_the_room_has_a_guest() {
             item,
             reason: "Why not".into(),
             start: None,
+            ..Default::default()
         })
     };
     let on = log::ChangeRoomLibrary {

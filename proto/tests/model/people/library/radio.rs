@@ -7,7 +7,7 @@ use super::*;
 
 fn pick(picks: u64, item: u32) -> Kind {
     let (room, reason) = (room().to_string(), "Why not".to_owned());
-    Kind::PickSong(log::PickSong { room, picks, item, reason, start: None })
+    Kind::PickSong(log::PickSong { room, picks, item, reason, start: None, ..Default::default() })
 }
 
 #[test]
@@ -37,7 +37,12 @@ fn a_pick_is_applied_once_and_only_while_it_is_needed() {
 fn the_first_mixes_of_a_period_stay_until_the_next() {
     let mut catalog = Catalog::new();
     for (replaces_unix, until_unix, item, kept) in [(0, 10, 1, 1), (0, 10, 2, 1), (10, 20, 3, 3)] {
-        let mixes = vec![log::StoredMix { id: 7, title: "Mix".into(), items: vec![item] }];
+        let mixes = vec![log::StoredMix {
+            id: 7,
+            title: "Mix".into(),
+            items: vec![item],
+            ..Default::default()
+        }];
         let set = Some(log::MixSet { kind: "daily".into(), until_unix, mixes });
         catalog.does(BOB, Kind::StoreMixes(log::StoreMixes { set, replaces_unix }));
         let bob = User::Person(PersonId([BOB; 16]));

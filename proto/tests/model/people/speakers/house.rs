@@ -169,7 +169,12 @@ fn a_personal_room_pauses_its_live_sound_when_its_last_speaker_stops() {
             delay_ms: 3000,
         };
         let start = Some(log::change_live::Kind::Start(start));
-        let live = log::ChangeLive { room: carls_room().to_string(), stream: 0, kind: start };
+        let live = log::ChangeLive {
+            room: carls_room().to_string(),
+            stream: 0,
+            kind: start,
+            ..Default::default()
+        };
         let kind = Some(log::library_change::Kind::ChangeLive(live));
         let change = log::LibraryChange { caller: caller(CARL), kind };
         assert_eq!(home.cluster.apply_checked(Op::Library(Box::new(change))), Ok(()));
