@@ -231,8 +231,7 @@ fn apply_startup(parts: &mut Parts, startup: &Startup, managed: Option<&ManagedN
 /// Reads the credential and the certificates as a start would, and changes nothing.
 pub fn check(config: &Config, world: &World) -> anyhow::Result<()> {
     credential(config)?;
-    let trust = None;
-    Certificates::open(world, config, trust).map(drop)
+    Certificates::check(world, config)
 }
 
 fn log_start(config: &Config) {

@@ -63,14 +63,13 @@ impl Director {
         recorder: &HistoryRecorder,
         sim_nodes: BTreeMap<u64, SimNode>,
         orders: Orders,
-        store: Option<Arc<ObjectStore>>,
     ) -> Self {
         Self {
             recorder: recorder.clone(),
             sim_nodes,
             clients: BTreeMap::new(),
             orders,
-            store,
+            store: None,
             down_by: BTreeMap::new(),
             scheduled_power_cuts: BTreeMap::new(),
             exited_at: BTreeMap::new(),
@@ -78,6 +77,10 @@ impl Director {
             clock_files: BTreeMap::new(),
             active_faults: BTreeSet::new(),
         }
+    }
+
+    pub(super) fn with_store(self, store: Option<Arc<ObjectStore>>) -> Self {
+        Self { store, ..self }
     }
 
     pub(super) fn start_nodes(&self, sim_hosts: &mut SimHosts) -> anyhow::Result<()> {

@@ -307,8 +307,7 @@ impl Simulation {
         hosts.add_new(seed, &listener_name(2));
 
         let nodes = sim_nodes.values().cloned().collect();
-        let object_store = None;
-        let director = Director::new(&recorder, sim_nodes, orders, object_store);
+        let director = Director::new(&recorder, sim_nodes, orders);
         director.start_nodes(&mut hosts)?;
 
         let context = stage::workload_context(&plan, &recorder);

@@ -151,7 +151,7 @@ fn start_machines(
     }
     let office = sim_hosts.add_new(plan.seed, OFFICE);
 
-    let mut director = Director::new(recorder, sim_nodes, orders.clone(), store);
+    let mut director = Director::new(recorder, sim_nodes, orders.clone()).with_store(store);
     director.start_nodes(sim_hosts)?;
     for (index, machine) in (0..).zip(editor_machines) {
         start_editors(&mut director, sim_hosts, index, machine, context.clone())?;

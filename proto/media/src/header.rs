@@ -191,8 +191,7 @@ pub(crate) fn counted_frames(demux: &mut Demux, limits: Limits) -> Result<u64, R
     while let Ok(Some(_)) = demux.next() {
         check_length(demux.next_frame(), demux.sample_rate(), limits)?;
     }
-    let header_facts = None;
-    Ok(trimmed_frames(demux, demux.next_frame(), header_facts))
+    Ok(trimmed_frames(demux, demux.next_frame()))
 }
 
 /// The length that the headers declare. Packets are counted if there is none, or if it exceeds the

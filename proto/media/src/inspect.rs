@@ -16,7 +16,7 @@ use crate::packet_decoder::AudioFormat;
 use crate::refusal::{from_packet_error, unreadable};
 use crate::runs::{self, Analysis, Runs};
 use crate::sampling::Sampling;
-use crate::song_length::{PacketStats, ending, trimmed_frames};
+use crate::song_length::{PacketStats, checked_frames, ending};
 use crate::{Cover, Refusal, Source, Tags, codec, identify, sbr};
 
 /// The limits beyond which a song is refused.
@@ -124,7 +124,7 @@ fn inspect_unguarded(
     let format = check_decoding(&analysis, rate)?;
 
     let missing_frames = ending(&demux, &stats, facts.as_ref()).missing()?;
-    let frames = trimmed_frames(&demux, stats.end, facts.as_ref());
+    let frames = checked_frames(&demux, stats.end, facts.as_ref());
     if frames == 0 {
         return Err(Refusal::NoSound);
     }

@@ -138,9 +138,19 @@ fn declared_mp4_end(demux: &Demux, stats: &PacketStats) -> Option<u64> {
     if is_rounding_error(demux, stats.end, declared) { None } else { Some(declared) }
 }
 
+/// Like [`trimmed_frames`], for a file whose frame headers have been read.
+pub(crate) fn checked_frames(demux: &Demux, end: u64, facts: Option<&frame_headers::Facts>) -> u64 {
+    // If the tag's frame count is wrong, it can't say where the padding is either.
+    let has_tag = demux.format == FORMAT_ID_MP3 && demux.track.padding.is_some();
+    if has_tag && facts.is_some_and(frame_headers::Facts::contradicts_xing_tag) {
+        return end.saturating_sub(demux.delay);
+    }
+    trimmed_frames(demux, end)
+}
+
 /// The length of the song without the encoder's delay and padding, given that its raw timeline ends
 /// at `end`.
-pub(crate) fn trimmed_frames(demux: &Demux, end: u64, facts: Option<&frame_headers::Facts>) -> u64 {
+pub(crate) fn trimmed_frames(demux: &Demux, end: u64) -> u64 {
     let after_delay = end.saturating_sub(demux.delay);
 
     let declared = match demux.format {
@@ -152,8 +162,6 @@ pub(crate) fn trimmed_frames(demux: &Demux, end: u64, facts: Option<&frame_heade
         }),
         FORMAT_ID_CAF => demux.track.num_frames.map(|frames| demux.rescale_caf_frames(frames)),
         FORMAT_ID_MP3 => match demux.track.padding {
-            // If the tag's frame count is wrong, it can't say where the padding is either.
-            Some(_) if facts.is_some_and(frame_headers::Facts::contradicts_xing_tag) => None,
             Some(padding) => Some(after_delay.saturating_sub(u64::from(padding))),
             None => demux.tags.gapless.map(|gapless| gapless.frames),
         },

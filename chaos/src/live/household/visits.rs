@@ -59,8 +59,7 @@ pub(super) fn bob_at_dans(home: &mut Home) -> Result<String> {
     let bob = &mut home.friends[BOB];
     let neighbor = &mut home.neighbor;
     bob.quit()?;
-    let no_gift = None;
-    arrive(bob, &neighbor.dan, &mut neighbor.party, no_gift)?;
+    arrive_without_gift(bob, &neighbor.dan, &mut neighbor.party)?;
     remove_machine(bob, &neighbor.dan, &mut neighbor.party)?;
     bob.quit()?;
 
@@ -90,6 +89,10 @@ fn arrive(
     let named = if gift.is_some() { 1 } else { 0 };
     ensure!(sources.len() <= named, "{} named {named} folders: {sources:?}", visitor.name);
     Ok(())
+}
+
+fn arrive_without_gift(visitor: &mut Laptop, host: &Laptop, party: &mut Party) -> Result<()> {
+    arrive(visitor, host, party, None)
 }
 
 /// The host plays the next song of the shared folder, which copies it, and saves it in a playlist.

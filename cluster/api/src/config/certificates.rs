@@ -68,6 +68,11 @@ impl Certificates {
         Ok(Self { clients: clients.transpose()?, nodes: nodes.transpose()? })
     }
 
+    /// Reads the files as [`Self::open`] does. That needs no trust in other machines.
+    pub fn check(world: &World, config: &Config) -> anyhow::Result<()> {
+        Self::open(world, config, None).map(drop)
+    }
+
     /// The TLS acceptor for clients, if their port is encrypted.
     pub fn for_clients(&self) -> Option<Arc<Acceptor>> {
         self.clients.as_ref().map(|port| port.acceptor.clone())

@@ -46,9 +46,7 @@ impl RoomOrders {
 
         let events = match (command, kind) {
             (Command::Enqueue { next, .. }, Some(EventKind::Enqueued { entry, .. })) => {
-                let item = None;
-                let (events, _) = self.request_song(cx, &entry.song, item, *next, act)?;
-                events
+                self.request_track(cx, &entry.song, *next, act)?
             }
 
             // These end the current song.

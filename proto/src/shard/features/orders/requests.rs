@@ -23,6 +23,17 @@ use crate::wire::log::v1 as log;
 pub(in crate::shard) type Added = Result<(Vec<Event>, EntryId), Rejection>;
 
 impl RoomOrders {
+    /// Like [`Self::request_song`], for a song that was not chosen in the library.
+    pub(super) fn request_track(
+        &mut self,
+        cx: &mut dyn Context,
+        song: &Arc<Song>,
+        next: bool,
+        act: Act<'_>,
+    ) -> Result<Vec<Event>, Rejection> {
+        self.request_song(cx, song, None, next, act).map(|(events, _)| events)
+    }
+
     /// Adds one song to a room's requests. The caller has checked the right to add it.
     pub(in crate::shard) fn request_song(
         &mut self,
