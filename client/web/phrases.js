@@ -39,9 +39,6 @@ export function diagnostic(text, summary = '') {
   return paragraph(summary, t('Technical detail: {{text}}', { text }));
 }
 
-/** Translates the name that `jam host` gives a room, which has no phrase. @param {string} name */
-export const roomName = (name) => name.replace(/^(\S+)'s party$/, (_, name) => t("{{name}}'s party", { name }));
-
 /** Loads the texts of errors and problems. It never rejects, since each has a fallback. */
 export async function loadPhrases() {
   const loading = import('./phrases/rare.js').then(({ RARE, SUMMARIES }) => {
@@ -97,7 +94,6 @@ export function parseWorded(json) {
 function replaceTexts(holder) {
   let isComplete = true;
   for (const [key, inner] of Object.entries(holder)) {
-    if (key === 'name_phrase' && !inner) holder.name = roomName(holder.name);
     if (!inner || typeof inner !== 'object') continue;
     if (!key.endsWith(SUFFIX)) {
       isComplete = replaceTexts(inner) && isComplete;

@@ -72,8 +72,9 @@
  */
 
 /**
- * Only entries of the history have `requested` and `list`.
- * @typedef {import('./api.js').Entry & {index: number, before_ms: number, requested?: boolean, list?: string}}
+ * Only entries of the history have `requested`, `list` and `is_client_list`.
+ * @typedef {import('./api.js').Entry & {index: number, before_ms: number, requested?: boolean, list?: string,
+ *   is_client_list?: boolean}}
  *   TimedEntry
  */
 

@@ -38,9 +38,17 @@ export const NAMES = {
   all_songs_filtered: ({ filters }) => t('All songs ({{filters}})', { filters }),
   liked_songs: () => t('Liked songs'),
 
-  // The title of a radio
-  radio: ({ title }) => t('{{title}} radio', { title }),
+  // Titles around another title
+  radio: (values) => t('{{title}} radio', { title: innerTitle(values) }),
+  filtered: (values) => innerTitle(values) + values.filters,
 
-  // The default name of a personal room
+  // The first names of rooms
   my_music: () => t('My music'),
+  party_of: ({ name }) => t("{{name}}'s party", { name }),
 };
+
+/**
+ * @param {Record<string, string>} values If Jam has worded `title`, `inner` is the id of its phrase.
+ * @returns {string}
+ */
+const innerTitle = (values) => NAMES[values.inner]?.(values) ?? values.title;

@@ -27,6 +27,7 @@ export const PROBLEMS = {
   not_itunes: () => t('It is not the XML of iTunes or Apple Music; use File > Library > Export there.'),
   bad_line: ({ line }) => t('Line {{line}} is invalid; fix that line, or export the list again.', { line }),
   imports_busy: () => t('This node is busy with other imports; try again in a minute.'),
+  slow_import: ({ limit }) => t('It took more than {{limit}} seconds; split it.', { limit }),
   other_import: () => t('Another import of yours has begun meanwhile; let it end, or import again.'),
   unreadable_file: () => t("It can't be read."),
   being_written: () => t('It is still being written, and is read when it is complete.'),
@@ -79,6 +80,7 @@ export const PROBLEMS = {
   address_is_file: () => t('The address is a file, not a station. Upload the file instead.'),
   not_station_list: () =>
     t("It is not an M3U, PLS, XSPF or ASX file; look for one of those, or for the stream's link."),
+  reconnecting: () => t('Jam is reconnecting.'),
   sender_gone: () => t('Its sender is gone.'),
 
   // Scrobbling
@@ -89,6 +91,9 @@ export const PROBLEMS = {
   service_down: () => t('The service is unavailable.'),
   token_refused: () => t('The service has refused the token.'),
   token_lost: () => t("The token can no longer be used, because this server's keys have changed."),
+  token_not_restored: () => t('This server was restored from a backup, which has no tokens.'),
+  service_address: ({ limit }) =>
+    t("Give the address without a user name, a password or a '?', and in {{limit}} bytes at most.", { limit }),
   token_malformed: () => t('That is not a valid token or key; copy it again.'),
   not_scrobbler: ({ status }) =>
     t('The server does not answer as a scrobbling service does (HTTP status {{status}}); check its address.', {

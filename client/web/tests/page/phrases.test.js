@@ -16,8 +16,8 @@ const NOT_SHOWN = `not_leader slow_watcher peer_token token_expired node_replace
   backup_unusable not_confirmed audio local unwritten`.split(/\s+/);
 /** For these, "Something went wrong. Try again." says it all. */
 const GENERAL = ['internal', 'unknown', 'changed'];
-/** Errors that only `jam` or another node meets, or that the page words by their code or by a stored pattern. */
-const UNPHRASED_ERRORS_MAX = 251;
+/** The page sends such a request again, and in the end says that the server is not ready. */
+const RETRIED = 'unavailable';
 
 globalThis.jamLanguage = {
   locale: 'de',
@@ -26,6 +26,7 @@ globalThis.jamLanguage = {
     'Technical detail: {{text}}': 'Technisch: {{text}}',
     'It waits for {{machine}} to come back.': '{{machine}} muss erst zurückkommen.',
     'New arrivals': 'Neuzugänge',
+    "{{name}}'s party": 'Party von {{name}}',
   },
 };
 const { loadPhrases, parseWorded, word } = await import('../../phrases.js');
@@ -92,10 +93,39 @@ test('the names of a machine and of a playlist are not translated', async () => 
   assert.equal(listTitle(value[2].title), 'Neuzugänge');
 });
 
-test('a new error has a phrase', () => {
-  const plain = source.match(/Rejection::other\(|ApiError::(Invalid|Limit|Forbidden|Unavailable)\(/g);
-  const advice = 'Make the error with `phrase!`. If the page cannot meet it, raise UNPHRASED_ERRORS_MAX to';
-  assert.ok(plain.length <= UNPHRASED_ERRORS_MAX, `${advice} ${plain.length}.`);
+test('a title inside another one is translated only if Jam has worded it', () => {
+  const radio = (inner) => word({ id: 'radio', values: { title: 'New arrivals', inner } });
+  assert.equal(radio('new_arrivals'), 'Neuzugänge radio');
+  assert.equal(radio(''), 'New arrivals radio');
+
+  const values = { title: 'New arrivals', inner: 'new_arrivals', filters: ' (♥)' };
+  assert.equal(word({ id: 'filtered', values }), 'Neuzugänge (♥)');
+});
+
+test('a room is translated only by its phrase', () => {
+  const named = { name: "Tom's party", name_phrase: null };
+  const first = { name: "Tom's party", name_phrase: { id: 'party_of', values: { name: 'Tom' } } };
+
+  const { value } = parseWorded(JSON.stringify([named, first]));
+  assert.equal(value[0].name, "Tom's party");
+  assert.equal(value[1].name, 'Party von Tom');
+});
+
+test('an error has a phrase, unless its code says it all or it is marked as one for programs', () => {
+  const codes = read('proto/src/error_code.rs').matchAll(/^ {4}(\w+) = "(\w+)", \w+/gm);
+  const codeOf = Object.fromEntries([...codes].map(([, variant, code]) => [variant, code]));
+  const saysAll = [...Object.keys(FAILURES), ...GENERAL, ...NOT_SHOWN, RETRIED];
+
+  const plain = /(?:Rejection::other\(\s*(?:ErrorCode::)?(\w+)|ApiError::(Invalid|Limit|Forbidden)\b)[^;]{0,80}/g;
+  const unworded = [...source.matchAll(plain)].filter(([, ofRejection, ofError]) => {
+    return !saysAll.includes(codeOf[ofRejection ?? ofError]);
+  });
+  const places = unworded.map(([place]) => place.replace(/\s+/g, ' '));
+  assert.deepEqual(
+    places,
+    [],
+    `See "Write a message of the node" in docs/internals/translations.md:\n${places.join('\n')}`,
+  );
 });
 
 test('the node still writes what each pattern expects, unless it makes that phrase itself', () => {

@@ -1,7 +1,6 @@
 // The party's parts of the shell: the React button, and a banner for the user's own song, the last song and the recap.
 
 import { keep, recall } from '../../kept.js';
-import { roomName } from '../../phrases.js';
 import { currentPath } from '../../state/address.js';
 import { changed, changes, events, isGuest, rpc } from '../../state/app.js';
 import { startOf } from '../../state/starts.js';
@@ -81,7 +80,7 @@ async function findRecap() {
   if (thisLookup !== latestLookup) return;
 
   const recap = !reply?.is_running && reply?.recap;
-  offeredRecap = recap ? { code, name: roomName(recap.name), id: `${code} ${recap.called_unix}` } : null;
+  offeredRecap = recap ? { code, name: recap.name, id: `${code} ${recap.called_unix}` } : null;
   changed();
 }
 

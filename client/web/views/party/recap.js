@@ -1,6 +1,5 @@
 // The recap of an evening. The page need not be in the room, since that may be closed.
 
-import { roomName } from '../../phrases.js';
 import { roomCode } from '../../state/address.js';
 import { isGuest, rpc } from '../../state/app.js';
 import { recapCsv, recapDate, recapText } from '../../state/recap-files.js';
@@ -37,7 +36,6 @@ export async function recapView({ id }) {
     );
   }
 
-  recap.name = roomName(recap.name);
   const list = (/** @type {string} */ id, /** @type {RecapSong[]} */ songs) => h('ol', { id }, songs.map(recapRow));
   return h(
     'div',

@@ -4,7 +4,6 @@ import { keep, keepInTab, recall, recallInTab } from '../../kept.js';
 import { BASE } from '../../net/base.js';
 import { dialEarly } from '../../net/early-sockets.js';
 import { randomHex } from '../../net/random.js';
-import { roomName } from '../../phrases.js';
 import { currentPath, go, linkSecret, reload, roomCode } from '../../state/address.js';
 import { hasAccount, isAdmitted, nodes, player, rpc } from '../../state/app.js';
 import { countOthers } from '../../state/headcount.js';
@@ -115,7 +114,7 @@ async function joinView(code, secret, invite, knownRoom, logIn) {
   // The node refuses this to somebody who has not joined.
   const roster = invite && nodes.person ? await nodes.post('/web/members', { room: code }).catch(() => null) : null;
   if (invite?.is_admitting === false && !roster) {
-    return gate(roomName(invite.name ?? ''), t('The host admits no more people.'), !hasAccount() && logIn);
+    return gate(invite.name ?? '', t('The host admits no more people.'), !hasAccount() && logIn);
   }
 
   const others = countOthers(invite?.members ?? 0, roster?.members ?? [], nodes.person?.id);
@@ -127,7 +126,7 @@ async function joinView(code, secret, invite, knownRoom, logIn) {
   ];
 
   return gate(
-    roomName(invite?.name ?? knownRoom?.name ?? t('Join the jam')),
+    invite?.name ?? knownRoom?.name ?? t('Join the jam'),
     paragraph(...about),
     nowPlaying(invite?.song ?? (knownRoom?.playing ? knownRoom.current : null)),
     !invite && !knownRoom && recapLink(code),

@@ -2,7 +2,7 @@
 
 import { changed, isGuest, nodes } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
-import { TITLES } from '../../state/list-titles.js';
+import { listTitle, TITLES } from '../../state/list-titles.js';
 import { watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h, link, live } from '../../ui/dom.js';
@@ -100,11 +100,10 @@ function listUpdater(list) {
  * Where a played song came from, or an empty string if the node does not know.
  * @param {TimedEntry} entry
  */
-function originOf({ added_by: by, requested, list }) {
+function originOf({ added_by: by, requested, list, is_client_list: isClientList }) {
   if (by.id === null && by.name === 'radio') return t('from radio');
   if (by.id === null && by.name === 'autoplay') return t('from autoplay');
   if (!visit.isJam) return '';
-  // The history stores only the title, which may be a name.
-  if (list) return t('from {{title}}', { title: list });
+  if (list) return t('from {{title}}', { title: isClientList ? listTitle(list) : list });
   return requested ? addedBy(by) : '';
 }
