@@ -95,6 +95,7 @@
  * @property {number | null} [recap_unix]
  * @property {Live | null} [live] An older node sends none.
  * @property {{name: string, problem: string, at_ns: number} | null} [live_failure] The last live sound that ended by itself.
+ * @property {{entry: number, failure: 'damaged' | 'offline'}} [cut_short] The last song ended early, because it could not be copied.
  */
 
 /** @typedef {{person: Person, role: string, may: string[]}} You */

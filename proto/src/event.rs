@@ -11,7 +11,7 @@ use crate::live_sound::{Change, Live};
 use crate::loudness::Gain;
 use crate::rules::{MemberChange, Setting};
 use crate::time::{Flicks, SharedTime};
-use crate::wire::v1::Track;
+use crate::wire::v1::{CopyFailure, Track};
 
 /// The data that a queue stores about a song. It comes from the song's track, and all entries of
 /// one track share it.
@@ -287,6 +287,29 @@ pub enum EventKind {
         /// The plan, or `None` if it is withdrawn.
         fade: Option<Fade>,
     },
+    /// A song that began before it was copied has its copy now. Its entries sound on as they did.
+    TrackReplaced(Replacement),
+    /// A song that began before it was copied could not be copied. Another event ends it.
+    CutShort {
+        /// The current entry.
+        entry: EntryId,
+        /// What went wrong.
+        failure: CopyFailure,
+    },
+}
+
+/// The copy that takes the place of a provisional track.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Replacement {
+    /// The track that the entries had.
+    pub provisional: TrackId,
+    /// The track that they get.
+    pub track: TrackId,
+    /// Its exact length in frames.
+    pub frames: u64,
+    /// Its sample rate.
+    pub sample_rate: u32,
 }
 
 impl EventKind {
@@ -303,6 +326,7 @@ impl EventKind {
             Self::Configured(Setting::Admit(_) | Setting::GuestsUpload(_)) => {
                 FeatureLevel::ADMISSION
             }
+            Self::TrackReplaced(_) | Self::CutShort { .. } => FeatureLevel::PROVISIONAL,
             _ => FeatureLevel::FIRST,
         }
     }

@@ -124,6 +124,8 @@ impl FeatureLevel {
     pub const ADMISSION: Self = Self(24);
     /// The node's own texts are stored with their phrases.
     pub const PHRASES: Self = Self(24);
+    /// A song of the library can begin as a provisional track, before it is copied.
+    pub const PROVISIONAL: Self = Self(24);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(24);
 }

@@ -82,6 +82,8 @@ pub struct Library {
     /// One set of group keys and their items for each [`GroupKind`].
     groups: [OrdSet<(u64, ItemId)>; 3],
     by_track: OrdSet<(TrackId, ItemId)>,
+    /// The item that each provisional track stands for. The tracks rebuild it from a snapshot.
+    pub(crate) provisional: OrdMap<TrackId, ItemId>,
     by_uploader: OrdSet<(Author, ItemId)>,
     spoken: OrdSet<ItemId>,
     unreachable: OrdSet<ItemId>,
@@ -202,10 +204,12 @@ impl Library {
         self.groups[group.kind as usize].contains(&(group.key, id))
     }
 
-    /// The items whose copy this track is. Identical files share one.
+    /// The items whose copy this track is, or the one that a provisional track stands for.
+    /// Identical files share a copy.
     pub fn items_of(&self, track: TrackId) -> impl Iterator<Item = &Arc<Item>> {
         let all = (track, ItemId::MIN)..=(track, ItemId::MAX);
-        self.by_track.range(all).filter_map(|(_, id)| self.items.get(id))
+        let copied = self.by_track.range(all).filter_map(|(_, id)| self.items.get(id));
+        copied.chain(self.provisional.get(&track).and_then(|id| self.item(*id)))
     }
 
     /// The items that have a copy, by track.

@@ -25,6 +25,7 @@ mod parts;
 mod queries;
 mod queue;
 mod queue_view;
+mod replace;
 mod retag;
 mod rights;
 mod rounds;
@@ -239,9 +240,10 @@ impl Room {
     /// Makes the change that an event describes. The room must already have advanced to `at`.
     fn change(&mut self, event: &Event, at: SharedTime, turnover: &mut Turnover) -> Option<Action> {
         match &event.kind {
-            EventKind::Created { .. } | EventKind::EpochBumped { .. } | EventKind::OrderChanged => {
-                None
-            }
+            EventKind::Created { .. }
+            | EventKind::EpochBumped { .. }
+            | EventKind::OrderChanged
+            | EventKind::CutShort { .. } => None,
             EventKind::Renamed { name } => {
                 self.name.clone_from(name);
                 None
@@ -252,6 +254,10 @@ impl Room {
             }
             EventKind::Retagged { entry } => {
                 self.retag(entry);
+                None
+            }
+            EventKind::TrackReplaced(replacement) => {
+                self.replace_track(*replacement, at, turnover);
                 None
             }
 

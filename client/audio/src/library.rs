@@ -1,5 +1,6 @@
 //! A small cache of open songs, which keeps their decoders for reuse.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use jam_proto::event::Entry;
@@ -36,12 +37,16 @@ pub struct Library {
     audible: bool,
     normalizes: bool,
     open: Vec<(EntryId, Box<dyn SampleSource>)>,
+    /// The tracks with which the latest entries were opened. A provisional one gets replaced.
+    opened_as: VecDeque<(EntryId, TrackId)>,
     /// Songs that can't be opened, and when to try again, by the caller's clock.
     not_before: Vec<(TrackId, i64)>,
 }
 
 /// The current song, the next, and the one before.
 const OPEN_MAX: usize = 3;
+/// More than the open songs, and those that the mixer holds.
+const OPENED_AS_MAX: usize = 4 * OPEN_MAX;
 /// A song is played only if 1/20 s of it is available. These 50 ms are longer than a rendered
 /// block, and longer than a fade.
 const MOMENTS_PER_SECOND: u32 = 20;
@@ -58,6 +63,7 @@ impl Library {
             audible,
             normalizes,
             open: Vec::new(),
+            opened_as: VecDeque::with_capacity(OPENED_AS_MAX),
             not_before: Vec::new(),
         }
     }
@@ -113,10 +119,26 @@ impl Library {
     /// Returns the song's decoder, at an arbitrary position. The caller owns it until
     /// [`Self::give_back`].
     pub fn take(&mut self, entry: &Entry, now_ns: i64) -> Option<Box<dyn SampleSource>> {
+        self.close_if_replaced(entry);
         match self.open.iter().position(|(id, _)| *id == entry.id) {
             Some(index) => Some(self.open.remove(index).1),
             None => self.open(entry, now_ns),
         }
+    }
+
+    /// Drops the decoder of an entry that has got another track since it was opened.
+    fn close_if_replaced(&mut self, entry: &Entry) {
+        if self.opened_as.iter().any(|(id, track)| *id == entry.id && *track != entry.track) {
+            self.open.retain(|(id, _)| *id != entry.id);
+        }
+    }
+
+    fn record_opening(&mut self, entry: &Entry) {
+        self.opened_as.retain(|(id, _)| *id != entry.id);
+        if self.opened_as.len() == OPENED_AS_MAX {
+            self.opened_as.pop_front();
+        }
+        self.opened_as.push_back((entry.id, entry.track));
     }
 
     /// Notes that the song failed to open, so that it is retried only after `RETRY_NS`.
@@ -156,6 +178,7 @@ impl Library {
         }
 
         let opened = self.songs.open(entry)?;
+        self.record_opening(entry);
         if !self.audible {
             return Some(Box::new(SilentSource));
         }

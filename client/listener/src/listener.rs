@@ -212,7 +212,8 @@ impl Listener {
             commits,
             way: way.clone(),
             reporter,
-        });
+        })
+        .informing(songs.clone());
 
         let inputs = PlayerInputs { room: room.clone(), clock: view.clone(), songs: songs.clone() };
         let player = start_player(&world, config.player, inputs)

@@ -14,6 +14,7 @@ use jam_proto::room::Room;
 use jam_proto::sync::clock_follower::Moved;
 use serde_json::{Value, json};
 
+pub(crate) use self::events::is_internal;
 pub use self::events::{event_json, event_text};
 use crate::followed;
 use crate::notice::Notice;
@@ -114,9 +115,7 @@ impl Notices {
                 self.omits_play = false;
                 Vec::new()
             }
-            News::Happened(event) if matches!(event.kind, EventKind::FadePlanned { .. }) => {
-                self.report_json_only(event_json(event))
-            }
+            News::Happened(event) if is_internal(event) => self.report_json_only(event_json(event)),
             News::Happened(event) => {
                 self.report(Notice { json: event_json(event), message: event_text(event, room) })
             }

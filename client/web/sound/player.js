@@ -31,8 +31,8 @@ const SLEEP_MS = 1_000;
 const BLOCKED_MS = 1_000;
 /** What a suspended output is given to start again. Not measured on a phone. */
 const RESUME_NS = 200e6;
-/** The feature level that this player knows. Nodes ask for 17 for live sound, and for 21 before a room crossfades. */
-const LEVEL = 21;
+/** The feature level that this player knows. Nodes ask for 17 for live sound, 21 to crossfade, and 24 to replace a track. */
+const LEVEL = 24;
 
 const localNs = () => performance.now() * 1e6;
 

@@ -25,8 +25,31 @@ export class SongBuffer {
    */
   playing;
 
-  /** @param {Rendition} rendition */
+  /**
+   * Those whose manifest has to be fetched again. They play on meanwhile.
+   * @type {Set<Rendition>}
+   */
+  #outdated = new Set();
+
+  /** Marks all manifests as outdated. */
+  outdate() {
+    this.#outdated = new Set(this.#renditions);
+  }
+
+  /**
+   * It takes the place of an outdated rendition of its quality, and keeps the segments that both have.
+   * @param {Rendition} rendition
+   */
   add(rendition) {
+    for (const earlier of this.#outdated) {
+      if (earlier.kbps !== rendition.kbps) continue;
+      for (const [index, bytes] of earlier.held) {
+        if (earlier.manifest.segments[index].hash === rendition.manifest.segments[index]?.hash) rendition.held.set(index, bytes);
+      }
+      this.#outdated.delete(earlier);
+      this.#renditions.splice(this.#renditions.indexOf(earlier), 1);
+    }
+
     const better = this.#renditions.filter(({ kbps }) => kbps > rendition.kbps);
     this.#renditions.splice(better.length, 0, rendition);
   }
@@ -36,7 +59,8 @@ export class SongBuffer {
    * @param {Choice} choice
    */
   find({ quality, isPcm }) {
-    return this.#renditions.find((rendition) => rendition.path.endsWith(`/${quality}`) && rendition.isPcm === isPcm);
+    const current = this.#renditions.filter((rendition) => !this.#outdated.has(rendition));
+    return current.find((rendition) => rendition.path.endsWith(`/${quality}`) && rendition.isPcm === isPcm);
   }
 
   /**

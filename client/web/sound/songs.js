@@ -84,6 +84,7 @@ export class Songs {
     const { link } = this.#rules;
     link.roundTripMs = roundTripNs / 1e6;
     if (link.roundTripMs > SLOW_MANIFEST_MS) link.guess(DISTANT_KBPS);
+    this.#followReplacements(spans);
     this.#rules.follow(spans, nowNs);
 
     const wantsOf = (/** @type {string} */ track) => this.#rules.wants.filter((want) => want.song.track === track);
@@ -109,6 +110,18 @@ export class Songs {
   /** The position up to which a song is here without a hole. @param {Song} song @param {number} ns */
   heldUntil(song, ns) {
     return this.#buffers.get(song.track)?.heldUntil(ns) ?? ns;
+  }
+
+  /** An entry that gets its copy plays on from the buffer of its provisional track. @param {Span[]} spans */
+  #followReplacements(spans) {
+    for (const { song } of this.#rules.wants) {
+      const replaced = spans.findLast((span) => span.song?.entry === song.entry)?.song;
+      const buffer = this.#buffers.get(song.track);
+      if (!replaced || !buffer || this.#buffers.has(replaced.track)) continue;
+      buffer.outdate();
+      this.#buffers.delete(song.track);
+      this.#buffers.set(replaced.track, buffer);
+    }
   }
 
   /** Where a song stands still or is about to begin, its first sound is decoded before a key asks for it. */
@@ -202,8 +215,8 @@ export class Songs {
         link.add(bytes.byteLength - transfer.receivedBytes);
         link.finish(bytes.byteLength);
       } catch (failure) {
-        // The node has made this rendition anew.
-        if (/** @type {{code?: string}} */ (failure).code === 'manifest_changed') this.#buffers.delete(song.track);
+        // The node has made this rendition anew, or has cut more of a provisional track.
+        if (/** @type {{code?: string}} */ (failure).code === 'manifest_changed') this.#buffers.get(song.track)?.outdate();
         throw failure;
       } finally {
         rendition.arriving.delete(index);

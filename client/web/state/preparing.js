@@ -8,7 +8,7 @@ import { visit } from './visit.js';
 
 /** @import {Reply, Request} from '../calls.js' */
 
-/** This shows every other answer. A toast lasts 4 s, and a screen reader reads each one aloud. */
+/** This shows every fourth answer. A toast lasts 4 s, and a screen reader reads each one aloud. */
 const SHOW_EVERY_MS = 1_900;
 
 /** The id of the last request that plays a song at once. */
@@ -35,7 +35,10 @@ export async function rpcWhenPrepared(method, asked, playsNow) {
       const reply = await rpc(method, message);
       if (!reply.preparing) return reply;
 
-      const { title, percent } = reply.preparing;
+      const { title, percent, has_begun: hasBegun } = reply.preparing;
+      // The song already plays, so only the answer is missing.
+      if (hasBegun) continue;
+
       if (room !== visit.code) throw new Error(leftText(title));
       if (playsNow && latestChoice !== request) throw new Error(replacedText(title));
 

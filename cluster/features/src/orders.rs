@@ -173,10 +173,12 @@ impl OrderService {
         let asked = asked.clone();
         let prepared = changes.compute(move || prepare(&queueing, view, sender, &asked)).await??;
 
-        if let Some(item) = prepared.uncopied {
+        if let Some(item) = prepared.uncopied
+            && (wait.is_repeat || !self.queueing.sources.make_provisional(item).await)
+        {
             let Some(percent) = wait.copy(item).await? else { return Ok(None) };
             let title = prepared.song.map(|song| song.title).unwrap_or_default();
-            let preparing = Some(Preparation { title, percent });
+            let preparing = Some(Preparation { title, percent, ..Preparation::default() });
             return Ok(Some(EditOrderReply { preparing, ..EditOrderReply::default() }));
         }
 

@@ -128,5 +128,6 @@ fn to_track(info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> Track {
         explicit: false,
         estimated: false,
         album_place,
+        provisional: None,
     }
 }

@@ -9,10 +9,11 @@
 mod cache;
 mod cut;
 mod pcm;
+mod provisional;
 mod serve;
 
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -27,6 +28,8 @@ use prometheus::IntCounterVec;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
+#[doc(hidden)]
+pub use provisional::ReadProvisional;
 pub use serve::{Receipt, service};
 
 use crate::blobs::{Blobs, SongError};
@@ -51,6 +54,7 @@ pub struct Segments {
     song_locks: [tokio::sync::Mutex<()>; SONG_LOCKS],
     cutting: Semaphore,
     served: IntCounterVec,
+    read_provisional: OnceLock<ReadProvisional>,
 }
 
 struct OpenPack {
@@ -96,6 +100,7 @@ impl Segments {
                 "Segments that were given to listeners, but for decoded ones.",
                 "rendition",
             ),
+            read_provisional: OnceLock::new(),
         })
     }
 
@@ -121,6 +126,10 @@ impl Segments {
     ) -> Result<Arc<Pack>, SongError> {
         let track = self.blobs.committed(&rendition.track).await?;
         let blob = Blobs::bytes_in(&track, rendition).ok_or(SongError::ManifestChanged)?;
+        if track.provisional.is_some() {
+            return self.renew_provisional(rendition, None).await;
+        }
+
         // This comes before the lock, because cached songs must not wait behind a slow fetch.
         if self.blobs.fetches_on_demand() && self.find(rendition).await?.is_none() {
             self.blobs.demand(blob).await?;
@@ -217,6 +226,10 @@ impl Segments {
     ) -> Result<Bytes, SongError> {
         for _ in 0..READ_ATTEMPTS {
             let pack = self.pack(rendition).await?;
+            if pack.is_provisional() {
+                return Box::pin(self.provisional_segment(rendition, pack, index, hash)).await;
+            }
+
             let Some(info) = pack.manifest().segments().get(index) else {
                 let count = pack.manifest().segments().len();
                 return Err(SongError::Invalid(format!(

@@ -311,6 +311,10 @@ impl Rendering {
 /// The bitrates up to `kbps_max` that a track lacks, and that are worth making. The lowest is
 /// always wanted.
 fn missing(track: &Track, ladder: &[u32], kbps_max: u32) -> Vec<u32> {
+    if track.provisional.is_some() {
+        return Vec::new();
+    }
+
     let bits = u128::from(track.bytes) * 8 * u128::from(track.sample_rate);
     let original_bps = bits / u128::from(track.frames.max(1));
     let made = renditions(track);

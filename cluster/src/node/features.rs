@@ -57,6 +57,7 @@ impl Parts {
         let downloads = OfflineService { changes: changes.clone(), smart: catalog.smart.clone() };
         routes.add_offline(&Arc::new(downloads), REQUEST_BYTES_MAX);
         let sources = self.open_sources(&changes, blobs, routes, tasks);
+        self.open_provisional(joined, &sources, tasks);
         let bridges = self.open_bridges(&changes, routes, tasks);
         self.open_podcasts(&changes, blobs, routes, tasks);
         self.open_speakers(&changes, bridges, routes, tasks);

@@ -47,6 +47,7 @@ mod declared_calls;
 mod edges;
 mod erasure;
 mod failover;
+mod first_plays;
 mod folders;
 mod following;
 mod founder;

@@ -18,6 +18,7 @@ use jam_proto::playing::Playing;
 use jam_proto::room::{self, LastAction, Room};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
+use jam_proto::wire::v1::CopyFailure;
 use jam_songs::blobs::Blobs;
 use serde::Serialize;
 
@@ -55,6 +56,27 @@ pub struct RoomView {
     recap_unix: Option<i64>,
     live: Option<LiveView>,
     live_failure: Option<LiveFailure>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cut_short: Option<CutShort>,
+}
+
+/// The last song ended early, because it could not be copied.
+#[derive(Serialize)]
+struct CutShort {
+    entry: u64,
+    failure: &'static str,
+}
+
+impl CutShort {
+    fn of(shard: &Shard, room: &Room) -> Option<Self> {
+        let last = room.history().next_back()?;
+        let failure = match shard.track(&last.track)?.provisional?.failure() {
+            CopyFailure::None => return None,
+            CopyFailure::Damaged => "damaged",
+            CopyFailure::Offline => "offline",
+        };
+        Some(Self { entry: last.id.0, failure })
+    }
 }
 
 /// Which of `entries` and `live` is the room's sound, and what that rules out.
@@ -224,6 +246,7 @@ impl RoomView {
             recap_unix: shard.evenings().recap_unix(room.code()),
             live: room.live().map(LiveView::from),
             live_failure: shard.live().live_failure(room.code()).map(LiveFailure::from),
+            cut_short: CutShort::of(shard, room),
         }
     }
 
@@ -242,7 +265,6 @@ impl RoomView {
 
 impl EntryView {
     pub(super) fn of(shard: &Shard, room: &Room, entry: &Entry) -> Self {
-        let cover = shard.track(&entry.track).and_then(|track| Blobs::derived(track, "cover"));
         let note = room.note(entry.id);
         Self {
             entry: entry.id.0,
@@ -251,13 +273,21 @@ impl EntryView {
             artist: entry.artist.clone(),
             album: entry.album.clone(),
             length_ms: entry.length().as_nanos() / 1_000_000,
-            has_cover: cover.is_some(),
+            has_cover: has_cover(shard, entry),
             added_by: (&entry.added_by).into(),
             note: note.map(str::to_owned),
             note_phrase: reason_of_pick(shard, room, entry)
                 .or_else(|| stored::of_note(note?, &entry.added_by.to_string())),
         }
     }
+}
+
+fn has_cover(shard: &Shard, entry: &Entry) -> bool {
+    let Some(track) = shard.track(&entry.track) else { return false };
+    if track.provisional.is_some() {
+        return shard.library().items_of(entry.track).any(|item| item.details().has_cover);
+    }
+    Blobs::derived(track, "cover").is_some()
 }
 
 /// The author of such an entry is the person who started the list, who has not chosen the song.

@@ -32,7 +32,12 @@ impl Allowance {
 
     /// Runs `read` with a fresh allowance. Returns `None` if it used all of it.
     pub(crate) fn within<T>(&self, read: impl FnOnce() -> T) -> Option<T> {
-        self.0.store(ALLOWANCE_MIB << 20, Ordering::Relaxed);
+        self.within_mib(ALLOWANCE_MIB, read)
+    }
+
+    /// As [`Self::within`], with an allowance of this size.
+    pub(crate) fn within_mib<T>(&self, mib: u64, read: impl FnOnce() -> T) -> Option<T> {
+        self.0.store(mib << 20, Ordering::Relaxed);
         let result = read();
         let left = self.0.swap(UNLIMITED, Ordering::Relaxed);
         (left > 0).then_some(result)

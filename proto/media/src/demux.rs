@@ -16,7 +16,7 @@ use symphonia::core::formats::{FormatId, FormatReader, SeekMode, SeekTo, Track, 
 use symphonia::core::io::{MediaSourceStream, MediaSourceStreamOptions};
 use symphonia::core::meta::MetadataRevision;
 use symphonia::core::packet::Packet;
-use symphonia::core::units::{Duration, TimeBase, Timestamp};
+use symphonia::core::units::{Duration, Time, TimeBase, Timestamp};
 
 use crate::allowance::Allowance;
 use crate::cover::Pictures;
@@ -30,6 +30,9 @@ use crate::{Refusal, Source, caf, codec, foreign, length, matroska, mp4, ogg, sb
 /// The most frames in a packet: twice the longest that FLAC and ALAC have. An MP4 may declare any
 /// number.
 const PACKET_FRAMES_MAX: u64 = 1 << 17;
+
+/// A seek that reads more than this is walking through the file, for want of an index.
+const ROUGH_SEEK_MIB: u64 = 4;
 
 /// The rate that Opus decodes to, whatever it was encoded from.
 const OPUS_RATE: u32 = 48_000;
@@ -377,6 +380,17 @@ impl Demux {
             }
             _ => false,
         }
+    }
+
+    /// Tries to seek to somewhere near a time, without reading what lies before it. The positions
+    /// of the following packets mean nothing.
+    pub(crate) fn jump_roughly(&mut self, ms: u64) -> bool {
+        let Some(reader) = self.reader.as_mut() else { return false };
+        let to = SeekTo::Time { time: Time::from_millis_u64(ms), track_id: Some(self.track.id) };
+
+        self.peeked = None;
+        let seek = || reader.seek(SeekMode::Coarse, to);
+        matches!(self.allowance.within_mib(ROUGH_SEEK_MIB, seek), Some(Ok(_)))
     }
 
     /// Closes the reader and returns its stream, so that the caller can read the bytes directly.

@@ -1,10 +1,13 @@
 //! Inspects a long song in a fraction of the time that decoding all of it takes.
 //!
 //! Every packet is counted, so the length is exact. Only short excerpts are decoded, which give the
-//! waveform and an estimate of the loudness. This module is public only for the node's crates.
+//! waveform and an estimate of the loudness. A preview reads nothing but its excerpts. This module is public only for the node's crates.
 
+use crate::demux::Demux;
 use crate::header::guarded;
 use crate::inspect::inspect_sampled;
+use crate::loudness::Meter;
+use crate::packet_decoder::{Outcome, PacketDecoder};
 use crate::sampling::Sampling;
 use crate::{Limits, Loudness, SongInfo, Source, identify, read_header};
 
@@ -19,6 +22,83 @@ const OVERSHOOT: i32 = 200;
 /// The loudness that is assumed if all excerpts are silent. It is the level that songs are
 /// normalized to, in hundredths of a LUFS.
 const USUAL_LOUDNESS: i32 = -1800;
+
+/// A preview decodes this many excerpts. Each costs a seek, which takes a hard disk 10 ms or more.
+const PREVIEW_EXCERPTS: u64 = 12;
+/// One gating block of EBU R128.
+const PREVIEW_EXCERPT_MS: u64 = 400;
+/// After a seek, this many packets may lack the ones that they depend on.
+const PREROLL_PACKETS_MAX: usize = 8;
+
+/// What a few excerpts and the headers say about a song.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Preview {
+    /// The length that the headers declare, to the millisecond.
+    pub frames: u64,
+    /// Frames per second.
+    pub sample_rate: u32,
+    /// The number of channels in the original.
+    pub channels: u32,
+    /// The short name of the codec.
+    pub codec: String,
+    /// The true peak is overstated, so that no gain makes the song clip.
+    pub loudness: Loudness,
+}
+
+/// Looks at a song in a time that does not depend on its length. Returns `None` if that shows any
+/// damage, or if its format has no quick seeks.
+pub fn preview(open: impl Fn() -> Source, limits: Limits) -> Option<Preview> {
+    let header = read_header(open(), limits).ok()?;
+    let length_ms = u64::from(header.length_ms);
+
+    let look = |mut demux: Demux| {
+        let sample_rate = demux.sample_rate();
+        let mut decoder = PacketDecoder::new(&demux.params).ok()?;
+        let mut meter = Meter::new(sample_rate, 0);
+        for excerpt in 0..PREVIEW_EXCERPTS {
+            let middle_ms = length_ms * (2 * excerpt + 1) / (2 * PREVIEW_EXCERPTS);
+            meter.add_samples(&decode_excerpt(&mut demux, &mut decoder, middle_ms)?);
+        }
+
+        let format = decoder.format().filter(|format| format.rate == sample_rate)?;
+        Some(Preview {
+            frames: length_ms * u64::from(sample_rate) / 1000,
+            sample_rate,
+            channels: u32::try_from(format.channels).ok()?,
+            codec: header.codec,
+            loudness: with_headroom(meter.loudness()),
+        })
+    };
+    guarded(open(), |file| Ok(look(identify::open(file.open())?))).ok()?
+}
+
+/// Decodes an excerpt that begins near `from_ms`, as interleaved stereo.
+fn decode_excerpt(
+    demux: &mut Demux,
+    decoder: &mut PacketDecoder,
+    from_ms: u64,
+) -> Option<Vec<f32>> {
+    if !demux.jump_roughly(from_ms) {
+        return None;
+    }
+    decoder.reset();
+
+    let wanted = 2 * PREVIEW_EXCERPT_MS * u64::from(demux.sample_rate()) / 1000;
+    let mut samples = Vec::new();
+    let mut failures = 0;
+    while (samples.len() as u64) < wanted {
+        let packet = demux.next().ok()??;
+        if decoder.decode(&packet, &mut samples) != Outcome::Complete {
+            samples.clear();
+            failures += 1;
+        }
+        if failures > PREROLL_PACKETS_MAX {
+            return None;
+        }
+    }
+    Some(samples)
+}
 
 /// Like [`inspect`](crate::inspect()), for a long song. The true peak is overstated, so that no
 /// gain makes the song clip.
@@ -86,6 +166,28 @@ mod tests {
         assert!((estimated.integrated - exact.integrated).abs() < 150, "{estimated:?} {exact:?}");
         assert!(estimated.true_peak > exact.true_peak.max(0), "{estimated:?} {exact:?}");
         assert_eq!(estimate(|| open(TUNE), LIMITS), None, "it is short");
+    }
+
+    #[test]
+    fn a_preview_is_near_the_measurement_and_never_allows_clipping() {
+        for tune in [TUNE, include_bytes!("../../../docs/tunes/slow-tide.opus")] {
+            let whole = inspect(open(tune), LIMITS).expect("a song");
+            let seen = preview(|| open(tune), LIMITS).expect("it can be previewed");
+            assert_eq!((seen.sample_rate, &seen.codec), (whole.sample_rate, &whole.codec));
+            assert!(seen.frames.abs_diff(whole.frames) < u64::from(whole.sample_rate) / 10);
+
+            let exact = whole.loudness.expect("it sounds");
+            assert!(
+                (seen.loudness.integrated - exact.integrated).abs() < 250,
+                "{seen:?} {exact:?}"
+            );
+            assert!(seen.loudness.true_peak > exact.true_peak.max(0), "{seen:?} {exact:?}");
+        }
+    }
+
+    #[test]
+    fn a_song_that_lacks_its_second_half_has_no_preview() {
+        assert_eq!(preview(|| open(&TUNE[..TUNE.len() / 2]), LIMITS), None);
     }
 
     #[test]

@@ -98,8 +98,8 @@ pub use picture::{square_pixels, thumbnail};
 pub use refusal::Refusal;
 pub use render::{LADDER_KBPS, Mp3, OggOpus, RENDITION_RATE, render, rendition_frames};
 pub use segments::{
-    Manifest, ManifestError, SEGMENT_BYTES_MAX, SEGMENT_SECS_MAX, SEGMENTER, SegmentDecoder,
-    SegmentError, SegmentInfo, cut,
+    GradualCut, Manifest, ManifestError, SEGMENT_BYTES_MAX, SEGMENT_SECS_MAX, SEGMENTER,
+    SegmentDecoder, SegmentError, SegmentInfo, cut,
 };
 pub use symphonia::core::io::MediaSource;
 pub use tags::{Tags, clean, title_from_file_name};

@@ -30,6 +30,7 @@ mod cut;
 mod decoder;
 mod framing;
 mod manifest;
+mod placeholders;
 mod timeline;
 mod wire;
 
@@ -37,7 +38,7 @@ pub(crate) use codec_config::CodecConfig;
 pub(crate) use cut::{Cutter, Segment};
 pub(crate) use timeline::Timeline;
 
-pub use cut::cut;
+pub use cut::{GradualCut, cut};
 pub use decoder::{SegmentDecoder, SegmentError};
 pub use manifest::{Manifest, ManifestError, SegmentInfo};
 

@@ -6,7 +6,7 @@ use super::command::{id_or_zero, optional_id, required_id};
 use super::rules::note_text;
 use super::{Malformed, check_length, instant, position};
 use crate::author::Author;
-use crate::event::{Entry, Event, EventKind, Repeat, Song};
+use crate::event::{Entry, Event, EventKind, Repeat, Replacement, Song};
 use crate::fade::Fade;
 use crate::ids::{Revision, RoomCode, TrackId};
 use crate::live_sound::{Change, Live};
@@ -75,6 +75,16 @@ impl Entry {
             ..Default::default()
         }
     }
+}
+
+fn replacement_of(replaced: &wire::TrackReplaced) -> Result<Replacement, Malformed> {
+    check_length(replaced.frames, replaced.sample_rate)?;
+    Ok(Replacement {
+        provisional: TrackId::from_wire(&replaced.provisional)?,
+        track: TrackId::from_wire(&replaced.track)?,
+        frames: replaced.frames,
+        sample_rate: replaced.sample_rate,
+    })
 }
 
 impl Repeat {
@@ -179,6 +189,10 @@ impl EventKind {
                 Self::FadePlanned { fade: planned.fade.as_ref().map(Fade::from_wire).transpose()? }
             }
             Kind::LiveChanged(changed) => Self::from_live_changed(changed)?,
+            Kind::TrackReplaced(replaced) => Self::TrackReplaced(replacement_of(replaced)?),
+            Kind::CutShort(cut) => {
+                Self::CutShort { entry: required_id(cut.entry)?, failure: cut.failure() }
+            }
             Kind::Retagged(retagged) => {
                 Self::Retagged { entry: Entry::from_required(retagged.entry.as_ref())? }
             }
@@ -239,6 +253,15 @@ impl EventKind {
             Self::Configured(setting) => Kind::Configured(setting.to_wire()),
             Self::MemberChanged { ref person, change } => {
                 Kind::MemberChanged(change.to_wire(person))
+            }
+            Self::TrackReplaced(replacement) => Kind::TrackReplaced(wire::TrackReplaced {
+                provisional: replacement.provisional.to_wire(),
+                track: replacement.track.to_wire(),
+                frames: replacement.frames,
+                sample_rate: replacement.sample_rate,
+            }),
+            Self::CutShort { entry, failure } => {
+                Kind::CutShort(wire::CutShort { entry: entry.0, failure: failure.into() })
             }
             Self::Retagged { ref entry } => {
                 Kind::Retagged(wire::Retagged { entry: Some(entry.to_wire()) })

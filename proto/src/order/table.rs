@@ -8,6 +8,7 @@ use imbl::OrdMap;
 use super::{List, Order, Row};
 use crate::author::Author;
 use crate::denial::Denial;
+use crate::event::Replacement;
 use crate::ids::RoomCode;
 
 /// Rows in all orders; about 200 MB.
@@ -52,6 +53,22 @@ impl Orders {
         Ok(())
     }
 
+    /// Gives the rows of a provisional track its copy, in all orders.
+    pub fn replace_track(&mut self, replacement: Replacement) {
+        let is_provisional = |row: &Row| row.track == Some(replacement.provisional);
+        for (code, order) in self.clone().iter() {
+            if !order.rows().any(is_provisional) {
+                continue;
+            }
+
+            let mut order = order.clone();
+            for row in order.all_rows_mut().filter(|row| is_provisional(row)) {
+                row.track = Some(replacement.track);
+            }
+            self.insert(code, order);
+        }
+    }
+
     /// Gives a person their new name in all orders. If the person is forgotten and `keeps_songs` is
     /// false, only their songs that have a queue entry stay.
     pub fn rename(&mut self, was: &Author, now: &Author, keeps_songs: bool) {
@@ -73,6 +90,11 @@ impl Order {
     fn rows(&self) -> impl Iterator<Item = &Row> {
         let played = self.history.iter().chain(&self.earlier);
         self.current.iter().chain(&self.requests).chain(&self.picks).chain(played)
+    }
+
+    fn all_rows_mut(&mut self) -> impl Iterator<Item = &mut Row> {
+        let played = self.history.iter_mut().chain(&mut self.earlier);
+        self.current.iter_mut().chain(&mut self.requests).chain(&mut self.picks).chain(played)
     }
 
     /// Its approximate memory use, in rows. The history is not counted, because no person can

@@ -149,6 +149,31 @@ impl Timeline {
         self.past.iter_mut().chain([&mut self.last]).filter_map(|piece| piece.entry.as_mut())
     }
 
+    /// Gives the current entry a song of another length, unless that would be over at `at`. Returns
+    /// whether it did. The entry's earlier pieces get the song too, if it is long enough for them.
+    pub fn replace_current(&mut self, entry: &Entry, at: SharedTime) -> bool {
+        let replace = |piece: &mut Piece, until: SharedTime| {
+            let replaced = Piece { entry: Some(entry.clone()), ..piece.clone() };
+            let fits = piece.entry.as_ref().is_some_and(|own| own.id == entry.id)
+                && replaced.position < entry.length()
+                && replaced.end().is_none_or(|end| end > until);
+            if fits {
+                *piece = replaced;
+            }
+            fits
+        };
+        if !replace(&mut self.last, at) {
+            return false;
+        }
+
+        let mut until = self.last.from;
+        for piece in self.past.iter_mut().rev() {
+            replace(piece, until);
+            until = piece.from;
+        }
+        true
+    }
+
     /// Appends a piece. It replaces the last piece if both start at the same instant.
     pub fn push(&mut self, piece: Piece) {
         let previous = std::mem::replace(&mut self.last, piece);

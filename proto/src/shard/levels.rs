@@ -32,6 +32,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
         Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
+        Op::RegisterTrack(register) if is_provisional(register) => FeatureLevel::PROVISIONAL,
         Op::RegisterTrack(register) if has_album_place(register) => FeatureLevel::ALBUM_PLACES,
         Op::RegisterTrack(register) if is_estimated(register) => FeatureLevel::MASTERED,
         Op::RegisterTrack(register) if has_album_artist(register) => FeatureLevel::NAMED,
@@ -109,6 +110,10 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
         FeatureLevel::FIRST
     };
     by_kind.max(by_fields)
+}
+
+fn is_provisional(register: &log::RegisterTrack) -> bool {
+    register.track.as_ref().is_some_and(|track| track.provisional.is_some())
 }
 
 fn has_album_place(register: &log::RegisterTrack) -> bool {

@@ -4,6 +4,7 @@ mod access;
 mod albums;
 mod copies;
 mod limits;
+mod provisional;
 mod retags;
 mod sources;
 mod stand_ins;
@@ -86,6 +87,7 @@ impl Change<'_> {
                 Some(Kind::MergeUpload(_)) => FeatureLevel::CONTROLS,
                 Some(Kind::DefaultBudget(_)) => FeatureLevel::COLLECTION,
                 Some(Kind::WithdrawItems(_)) => FeatureLevel::OWN_FILES,
+                Some(Kind::SettleProvisional(_)) => FeatureLevel::PROVISIONAL,
             },
         }
     }

@@ -37,6 +37,7 @@ impl Core {
             self.tracks.insert(id, Arc::new(track.clone()));
             self.songs.insert(id, Arc::new(Song::of(id, track)));
             self.derived.add(id, track);
+            self.index_provisional(id);
             self.uses.mark_unused(id, stamp);
         }
 

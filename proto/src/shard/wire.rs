@@ -108,6 +108,9 @@ impl Shard {
             if let Some(library) = &snapshot.library {
                 shard.core.read_library(library)?;
             }
+            for id in shard.core.tracks.clone().keys() {
+                shard.core.index_provisional(*id);
+            }
         }
         if shard.core.level >= FeatureLevel::HOUSEHOLD {
             for machine in &snapshot.machines {

@@ -62,6 +62,8 @@ pub fn event(event: &Event) -> String {
         EventKind::MemberChanged { person, change } => {
             format!("changed {person}: {}", change.as_str())
         }
+        EventKind::TrackReplaced(_) => "replaced a provisional track".into(),
+        EventKind::CutShort { entry, failure } => format!("cut entry {entry} short: {failure:?}"),
         EventKind::Retagged { entry } => format!("retagged entry {}", entry.id),
         EventKind::LiveChanged { change, live, .. } => {
             format!("changed live sound {}: {}", live.stream, change.as_str())

@@ -11,7 +11,7 @@ use jam_listener::print::text;
 use jam_proto::wire::v1::Preparation;
 use tokio::time::Instant;
 
-const TEMPLATE: &str = "{prefix} {spinner} preparing{msg} ({elapsed})";
+const TEMPLATE: &str = "{prefix} {spinner} {msg} ({elapsed})";
 /// Columns for the title, so that the bar fits into 80.
 const TITLE_COLUMNS: usize = 40;
 /// Where no bar can be drawn, a line is printed this often.
@@ -38,14 +38,15 @@ impl PreparationBar {
     }
 
     pub fn show(&mut self, preparation: &Preparation) {
+        let activity = if preparation.has_begun { "playing, and copying" } else { "preparing" };
         let is_drawn =
             Capture::current().is_some() || (self.is_wanted && io::stderr().is_terminal());
         if is_drawn {
             let bar = self.bar.get_or_insert_with(new_bar);
             bar.set_prefix(text::fit(&title(preparation), TITLE_COLUMNS));
-            bar.set_message(format!(" {}%", preparation.percent));
+            bar.set_message(format!("{activity} {}%", preparation.percent));
         } else if let Some(line) = self.lines.next(preparation) {
-            self.output.remark(&format!("preparing {line}"));
+            self.output.remark(&format!("{activity} {line}"));
         }
     }
 }

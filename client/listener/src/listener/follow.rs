@@ -34,6 +34,7 @@ use crate::error::Failure;
 use crate::listener::clock::Commits;
 use crate::net::connection::nodes::{Departure, NodeDirectory};
 use crate::net::news::{News, Outdated, Reporter};
+use crate::songs::cache::SongCache;
 
 use freshness::SearchSchedule;
 use search::{Ended, Search, Watch, ended};
@@ -88,6 +89,8 @@ pub struct Follower {
     last: Option<Address>,
     /// Whether it has been reported that the followed node is outdated and no other is better.
     reported_outdated: bool,
+    /// The cache that a player reads, if there is one.
+    songs: Option<Arc<SongCache>>,
 }
 
 impl Follower {
@@ -99,7 +102,26 @@ impl Follower {
             was_following: false,
             last: None,
             reported_outdated: false,
+            songs: None,
         }
+    }
+
+    /// Makes it tell a cache when the current song gets another track.
+    pub(crate) fn informing(self, songs: Arc<SongCache>) -> Self {
+        Self { songs: Some(songs), ..self }
+    }
+
+    /// Makes a new state of the room visible.
+    fn publish(&self, room: Option<Room>) {
+        if let Some(songs) = &self.songs
+            && let Some(before) = self.config.room.load().as_deref()
+            && let Some(after) = &room
+            && let Some(new) = after.at(after.last_effective()).entry
+            && let Some(old) = before.entry(new.id).filter(|old| old.track != new.track)
+        {
+            songs.follow_replacement(&old, &new);
+        }
+        self.config.room.store(room.map(Arc::new));
     }
 
     /// Follows the room. Returns only if the nodes refuse it before it was ever received, or refuse
@@ -317,7 +339,7 @@ impl Follower {
         let name = room.name().to_owned();
         let revision = room.revision().0;
         self.config.reporter.tell(News::Snapshot { room: room.code().clone(), name, revision });
-        self.config.room.store(Some(Arc::new(room)));
+        self.publish(Some(room));
         Ok(())
     }
 
@@ -345,7 +367,7 @@ impl Follower {
             applied.push(event);
         }
 
-        self.config.room.store(room.map(Arc::new));
+        self.publish(room);
         if let (Some(began), Some(last)) = (Began::now(), applied.last()) {
             let ahead = self.config.way.until(last.effective_at);
             began.end(Trace::of_event(last), Step::Listen { node, ahead });

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use jam_audio::{SampleSource, SongSource};
 use jam_proto::event;
 use jam_proto::ids::TrackId;
@@ -22,7 +22,7 @@ use tokio::sync::watch;
 use super::disk::DiskCache;
 use super::downloads::Downloads;
 use super::fetch::{FetchError, Fetcher};
-use super::local::LocalSongs;
+use super::local::{LocalSong, LocalSongs};
 use super::plan::{FetchJob, TrackState, WantedTrack, before_awaited_rendition, plan_with_window};
 use super::quality::{BitrateSelector, QualityLimit};
 use super::track_source::{SegmentReader, TrackSource};
@@ -52,6 +52,8 @@ pub struct SongCache {
     pub(super) limit: QualityLimit,
     nodes: Arc<NodeDirectory>,
     pub(super) known: ArcSwap<BTreeMap<TrackId, TrackState>>,
+    /// The song that has just replaced a provisional one, until it is among the known songs.
+    successor: ArcSwapOption<LocalSong>,
     /// Measures the throughput, and chooses a quality that fits it.
     pub(super) selector: Mutex<BitrateSelector>,
     /// Whether it was reported that segments can't be written. They are kept in memory then, and
@@ -78,17 +80,16 @@ pub(super) type Choices = BTreeMap<TrackId, Quality>;
 
 impl SongSource for SongCache {
     fn open(&self, entry: &event::Entry) -> Option<Result<Box<dyn SampleSource>, String>> {
-        let known = self.known.load();
-        let song = known.get(&entry.track)?.song.clone();
+        let song = self.song(&entry.track)?;
         Some(Ok(Box::new(TrackSource::new(song, self.segments.clone()))))
     }
 
     fn has(&self, track: &TrackId, from: u64, to: u64) -> bool {
-        self.known.load().get(track).is_some_and(|known| known.song.covers(from, to))
+        self.song(track).is_some_and(|song| song.covers(from, to))
     }
 
     fn here_until(&self, track: &TrackId, frame: u64) -> u64 {
-        self.known.load().get(track).map_or(frame, |known| known.song.here_until(frame))
+        self.song(track).map_or(frame, |song| song.here_until(frame))
     }
 }
 
@@ -108,6 +109,7 @@ impl SongCache {
             limit,
             nodes,
             known: ArcSwap::default(),
+            successor: ArcSwapOption::default(),
             selector: Mutex::default(),
             has_reported_unwritable: AtomicBool::new(false),
             is_unwritable: AtomicBool::new(false),
@@ -121,6 +123,20 @@ impl SongCache {
     /// the listener has not.
     pub fn receipt(&self) -> Vec<u8> {
         self.fetcher.receipt()
+    }
+
+    /// Lets an entry play on from what is cached of its provisional track, now that it has got its
+    /// copy. This must be called before the player sees the new entry.
+    pub(crate) fn follow_replacement(&self, old: &event::Entry, new: &event::Entry) {
+        if let Some(song) = self.song(&old.track).filter(|song| song.rate == new.sample_rate) {
+            self.successor.store(Some(Arc::new(song.replaced_by(new.track, new.frames))));
+        }
+    }
+
+    fn song(&self, track: &TrackId) -> Option<Arc<LocalSong>> {
+        // The successor is read first, because it becomes known before it is cleared.
+        let successor = self.successor.load_full().filter(|song| song.track == *track);
+        self.known.load().get(track).map(|known| known.song.clone()).or(successor)
     }
 
     /// Fetches what is wanted, the most urgent first, for ever.
@@ -242,6 +258,13 @@ impl SongCache {
 
         let mut next = BTreeMap::clone(&known);
         next.retain(|track, _| is_wanted(track));
+        let successor = self.successor.load_full().filter(|song| is_wanted(&song.track));
+        if let Some(song) = &successor
+            && let Entry::Vacant(vacant) = next.entry(song.track)
+        {
+            songs.adopt(song);
+            vacant.insert(TrackState { song: song.clone(), offers: Vec::new() });
+        }
         for wanted in wanted_tracks {
             if let Entry::Vacant(vacant) = next.entry(wanted.track) {
                 let song = songs.begin(wanted.track, wanted.frames, wanted.rate);
@@ -249,7 +272,11 @@ impl SongCache {
                 vacant.insert(TrackState { song, offers });
             }
         }
+
         self.known.store(Arc::new(next));
+        if successor.is_some() {
+            self.successor.store(None);
+        }
     }
 
     pub(super) async fn run_job(&self, job: FetchJob) -> Result<Fetched, FetchError> {

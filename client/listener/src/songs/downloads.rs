@@ -323,9 +323,7 @@ impl<'a> Downloads<'a> {
             FetchError::Changed => {
                 let (FetchJob::Manifest(track, quality) | FetchJob::Segment(track, quality, _)) =
                     job;
-                if let Some(known) = self.cache.known.load().get(&track) {
-                    known.song.remove(quality);
-                }
+                self.cache.forget_manifest(track, quality);
                 // A node may keep refusing the manifest that another node gives.
                 None
             }

@@ -59,9 +59,21 @@ impl LocalSongs {
         self.0.insert(track, Arc::downgrade(&song));
         song
     }
+
+    /// Registers a song that a player may already have open.
+    pub(super) fn adopt(&mut self, song: &Arc<LocalSong>) {
+        self.0.insert(song.track, Arc::downgrade(song));
+    }
 }
 
 impl LocalSong {
+    /// The song that replaces this provisional one. It plays what is cached of this one until it
+    /// has a manifest of its own.
+    pub(super) fn replaced_by(&self, track: TrackId, frames: u64) -> Self {
+        let renditions = ArcSwap::new(self.renditions());
+        Self { track, frames, rate: self.rate, renditions }
+    }
+
     /// Creates a song without any renditions.
     pub fn new(track: TrackId, frames: u64, rate: u32) -> Self {
         Self { track, frames, rate, renditions: ArcSwap::default() }
@@ -77,7 +89,7 @@ impl LocalSong {
         self.renditions.load().iter().find(|rendition| rendition.quality == quality).cloned()
     }
 
-    /// Adds the rendition of a quality, or replaces it.
+    /// Adds the rendition of a quality, or replaces it. The segments that both have stay ready.
     pub fn add(&self, quality: Quality, manifest: Manifest) -> Arc<LocalRendition> {
         let ready = manifest.segments().iter().map(|_| AtomicBool::new(false)).collect();
         let added = Arc::new(LocalRendition {
@@ -88,6 +100,10 @@ impl LocalSong {
             rate: self.rate,
             frames: self.frames,
         });
+
+        if let Some(earlier) = self.rendition(quality) {
+            added.inherit(&earlier);
+        }
 
         let mut all = Vec::clone(&self.renditions.load());
         all.retain(|rendition| rendition.quality != quality);
@@ -139,6 +155,21 @@ impl LocalSong {
 }
 
 impl LocalRendition {
+    fn inherit(&self, earlier: &Self) {
+        let pairs = self.manifest.segments().iter().zip(earlier.manifest.segments());
+        for (index, _) in pairs.enumerate().filter(|(_, (own, other))| own.hash == other.hash) {
+            match earlier.held(index) {
+                Some(bytes) => self.hold(index, bytes),
+                None => self.set_ready(index, earlier.is_ready(index)),
+            }
+        }
+    }
+
+    /// Whether its manifest ends with placeholders, and so will be replaced by a longer one.
+    pub(super) fn is_growing(&self) -> bool {
+        self.manifest.real_segments() < self.manifest.segments().len()
+    }
+
     /// Which segment holds a frame of the song.
     pub fn segment_at(&self, frame: u64) -> Option<usize> {
         // The last frames of a song may come after a rendition's last whole frame.

@@ -172,14 +172,30 @@ impl SongCache {
                 self.write(bytes, move |disk| disk.store_manifest(&track, quality, &wire)).await;
         }
 
+        self.set_offers(track, &offers);
+        Ok(())
+    }
+
+    /// Makes the plan ask for a manifest again, because the nodes have another one. One that has
+    /// only grown stays in use meanwhile.
+    pub(super) fn forget_manifest(&self, track: TrackId, quality: Quality) {
+        let Some(song) = self.known.load().get(&track).map(|known| known.song.clone()) else {
+            return;
+        };
+        match song.rendition(quality) {
+            Some(rendition) if rendition.is_growing() => self.set_offers(track, &[]),
+            _ => song.remove(quality),
+        }
+    }
+
+    fn set_offers(&self, track: TrackId, offers: &[Offer]) {
         self.known.rcu(|all| {
             let mut all = BTreeMap::clone(all);
             if let Some(known) = all.get_mut(&track) {
-                known.offers.clone_from(&offers);
+                known.offers = offers.to_vec();
             }
             all
         });
-        Ok(())
     }
 }
 

@@ -215,6 +215,13 @@ impl Plan<'_> {
         let renditions = known.song.renditions();
         let mut at = from;
         while at < to && self.jobs.len() < JOBS_MAX {
+            // A request for a placeholder brings a longer manifest, so one is enough.
+            if let Some(index) = chosen.segment_at(at)
+                && chosen.manifest.segments()[index].is_placeholder()
+            {
+                return self.add(FetchJob::Segment(wanted.track, quality, index));
+            }
+
             // The end of a rendition's segment at this frame, if that segment needs no new job.
             let covered_until = |rendition: &Arc<LocalRendition>| {
                 let index = rendition.segment_at(at)?;

@@ -7,10 +7,16 @@ use jam_proto::live::Hold;
 use jam_proto::room::Room;
 use jam_proto::rules::MemberChange;
 use jam_proto::time::Flicks;
+use jam_proto::wire::v1::CopyFailure;
 use serde_json::{Value, json};
 
 /// If a new clock epoch sets a room back by more than this, the cluster has had an outage.
 const OUTAGE_MIN: Flicks = Flicks::from_secs(3);
+
+/// Whether an event changes nothing that a person could notice.
+pub(crate) fn is_internal(event: &Event) -> bool {
+    matches!(event.kind, EventKind::FadePlanned { .. } | EventKind::TrackReplaced(_))
+}
 
 /// Describes an event in a sentence. `room` supplies the names of songs.
 pub fn event_text(event: &Event, room: Option<&Room>) -> String {
@@ -29,6 +35,13 @@ pub fn event_text(event: &Event, room: Option<&Room>) -> String {
         EventKind::Removed { entry } => format!("{who} removed {}", song(entry)),
         EventKind::Moved { entry, .. } => format!("{who} moved {}", song(entry)),
         EventKind::Retagged { entry } => format!("{} has new tags", text::entry_song(entry)),
+        EventKind::TrackReplaced(_) => "a song has been copied".to_owned(),
+        EventKind::CutShort { entry, failure: CopyFailure::Offline } => {
+            format!("{} ends early, because its music folder went offline", song(entry))
+        }
+        EventKind::CutShort { entry, .. } => {
+            format!("{} ends early, because its file is damaged or gone", song(entry))
+        }
         EventKind::Cleared => format!("{who} cleared the queue"),
         EventKind::Played => format!("{who} pressed play"),
         EventKind::Paused { nobody_listening: true } => "paused: nobody was listening".to_owned(),
@@ -86,6 +99,8 @@ pub fn event_json(event: &Event) -> Value {
         EventKind::Removed { entry } => ("removed", Some(*entry)),
         EventKind::Moved { entry, .. } => ("moved", Some(*entry)),
         EventKind::Retagged { entry } => ("retagged", Some(entry.id)),
+        EventKind::TrackReplaced(_) => ("track_replaced", None),
+        EventKind::CutShort { entry, .. } => ("cut_short", Some(*entry)),
         EventKind::Cleared => ("cleared", None),
         EventKind::Played => ("played", None),
         EventKind::Paused { .. } => ("paused", None),

@@ -379,7 +379,7 @@ impl Model {
             self.follow_unnamed_change(event);
         }
 
-        if !matches!(event.kind, EventKind::FadePlanned { .. }) {
+        if !crate::notices::is_internal(event) {
             self.notices.push(event, message, self.snapshot.raw_ns);
         }
         self.announce();

@@ -27,6 +27,7 @@ const { positionAt, spanAt } = await import('../../sound/timeline.js');
 
 /** Each song is named by a letter. */
 export const song = (track, renditions = [24, 96, 160], secs = 240) => ({
+  entry: track,
   track,
   renditions,
   frames: secs * RATE,

@@ -46,7 +46,7 @@ test('each frame plays when it is due, and the delay at the start is no dropout'
   assertWhole(soundsMs + 100, 'visible');
   assert.equal(player.liveTitle, `title ${world.nowMs / 500}`);
   const { state, silences, level } = player.report();
-  assert.deepEqual({ state, silences, level }, { state: 'playing', silences: 0, level: 21 });
+  assert.deepEqual({ state, silences, level }, { state: 'playing', silences: 0, level: 24 });
   assert.ok(cluster.asked.slice(-10).every((url) => /^http:..\w\/web\/live\/R\/7\/1\/\d+\/opus$/.test(url)));
   assert.equal(new Set(cluster.asked.slice(-10).map((url) => new URL(url).origin)).size, 1);
 });

@@ -15,6 +15,7 @@ import { later } from '../../ui/states.js';
 import { openMenu, pathOf } from '../library/rows.js';
 import { likeButton } from '../playlists/likes.js';
 import { startCaptions } from './captions.js';
+import { reportSongsCutShort } from './cut-short.js';
 import { lyricsOrNotes } from './lyrics.js';
 import { isExpanded, queueContent, slots } from './player.js';
 import { waveforms } from './timeline.js';
@@ -30,6 +31,7 @@ export function startExtras() {
   liveAdvice.text = upgradeAdvice;
   waveforms.peaksOf = waveformPeaks(nodes, changed);
   startCaptions();
+  reportSongsCutShort();
   live(undefined, () => [deck().song?.id, offline.isOn, isGuest()], actions, slots.extras);
   slots.timing.append(speedButton(), sleepButton());
   followCredits();

@@ -1,6 +1,7 @@
-//! Queues a song, or the first of many. The song is on a majority of the nodes before its entry is
-//! proposed.
+//! Queues a song, or the first of many. The song is on a majority of the nodes before the request is
+//! answered. One that is to play at once may begin before that (`early`).
 
+mod early;
 mod prepare;
 mod reply;
 mod reservations;
@@ -134,7 +135,8 @@ impl Queueing {
         let now = self.changes.clock.now();
         let room = code.clone();
         let adder = Adder::new(requester, &request.user, &request.room)?;
-        let wait = self.waits.resume(&self.sources, request.report_progress.then_some(&caller));
+        let reporting_to = request.report_progress.then_some(&caller);
+        let may_begin_early = request.report_progress && self.plays_at_once(&state, &code, when);
         let now_unix = self.changes.people.now_unix();
         let plan = move || {
             let mut start = Start::of(&state, &members, &planning_viewer, &request, now_unix)?;
@@ -153,12 +155,19 @@ impl Queueing {
         let op = |change: &Kind| operation(Some(caller.clone()), change.clone());
         let (answer, item) = match earlier_answer {
             Some(answer) => (answer, None),
-            None => match self.begin_for(&adder, op, start?, wait).await? {
-                Begun::Queued { answer, item } => (answer, Some(item)),
-                Begun::Copying { item, percent } => {
-                    return Ok(self.preparing(&viewer, item, percent));
+            None => {
+                let start = start?;
+                let wait = self.waits.resume(&self.sources, reporting_to);
+                if may_begin_early && !wait.is_repeat {
+                    self.prepare_early_start(&op, &start).await;
                 }
-            },
+                match self.begin_for(&adder, op, start, wait).await? {
+                    Begun::Queued { answer, item } => (answer, Some(item)),
+                    Begun::Copying { item, percent } => {
+                        return Ok(self.preparing(&viewer, item, percent));
+                    }
+                }
+            }
         };
 
         let state = self.changes.group.read(Shard::clone);
@@ -168,6 +177,10 @@ impl Queueing {
                 choice.applied(room, Some(entry), self.changes.clock.now())
             }
             _ => choice.repeated(),
+        }
+
+        if let Some(progress) = self.await_copy(&viewer, &code, entry, reporting_to).await? {
+            return Ok(progress);
         }
 
         let reply = QueueReply { entry: entry.0, revision: answer.revision, ..reply };

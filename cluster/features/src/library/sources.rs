@@ -8,7 +8,7 @@
 //! changed files. A scan leaves out the files that are being written (`writing`), and
 //! songs wait for files that can't be read (`unreachable`). Uploads of the songs of a folder merge
 //! into those songs (`uploads`). Files that Jam itself wrote are no songs (`own_files`). A source
-//! may also be a Subsonic server (`remote`).
+//! may also be a Subsonic server (`remote`). A large song begins before it is copied (`provisional`).
 
 mod arrivals;
 mod artists;
@@ -31,6 +31,7 @@ mod own_files;
 mod peers;
 mod prepare;
 mod progress;
+mod provisional;
 mod relay;
 mod remote;
 mod root;
@@ -60,6 +61,7 @@ pub use self::folder::MusicFolder;
 use self::folders::Folders;
 pub use self::lyrics::to_wire as lyrics_to_wire;
 pub use self::monitor::MarkSourcesOffline;
+pub use self::provisional::SettleProvisional;
 pub use self::relay::Sound;
 pub(crate) use self::stamp::has_size_and_times;
 pub use self::status::summarize;
@@ -79,6 +81,7 @@ pub struct Sources {
     channels: ChannelPool,
     copies: copy::Running,
     preparations: Preparations<ItemId>,
+    cuts: provisional::Cuts,
     sounds: relay::OpenSounds,
     thumbnails: covers::Thumbnails,
     upgrade_deadline: OnceLock<Instant>,
@@ -101,6 +104,7 @@ impl Sources {
             channels: peers::channels(world),
             copies: copy::Running::default(),
             preparations: Preparations::default(),
+            cuts: provisional::Cuts::default(),
             sounds: relay::OpenSounds::default(),
             thumbnails: covers::Thumbnails::default(),
             upgrade_deadline: OnceLock::new(),

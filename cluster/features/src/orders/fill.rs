@@ -13,6 +13,7 @@ use jam_proto::ids::{EntryId, Revision, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, ItemState};
 use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::{ChangeOrder, Excerpt, FillOrder, change_order, library_change};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
@@ -151,6 +152,23 @@ struct Copying {
     done: BoxFuture<'static, Result<(), ApiError>>,
 }
 
+/// What a round has seen of its room.
+struct RoomState {
+    revision: Option<Revision>,
+    /// Whether people are waiting to hear the song that it needs next.
+    is_waiting: bool,
+}
+
+impl RoomState {
+    fn of(state: &Shard, code: &RoomCode, now: SharedTime) -> Self {
+        let room = state.room(code);
+        let order = state.orders().order_at(state.view(), code, now);
+        let is_switching = order.is_some_and(|order| order.is_switching());
+        let has_run_out = room.is_some_and(|room| room.queue_len_at(now) == 0);
+        Self { revision: room.map(|room| room.revision()), is_waiting: is_switching || has_run_out }
+    }
+}
+
 impl Filling {
     /// Returns the room if the filling has failed.
     async fn run(mut self, leader: Leader) -> Option<RoomCode> {
@@ -166,6 +184,8 @@ impl Filling {
         // The song whose copy has failed for a temporary reason.
         let mut stalled: Option<ItemId> = None;
         let mut has_passed_over = false;
+        // The last song for which a provisional track was tried.
+        let mut previewed: Option<ItemId> = None;
 
         while leader.has(FillOrders::NEEDS) {
             let state = leader.group.read(Shard::clone);
@@ -189,14 +209,27 @@ impl Filling {
                 return Ok(());
             };
 
+            let room = RoomState::of(&leader.group.read(Shard::clone), &self.room, now);
+            if room.is_waiting && previewed != Some(item) {
+                previewed = Some(item);
+                if self.queueing.sources.make_provisional(item).await {
+                    continue;
+                }
+            }
+
             // A copy that is no longer awaited goes on by itself.
             let running = copying.take().filter(|running| running.item == item);
             let mut copy = running.unwrap_or_else(|| self.copy(item, stalled == Some(item)));
-            match timeout(POLL_INTERVAL, &mut copy.done).await {
+            let outcome = tokio::select! {
+                biased;
+                outcome = &mut copy.done => Some(outcome),
+                _ = timeout(POLL_INTERVAL, self.room_change(leader, room.revision)) => None,
+            };
+            match outcome {
                 // The copy is still running. The next round checks that it is still needed.
-                Err(_) => copying = Some(copy),
-                Ok(Ok(())) => has_passed_over = false,
-                Ok(Err(error)) if self.queueing.sources.is_passed_over(item) => {
+                None => copying = Some(copy),
+                Some(Ok(())) => has_passed_over = false,
+                Some(Err(error)) if self.queueing.sources.is_passed_over(item) => {
                     tracing::debug!(song = %item, %error, "passing over a song until its file is back");
                     stalled = None;
                     let is_second_in_a_row = has_passed_over;
@@ -205,11 +238,11 @@ impl Filling {
                         self.end_silence(leader).await?;
                     }
                 }
-                Ok(Err(error)) if is_temporary(&error) => {
+                Some(Err(error)) if is_temporary(&error) => {
                     tracing::debug!(song = %item, %error, "could not copy a song yet");
                     stalled = Some(item);
                 }
-                Ok(Err(error)) => {
+                Some(Err(error)) => {
                     tracing::warn!(song = %item, %error, "skipping a song that can't be copied");
                     stalled = None;
                     self.propose(None, item.0).await?;
@@ -217,6 +250,19 @@ impl Filling {
             }
         }
         Err(ApiError::Unavailable("this node no longer leads".to_owned()))
+    }
+
+    /// Returns once the room has another revision than `seen`, as after a skip.
+    async fn room_change(&self, leader: &Leader, seen: Option<Revision>) {
+        loop {
+            let (index, revision) = leader.group.read_at(|index, state| {
+                (index, state.room(&self.room).map(|room| room.revision()))
+            });
+            if revision != seen || leader.group.is_stopped() {
+                return;
+            }
+            leader.group.applied_after(index).await;
+        }
     }
 
     /// Starts a copied song of a shuffle in a silent room. The songs before that one may all fail

@@ -10,11 +10,28 @@ use jam_proto::wire::v1::Track;
 
 use super::throttle::Urgency;
 use super::{Blobs, SongError};
+use crate::ingest::ExtractedFile;
 
 /// How often a song is proposed before its client is told that too few nodes hold it.
 const COMMIT_TRIES: u32 = 4;
 
 impl Blobs {
+    /// Commits a provisional track. It gets `name` as its bytes, so that the nodes keep and delete
+    /// it like any other track.
+    #[doc(hidden)]
+    pub async fn commit_provisional(
+        self: &Arc<Self>,
+        name: Vec<u8>,
+        track: Track,
+    ) -> Result<TrackId, SongError> {
+        let id = TrackId(blake3::hash(&name).into());
+        let track = Track { id: id.to_wire(), bytes: name.len() as u64, ..track };
+
+        self.keep_extracted(vec![ExtractedFile { name: "provisional", bytes: name }]).await?;
+        self.commit(id, track).await?;
+        Ok(id)
+    }
+
     /// Copies a song to a majority and registers it. If the leader counts fewer copies, since the
     /// members have changed meanwhile, this node catches up with the log and copies it further.
     pub(super) async fn commit(

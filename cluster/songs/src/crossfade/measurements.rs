@@ -81,6 +81,9 @@ impl Measurements {
             return;
         }
         let Some(stored) = group.read(|shard| shard.track(&track).cloned()) else { return };
+        if stored.provisional.is_some() {
+            return;
+        }
 
         let blobs = self.blobs.clone();
         self.songs.insert(track, Measurement::Running);

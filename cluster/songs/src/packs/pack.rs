@@ -28,6 +28,8 @@ pub struct Pack {
     offsets: Vec<u64>,
     /// `None` if the segments are cut from the original when they are needed.
     file: Option<Arc<dyn File>>,
+    /// Whether the segments come from the node that reads the song's file.
+    is_provisional: bool,
 }
 
 impl Pack {
@@ -35,6 +37,15 @@ impl Pack {
     pub(crate) fn loose(manifest: Manifest) -> Self {
         let wire = manifest.encode();
         Self::new(manifest, wire, None)
+    }
+
+    /// Creates the pack of a provisional track, as far as that has been cut.
+    pub(crate) fn provisional(manifest: Manifest) -> Self {
+        Self { is_provisional: true, ..Self::loose(manifest) }
+    }
+
+    pub(crate) fn is_provisional(&self) -> bool {
+        self.is_provisional
     }
 
     fn new(manifest: Manifest, wire: Vec<u8>, file: Option<Arc<dyn File>>) -> Self {
@@ -46,7 +57,7 @@ impl Pack {
         }
 
         let hash = blake3::hash(&wire).into();
-        Self { manifest, wire: wire.into(), hash, offsets, file }
+        Self { manifest, wire: wire.into(), hash, offsets, file, is_provisional: false }
     }
 
     /// Opens a pack file. Returns `None` if it is incomplete, corrupt or outdated. Blocks.

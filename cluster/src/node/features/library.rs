@@ -12,12 +12,13 @@ use jam_features::library::catalog::CatalogService;
 use jam_features::library::details::albums::job::RegroupAlbums;
 use jam_features::library::members::Members;
 use jam_features::library::queueing::Queueing;
-use jam_features::library::sources::{MarkSourcesOffline, Sources};
+use jam_features::library::sources::{MarkSourcesOffline, SettleProvisional, Sources};
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_songs::blobs::Blobs;
 use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::joined::Joined;
 
 /// The default of tonic, which released programs may rely on for `Catalog`.
 const CATALOG_REQUEST_BYTES_MAX: usize = 4 << 20;
@@ -61,6 +62,22 @@ impl Parts {
         routes.add_http(service.clone().lyrics_route());
         routes.add_http(service.cover_route());
         sources
+    }
+
+    /// Lets songs of the library begin before they are copied.
+    pub(super) fn open_provisional(
+        &self,
+        joined: &Joined,
+        sources: &Arc<Sources>,
+        tasks: &mut JoinSet<()>,
+    ) {
+        let settling = SettleProvisional::new(sources.clone(), self.presence.clone());
+        tasks.spawn(self.leader(joined.group).repeat(settling));
+
+        let sources = sources.clone();
+        joined.segments.read_provisional_with(Box::new(move |request| {
+            Box::pin(sources.clone().read_provisional(request))
+        }));
     }
 
     /// Serves the songs of the library over HTTP, for apps and downloads.

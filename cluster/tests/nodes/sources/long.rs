@@ -54,14 +54,14 @@ async fn a_slow_copy_is_answered_with_progress_until_its_song_is_queued() {
     node.disk.set(Fault::Hangs(music.path("mixes/1.wav")));
     for _ in 0..2 {
         let reply = wait("an answer", &ask).await;
-        let preparing = Preparation { title: "Night Mix".into(), percent: 0 };
+        let preparing = Preparation { title: "Night Mix".into(), ..Preparation::default() };
         assert_eq!((reply.entry, reply.preparing), (0, Some(preparing)));
     }
     node.disk.set(Fault::None);
     let queued = wait("the entry", async || ask().await.filter(|it| it.preparing.is_none())).await;
     assert_eq!((queued.entry, queued.frames), (1, 8000));
 
-    // Each answer with progress has taken a second.
+    // Each answer with progress has taken half a second.
     let page = metrics(&node).await;
     let sounded = |name: &str| metric_value(&page, &format!("jam_choice_to_sound_seconds_{name}"));
     assert_eq!(sounded("count{outcome=\"sounded\"}"), Some(1.0), "{page}");

@@ -29,28 +29,73 @@ pub fn cut<E: From<Refusal>>(
     sample_rate: u32,
     mut take: impl FnMut(&SegmentInfo, Vec<u8>) -> Result<(), E>,
 ) -> Result<Manifest, E> {
-    let demux = Demux::open(source)?;
-    let found = demux.sample_rate();
-    if found != sample_rate {
-        return Err(Refusal::OtherRate { found, committed: sample_rate }.into());
-    }
-    let config = CodecConfig::of(&demux.params, sample_rate)?;
-    if committed_frames == 0 {
-        return Err(Refusal::NoSound.into());
-    }
-
-    let mut cutter = Cutter::new(Preroll::of(demux.params.codec), sample_rate);
-    let mut packets = PacketWalker::new(demux, committed_frames);
-    while let Some(packet) = packets.next()? {
-        if let Some(Segment { info, bytes }) = cutter.push(packet)? {
-            take(&info, bytes)?;
-        }
-    }
-    if let Some(Segment { info, bytes }) = cutter.finish()? {
+    let mut cut = GradualCut::new(source, committed_frames, sample_rate)?;
+    while let Some(Segment { info, bytes }) = cut.next()? {
         take(&info, bytes)?;
     }
+    Ok(cut.manifest())
+}
 
-    Ok(cutter.manifest(config, committed_frames))
+/// Cuts a song as [`cut`] does, but one segment at a time.
+#[doc(hidden)]
+pub struct GradualCut {
+    packets: PacketWalker,
+    cutter: Cutter,
+    config: CodecConfig,
+    frames: u64,
+}
+
+impl GradualCut {
+    /// # Errors
+    /// If the bytes are not a song with this sample rate.
+    pub fn new(source: Source, frames: u64, sample_rate: u32) -> Result<Self, Refusal> {
+        let demux = Demux::open(source)?;
+        let found = demux.sample_rate();
+        if found != sample_rate {
+            return Err(Refusal::OtherRate { found, committed: sample_rate });
+        }
+        let config = CodecConfig::of(&demux.params, sample_rate)?;
+        if frames == 0 {
+            return Err(Refusal::NoSound);
+        }
+
+        let cutter = Cutter::new(Preroll::of(demux.params.codec), sample_rate);
+        Ok(Self { packets: PacketWalker::new(demux, frames), cutter, config, frames })
+    }
+
+    /// Returns the bytes of the next segment, or `None` after the last one.
+    ///
+    /// # Errors
+    /// As [`cut`].
+    pub fn next_segment(&mut self) -> Result<Option<Vec<u8>>, Refusal> {
+        Ok(self.next()?.map(|segment| segment.bytes))
+    }
+
+    fn next(&mut self) -> Result<Option<Segment>, Refusal> {
+        while let Some(packet) = self.packets.next()? {
+            if let Some(segment) = self.cutter.push(packet)? {
+                return Ok(Some(segment));
+            }
+        }
+        self.cutter.finish()
+    }
+
+    /// The segments that have been cut so far.
+    pub fn segments(&self) -> &[SegmentInfo] {
+        &self.cutter.finished
+    }
+
+    /// The manifest of the whole song, with placeholders for what has not been cut yet.
+    pub fn manifest(&self) -> Manifest {
+        let mut manifest = Manifest {
+            segmenter: segmenter_of(&self.config),
+            config: self.config.clone(),
+            frames: self.frames,
+            segments: self.segments().to_vec(),
+        };
+        manifest.fill_with_placeholders();
+        manifest
+    }
 }
 
 /// Groups packets into segments. The packets come from a container or from an encoder.

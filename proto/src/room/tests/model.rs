@@ -222,6 +222,8 @@ impl Model {
             | EventKind::AuthorChanged { .. }
             | EventKind::Noted { .. }
             | EventKind::Retagged { .. }
+            | EventKind::TrackReplaced(_)
+            | EventKind::CutShort { .. }
             | EventKind::LiveChanged { .. }
             | EventKind::OrderChanged
             | EventKind::FadePlanned { .. }

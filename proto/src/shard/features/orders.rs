@@ -27,7 +27,7 @@ use super::{Act, Feature, Upkeep, View};
 use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
-use crate::event::{Entry, Event, EventKind, Repeat};
+use crate::event::{Entry, Event, EventKind, Repeat, Replacement};
 use crate::ids::{EntryId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::limits::HISTORY_ENTRIES_MAX;
@@ -114,6 +114,13 @@ impl RoomOrders {
             order.mark_automatic();
         }
         Some(order)
+    }
+
+    /// Gives the rows of a provisional track its copy.
+    pub(in crate::shard) fn replace_track(&mut self, replacement: Replacement) {
+        for table in self.tables() {
+            table.replace_track(replacement);
+        }
     }
 
     /// A room's order as of its last event, if it has one.

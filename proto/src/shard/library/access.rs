@@ -199,14 +199,15 @@ impl<'a> View<'a> {
     }
 
     /// Returns the song with which an item is queued. Fails if the viewer may not use the item, or
-    /// if it has no copy.
+    /// if it has neither a copy nor a provisional track.
     pub(in crate::shard) fn item_song(
         self,
         viewer: &Viewer,
         id: ItemId,
     ) -> Result<Arc<Song>, Rejection> {
         let item = self.item_for(viewer, id)?;
-        let Some(song) = item.current_track().and_then(|track| self.song(&track, "")) else {
+        let copy = item.current_track().and_then(|track| self.song(&track, ""));
+        let Some(song) = copy.or_else(|| self.provisional_song(item)) else {
             return Err(reject!(
                 NotCopied::music_unavailable,
                 "the song has no copy on the nodes; add it again"

@@ -83,6 +83,7 @@ impl Core {
     /// Clears a forgotten track from its items. Only items that do not pin it can still refer to
     /// it.
     pub(in crate::shard) fn forget_copy(&mut self, track: TrackId) {
+        self.library.provisional.remove(&track);
         let ids: Vec<ItemId> = self.library.items_of(track).map(|item| item.id).collect();
         for id in ids {
             self.edit_item(id, |item| item.track = None);

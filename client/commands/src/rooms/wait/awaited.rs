@@ -41,7 +41,9 @@ impl Awaited {
     pub fn is(self, event: &Event) -> bool {
         let kind = match event.kind {
             // The leader plans a fade in every song, and nobody hears or sees a change then.
-            EventKind::FadePlanned { .. } => return false,
+            EventKind::FadePlanned { .. }
+            | EventKind::TrackReplaced(_)
+            | EventKind::CutShort { .. } => return false,
             EventKind::Played
             | EventKind::Paused { .. }
             | EventKind::Sought { .. }

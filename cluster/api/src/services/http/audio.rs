@@ -48,9 +48,10 @@ pub(super) async fn original(
         );
     };
 
-    let committed = pages
-        .group
-        .read(|shard| shard.track(&track).map(|track| (track.bytes, track.codec.clone())));
+    let committed = pages.group.read(|shard| {
+        let track = shard.track(&track).filter(|track| track.provisional.is_none())?;
+        Some((track.bytes, track.codec.clone()))
+    });
     let not_found =
         || text_response(StatusCode::NOT_FOUND, "this node does not have this song\n".to_owned());
     let Some((total, codec)) = committed else { return not_found() };

@@ -33,21 +33,25 @@ impl IdleBackoff {
             });
 
         if is_idle {
-            let mut metrics = handle.raft.metrics();
-            let is_current = |index: Option<u64>| index <= Some(self.applied);
-            let entry = async {
-                while is_current(metrics.borrow_watched().last_applied.map(|id| id.index)) {
-                    if metrics.changed().await.is_err() {
-                        return;
-                    }
-                }
-            };
             tokio::select! {
                 () = poll::pause(DOZING_INTERVAL) => return,
-                () = entry => {}
+                () = group.applied_after(self.applied) => {}
             }
         }
 
         poll::pause(interval).await;
+    }
+}
+
+impl Group {
+    /// Returns once this node has applied a later log entry than `index`, or has stopped.
+    #[doc(hidden)]
+    pub async fn applied_after(&self, index: u64) {
+        let mut metrics = self.inner.handle.raft.metrics();
+        while metrics.borrow_watched().last_applied.map(|id| id.index) <= Some(index) {
+            if metrics.changed().await.is_err() {
+                return;
+            }
+        }
     }
 }

@@ -13,7 +13,7 @@ use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::v1::{Preparation, PrepareReply, PrepareRequest, QueueReply};
 
 use super::Queueing;
-use super::reservations::Adder;
+use super::reservations::{Adder, needs_copy};
 use crate::changes::{operation, viewer};
 
 impl Queueing {
@@ -35,8 +35,11 @@ impl Queueing {
         // The dry run comes first, so that somebody who may not add songs causes no copy.
         let queue =
             Kind::QueueItem(QueueItem { room: request.room, item: id.0, ..Default::default() });
+        let is_copied = !needs_copy(&state, id);
         let percent = match self.changes.try_out(state, operation(Some(caller), queue)) {
-            Ok(_) => None,
+            // A provisional track passes the dry run, but is no copy.
+            Ok(_) if is_copied => None,
+            Ok(_) => wait.copy(id).await?,
             Err(error) if error.code() == ErrorCode::NotCopied => {
                 self.reserve(&adder, id)?;
                 let progress = wait.copy(id).await;
@@ -65,6 +68,7 @@ impl Queueing {
         // The title stays empty if the viewer may no longer see the song.
         let title =
             state.item_for(viewer, item).map(|item| item.details().title).unwrap_or_default();
-        QueueReply { preparing: Some(Preparation { title, percent }), ..QueueReply::default() }
+        let preparing = Some(Preparation { title, percent, ..Preparation::default() });
+        QueueReply { preparing, ..QueueReply::default() }
     }
 }

@@ -133,6 +133,6 @@ impl Adder {
     }
 }
 
-fn needs_copy(state: &Shard, item: ItemId) -> bool {
+pub(super) fn needs_copy(state: &Shard, item: ItemId) -> bool {
     state.library().item(item).is_some_and(|item| state.state_of(item) != ItemState::Copied)
 }

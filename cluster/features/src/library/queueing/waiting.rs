@@ -1,5 +1,5 @@
 //! Waits for the copy of a song on behalf of a request. A request that asks for progress gets a
-//! reply every second and is then sent again, so a copy may take longer than any deadline of a
+//! reply every half second and is then sent again, so a copy may take longer than any deadline of a
 //! client or a proxy.
 
 use std::collections::BTreeMap;
@@ -16,7 +16,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::library::sources::Sources;
 
-const REPORT_AFTER: Duration = Duration::from_secs(1);
+const REPORT_AFTER: Duration = Duration::from_millis(500);
+const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// A request that is not sent again within this time counts as abandoned.
 const ABANDONED_AFTER: Duration = Duration::from_secs(60);
 /// Progress renews a client's deadline, so only the node can end the retries of a slow copy that
@@ -55,7 +56,8 @@ pub(crate) struct Wait<'a> {
     sources: &'a Arc<Sources>,
     /// The id of the request, or `None` if it does not ask for progress.
     request: Option<Vec<u8>>,
-    is_repeat: bool,
+    /// Whether an earlier sending was answered with progress.
+    pub is_repeat: bool,
     history: History,
     /// Whether the request can do without this source. It then waits no longer than one that does
     /// not ask for progress.
@@ -149,7 +151,7 @@ impl Wait<'_> {
         if self.has_given_up() {
             return Err(ApiError::phrased(ErrorCode::NotCopied, error.clone().into()));
         }
-        sleep(REPORT_AFTER).await;
+        sleep(RETRY_AFTER).await;
         Ok(())
     }
 }

@@ -104,13 +104,18 @@ impl Sources {
         }
     }
 
-    /// Returns the cover that is stored with a track, scaled for `size`.
+    /// Returns the cover that is stored with a track, scaled for `size`. A provisional track has
+    /// that of its file.
     pub async fn cover_of_track(
         &self,
         state: &Shard,
         track: TrackId,
         size: u32,
     ) -> Result<CoverReply, ApiError> {
+        if let Some(provisional) = state.track(&track).and_then(|stored| stored.provisional) {
+            return self.cover_from_source(state, ItemId(provisional.item), side(size)).await;
+        }
+
         let blob = state
             .track(&track)
             .and_then(|stored| Blobs::derived(stored, "cover"))

@@ -14,8 +14,8 @@ use jam_proto::phrase::Phrase;
 use jam_proto::wire::peer::v1::source_files_client::SourceFilesClient;
 use jam_proto::wire::peer::v1::source_files_server::{SourceFiles, SourceFilesServer};
 use jam_proto::wire::peer::v1::{
-    ArtistFiles, ArtistFilesRequest, CopiedItem, CopyProgress, ScanReportRequest, ScanReports,
-    SoundChunk, SoundRequest, SourceItem, SourceItems,
+    ArtistFiles, ArtistFilesRequest, CopiedItem, CopyProgress, ProvisionalPart, ProvisionalRequest,
+    ScanReportRequest, ScanReports, SoundChunk, SoundRequest, SourceItem, SourceItems,
 };
 use jam_proto::wire::v1::{CoverReply, SongLyrics};
 use jam_world::World;
@@ -105,6 +105,24 @@ impl SourceFiles for Service {
     ) -> Result<Response<CopyProgress>, Status> {
         let percent = self.0.copied_percent_here(ItemId(self.admit(request)?.item));
         Ok(Response::new(CopyProgress { percent }))
+    }
+
+    async fn make_provisional(
+        &self,
+        request: Request<SourceItem>,
+    ) -> Result<Response<CopiedItem>, Status> {
+        let item = ItemId(self.admit(request)?.item);
+        let track = self.0.make_provisional_here(item).await?;
+        Ok(Response::new(CopiedItem { track: track.to_wire().into() }))
+    }
+
+    async fn read_provisional(
+        &self,
+        request: Request<ProvisionalRequest>,
+    ) -> Result<Response<ProvisionalPart>, Status> {
+        let request = self.admit(request)?;
+        let data = self.0.read_provisional_here(request).await?;
+        Ok(Response::new(ProvisionalPart { data }))
     }
 
     async fn read_sound(

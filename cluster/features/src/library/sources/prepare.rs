@@ -85,7 +85,7 @@ impl From<Refusal> for Failure {
     }
 }
 
-fn open_current(root: &Root, indexed: &ItemFile) -> Result<Arc<dyn File>, Failure> {
+pub(super) fn open_current(root: &Root, indexed: &ItemFile) -> Result<Arc<dyn File>, Failure> {
     match root.open(stamp::path(&indexed.path)).map_err(Failure::of_file)? {
         (file, stat) if stamp::is_current(indexed, &stat) => Ok(file),
         _ => Err(Failure::Changed),

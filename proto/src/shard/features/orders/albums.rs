@@ -99,7 +99,8 @@ fn album_gain(core: &Core, row: &Row, order: &Order, room: &Room) -> Option<Gain
 
     // If the run already has an entry, its gain is repeated.
     let is_of_run = |entry: &Entry| {
-        entry.id.0 >= first_entry && run.iter().any(|item| item.track == Some(entry.track))
+        let mut items = core.library.items_of(entry.track);
+        entry.id.0 >= first_entry && items.any(|own| run.iter().any(|item| item.id == own.id))
     };
     let entries = room.history().cloned().chain(room.queue_at(room.last_effective()));
     let entries = entries.filter(|entry| is_of_run(entry) && may_lead_album(core, entry));

@@ -257,7 +257,7 @@ impl<'a> Update<'a> {
             return Some(entry.id);
         }
 
-        match songs::readiness(self.cx.view(), row, self.room()) {
+        match songs::readiness_to_begin(self.cx.view(), row, self.room()) {
             Readiness::Ready(song) => {
                 let song = albums::levelled(self.cx, song, row, &self.order, self.room());
                 let next = queue.get(1).map(|entry| entry.id);

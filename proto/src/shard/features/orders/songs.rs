@@ -209,6 +209,16 @@ pub(super) fn readiness(view: View<'_>, row: &Row, room: &Room) -> Readiness {
     })
 }
 
+/// As [`readiness`], for the row that a room is waiting for. That may begin before it is copied.
+pub(super) fn readiness_to_begin(view: View<'_>, row: &Row, room: &Room) -> Readiness {
+    let readiness = readiness(view, row, room);
+    let Readiness::Uncopied(id) = readiness else { return readiness };
+
+    let item = view.library.item(id);
+    let song = item.and_then(|item| Some(item.retagged(view.provisional_song(item)?)));
+    song.map_or(readiness, Readiness::Ready)
+}
+
 /// Whether the rules on regions and explicit songs allow a row's track in this room.
 fn allows_track(core: &Core, row: &Row, track: TrackId, room: &Room) -> bool {
     if row.by.is_announcement() {

@@ -48,6 +48,10 @@ impl Catalog<'_> {
                 self.verify_copy(verified, times)?;
                 Ok(Answer::default())
             }
+            Kind::SettleProvisional(settle) => {
+                self.settle_provisional(settle, times, applied)?;
+                Ok(Answer::default())
+            }
             Kind::MergeUpload(merge) => {
                 self.merge_upload(merge)?;
                 Ok(Answer::default())

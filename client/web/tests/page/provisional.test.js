@@ -1,0 +1,96 @@
+// A song that begins from its file: its manifest grows, and then its track is replaced.
+
+import assert from 'node:assert/strict';
+import { register } from 'node:module';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+
+// Node.js has no Opus decoder, and these tests decode nothing.
+const asUrl = (code) => `data:text/javascript,${encodeURIComponent(code)}`;
+const decoder = JSON.stringify(asUrl('export const decodesOpus = async () => true; export class Decoding {}'));
+register(
+  asUrl(`export const resolve = (name, context, next) => next(name === './opus.js' ? ${decoder} : name, context);`),
+);
+// A failed path is never tried again.
+globalThis.setTimeout = () => 0;
+const { Songs } = await import('../../sound/songs.js');
+
+const RATE = 8_000;
+const FRAMES = 5 * RATE;
+const SEGMENTS = 20;
+
+/** It cuts one more segment of the track `file` when it is asked for a placeholder, up to `cutMax`. */
+class Node {
+  cut = 1;
+  cutMax = 3;
+  /** Requests for the track `copy` wait for this. */
+  copyIsServed = Promise.resolve();
+  fetched = [];
+
+  async get(path) {
+    const [track, , index, hash] = path.split('/').slice(2);
+    if (track === 'copy') await this.copyIsServed;
+    const real = track === 'file' ? this.cut : SEGMENTS;
+
+    if (index === 'manifest.json') {
+      const hashOf = (at) => (at < real ? `real${at}` : `after${real}`);
+      const segments = Array.from({ length: SEGMENTS }, (_, at) => ({
+        hash: hashOf(at),
+        first_frame: at * FRAMES,
+        frames: FRAMES,
+      }));
+      const manifest = { sample_rate: RATE, frames: SEGMENTS * FRAMES, segments };
+      return { bytes: new TextEncoder().encode(JSON.stringify(manifest)).buffer, headers: new Headers() };
+    }
+    if (hash.startsWith('after')) {
+      this.cut = Math.min(this.cut + 1, this.cutMax);
+      throw { code: hash === `after${this.cut}` ? 'unavailable' : 'manifest_changed' };
+    }
+
+    this.fetched.push(`${track}/${index}`);
+    return { bytes: new ArrayBuffer(4 * FRAMES), headers: new Headers() };
+  }
+}
+
+async function settle() {
+  for (let turn = 0; turn < 50; turn += 1) await setImmediate();
+}
+
+function play(songs, entry, track) {
+  const song = { entry, track, frames: SEGMENTS * FRAMES, sample_rate: RATE, renditions: [] };
+  songs.follow([{ from_ns: 0, position_ns: 0, playing: true, song }], 0);
+  return song;
+}
+
+test('a page plays on through a growing manifest and a new track, and fetches no segment twice', async () => {
+  const node = new Node();
+  const songs = new Songs(node, () => {});
+  const provisional = play(songs, 1, 'file');
+  await settle();
+  assert.deepEqual(node.fetched, ['file/0', 'file/1', 'file/2']);
+  assert.equal(songs.heldUntil(provisional, 0), 15e9);
+
+  let serveCopy;
+  node.copyIsServed = new Promise((resolve) => {
+    serveCopy = resolve;
+  });
+  const copied = play(songs, 1, 'copy');
+  await settle();
+  assert.ok(songs.read(copied, 4e9, 6e9), 'it has sound before the node serves the copy');
+
+  serveCopy();
+  await settle();
+  assert.deepEqual(node.fetched.slice(3, 5), ['copy/3', 'copy/4']);
+  assert.ok(songs.read(copied, 14e9, 16e9));
+});
+
+test('another entry does not get the sound of the one before it', async () => {
+  const node = new Node();
+  const songs = new Songs(node, () => {});
+  play(songs, 1, 'file');
+  await settle();
+
+  node.copyIsServed = new Promise(() => {});
+  const next = play(songs, 2, 'copy');
+  assert.equal(songs.read(next, 1e9, 2e9), null);
+});

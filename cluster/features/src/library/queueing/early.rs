@@ -1,0 +1,74 @@
+//! Lets the song of a request begin before it is copied. The request is still answered only once a
+//! majority has the song.
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::metrics::choices::When;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::{EntryId, RoomCode};
+use jam_proto::library::{ItemId, Viewer};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::Caller;
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::v1::QueueReply;
+
+use super::{Queueing, Start, is_temporary};
+
+impl Queueing {
+    /// Whether somebody waits to hear the song of a request.
+    pub(super) fn plays_at_once(&self, state: &Shard, code: &RoomCode, when: When) -> bool {
+        let now = self.changes.clock.now();
+        let is_silent =
+            state.room(code).is_some_and(|it| it.is_playing() && it.queue_len_at(now) == 0);
+        matches!(when, When::Now) || is_silent
+    }
+
+    /// Gives the first song a provisional track, if only its copy keeps it from being queued.
+    pub(super) async fn prepare_early_start(&self, op: impl Fn(&Kind) -> Op, start: &Start) {
+        let Some(first) = start.attempts.first() else { return };
+        let state = self.changes.group.read(Shard::clone);
+        if !super::reservations::needs_copy(&state, first.item) {
+            return;
+        }
+
+        let dry_run = self.changes.try_out(state, op(&first.change));
+        if dry_run.is_err_and(|error| error.code() == ErrorCode::NotCopied) {
+            self.sources.make_provisional(first.item).await;
+        }
+    }
+
+    /// Waits for the copy of a new entry's song, if that has begun without one. Returns the reply
+    /// to give while the copy continues.
+    pub(super) async fn await_copy(
+        &self,
+        viewer: &Viewer,
+        code: &RoomCode,
+        entry: EntryId,
+        reporting_to: Option<&Caller>,
+    ) -> Result<Option<QueueReply>, ApiError> {
+        let provisional = self.changes.group.read(|state| {
+            let entry = state.room(code)?.entry(entry)?;
+            state.track(&entry.track)?.provisional
+        });
+        let Some(provisional) = provisional else { return Ok(None) };
+
+        let item = ItemId(provisional.item);
+        let mut wait = self.waits.resume(&self.sources, reporting_to);
+        let percent = match wait.copy(item).await {
+            Ok(None) => return Ok(None),
+            Ok(Some(percent)) => percent,
+            // The song is queued and may still be copied, so the request has not failed.
+            Err(error) if is_temporary(&error) || wait.has_given_up() => {
+                tracing::debug!(song = %item, %error, "a song that has begun is not copied yet");
+                return Err(ApiError::Unknown);
+            }
+            Err(error) => return Err(error),
+        };
+
+        let mut reply = self.preparing(viewer, item, percent);
+        if let Some(preparation) = &mut reply.preparing {
+            preparation.has_begun = true;
+        }
+        Ok(Some(reply))
+    }
+}

@@ -1,0 +1,145 @@
+//! The leader has the song of each queued provisional track copied. It then replaces the track, or
+//! ends the song if no copy can be made.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_engine::time::presence::Presence;
+use jam_proto::ids::TrackId;
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::{ItemId, ItemState};
+use jam_proto::room::Room;
+use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::{self as log, folder_change};
+use jam_proto::wire::v1::{CopyFailure, Listener};
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::sleep;
+
+use crate::changes::NO_CALLER;
+use crate::library::queueing::is_temporary;
+use crate::library::sources::{Sources, folder_change};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The pause before a track is looked at again.
+const BACKOFF: Duration = Duration::from_secs(1);
+/// A source that is back within this time, as after a restart, does not end its song. Listeners
+/// usually have more than this in their caches.
+const OFFLINE_GRACE: Duration = Duration::from_secs(15);
+
+/// Settles each provisional track in a task of its own.
+pub struct SettleProvisional {
+    sources: Arc<Sources>,
+    presence: Arc<Presence>,
+    tasks: JoinSet<()>,
+    running: BTreeMap<TrackId, AbortHandle>,
+}
+
+impl SettleProvisional {
+    pub fn new(sources: Arc<Sources>, presence: Arc<Presence>) -> Self {
+        Self { sources, presence, tasks: JoinSet::new(), running: BTreeMap::new() }
+    }
+
+    /// Whether a track is to be replaced now, or its song is to be copied.
+    fn is_due(&self, state: &Shard, track: TrackId, item: ItemId, now: SharedTime) -> bool {
+        let rooms = || state.rooms_with_track(track);
+        let queue = |room: &Room| room.queue_at(now.max(room.last_effective()));
+        let song = state.library().item(item);
+        if song.is_none_or(|song| state.copy_of(song).is_none()) {
+            return rooms().any(|room| queue(room).iter().any(|entry| entry.track == track));
+        }
+
+        // Such a player hears the song from its file to its end, unless the source goes away.
+        let would_drop_out = |room: &Room| {
+            room.at(now).entry.is_some_and(|entry| entry.track == track)
+                && self.presence.has_listener_that(room.code(), drops_out_at_replacement)
+        };
+        let is_held = rooms().any(would_drop_out) && can_serve(state, track, item);
+        rooms().next().is_some() && !is_held
+    }
+}
+
+impl Job for SettleProvisional {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL
+    }
+
+    fn clean_up(&mut self) {
+        while self.tasks.try_join_next().is_some() {}
+        self.running.retain(|_, task| !task.is_finished());
+        self.sources.cuts.drop_idle();
+    }
+
+    async fn run(&mut self, leader: &Leader) {
+        let state = leader.group.read(Shard::clone);
+        let now = leader.clock.now();
+        for (track, item) in state.provisional_tracks() {
+            if self.running.contains_key(&track) || !self.is_due(&state, track, item, now) {
+                continue;
+            }
+
+            let task = self.tasks.spawn(self.sources.clone().advance_provisional(track, item));
+            self.running.insert(track, task);
+        }
+    }
+}
+
+impl Sources {
+    /// Takes one step: it copies the song, or replaces its track, or ends it.
+    async fn advance_provisional(self: Arc<Self>, track: TrackId, item: ItemId) {
+        let state_now = || {
+            self.changes.group.read(|state| state.library().item(item).map(|it| state.state_of(it)))
+        };
+
+        let failure = if state_now() == Some(ItemState::Copied) {
+            CopyFailure::None
+        } else {
+            match self.copy(item).await {
+                // The next round decides whether the track can be replaced already.
+                Ok(_) => return,
+                Err(error) if !is_temporary(&error) => {
+                    tracing::warn!(song = %item, %error, "ending a song that can't be copied");
+                    CopyFailure::Damaged
+                }
+                // The song plays on for as long as its file can be read.
+                Err(_) if state_now() != Some(ItemState::Offline) => return sleep(BACKOFF).await,
+                Err(_) => {
+                    sleep(OFFLINE_GRACE).await;
+                    if state_now() != Some(ItemState::Offline) {
+                        return;
+                    }
+                    CopyFailure::Offline
+                }
+            }
+        };
+
+        let settle = log::SettleProvisional { track: track.to_wire(), failure: failure.into() };
+        let change = folder_change(NO_CALLER, folder_change::Kind::SettleProvisional(settle));
+        if let Err(error) = self.changes.propose(change).await {
+            tracing::debug!(song = %item, %error, "could not settle a provisional track");
+        }
+        sleep(BACKOFF).await;
+    }
+}
+
+/// Whether the source can still cut a provisional track from its file.
+fn can_serve(state: &Shard, track: TrackId, item: ItemId) -> bool {
+    let Some(item) = state.library().item(item) else { return false };
+    let source = item.source.and_then(|id| state.library().source(id));
+
+    source.is_some_and(|source| source.is_online)
+        && !item.is_missing
+        && !state.library().is_unreachable(item.id)
+        && state.provisional_of(item) == Some(track)
+}
+
+/// Whether a player can play a provisional track, but would be silent for a moment at its
+/// replacement. The oldest players fetch whole files, and need the replacement.
+fn drops_out_at_replacement(listener: &Listener) -> bool {
+    let levels = FeatureLevel::CROSSFADE.0..FeatureLevel::PROVISIONAL.0;
+    levels.contains(&listener.level) && listener.state != "remote"
+}

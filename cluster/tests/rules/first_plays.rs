@@ -1,0 +1,158 @@
+//! A large song begins from its file, and gets its copy while it plays.
+
+use std::time::Duration;
+
+use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
+use serde_json::Value;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use crate::calls::wait;
+use crate::cluster::Cluster;
+use crate::jam::{Jam, Running, text};
+use crate::listeners::{at, listen_at_level};
+use crate::music::{Music, song};
+
+/// Such a file has 2.4 MB.
+const LARGE_SECS: u32 = 150;
+
+/// Three nodes, of which the first has the music. The host and a listener use the third.
+struct Home {
+    cluster: Cluster,
+    jam: Jam,
+    room: RoomCode,
+    listener: Running,
+    _music: Music,
+}
+
+impl Home {
+    async fn start(files: &[Vec<u8>]) -> Self {
+        let music = Music::new();
+        for (number, file) in files.iter().enumerate() {
+            music.write(format!("{number}.wav"), file);
+        }
+        let cluster = Cluster::start_with_first(3, &["--renditions=none"], &[&music.flag()]).await;
+        cluster.wait_for_level().await;
+
+        let jam = Jam::at(&cluster, &[3]);
+        let created = jam.done("create Attic").await;
+        let room = RoomCode::parse(text(&created, "room")).expect("a code");
+        wait("the scan", async || {
+            let status = jam.done("library status").await;
+            (status["items"] == files.len() && status["scanning"] == false).then_some(())
+        })
+        .await;
+
+        let listener = jam.listen("");
+        jam.expect_listeners(1, "paused").await;
+        Self { cluster, jam, room, listener, _music: music }
+    }
+
+    /// A player of the last release, for whose sake a song stays on its provisional track.
+    async fn add_older_player(&self) -> JoinSet<()> {
+        let level = FeatureLevel::CROSSFADE.0;
+        let players = listen_at_level(&at(&self.cluster, 2), &self.room, 1, level);
+        let count = async || self.jam.done("status").await["listeners"].as_array().map(Vec::len);
+        wait("the older player", async || (count().await == Some(2)).then_some(())).await;
+        players
+    }
+
+    async fn current(&self) -> Value {
+        self.jam.lines("queue").await.into_iter().next().unwrap_or_default()
+    }
+
+    async fn wait_for_track(&self, file: &[u8]) -> Value {
+        let hash = blake3::hash(file).to_string();
+        wait("the copy", async || Some(self.current().await).filter(|it| it["track"] == *hash))
+            .await
+    }
+
+    async fn expect_no_silence(&self) {
+        self.jam.expect_listeners(1, "playing").await;
+        let status = self.jam.done("status").await;
+        assert_eq!(status["listeners"][0]["silences"], 0, "{status}");
+    }
+}
+
+fn large_song(sound: u32, title: &str) -> Vec<u8> {
+    song(sound, LARGE_SECS, &format!("TIT2={title}|TALB=Tides"))
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn a_song_plays_from_its_file_through_another_node_and_on_from_its_copy() {
+    let file = large_song(1, "Ebb");
+    let home = Home::start(std::slice::from_ref(&file)).await;
+    let older_player = home.add_older_player().await;
+
+    home.jam.done("play --find Ebb").await;
+    assert_eq!(home.jam.row("search Ebb --type song").await["state"], "copied");
+
+    // This is further than the source cuts ahead.
+    sleep(Duration::from_secs(70)).await;
+    let before = home.current().await;
+    assert_ne!(before["track"], *blake3::hash(&file).to_string());
+
+    drop(older_player);
+    let after = home.wait_for_track(&file).await;
+    for field in ["entry", "title", "gain_millibels"] {
+        assert!(!before[field].is_null(), "no {field} in {before}");
+        assert_eq!(after[field], before[field], "{field}");
+    }
+
+    sleep(Duration::from_secs(65)).await;
+    home.expect_no_silence().await;
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn a_seek_reaches_any_part_of_a_song_that_plays_from_its_file() {
+    let home = Home::start(&[large_song(1, "Ebb")]).await;
+    let _older_player = home.add_older_player().await;
+
+    home.jam.all(&["play --find Ebb", "seek 2:00"]).await;
+    sleep(Duration::from_secs(5)).await;
+    home.jam.expect_listeners(2, "playing").await;
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn a_song_that_has_begun_plays_on_when_the_machine_with_its_file_dies() {
+    let file = large_song(1, "Ebb");
+    let mut home = Home::start(std::slice::from_ref(&file)).await;
+    let older_player = home.add_older_player().await;
+    home.jam.done("play --find Ebb").await;
+    sleep(Duration::from_secs(5)).await;
+
+    home.cluster.kill(1);
+    home.wait_for_track(&file).await;
+    drop(older_player);
+
+    sleep(Duration::from_secs(65)).await;
+    home.expect_no_silence().await;
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn damage_that_is_found_late_ends_the_song_with_the_reason() {
+    let mut file = large_song(1, "Ebb");
+    file.truncate(file.len() / 100 * 98);
+    let home = Home::start(&[file]).await;
+
+    let (code, message) = home.jam.refusal("play --find Ebb").await;
+    assert_eq!(code, "unsupported_song", "{message}");
+    home.listener.wait_for_output("cut_short").await;
+    assert_eq!(home.current().await, Value::Null);
+
+    // The second time, it does not begin.
+    assert_eq!(home.jam.refusal("play --find Ebb").await.0, "unsupported_song");
+    assert_eq!(home.listener.stdout().matches("cut_short").count(), 1);
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn a_small_song_and_one_that_waits_its_turn_are_copied_first() {
+    let small = song(1, 100, "TIT2=Ebb");
+    let home = Home::start(&[small.clone(), large_song(2, "Flood")]).await;
+
+    home.jam.all(&["play --find Ebb", "add --find Flood"]).await;
+    home.wait_for_track(&small).await;
+    sleep(Duration::from_secs(5)).await;
+    assert!(!home.listener.stdout().contains("track_replaced"));
+}

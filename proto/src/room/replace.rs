@@ -1,0 +1,53 @@
+//! Gives the entries of a provisional track their song's copy.
+
+use std::sync::Arc;
+
+use super::{Room, Turnover};
+use crate::event::{Entry, Replacement, Song};
+use crate::time::SharedTime;
+
+impl Room {
+    /// The room must have advanced to `at`. A current entry that is past the end of the copy keeps
+    /// its provisional track.
+    pub(super) fn replace_track(
+        &mut self,
+        replacement: Replacement,
+        at: SharedTime,
+        turnover: &mut Turnover,
+    ) {
+        let is_provisional = |entry: &Entry| entry.track == replacement.provisional;
+        let mut count = |old: &Entry, new: &Entry| {
+            turnover.dropped.push(old.usage());
+            turnover.added.push(new.usage());
+        };
+
+        if let Some(old) = self.current().filter(|entry| is_provisional(entry)).cloned() {
+            let new = replacement.applied_to(&old);
+            if self.timeline.replace_current(&new, at) {
+                count(&old, &new);
+            }
+        }
+
+        let mut replace = |entry: &mut Entry| {
+            let new = replacement.applied_to(entry);
+            count(entry, &new);
+            *entry = new;
+        };
+        for played in self.history.iter_mut().filter(|played| is_provisional(&played.entry)) {
+            replace(&mut played.entry);
+        }
+        let waiting: Vec<Entry> = self.upcoming.iter().filter(is_provisional).collect();
+        for entry in waiting {
+            self.upcoming.change(entry.id, &mut replace);
+        }
+    }
+}
+
+impl Replacement {
+    /// The entry keeps its estimated gain, so that the volume does not change in mid-song.
+    fn applied_to(self, entry: &Entry) -> Entry {
+        let Self { track, frames, sample_rate, .. } = self;
+        let song = Song { track, frames, sample_rate, titled: true, ..Song::clone(&entry.song) };
+        Entry { song: Arc::new(song), ..entry.clone() }
+    }
+}
