@@ -16,7 +16,7 @@ use std::{env, fs, io};
 
 const APP: &str = "../../client/web";
 /// Of the files that are served as they are.
-const ASSET_EXTENSIONS: [&str; 4] = [".css", ".png", ".svg", ".webmanifest"];
+const ASSET_EXTENSIONS: [&str; 3] = [".png", ".svg", ".webmanifest"];
 /// These are no modules, so they stay out of the bundles.
 const CLASSIC_SCRIPTS: [&str; 3] = ["boot.js", "choose-language.js", "offline/worker.js"];
 /// Lists the texts for translators. The page has them in its code.
@@ -39,12 +39,14 @@ fn main() -> Result<(), Box<dyn Error>> {
                 let script = script.map_err(|error| format!("{name}: {error}"))?;
                 files.insert(name.replace(".json", ".js"), script.into_bytes());
             }
+        } else if name.ends_with(".css") {
+            files.insert(name, compact(&fs::read_to_string(path)?));
         } else if ASSET_EXTENSIONS.iter().any(|extension| name.ends_with(extension)) {
             files.insert(name, fs::read(path)?);
         }
     }
     let scripts = bundler::bundle(&modules)?;
-    files.extend(scripts.into_iter().map(|(name, code)| (name, code.into_bytes())));
+    files.extend(scripts.into_iter().map(|(name, code)| (name, compact(&code))));
 
     let out = PathBuf::from(env::var("OUT_DIR")?);
     let mut list = String::new();
@@ -77,4 +79,15 @@ fn file_names() -> io::Result<Vec<String>> {
         }
     }
     Ok(names)
+}
+
+/// Removes the indentation of a bundle or a style sheet, and the lines that are one `/* */`
+/// comment. No string spans lines, so none changes.
+fn compact(code: &str) -> Vec<u8> {
+    let is_comment = |line: &str| {
+        let ends = line.split_once("*/").is_some_and(|(_, rest)| rest.is_empty());
+        line.starts_with("/*") && ends
+    };
+    let lines = code.lines().map(str::trim_start).filter(|line| !is_comment(line));
+    lines.flat_map(|line| [line, "\n"]).collect::<String>().into_bytes()
 }
