@@ -55,11 +55,7 @@ impl Changes {
         self.group.settled_level().await;
         let state = self.group.read(Shard::clone);
 
-        let needed = FeatureLevel::LIBRARY;
-        let in_force = state.level();
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "library", needed, in_force });
-        }
+        ApiError::expect_level(state.level(), FeatureLevel::LIBRARY, "library")?;
         Ok(state)
     }
 

@@ -136,11 +136,7 @@ impl OrderService {
         room: &str,
         user: &str,
     ) -> Result<View, ApiError> {
-        let needed = FeatureLevel::LISTS;
-        let in_force = state.level();
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "the play order", needed, in_force });
-        }
+        ApiError::expect_level(state.level(), FeatureLevel::LISTS, "the play order")?;
 
         let code = RoomCode::parse(room)?;
         let viewer = viewer(&state, who, room)?;

@@ -170,14 +170,9 @@ impl PartyService {
 }
 
 fn expect_level(state: &Shard) -> Result<(), ApiError> {
-    let needed = FeatureLevel::DAILY;
-    let in_force = state.level();
-    if in_force < needed {
-        return Err(ApiError::LevelNeeded {
-            command: "last songs, recaps, wishes and reactions",
-            needed,
-            in_force,
-        });
-    }
-    Ok(())
+    ApiError::expect_level(
+        state.level(),
+        FeatureLevel::DAILY,
+        "last songs, recaps, wishes and reactions",
+    )
 }

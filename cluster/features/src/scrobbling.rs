@@ -136,11 +136,7 @@ impl ScrobblingService {
         changes.people.limits.account.take(Some(who.account()?))?;
 
         let state = changes.current().await?;
-        let needed = FeatureLevel::COLLECTION;
-        let in_force = state.level();
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "scrobble", needed, in_force });
-        }
+        ApiError::expect_level(state.level(), FeatureLevel::COLLECTION, "scrobble")?;
         Ok(state)
     }
 

@@ -232,22 +232,12 @@ impl Directory {
     async fn expect_level(&self) -> Result<(), ApiError> {
         self.catch_up().await?;
 
-        let needed = FeatureLevel::PEOPLE;
-        let in_force = self.group.settled_level().await;
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "accounts", needed, in_force });
-        }
-        Ok(())
+        ApiError::expect_level(self.group.settled_level().await, FeatureLevel::PEOPLE, "accounts")
     }
 
     /// Checks that [`FeatureLevel::DAILY`] is in force. `command` names the feature in the error.
     pub async fn expect_daily(&self, command: &'static str) -> Result<(), ApiError> {
-        let needed = FeatureLevel::DAILY;
-        let in_force = self.group.settled_level().await;
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command, needed, in_force });
-        }
-        Ok(())
+        ApiError::expect_level(self.group.settled_level().await, FeatureLevel::DAILY, command)
     }
 
     /// A dry run: checks whether the log would accept a change now.

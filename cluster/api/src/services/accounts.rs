@@ -126,12 +126,11 @@ impl Accounts for AccountsService {
 
     async fn set_operator(&self, request: Request<wire::SetOperatorRequest>) -> Reply<Done> {
         let (who, request) = self.rate_limit(request)?;
-        let needed = FeatureLevel::OPERATORS;
-        let in_force = self.directory.group.settled_level().await;
-        if in_force < needed {
-            let command = "changing operators";
-            return Err(ApiError::LevelNeeded { command, needed, in_force }.into());
-        }
+        ApiError::expect_level(
+            self.directory.group.settled_level().await,
+            FeatureLevel::OPERATORS,
+            "changing operators",
+        )?;
         self.change(&who, Kind::SetOperator(request)).await
     }
 

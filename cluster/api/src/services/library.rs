@@ -104,13 +104,11 @@ impl Library for LibraryService {
         let changes = self.changes();
 
         if let Some(sources) = open_sources {
-            let needed = FeatureLevel::HOUSEHOLD;
-            let in_force = changes.current().await?.level();
-            if in_force < needed {
-                return Err(
-                    ApiError::LevelNeeded { command: "open-sources", needed, in_force }.into()
-                );
-            }
+            ApiError::expect_level(
+                changes.current().await?.level(),
+                FeatureLevel::HOUSEHOLD,
+                "open-sources",
+            )?;
 
             let open =
                 Kind::OpenSources(log::OpenSources { room: room.clone(), names: sources.names });

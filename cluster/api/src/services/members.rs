@@ -72,12 +72,11 @@ impl ClusterService {
 
     /// Checks that no voter runs a build that would promote an edge.
     pub(super) async fn expect_edge_level(&self) -> Result<(), ApiError> {
-        let needed = FeatureLevel::LIBRARY;
-        let in_force = self.group.settled_level().await;
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "jamd --edge", needed, in_force });
-        }
-        Ok(())
+        ApiError::expect_level(
+            self.group.settled_level().await,
+            FeatureLevel::LIBRARY,
+            "jamd --edge",
+        )
     }
 
     /// Commits a new address for a node.
@@ -165,12 +164,7 @@ impl ClusterService {
         check_node_id(node_id)?;
         self.group.read_barrier(TIMEOUT).await?;
 
-        let needed = FeatureLevel::MEMBERS;
-        let in_force = self.group.settled_level().await;
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command, needed, in_force });
-        }
-        Ok(())
+        ApiError::expect_level(self.group.settled_level().await, FeatureLevel::MEMBERS, command)
     }
 
     /// Checks that the cluster can do without a voter. Returns the reports of the voters that stay

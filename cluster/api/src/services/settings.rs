@@ -60,11 +60,11 @@ impl ClusterService {
 
     /// Validates a change, and returns the settings that it leads to.
     async fn check_change(&self, setting: &ClusterSetting) -> Result<Settings, ApiError> {
-        let needed = FeatureLevel::LIBRARY;
-        let in_force = self.group.settled_level().await;
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "cluster settings", needed, in_force });
-        }
+        ApiError::expect_level(
+            self.group.settled_level().await,
+            FeatureLevel::LIBRARY,
+            "cluster settings",
+        )?;
 
         let before = self.group.read(|shard| *shard.settings());
         let after = before.with(&setting.name, &setting.value);

@@ -159,6 +159,19 @@ impl ApiError {
         Self::Internal(format!("the log answered with {outcome:?}, which is a bug"))
     }
 
+    /// Refuses a command that needs a higher feature level than the one in force.
+    #[doc(hidden)]
+    pub fn expect_level(
+        in_force: FeatureLevel,
+        needed: FeatureLevel,
+        command: &'static str,
+    ) -> Result<(), Self> {
+        if in_force < needed {
+            return Err(Self::LevelNeeded { command, needed, in_force });
+        }
+        Ok(())
+    }
+
     /// An error that the web app words itself.
     #[doc(hidden)]
     pub fn phrased(code: ErrorCode, message: Phrased) -> Self {

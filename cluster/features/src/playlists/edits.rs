@@ -60,11 +60,7 @@ impl Change for wire::SaveSmartPlaylistRequest {
     }
 
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
-        let needed = FeatureLevel::COLLECTION;
-        let in_force = reader.state.level();
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "a smart playlist", needed, in_force });
-        }
+        ApiError::expect_level(reader.state.level(), FeatureLevel::COLLECTION, "a smart playlist")?;
 
         let Self { playlist, name, description, visibility, rules, .. } = *self;
         let rules = rules.ok_or_else(|| ApiError::bad_request("a smart playlist needs `rules`"))?;

@@ -146,10 +146,5 @@ fn subject(reader: &Reader, id: &str) -> Result<Subject, ApiError> {
 }
 
 fn expect_level(reader: &Reader, command: &'static str) -> Result<(), ApiError> {
-    let needed = FeatureLevel::HOUSEHOLD;
-    let in_force = reader.state.level();
-    if in_force < needed {
-        return Err(ApiError::LevelNeeded { command, needed, in_force });
-    }
-    Ok(())
+    ApiError::expect_level(reader.state.level(), FeatureLevel::HOUSEHOLD, command)
 }

@@ -168,10 +168,5 @@ fn expect_account(who: &Requester) -> Result<(), ApiError> {
 }
 
 fn expect_level(reader: &Reader) -> Result<(), ApiError> {
-    let needed = FeatureLevel::DAILY;
-    let in_force = reader.state.level();
-    if in_force < needed {
-        return Err(ApiError::LevelNeeded { command: "inbox", needed, in_force });
-    }
-    Ok(())
+    ApiError::expect_level(reader.state.level(), FeatureLevel::DAILY, "inbox")
 }

@@ -27,12 +27,11 @@ impl Change for TrashChange {
     }
 
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
-        let needed = FeatureLevel::TRASH;
-        let in_force = reader.state.level();
-        if in_force < needed {
-            let command = "keeping deleted playlists";
-            return Err(ApiError::LevelNeeded { command, needed, in_force });
-        }
+        ApiError::expect_level(
+            reader.state.level(),
+            FeatureLevel::TRASH,
+            "keeping deleted playlists",
+        )?;
         let id = playlist_id(&self.asked.playlist)?;
         Ok((id, self.kind))
     }

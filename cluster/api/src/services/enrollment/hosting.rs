@@ -20,11 +20,7 @@ impl EnrollmentService {
         request: RecordHostingRequest,
     ) -> Result<RecordHostingReply, Status> {
         let group = &self.cluster.group;
-        let needed = FeatureLevel::MACHINES;
-        let in_force = group.read(Shard::level);
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "host", needed, in_force }.into());
-        }
+        ApiError::expect_level(group.read(Shard::level), FeatureLevel::MACHINES, "host")?;
 
         let hosted = self.issuer()?.hosted().await?;
         let hosted = hosted.ok_or_else(|| invalid("`jam host` does not run this node"))?;

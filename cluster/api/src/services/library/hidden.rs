@@ -27,11 +27,7 @@ pub(super) fn page(state: &Shard, offset: usize) -> HiddenSongs {
 
 /// The operation that restores these songs.
 pub(super) fn restoration(state: &Shard, ids: &[String]) -> Result<ConfigureLibrary, ApiError> {
-    let needed = FeatureLevel::OPERATORS;
-    let in_force = state.level();
-    if in_force < needed {
-        return Err(ApiError::LevelNeeded { command: "restoring a song", needed, in_force });
-    }
+    ApiError::expect_level(state.level(), FeatureLevel::OPERATORS, "restoring a song")?;
 
     let mut restore_items = Vec::new();
     for id in ids {
