@@ -11,6 +11,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Repeat;
 use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::people::Purpose;
+use jam_proto::phrase::Phrase;
 use jam_proto::rules::Role;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::catalog_client::CatalogClient;
@@ -215,6 +216,11 @@ async fn an_alarm_starts_a_daily_mix_that_nobody_has_asked_for() {
 
     let list = wait("the mix", async || order(&owner, &site.room).await.list).await;
     assert!(list.title.starts_with("Daily mix 1"), "{list:?}");
+    let phrase = Phrase::from_wire(&list.title_phrase).expect("a phrase");
+    assert_eq!(phrase.values["count"], "1");
+
+    let time = show(&owner, &site.room).await.expect("the schedule").times.remove(0);
+    assert_eq!(Phrase::from_wire(&time.list_title_phrase), Some(Phrase::new("daily_mix")));
 }
 
 #[tokio::test(start_paused = true)]

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Purpose;
+use jam_proto::phrase::Phrase;
 use jam_proto::rules::Role;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::app_passwords_client::AppPasswordsClient;
@@ -135,6 +136,7 @@ async fn a_refused_token_is_shown_and_its_plays_wait_for_the_next_one() {
     home.hear_offline(&all[..1]).await;
     let shown = home.shows("the refusal", |it| it.state == "needs_token").await;
     assert!(shown.problem.contains("refused the token (bad: Token …)"), "{shown:?}");
+    assert_eq!(Phrase::from_wire(&shown.problem_phrase), Some(Phrase::new("token_refused")));
     let notice = home.report_room().await;
     assert!(
         notice.contains("refused the token") && notice.contains("scrobble connect"),

@@ -15,6 +15,7 @@ mod live;
 mod migration;
 mod outages;
 mod people;
+mod phrases;
 mod requests;
 mod schedules;
 mod turns;

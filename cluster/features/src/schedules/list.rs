@@ -9,7 +9,7 @@ use jam_proto::library::{ItemId, Selection};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::log::v1::{ChangeOrder, StoredMix};
+use jam_proto::wire::log::v1::{ChangeOrder, StoredMix, change_order};
 use jam_proto::wire::v1::{QueueRequest, WeeklyTime};
 
 use super::music::ScheduledMusic;
@@ -46,10 +46,20 @@ impl ScheduledMusic {
         seed: String,
         op: impl Fn(Option<ChangeOrder>) -> Op + Send + Sync,
     ) -> Result<(), ApiError> {
+        let title_phrase = mix.as_ref().map(|mix| mix.title_phrase.clone());
         let start = self.plan_list(code, by, time, Draw { mix, seed }).await?;
         let wait = self.queueing.waits.resume(&self.queueing.sources, None);
         let wrapped = move |kind: &Kind| match kind {
-            Kind::ChangeOrder(list) => op(Some(list.clone())),
+            Kind::ChangeOrder(list) => {
+                let mut list = list.clone();
+                // A mix is planned as chosen songs, whose title has no phrase.
+                if let Some(change_order::Kind::StartList(start)) = &mut list.kind
+                    && let (Some(plan), Some(phrase)) = (&mut start.plan, &title_phrase)
+                {
+                    plan.title_phrase.clone_from(phrase);
+                }
+                op(Some(list))
+            }
             _ => op(None),
         };
         self.queueing.begin(wrapped, start, wait).await.map(drop)
