@@ -13,6 +13,7 @@ from pathlib import Path
 CGROUPS = Path("/sys/fs/cgroup")
 # The default of 100 ms would give a fast core that freezes, instead of a slow one.
 CPU_PERIOD_US = 10_000
+DROP_ATTEMPTS = 5
 # A link drops the packets that would wait longer.
 QUEUE_MS = 20
 # Reserved for documentation (RFC 5737). Nothing leaves the namespaces.
@@ -24,13 +25,16 @@ class Unavailable(Exception):
 
 
 def drop_from_cache(files: list[Path]) -> None:
-    for path in files:
-        with path.open("rb") as file:
-            os.fsync(file.fileno())
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-    cached_pages = subprocess.check_output(["fincore", "--noheadings", "--output=PAGES", *files]).split()
-    if any(map(int, cached_pages)):
-        raise Unavailable("the songs stay in the file cache")
+    """The kernel skips a page that is in use at that moment, so this tries a few times."""
+    for _ in range(DROP_ATTEMPTS):
+        for path in files:
+            with path.open("rb") as file:
+                os.fsync(file.fileno())
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        cached_pages = subprocess.check_output(["fincore", "--noheadings", "--output=PAGES", *files]).split()
+        if not any(map(int, cached_pages)):
+            return
+    raise Unavailable("the songs stay in the file cache")
 
 
 def disk_of(folder: Path) -> str:
