@@ -48,10 +48,10 @@ test('the owner logs in, and stays logged in without a token that a script could
   await ann.says('#rooms', 'Friday night');
   await ann.look(shots, 'rooms');
   await ann.tap('#rooms a');
-  await ann.says('#door-about', 'You are joining as Ann');
+  await ann.says('#room-name', 'Friday night');
   assert.doesNotMatch(await ann.page.evaluate(() => document.cookie + JSON.stringify(localStorage)), /eyJ|jam-/);
-  await ann.tap('#come-in');
   await ann.tap('#toggle');
+  await ann.tap('#play-unheard');
   await ann.says('#step', 'In sync');
 });
 
@@ -176,7 +176,7 @@ test('a vote skips, the owner changes the rules, and a kick ends the visit', asy
   await sam.says('#title', 'Lantern Street');
   await ann.says('#activity', 'skipped by vote');
   await ann.tap('#tab-queue');
-  await ann.tap('.chips a[href$=settings]');
+  await ann.tap('#open-settings');
   await ann.tap('#setting-guests-skip');
   await sam.page.waitForSelector('#skip', { visible: true });
   await ann.look(shots, 'rules');
@@ -184,7 +184,7 @@ test('a vote skips, the owner changes the rules, and a kick ends the visit', asy
   await ann.tap('#members button');
   await ann.tap('.menu ::-p-text(Remove or ban)');
   await ann.tap('#kick');
-  await sam.says('#door-about', 'You are not in this room');
+  await sam.says('#door-about', 'You are not at this party');
 });
 
 test('the wall screen shows a link that leads in', async () => {
@@ -202,7 +202,7 @@ test('the wall screen shows a link that leads in', async () => {
   await ann.tap('#come-in');
   await ann.says('#title', 'Lantern Street');
   jam('close', room);
-  await ann.says('#door-about', 'has been closed');
+  await ann.says('#door-about', 'has been ended');
 });
 
 test('nothing went wrong meanwhile', () => {

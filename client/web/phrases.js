@@ -16,7 +16,7 @@ const wordings = {
   ...NAMES,
   other: ({ text }) => diagnostic(text),
   // The first view needs these, and a socket that ends does not wait for the rest.
-  banned: () => t('You are banned from this room; only its owner can lift that.'),
+  banned: () => t('You are banned from this party; only its owner can lift that.'),
   needs_operator: () => t('Only an operator may do this.'),
   requests_closed: () => t('Requests are closed, because the last song was called.'),
 };

@@ -30,7 +30,7 @@ export const sound = {
   },
   inStep: t('In sync'),
   outOfStep: t('May be out of sync'),
-  bound: (/** @type {number} */ ms) => t('Within {{ms}} ms of the room', { ms }),
+  bound: (/** @type {number} */ ms) => t('In sync to within {{ms}} ms', { ms }),
 };
 
 /** What `device_name` in cluster/web/src/session.rs calls a browser, and the number of a speaker. */
@@ -81,9 +81,9 @@ export const FAILURES = {
   wrong_password: t('The name or the password is wrong.'),
   logged_out: t('You have been logged out. Open your link again, or log in.'),
   unauthenticated: t('You need a login or a link to join.'),
-  not_member: t('You are not in this room. Ask somebody in it for a link.'),
-  room_closed: t('This room has been closed.'),
-  room_unknown: t('There is no such room. Check the link.'),
+  not_member: t('You are not at this party. Ask somebody there for a link.'),
+  room_closed: t('This party has been ended.'),
+  room_unknown: t('There is no such party. Check the link.'),
   item_unknown: t('That does not exist, or you may not see it.'),
   already_skipped: t('Somebody has skipped that song already.'),
   not_current: t('That song is over.'),

@@ -78,7 +78,7 @@ impl Chromium {
         chromium.driver.call("open", &[link])?;
         // Without a room's link, a node that requires no login shows its home page.
         let (id, text) =
-            if link.contains("/j/") { ("come-in", "Listen") } else { ("view", "Rooms") };
+            if link.contains("/j/") { ("come-in", "Listen") } else { ("view", "Parties") };
         chromium.wait_for_text(id, text)?;
         Ok(chromium)
     }

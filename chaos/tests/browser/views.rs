@@ -98,7 +98,7 @@ fn a_wall_screen_accepts_the_invite_to_a_second_room() -> Result<()> {
         let link = party.link(1, "guest")?.replace('#', "/screen#");
         let (without_invite, _) = link.split_once('#').context("an invite")?;
         page.driver.call("open", &[without_invite])?;
-        page.wait_for_text("door-about", "You are not in this room")?;
+        page.wait_for_text("door-about", "You are not at this party")?;
         page.driver.call("open", &[&link])?;
         page.wait_for_text("wall", "Saturday")
     })

@@ -22,7 +22,7 @@ const RENEW_RETRY_MS = 5_000;
 /** Half of what a renewal credential lasts. */
 const EXTEND_EVERY_MS = 12 * 3_600_000;
 const NO_SOCKETS = t(
-  'The server answers, but the room does not connect. If this lasts, try another browser or network, without a VPN or iCloud Private Relay. A proxy must pass WebSockets.',
+  'The server answers, but the player does not connect. If this lasts, try another browser or network, without a VPN or iCloud Private Relay. A proxy must pass WebSockets.',
 );
 
 export class Nodes {

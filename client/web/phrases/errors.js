@@ -57,17 +57,17 @@ export const ERRORS = {
   other_version: () => t('The server has another version of Jam now. Reload the page to open this.'),
 
   // Rooms and queues
-  room_code: () => t('There is no such room. Check the link.'),
+  room_code: () => t('There is no such party. Check the link.'),
   needs_member: () => t('Only a member may do this here.'),
   needs_guest: () => t('Only a guest, a DJ or the owner may do this here.'),
   needs_dj: () => t('Only a DJ or the owner may do this here.'),
   needs_owner: () => t('Only the owner may do this here.'),
   not_in_invite: () => t('Your invite does not allow this; ask a DJ, or somebody with an account.'),
   not_own_song: () => t('Only the person who added a song may write its note.'),
-  owner_stays: () => t('The owner stays in the room; hand it over first.'),
-  unban_first: () => t('This person is banned from the room; lift the ban first.'),
-  private_needs_logins: () => t('The owner and the members of a private room need logins. Create an account first.'),
-  listens_only: () => t('You may add songs to none of your rooms; ask an owner for another role.'),
+  owner_stays: () => t('The owner stays at the party; hand it over first.'),
+  unban_first: () => t('This person is banned from the party; lift the ban first.'),
+  private_needs_logins: () => t('The owner and the members of a private party need logins. Create an account first.'),
+  listens_only: () => t('You may add songs at none of your parties; ask an owner for another role.'),
   not_admitting: () => t('The host admits no more people.'),
   no_guest_uploads: () => t('The host takes no files from guests; choose a song from the library.'),
   too_many_waiting: ({ count }) =>
@@ -77,12 +77,12 @@ export const ERRORS = {
       'A guest may have {{count}} songs waiting here; wait until a song of yours begins, or ask a DJ.',
     ),
   queue_full: ({ limit }) => t('The queue is full: {{limit}} entries at most; remove some first.', { limit }),
-  over_quota: () => t("You have reached your quota; close rooms or remove songs that you don't need."),
+  over_quota: () => t("You have reached your quota; end parties or remove songs that you don't need."),
   server_limit: () => t('The server has reached one of its limits. Ask an operator to raise it.'),
   entry_current: () => t('That song is playing and stays first; skip it or move others.'),
   past_end: () => t('That position is past the end of the song.'),
   too_short: () => t("A song of less than a second can't be repeated. Remove it, or turn repeat off."),
-  repeats: () => t('This room repeats its songs. Turn repeat off first.'),
+  repeats: () => t('The queue repeats its songs. Turn repeat off first.'),
   song_begins: () => t('The next song is about to begin; try again.'),
   not_waiting: () => t('That song is no longer in the queue.'),
   list_anchor: () => t('The list goes on from this song, so it stays; move the others.'),
@@ -94,24 +94,22 @@ export const ERRORS = {
   edit_final: () => t('That edit is final, since a list was started or the queue was cleared after it.'),
   no_list: () => t('There is no list of yours to take back; another list, a radio or a clear makes it final.'),
   not_removed: () => t('That request was not removed lately.'),
-  not_playable_here: () => t('That song can no longer be played in this room.'),
+  not_playable_here: () => t('That song can no longer be played here.'),
   live_no_previous: () => t('Live sound has no previous song; skip it to return to the queue.'),
   live_no_positions: () => t('Live sound has no positions; skip it to return to the queue.'),
-  no_wish_reader: () => t('This room has no owner who could read a wish.'),
+  no_wish_reader: () => t('This party has no owner who could read a wish.'),
   wishes_full: () => t('There are too many wishes; ask the host to clear some.'),
 
   // The library and playlists
   explicit: () =>
-    t(
-      "This song is tagged explicit, and this room excludes explicit songs; choose another song, or ask the room's owner.",
-    ),
+    t('This song is tagged explicit, and the settings exclude explicit songs; choose another song, or ask the owner.'),
   own_region: ({ region, regions }) =>
     t('This song is not available in your region ({{region}}), only in {{regions}}; choose another song.', {
       region,
       regions,
     }),
   room_region: ({ region, regions }) =>
-    t("This song is not available in this room's region ({{region}}), only in {{regions}}; choose another song.", {
+    t('This song is not available in this region ({{region}}), only in {{regions}}; choose another song.', {
       region,
       regions,
     }),
@@ -131,14 +129,14 @@ export const ERRORS = {
   unplayable: ({ title }) => t("“{{title}}” can't be played.", { title }),
   sources_closed: () =>
     t(
-      'This room has guests, so this list leaves out restricted and dropped sources. Add the song or its album, or ask the owner to open the source.',
+      'This party has guests, so this list leaves out restricted and dropped sources. Add the song or its album, or ask the owner to open the source.',
     ),
   too_many_songs: ({ limit }) => t('Choose {{limit}} songs at most, or put them into a playlist.', { limit }),
   too_many_chosen: ({ limit }) => t('Choose {{limit}} songs at most.', { limit }),
   music_unavailable: () => t('That music is not available. Choose something else.'),
   unplayable_file: () => t('Jam cannot play this file. Convert it to FLAC or Opus.'),
   no_source: () => t('This source is gone, or has another name now. Reload the page.'),
-  one_region: () => t('An account or a room is in one region; name only one.'),
+  one_region: () => t('An account or a party is in one region; name only one.'),
   too_many_regions: () => t('The list of regions is too long; name fewer.'),
   long_search: () => t('The search is too long; use fewer words.'),
   year_order: () => t('The first year must not be after the last.'),
@@ -157,8 +155,8 @@ export const ERRORS = {
   smart_playlists_full: ({ limit }) =>
     t('The limit of {{limit}} smart playlists of one person is reached; remove some first.', { limit }),
   long_description: ({ limit }) => t('A description may have {{limit}} bytes and no control characters.', { limit }),
-  nothing_played: () => t('This room has played nothing yet; save its queue instead.'),
-  empty_queue: () => t("This room's queue is empty."),
+  nothing_played: () => t('Nothing has been played here yet; save the queue instead.'),
+  empty_queue: () => t('The queue is empty.'),
   copy_playlist: () => t('This playlist can take no more changes; make a copy of it.'),
   smart_playlist: () => t('A smart playlist gets its songs from its rules; change those instead.'),
   same_names: ({ name }) => t("You have several smart playlists called '{{name}}'; rename one.", { name }),

@@ -2,7 +2,6 @@
 
 import { t } from '../ui/language.js';
 import { attempt } from '../ui/overlays.js';
-import { isHostAlone } from './alone.js';
 import { changes, hooks, isGuest, offline, watch } from './app.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
@@ -16,19 +15,11 @@ import { visit } from './visit.js';
 export const mayAdd = (when = 'end') =>
   visit.room ? visit.may({ now: 'back', list: 'back', next: 'add_next', end: 'add' }[when]) : !isGuest();
 
-/** Whether playing something at once would cut off nobody else's music. */
-export function hasRoomToSelf() {
-  if (!visit.isJam) return true;
-  const { room, state } = visit;
-  if (!room?.you || !state || !visit.may('manage')) return false;
-  return isHostAlone({ state, here: room.here, you: room.you.person });
-}
-
 /**
- * When *Play* and *Shuffle* start a list. In company they cut off no song. Offline, they play on this device.
+ * When *Play* and *Shuffle* start a list. At a party they cut off no song. Offline, they play on this device.
  * @returns {When}
  */
-export const whenListsPlay = () => (hasRoomToSelf() || offline.isOn ? 'now' : 'list');
+export const whenListsPlay = () => (visit.isParty && !offline.isOn ? 'list' : 'now');
 
 const areRequestsClosed = () => !!visit.state?.requests_closed;
 const isNew = changes();

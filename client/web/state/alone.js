@@ -1,24 +1,26 @@
-// Whether a host has the room to themselves, so that a tap may play a song at once. Pure.
+// Whether a host is alone in a shared room, which makes it a plain player instead of a party. Pure.
+
+import { ANNOUNCER_ID } from './playing.js';
 
 /** @import {Entry, Here, Person, RoomState} from '../api.js' */
 
 /**
- * True while nobody else is here, no request waits, and the current song is no other person's request. The last
- * condition protects a guest whose locked phone has dropped out of the list of listeners.
+ * Whether anybody else listens, did within the last half hour, or has a request in the queue. Walls are nobody.
+ * Null while the listeners are not known yet.
  * @param {{state: RoomState, here: Here, you: Person}} room
  */
-export function isHostAlone({ state, here, you }) {
-  // The host's own page is a listener, so an empty list has not arrived yet.
-  const isListComplete = here.total > 0 && here.total === here.listeners.length;
-  const hasCompany = (here.people ?? 0) > 1 || here.listeners.some(({ user }) => user !== you.name);
-  if (!isListComplete || hasCompany || state.requests_closed) return false;
+export function hasGuests({ state, here, you }) {
+  const walls = state.members.filter((member) => member.is_wall).map(({ person }) => person.name);
+  const names = [...here.listeners.map(({ user }) => user), ...(here.away_names ?? [])];
+  const hasOthers = names.some((name) => name !== you.name && !walls.includes(name));
 
   /** @param {Entry} entry */
-  const isRequest = ({ entry, added_by: by }) => {
-    const isPick = by.id === null && ['radio', 'autoplay'].includes(by.name);
-    return !isPick && !state.list?.entries.includes(entry);
+  const isOthersRequest = ({ entry, added_by: by }) => {
+    const isAutomatic = by.id === null ? ['radio', 'autoplay'].includes(by.name) : by.id === ANNOUNCER_ID;
+    return by.name !== you.name && !isAutomatic && !state.list?.entries.includes(entry);
   };
-  const [current, ...waiting] = state.entries;
-  const playsForOther = !!current && isRequest(current) && current.added_by.name !== you.name;
-  return !playsForOther && !waiting.some(isRequest);
+  if (hasOthers || here.total > here.listeners.length || state.entries.some(isOthersRequest)) return true;
+
+  // The host's own page is a listener, so an empty list has not arrived yet.
+  return here.total > 0 ? false : null;
 }

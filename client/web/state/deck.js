@@ -24,7 +24,7 @@ const room = {
     return visit.isPlaying;
   },
   get isShared() {
-    return visit.isJam;
+    return visit.isParty;
   },
   get positionMs() {
     return visit.playing.forbids('seek') ? 0 : visit.positionMs;

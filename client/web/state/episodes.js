@@ -18,7 +18,7 @@ const PAGE_PARTS = 500;
 export const isCurrent = ({ song }) => (decks.local ?? currentEpisode().value)?.song?.id === song.id;
 
 /**
- * Call it inside a tap. For a lone listener the episode plays now, and a book continues with its next part. In a jam,
+ * Call it inside a tap. For a lone listener the episode plays now, and a book continues with its next part. At a party,
  * it joins the queue.
  * @param {Episode} episode
  * @param {number} [fromMs] Without it, the episode resumes.
@@ -35,7 +35,7 @@ export async function playEpisode(episode, fromMs) {
   if (isAlone()) return playEpisodeHere(episode, fromMs);
 
   if (fromMs !== undefined) await setPosition(song.id, { position_ms: fromMs });
-  if (visit.isJam || !mayAdd('now')) await add(song);
+  if (visit.isParty || !mayAdd('now')) await add(song);
   else if (book && song.album_id) await add({ ...song, id: song.album_id }, { when: 'now', first: song.id });
   else await add(song, { when: 'now' });
 }

@@ -12,3 +12,13 @@ export function countOthers(total, members, ownId) {
   const hasJoined = members.some(({ person, role }) => person.id === ownId && role !== 'owner');
   return total - (hasJoined ? 2 : 1);
 }
+
+/**
+ * How many people are at a party, including those whose phones are in their pockets. A person with several devices
+ * counts once. An older node counts only devices, so there each device that is not listed counts as a person.
+ * @param {import('../api.js').Here} [here]
+ */
+export function headcount({ total, people, away = 0, listeners } = { total: 0, listeners: [] }) {
+  const connected = people || total - listeners.length + new Set(listeners.map(({ user }) => user)).size;
+  return connected + away;
+}

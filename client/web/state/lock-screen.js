@@ -33,7 +33,7 @@ let isInterrupted = false;
 const send = (kind) => attempt(() => visit.room?.send({ kind, entry: visit.current?.entry ?? 0 }));
 
 /**
- * Pauses the music of a lone listener, mutes this device in a jam, and does the `remoteAction` on a remote. Android
+ * Pauses the music of a lone listener, mutes this device at a party, and does the `remoteAction` on a remote. Android
  * also sends this action when headphones are unplugged.
  */
 export async function pauseForMe() {
@@ -48,7 +48,7 @@ export async function pauseForMe() {
     send('pause');
   } else if (action === 'mute') {
     muteControlled(true);
-  } else if (visit.isJam || (visit.isPlaying && !(await control('pause')))) {
+  } else if (visit.isParty || (visit.isPlaying && !(await control('pause')))) {
     sound.setMute('pause');
   }
 
@@ -58,7 +58,7 @@ export async function pauseForMe() {
 
 function resume() {
   const isRemote = !!remoteAction();
-  const isMutedJam = !isRemote && visit.isJam && sound.isMuted;
+  const isMutedJam = !isRemote && visit.isParty && sound.isMuted;
   if (!isRemote) sound.setMute(null);
   else if (areControlledMuted()) muteControlled(false);
 
@@ -137,12 +137,12 @@ export function startLockScreen() {
     const isMuted = remoteAction() ? areControlledMuted() : sound.isMuted;
     const isAudible = isRinging() || (isPlaying && !!song && !isMuted);
 
-    const title = [song && shownTitle(song), (!decks.local && visit.state?.name) || 'Jam'].filter(Boolean).join(' · ');
+    const title = [song && shownTitle(song), (!decks.local && visit.title) || 'Jam'].filter(Boolean).join(' · ');
     if (document.title !== title) document.title = title;
 
     if (isNewState([isHere, isAudible, isPlaying, !alarm()]) && isHere) {
       if (isAudible) player.wake();
-      // In a jam the page stays awake, since somebody else may resume.
+      // At a party the page stays awake, since somebody else may resume.
       // It also waits for an alarm that is snoozed.
       else if (!isPlaying && !isShared && !alarm()) player.release();
     }

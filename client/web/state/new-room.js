@@ -33,8 +33,8 @@ export async function makeFair(room = connectedRoom()) {
 
 export async function ensureRoom() {
   if (visit.room) await visit.ready;
-  else if (isGuest()) throw new Error(t('Join a room first.'));
+  else if (isGuest()) throw new Error(t('Join a party first.'));
   else if (hasAccount()) await visit.open((await rpc('Speakers/PersonalRoom')).room);
-  else await createRoom(t('{{name}}’s room', { name: userName() }));
+  else await createRoom(t('{{name}}’s music', { name: userName() }));
   return connectedRoom();
 }

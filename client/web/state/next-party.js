@@ -71,7 +71,7 @@ export async function offerWaitingSpeakers() {
   const waiting = house.filter((speaker) => speaker.is_own && speaker.is_running && !hasRoom(speaker));
   if (waiting.length === 0) return;
 
-  const about = t('This room can play on {{speakers}}.', { speakers: namesOf(waiting) });
+  const about = t('This party can play on {{speakers}}.', { speakers: namesOf(waiting) });
   if (await confirm(t('Use your speakers?'), about, t('Play there'))) await sendAll(waiting, room);
 }
 

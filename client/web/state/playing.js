@@ -13,7 +13,7 @@
  */
 
 /** "jam-announcement" in hex, as in proto/src/author.rs. */
-const ANNOUNCER_ID = '6a616d2d616e6e6f756e63656d656e74';
+export const ANNOUNCER_ID = '6a616d2d616e6e6f756e63656d656e74';
 
 /**
  * For any entry of the queue.

@@ -54,8 +54,8 @@ export async function rpcWhenPrepared(method, asked, playsNow) {
 /** @param {string} title */
 const leftText = (title) =>
   title
-    ? t('You have left the room, so {{title}} was not queued.', { title })
-    : t('You have left the room, so the song was not queued.');
+    ? t('You have left the party, so {{title}} was not queued.', { title })
+    : t('You have left the party, so the song was not queued.');
 
 /** @param {string} title */
 const replacedText = (title) =>

@@ -207,7 +207,7 @@ async function rowsAround(songs, index) {
  */
 export function inThisRoom(undo) {
   const { room } = visit;
-  return () => (room === visit.room ? undo() : toast(t('That edit was made in another room')));
+  return () => (room === visit.room ? undo() : toast(t('That edit was made in another queue')));
 }
 
 /**
@@ -300,12 +300,12 @@ async function isWanted(song, { when }, say) {
 }
 
 /**
- * In a jam, asks before requesting a song that everybody has just heard.
+ * At a party, asks before requesting a song that everybody has just heard.
  * @param {string} title
  * @param {(other: Partial<Row>) => boolean} isSame
  */
 async function isWantedAgain(title, isSame) {
-  if (!visit.isJam || visit.room?.link !== 'live') return true;
+  if (!visit.isParty || visit.room?.link !== 'live') return true;
 
   // If this fails, the request itself reports the trouble.
   const played = await nodes.post('/web/queue', { room: visit.code, history: true, title }).catch(() => null);

@@ -22,7 +22,7 @@ const REFRESH_MS = 15_000;
 export async function startRadio({ id, title, track }) {
   sound.listenIfAlone();
   const { code } = await ensureRoom();
-  const now = !visit.current || !(visit.isJam || visit.current.track === track);
+  const now = !visit.current || !(visit.isParty || visit.current.track === track);
   // A song that is played now ends a station, but not a pipe or a capture.
   const waitsForLive = !!visit.live && !(now && visit.live.kind === 'station');
   // Afterwards, the queue no longer shows which songs were from the list.

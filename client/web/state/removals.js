@@ -26,7 +26,7 @@ export function tellRemovals({ code, removed, isRemovedWhileClosed }) {
  * @param {boolean} isClosed
  */
 function titledText(title, name, isClosed) {
-  if (!name) return t('This room can no longer play your request {{title}}', { title });
+  if (!name) return t('This party can no longer play your request {{title}}', { title });
   if (isClosed) return t('Last song: requests are closed, so your request {{title}} will not be played', { title });
   return t('{{name}} removed your request {{title}}', { name, title });
 }
@@ -40,8 +40,8 @@ function countedText(count, name, isClosed) {
   if (!name) {
     return plural(
       count,
-      'This room can no longer play {{count}} of your requests',
-      'This room can no longer play {{count}} of your requests',
+      'This party can no longer play {{count}} of your requests',
+      'This party can no longer play {{count}} of your requests',
     );
   }
   if (isClosed) {

@@ -24,6 +24,9 @@ export function takenSpeaker() {
   return speaker?.is_borrowed ? speaker : null;
 }
 
+/** @param {{name: string, user: string}} speaker */
+export const wasTaken = ({ name, user }) => latest?.speaker === name && latest.by === user;
+
 export function dismissTakeover() {
   if (latest) keep('takeover', latest.at_ms);
   changed();

@@ -1,11 +1,12 @@
 // The room that this page is in. A visit lasts from entering a room until leaving it, across all views.
 
-import { keep, keepInTab } from '../kept.js';
+import { keep, keepInTab, recall } from '../kept.js';
 import { Probes } from '../net/probes.js';
 import { Room } from '../net/room.js';
 import { isPhone } from '../sound/phone.js';
 import { positionAt, spanAt } from '../sound/timeline.js';
 import { t } from '../ui/language.js';
+import { hasGuests } from './alone.js';
 import { changed, clock, events, nodes, player, userName } from './app.js';
 import { playingOf } from './playing.js';
 
@@ -13,12 +14,20 @@ import { playingOf } from './playing.js';
 
 /** A failover takes less time than this, and is not worth a message. */
 const TROUBLE_AFTER_MS = 1_500;
+/** After *Invite*, the party's controls wait this long for the first guest. */
+const INVITED_MS = 30 * 60_000;
 
 /** @param {string} code */
 function remember(code) {
   keep('room', code);
   keepInTab('room', code);
 }
+
+/**
+ * The name of a room without guests. `jam host` calls its own a party from the start.
+ * @param {string} name
+ */
+export const plainName = (name) => (name === t("{{name}}'s party", { name: userName() }) ? t('At home') : name);
 
 /** Fires `room` on the app's events when the room changes, and `ended` when a node ends the visit. */
 class Visit {
@@ -36,6 +45,7 @@ class Visit {
   #probes = null;
   /** @type {number | null} */
   #lostMs = null;
+  #hasGuests = false;
   /** @type {(value: null) => void} */
   #settle = () => {};
 
@@ -62,6 +72,7 @@ class Visit {
       this.#settle = resolve;
       room.addEventListener('change', () => {
         this.#lostMs = room.link === 'live' ? null : (this.#lostMs ?? performance.now());
+        this.#countGuests(room);
         if (room.state) resolve(null);
         changed();
       });
@@ -103,6 +114,33 @@ class Visit {
     return (
       !!this.state && (this.state.settings.personal !== 'on' || this.state.members.length > 1 || !this.may('manage'))
     );
+  }
+
+  /** Whether the page is at a party. Otherwise it is a plain player, in which a tap plays a song at once. */
+  get isParty() {
+    if (!this.isJam) return false;
+    return !this.may('manage') || this.#hasGuests || !!this.state?.requests_closed || this.awaitsGuests;
+  }
+
+  /** Whether this browser has invited people lately. */
+  get awaitsGuests() {
+    return Date.now() - Number(recall(`invited.${this.code}`)) < INVITED_MS;
+  }
+
+  set awaitsGuests(isAwaiting) {
+    keep(`invited.${this.code}`, isAwaiting ? Date.now() : '');
+    changed();
+  }
+
+  /** Whether others are here, or were lately. */
+  get hasGuests() {
+    return this.#hasGuests;
+  }
+
+  /** What the page calls the room. */
+  get title() {
+    const name = this.state?.name ?? '';
+    return this.isParty ? name : plainName(name);
   }
 
   get isDj() {
@@ -175,6 +213,19 @@ class Visit {
   get #span() {
     const nowNs = player.nowNs();
     return nowNs === null || !this.state ? null : spanAt(this.state.spans, nowNs);
+  }
+
+  /**
+   * Until the listeners are known, the last answer holds, so that a reload does not show the other mode for a moment.
+   * @param {Room} room
+   */
+  #countGuests({ code, state, here, you }) {
+    if (!state || !you || !this.may('manage')) return;
+
+    const key = `guests.${code}`;
+    const known = hasGuests({ state, here, you: you.person });
+    if (known !== null) keep(key, `${known}`);
+    this.#hasGuests = (recall(key) ?? `${state.members.length > 1}`) === 'true';
   }
 
   /**

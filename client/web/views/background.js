@@ -18,9 +18,16 @@ const PARTS = [
   async () => (await lazy.shortcuts()).startShortcuts(),
   () => lazy.lists(),
   async () => (await lazy.party()).startParty(),
+  async () => (await lazy.unheard()).startUnheard(),
   async () => (await lazy.extras()).startExtras(),
   async () => (await lazy.invite()).watchWall(),
   async () => (await lazy.discovery()).discoverNodes(),
+];
+
+const ACCOUNT_PARTS = [
+  async () => (await lazy.elsewhere()).startElsewhere(),
+  async () => (await lazy.takeBack()).startTakeBack(),
+  async () => (await lazy.warnings()).startWarnings(),
 ];
 
 export function startBackgroundWork() {
@@ -42,7 +49,7 @@ export function startBackgroundWork() {
   });
   once(
     () => isFramed() && hasAccount(),
-    () => loadInTurn([async () => (await lazy.takeBack()).startTakeBack()]),
+    () => loadInTurn(ACCOUNT_PARTS),
   );
   once(
     () => isFramed() && !!sound.speaker?.alarm,

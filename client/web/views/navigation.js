@@ -14,9 +14,10 @@ import { peopleLabel } from './room/status.js';
 
 /** The paths at which the Library tab is highlighted. */
 const LIBRARY_PATHS = /^\/library|^\/(mix|podcasts|stations|downloads)$/;
+const QUEUE_PATHS = /^\/j\/[^/]+(\/(played|settings|schedule))?$/;
 
 export function navigation() {
-  const key = () => [currentPath(), queuePath(), visit.code, visit.isJam, peopleLabel(), nodes.person];
+  const key = () => [currentPath(), queuePath(), visit.code, visit.isParty, peopleLabel(), nodes.person];
   return h(
     'nav',
     { ariaLabel: t('Main') },
@@ -41,8 +42,8 @@ const mainTabs = () => [
   (!isGuest() || !visit.code) && tab('home', t('Home'), '/'),
   tab('search', t('Search'), '/search'),
   tab('library', t('Library'), '/library', LIBRARY_PATHS.test(currentPath())),
-  queuePath() && tab('queue', tIn('tab', 'Queue'), queuePath()),
-  visit.isJam && tab('people', peopleLabel(), `/j/${visit.code}/people`),
+  queuePath() && tab('queue', tIn('tab', 'Queue'), queuePath(), QUEUE_PATHS.test(currentPath())),
+  visit.isParty && tab('people', peopleLabel(), `/j/${visit.code}/people`),
 ];
 
 /** On a phone, these links are on Home and on the account page instead. */

@@ -2,13 +2,13 @@
 
 import { keep, recall } from '../kept.js';
 import { currentPath } from '../state/address.js';
-import { changed, events, hasAccount, isGuest, nodes, offline, player, rpc, userName, watch } from '../state/app.js';
+import { changed, events, isGuest, nodes, offline, player, userName, watch } from '../state/app.js';
 import { decks, queuePath } from '../state/deck.js';
 import { liveAdvice, liveProblem } from '../state/live.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
 import { links, linksWhilePlaying, speakerName } from '../texts.js';
-import { avatar, button, h, iconButton, isFramed, link, live, write } from '../ui/dom.js';
+import { avatar, button, h, iconButton, link, live, write } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
 import { plural, t } from '../ui/language.js';
 import { attempt, toasts } from '../ui/overlays.js';
@@ -16,14 +16,11 @@ import { later } from '../ui/states.js';
 import { lazy } from './lazy.js';
 import { navigation } from './navigation.js';
 import { isExpanded, playerBar, queueContent } from './player/player.js';
-import { activity, notices, syncLabel } from './room/status.js';
+import { activity, notices, sounding, syncLabel } from './room/status.js';
 
-/** Polls are rare, because each status request makes a node ask all the others. */
-const SPLIT_POLL_MS = 30_000;
-/** Each of these makes every node look through all its songs. */
-const BACKUP_POLL_MS = 600_000;
 /** The paths at which the header has a Back button. */
-const DETAIL_PATHS = /^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode|people)\/|^\/lyrics/;
+const DETAIL_PATHS =
+  /^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode|people)\/|^\/lyrics|^\/j\/.+\/(played|settings|schedule)/;
 
 /** Whether there is room for the queue panel beside the view. */
 const wide = matchMedia('(min-width: 1180px) and (min-height: 500px)');
@@ -34,12 +31,15 @@ export function shell() {
   // This is below the view, so that other people's actions move nothing under a finger.
   const news = h('p', { id: 'activity', role: 'status' });
   const parts = [navigation(), h('div', { id: 'center' }, header(), outlet, news), queuePanel()];
+  const bar = playerBar();
+  const root = h('div', { id: 'app' }, parts, bar, toasts);
   watch(undefined, () => {
-    write(news, visit.isJam && !decks.local ? activity() : '');
+    write(news, visit.isParty && !decks.local ? activity() : '');
     for (const part of parts) part.inert = isExpanded();
+    const below = isExpanded() ? bar : outlet;
+    if (sounding.nextSibling !== below) below.before(sounding);
   });
 
-  const root = h('div', { id: 'app' }, parts, playerBar(), toasts);
   root.dataset.dropHint = t('Drop songs or playlists');
   acceptDroppedFiles();
   return { root, outlet };
@@ -48,7 +48,7 @@ export function shell() {
 /** The room's name, which opens the room switcher, and below it the state of the sound. */
 function roomTitle() {
   const name = h('b', { id: 'room-name', dir: 'auto' });
-  watch(undefined, () => write(name, visit.state?.name || (isGuest() ? t('Jams') : t('My music'))));
+  watch(undefined, () => write(name, visit.title || (isGuest() ? t('Parties') : t('My music'))));
 
   const onclick = () => attempt(async () => (await lazy.switcher()).openSwitcher());
   const switcher = h('button', { id: 'switch-room', ariaHasPopup: 'dialog', onclick }, name, icon('down'));
@@ -97,16 +97,15 @@ function header() {
   const inbox = h('div', { id: 'inbox-slot', className: 'contents' });
   const actions = live(
     undefined,
-    () => [visit.may('invite'), visit.isJam, userName()],
+    () => [visit.may('invite'), userName()],
     () => [
-      visit.may('invite') &&
-        button(visit.isJam ? t('Invite') : t('Start a jam'), invite, { id: 'open-invite', glyph: 'people' }),
+      visit.may('invite') && button(t('Invite'), invite, { id: 'open-invite', glyph: 'people' }),
       inbox,
       Object.assign(link('/account', 'me', avatar(userName())), { id: 'open-account', ariaLabel: t('Your account') }),
     ],
   );
 
-  notices.append(connectionNotice(), splitWarning(), backupWarning(), listenNotice(), liveNotice());
+  notices.append(connectionNotice(), listenNotice(), liveNotice());
 
   const back = iconButton('left', t('Back'), () => history.back());
   watch(undefined, () => {
@@ -154,48 +153,6 @@ function liveNotice() {
   const notice = h('p', { id: 'live-notice', className: 'notice problem', role: 'status' });
   watch(undefined, () => write(notice, liveProblem() || (visit.isDj ? liveAdvice.text() : '')));
   return notice;
-}
-
-/**
- * Warns that a recovery has left two clusters with the same party. Only accounts ask, because guests cannot act on it,
- * and there may be many of them.
- */
-function splitWarning() {
-  const warning = h('p', { id: 'split', className: 'notice problem', role: 'status' });
-  let dueMs = 0;
-  watch(undefined, async () => {
-    if (!hasAccount() || offline.isOn) return write(warning, '');
-    if (!isFramed() || performance.now() < dueMs) return;
-
-    dueMs = performance.now() + SPLIT_POLL_MS;
-    // The connection notice reports nodes that do not answer.
-    const status = await rpc('Cluster/Status').catch(() => null);
-    if (status) write(warning, status.split_warning ?? '');
-  });
-  return warning;
-}
-
-/** Tells operators that a backup is overdue, and leads them to the page that says what to do. */
-function backupWarning() {
-  const warning = h('p', { id: 'backup-overdue', className: 'notice problem', role: 'status' });
-  let dueMs = 0;
-  watch(undefined, async () => {
-    if (nodes.person?.kind !== 'operator' || offline.isOn) {
-      dueMs = 0;
-      return write(warning, '');
-    }
-    if (!isFramed() || performance.now() < dueMs) return;
-
-    dueMs = performance.now() + BACKUP_POLL_MS;
-    // A node with a separate port for administration refuses this call.
-    const inspected = await rpc('Cluster/Inspect').catch(() => null);
-    if (!inspected) return;
-
-    const isOverdue = inspected.reports.some((report) => report.overdue_backups?.length);
-    if (!isOverdue) write(warning, '');
-    else if (!warning.hasChildNodes()) warning.append(link('/server', '', t('A backup is overdue. See what to do')));
-  });
-  return warning;
 }
 
 function queuePanel() {

@@ -70,7 +70,7 @@ test('new names of an account and a room, its settings and a mute outlast a relo
   await ann.says('#found', 'How about these?');
   await ann.tap('#tab-people');
   await ann.says('#members', 'Anna');
-  await ann.tap('.chips a', 'Settings');
+  await ann.tap('#open-settings');
   await ann.says('#setting-waiting');
   await ann.page.select('#setting-waiting', '3');
   await ann.tap('#rename-room');

@@ -7,14 +7,12 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
+import { recordedPitch, writeTone } from './pitch.js';
 import { freePort, PASSWORD, Server, until } from './server.js';
 import { shoot } from './shots.js';
 import { Tab } from './tab.js';
 
 const HZ = { party: 300, ben: 1_200, left: 600, right: 2_000, silence: 0 };
-/** A quarter of a second of 16-bit stereo at 48 kHz. */
-const TAIL_BYTES = 48_000;
-const HEADER_BYTES = 44;
 const HOST = 'The host computer';
 
 const server = new Server();
@@ -26,12 +24,6 @@ let ann;
 let ben;
 let sam;
 
-function writeTone(title, hz) {
-  const tags = [`title=${title}`, `album=${title} album`, 'artist=Tones'].flatMap((tag) => ['-metadata', tag]);
-  const tone = `sine=frequency=${hz}:duration=150:sample_rate=8000`;
-  execFileSync('ffmpeg', ['-v', 'error', '-f', 'lavfi', '-i', tone, ...tags, `${server.music}/${title}.flac`]);
-}
-
 function startSpeaker(name, ...words) {
   const flags = ['--headless', `--output=wav:${server.dir}/${name}.wav`];
   const child = spawn(program, [...words, ...flags], { env, stdio: ['ignore', 'ignore', 'inherit'] });
@@ -40,21 +32,7 @@ function startSpeaker(name, ...words) {
 
 const jam = (...words) => execFileSync(program, ['--json', ...words], { env, encoding: 'utf8' });
 
-/** The pitch at the end of a speaker's recording, which starts over in each room. */
-function pitchOf(name) {
-  const path = `${server.dir}/${name}.wav`;
-  const bytes = existsSync(path) ? readFileSync(path) : Buffer.alloc(0);
-  if (bytes.length < HEADER_BYTES + TAIL_BYTES) return null;
-  const end = bytes.length - (bytes.length % 4);
-  let [rises, isHigh] = [0, false];
-  for (let at = end - TAIL_BYTES; at < end; at += 4) {
-    const sample = bytes.readInt16LE(at);
-    if (Math.abs(sample) < 4 || sample > 0 === isHigh) continue;
-    isHigh = sample > 0;
-    rises += Number(isHigh);
-  }
-  return 4 * rises;
-}
+const pitchOf = (name) => recordedPitch(`${server.dir}/${name}.wav`);
 
 const plays = (name, what) =>
   until(`${what} on ${name}`, () => Math.abs((pitchOf(name) ?? Number.NaN) - HZ[what]) <= HZ[what] / 20);
@@ -90,7 +68,7 @@ const roomOf = (tab) => tab.run(async () => (await import('/web/app/state/visit.
 
 before(async () => {
   mkdirSync(server.music);
-  writeTone('Low', HZ.party);
+  writeTone(server.music, { title: 'Low', hz: HZ.party });
   startSpeaker('host', 'host', server.music, `--listen=127.0.0.1:${await freePort()}`, `--data=${server.dir}/data`);
   browser = await launch('chromium');
   ann = await Tab.open(browser, 'desktop');
@@ -100,7 +78,7 @@ before(async () => {
   await ann.load(await until('the login link', () => existsSync(file) && readFileSync(file, 'utf8').trim()));
   await ann.says('.now-card', 'Low');
   await plays('host', 'party');
-  writeTone('High', HZ.ben);
+  writeTone(server.music, { title: 'High', hz: HZ.ben });
   jam('library', 'scan', '--wait');
   startSpeaker('kitchen', 'listen', '--silent', '--device=kitchen');
   await until('the kitchen', async () => (await ann.rpc('Speakers/List')).house.length === 2);
@@ -222,7 +200,7 @@ test('the next party starts on both speakers, and becomes the room of jam host',
   await ann.tap('#close-room');
   await ann.says('dialog', 'with the same schedule');
   await ann.says('dialog', 'the host computer and kitchen');
-  await ann.tap('#confirm', 'Close the room');
+  await ann.tap('#confirm', 'End the party');
   await ann.says('dialog', 'Start the next party?');
   await shoot(ann, 'next-party');
   await ann.tap('#confirm', 'Start');

@@ -59,12 +59,13 @@ test('alone, Pause and Play on the lock screen work again and again', async () =
   await expectSound(true);
 });
 
-test('in a jam they work too, also after the system has stopped the sound', async () => {
+test('at a party they work too, also after the system has stopped the sound', async () => {
   const { room } = server.jam('create', 'Party');
   server.jam('add', room, '--find', 'Tide');
   server.jam('play', room);
   await tab.load(`${server.url}/j/${room}`);
-  await tab.tap('#come-in');
+  await tab.expectGuests();
+  await tab.tap('#play-unheard');
   await expectSound(true);
   await tab.waitFor('the buttons', () => ios.hasButtons());
   await pauseAndPlay();

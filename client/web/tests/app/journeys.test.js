@@ -124,14 +124,14 @@ step('clearing the queue can be undone', async () => {
   await ann.lists('#queue', ['Northern Signals', 'Paper Rivers']);
 });
 
-step('one tap starts a jam, whose link names the room and the host', async () => {
-  await ann.tap('#open-invite', 'Start a jam');
+step('one tap starts a party, whose link names the room and the host', async () => {
+  await ann.tap('#open-invite', 'Invite');
   await ann.tap('#confirm');
   await ann.says('#invite-state', '1,000 people');
   await ann.audit('invite');
   link = await ann.takeLink();
   await sam.load(`${link.replace('#', '/#')}.`);
-  await sam.says('h1', 'Ann’s jam');
+  await sam.says('h1', 'Party with Ann');
   await sam.says('#door-about', 'Ann is hosting');
   await sam.audit('entry');
   await sam.fill('#name', 'Sam');
@@ -159,7 +159,7 @@ step('a guest adds a misspelled song, is told when it plays, and is asked about 
   await sam.tap('#tab-queue');
   await sam.lists('#queue', ['Electric Weather', 'Northern Signals', 'Paper Rivers']);
   await sam.audit('queue');
-  await sam.tap('.chips a', 'About');
+  await sam.tap('#open-settings', 'About');
   await sam.says('#view', 'Guests may');
   await sam.says('#view', 'Search the library');
   await sam.lacks('#view :is(input, select)');
@@ -194,7 +194,7 @@ step('a ban warns about the link, tells the guest, and leads to a new link', asy
 
 step('a room is closed, and a new one starts with its first song', async () => {
   await ann.says('#guest-link', 'Guest link');
-  await ann.tap('.chips a', 'Settings');
+  await ann.tap('#open-settings', 'Settings');
   await ann.says('#close-room');
   await ann.audit('settings');
   await ann.tap('#close-room');
@@ -204,7 +204,7 @@ step('a room is closed, and a new one starts with its first song', async () => {
   await ann.tap('#found .plus');
   await ann.says('#found li', 'Added · plays now');
   await ann.tap('#tab-queue');
-  await ann.tap('.chips a', 'Settings');
+  await ann.tap('#open-settings', 'Settings');
   await ann.says('#setting-fair-turns:checked');
   assert.equal(await ann.run(() => document.getElementById('setting-waiting').value), '10');
   await ann.tap('#tab-home');

@@ -37,13 +37,13 @@ export async function party(...titles) {
   server.jam('room', room, 'guests-search', 'on');
   for (const title of titles) server.jam('add', room, '--find', title);
   const { link } = server.jam('invite', room);
-  for (const tab of [ann, sam]) {
-    if (tab.page.url() === 'about:blank') await tab.load(link);
-    else await tab.go(`/j/${room}${tab === sam ? new URL(link).hash : ''}`);
-    await tab.tap('#as-remote');
-    await tab.says('#step');
-    // Entering ends with a navigation of its own.
-    await tab.lacks('#as-remote');
-  }
+  await ann.openRoom(room);
+  if (sam.page.url() === 'about:blank') await sam.load(link);
+  else await sam.go(`/j/${room}${new URL(link).hash}`);
+  await sam.tap('#as-remote');
+  await sam.says('#step');
+  // Entering ends with a navigation of its own.
+  await sam.lacks('#as-remote');
+  await ann.waitFor('the party', async () => (await import('/web/app/state/visit.js')).visit.isParty);
   return room;
 }

@@ -23,7 +23,7 @@ before(async () => {
   await ann.logIn(server.url, 'Ann');
   await ann.tap('#join-room');
   await ann.fill('#code', `${room.toLowerCase().replaceAll('-', ' ')}\n`);
-  await ann.tap('#as-remote');
+  await ann.says('#room-name', 'Friday');
   await sam.enter(server.jam('invite').link, 'Sam');
 });
 after(() => Promise.all([browser?.close(), server.remove()]));

@@ -32,6 +32,6 @@ test('without WebSockets, a guest joins, starts the music, hears it, and is kick
   await sam.hears();
 
   server.jam('kick', room, 'Sam');
-  await sam.says('body', 'You were removed from the room');
+  await sam.says('body', 'You were removed from the party');
   assert.deepEqual(sam.problems, []);
 });

@@ -1,4 +1,4 @@
-// Lists and requests: Ann listens alone, then starts a jam with two guests.
+// Lists and requests: Ann listens alone, then starts a party with two guests.
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -225,7 +225,7 @@ step('search results, likes and a playlist play as lists, and their names stay t
 });
 
 step('in a new jam a guest’s “Add all” is capped, and undone in one step', async () => {
-  await ann.tap('#open-invite', 'Start a jam');
+  await ann.tap('#open-invite', 'Invite');
   await ann.tap('#confirm');
   const link = await ann.takeLink();
   kim = await newTab('phone');

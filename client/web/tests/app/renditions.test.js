@@ -103,8 +103,7 @@ test('a device remembers its quality, which overrides the browser and also appli
   const { room } = server.jam('create', 'Home');
   server.jam('add', room, songFile('One'));
   await tab.logIn(server.url, 'Ann');
-  await tab.go(`/j/${room}`);
-  await tab.tap('#as-remote');
+  await tab.openRoom(room);
   const [{ id }] = (await tab.rpc('Catalog/Search', { words: 'Talk', type: 'song' })).rows;
   const choose = async (quality) => {
     await tab.tap('#open-devices');

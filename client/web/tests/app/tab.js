@@ -183,6 +183,19 @@ export class Tab {
     await this.says('#step');
   }
 
+  /** Opens a room of which this person is a member, which needs no form. */
+  async openRoom(room) {
+    await this.go(`/j/${room}`);
+    await this.says('#view', 'Up next');
+  }
+
+  /** Brings out the party's controls before the first guest has come. */
+  async expectGuests() {
+    await this.tap('#open-invite');
+    await this.takeLink();
+    await this.says('#tab-people');
+  }
+
   /** Reads the link in the open dialog, and closes it. */
   async takeLink() {
     const link = await this.waitFor('a link', () => document.querySelector('dialog[open] #invite-link').value);

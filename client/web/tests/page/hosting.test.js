@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isHostAlone } from '../../state/alone.js';
+import { hasGuests } from '../../state/alone.js';
 import { attendees, isWall, requestsOf } from '../../state/attendance.js';
-import { countOthers } from '../../state/headcount.js';
+import { countOthers, headcount } from '../../state/headcount.js';
 import { termsAfterBan } from '../../state/link-terms.js';
 import { addedNumber } from '../../state/numbered-name.js';
 
@@ -13,28 +13,39 @@ const SAM = { id: 'b2', name: 'Sam' };
 const AUTOPLAY = { id: null, name: 'autoplay' };
 
 /** Ann's room. `authors` have added its entries, of which those in `listed` come from the list. */
-function isAlone({ authors = [], listed = [], users = ['Ann'], total = users.length, isClosed = false }) {
+function guests({ authors = [], listed = [], users = ['Ann'], total = users.length, away = [] }) {
   const entries = authors.map((author, entry) => ({ entry, added_by: author }));
-  const state = { entries, list: { entries: listed }, requests_closed: isClosed };
-  const here = { total, listeners: users.map((user) => ({ user })) };
-  return isHostAlone({ state, here, you: ANN });
+  const members = [{ person: ANN }, { person: SAM }, { person: { id: 'c3', name: 'TV' }, is_wall: true }];
+  const state = { entries, members, list: { entries: listed } };
+  const here = { total, listeners: users.map((user) => ({ user })), away_names: away };
+  return hasGuests({ state, here, you: ANN });
 }
 
-test('a host is alone with their own devices, list and autoplay', () => {
-  assert.ok(isAlone({}));
-  assert.ok(isAlone({ authors: [ANN, ANN, AUTOPLAY], listed: [1], users: ['Ann', 'Ann'] }));
+test('a host is alone with their own devices and requests, a wall, the list and autoplay', () => {
+  assert.equal(guests({}), false);
+  assert.equal(guests({ authors: [ANN, ANN, SAM, AUTOPLAY], listed: [2], users: ['Ann', 'Ann', 'TV'] }), false);
+  assert.equal(guests({ away: ['Ann'] }), false);
 });
 
-test('a host is not alone with a listener, or while the list of listeners is incomplete', () => {
-  assert.ok(!isAlone({ users: ['Ann', 'Sam'] }));
-  assert.ok(!isAlone({ users: [] }));
-  assert.ok(!isAlone({ total: 51 }));
+test('a listener is a guest, and so is one whose phone is in a pocket', () => {
+  assert.equal(guests({ users: ['Ann', 'Sam'] }), true);
+  assert.equal(guests({ total: 51 }), true);
+  assert.equal(guests({ away: ['Sam'] }), true);
+  assert.equal(guests({ users: [], away: ['Sam'] }), true);
 });
 
-test('a tap cuts off no waiting request, no song of a guest who has left, and no last song', () => {
-  assert.ok(!isAlone({ authors: [ANN, ANN], listed: [0] }));
-  assert.ok(!isAlone({ authors: [SAM] }));
-  assert.ok(!isAlone({ authors: [ANN], isClosed: true }));
+test('a guest who has left counts while their request plays or waits', () => {
+  assert.equal(guests({ authors: [SAM] }), true);
+  assert.equal(guests({ authors: [ANN, SAM] }), true);
+});
+
+test('nothing is concluded before the listeners have arrived', () => {
+  assert.equal(guests({ users: [] }), null);
+});
+
+test('the count of people includes those who are away', () => {
+  assert.equal(headcount({ total: 3, people: 2, away: 4, listeners: [] }), 6);
+  assert.equal(headcount({ total: 3, listeners: [{ user: 'Ann' }, { user: 'Ann' }] }), 2);
 });
 
 test('requests belong to a person by id, and only without a login by name', () => {

@@ -134,7 +134,7 @@ function deleteAccount() {
   const about = h(
     'p',
     'quiet',
-    t('Your playlists, likes and history are deleted, and your rooms pass to other members. This cannot be undone.'),
+    t('Your playlists, likes and history are deleted, and your parties pass to other members. This cannot be undone.'),
   );
   ask(
     t('Delete your account?'),

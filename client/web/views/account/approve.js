@@ -74,7 +74,7 @@ export function codeForm(signal, done, { wallOnly = false } = {}) {
       throw new Error(t('This code asks for your whole account, not for a wall screen.'));
     if (device.is_wall && !(visit.isJam && visit.may('invite'))) {
       throw new Error(
-        t('This is the code of a wall screen; in a jam that you host, choose Party, then “Wall screen”.'),
+        t('This is the code of a wall screen; at a party that you host, choose Party, then “Wall screen”.'),
       );
     }
     confirmDevice(code, device, done);

@@ -91,7 +91,7 @@ export async function registerView() {
   if (mayRegister) {
     return gate(
       t('Create your account'),
-      t('Browse the library, keep playlists and host jams.'),
+      t('Browse the library, keep playlists and host parties.'),
       passwordForm('register', secret, t('Create the account'), [nameField()]),
       logIn,
     );

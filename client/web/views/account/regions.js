@@ -12,7 +12,7 @@ import { empty } from '../../ui/states.js';
 /** @typedef {{type: string, id: string, title: string, regions?: string[]}} Rule */
 
 /** The headings of the rules, by their type. */
-const GROUPS = { source: t('Music folders'), account: t('Accounts'), room: t('Rooms'), item: t('Songs') };
+const GROUPS = { source: t('Music folders'), account: t('Accounts'), room: t('Parties'), item: t('Songs') };
 
 /**
  * An empty request changes nothing and returns the rules.
@@ -64,7 +64,7 @@ export async function editRegions({ type, id, title, regions }) {
 export async function regionRules() {
   const { rules, total } = await loadRules();
   const instructions = t(
-    'Limit a folder under Library, and a song in its details. Accounts get a region under People, and rooms in their settings. Once there is a rule, the menus of songs, albums and artists offer limits too.',
+    'Limit a folder under Library, and a song in its details. Accounts get a region under People, and parties in their settings. Once there is a rule, the menus of songs, albums and artists offer limits too.',
   );
   if (total === 0) {
     return empty(

@@ -23,8 +23,8 @@ export async function tvView({ signal, query }) {
   if (wall && !signal.aborted) go(wall, { replace: true });
   if (wall || signal.aborted) return loading();
 
-  const about = t('In your jam, choose Party, then “Wall screen”, and enter this code.');
-  const view = gate(t('Show a jam on this screen'), about, codeBox(signal, { is_wall: true }));
+  const about = t('At your party, choose Party, then “Wall screen”, and enter this code.');
+  const view = gate(t('Show a party on this screen'), about, codeBox(signal, { is_wall: true }));
   view.classList.add('tv');
   return view;
 }

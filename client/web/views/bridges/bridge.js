@@ -98,11 +98,11 @@ class BridgesView {
     const hasOtherRows = [...oldRows.keys()].join() !== [...this.#rows.keys()].join();
     if (hasOtherRows) fill(this.#list, elements);
 
-    const idle = elements.length > 0 ? t('None is playing this room.') : t('The bridge has found none yet.');
+    const idle = elements.length > 0 ? t('None is playing this music.') : t('The bridge has found none yet.');
     const playing = plural(
       attached,
-      'This room plays on {{count}} network device.',
-      'This room plays on {{count}} network devices.',
+      'This music plays on {{count}} network device.',
+      'This music plays on {{count}} network devices.',
     );
     write(this.#summary, attached > 0 ? playing : idle);
     write(this.#problem, '');

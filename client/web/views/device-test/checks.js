@@ -109,7 +109,7 @@ export async function checkClock({ output }) {
     return { verdict: 'limited', text, facts };
   }
   if (boundNs === null) {
-    return { verdict: 'untested', text: t('Open a room to compare this clock with the server’s.'), facts };
+    return { verdict: 'untested', text: t('Play something to compare this clock with the server’s.'), facts };
   }
   const ms = Math.ceil(boundNs / 1e6);
   if (ms > ECHO_MS) {

@@ -185,9 +185,9 @@ export class ArrangedList {
       : { within, from: { ...toPlacement(shown, within.type === 'playlist'), first_entry: song.entry } };
 
     const row = songRow(song, { ...continuation, columns: cells(song, shown), ...more });
-    // In a jam, a tap only queues the song, and does not start the list.
+    // At a party, a tap only queues the song, and does not start the list.
     row.firstChild?.addEventListener('click', () => {
-      if (!visit.isJam) this.#noteStart();
+      if (!visit.isParty) this.#noteStart();
     });
     return row;
   }

@@ -210,7 +210,7 @@ function emptyState(type) {
 export function emptyLibrary(title) {
   if (isGuest()) {
     const addOwn = link('/search', 'button', t('Add your own songs'));
-    return empty('library', title, t('The host has shared none with this room.'), addOwn);
+    return empty('library', title, t('The host has shared none with this party.'), addOwn);
   }
   return empty(
     'library',

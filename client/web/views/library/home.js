@@ -4,13 +4,13 @@ import { keep } from '../../kept.js';
 import { randomHex } from '../../net/random.js';
 import { mayAdd, shuffleLibrary } from '../../state/adding.js';
 import { go, roomCode } from '../../state/address.js';
-import { changed, hasAccount, isGuest, nodes, offline, player, rpc, userName } from '../../state/app.js';
+import { changed, hasAccount, isGuest, nodes, offline, player, rpc, userName, watch } from '../../state/app.js';
 import { asRow, catalog } from '../../state/catalog.js';
 import { control } from '../../state/commands.js';
 import { createRoom } from '../../state/new-room.js';
 import { isOwnPersonal, listRooms, resume } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
-import { visit } from '../../state/visit.js';
+import { plainName, visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { avatar, button, chips, fill, h, heading, lines, link, live, section } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
@@ -145,7 +145,7 @@ function forRoom(resumed, build) {
   const element = build();
   if (!element) return null;
 
-  const rights = () => `${visit.isJam} ${mayAdd()} ${mayAdd('now')}`;
+  const rights = () => `${mayAdd()} ${mayAdd('now')}`;
   const assumed = rights();
   const buttons = element.querySelectorAll('button');
   for (const buttonElement of buttons) buttonElement.inert = true;
@@ -216,11 +216,11 @@ function roomSection(signal, rooms, wishes) {
     'div',
     'actions',
     button(t('Join'), joinByCode, { id: 'join-room', className: 'plain' }),
-    !isGuest() && button(t('New room'), newRoom, { id: 'new-room', glyph: 'add' }),
+    !isGuest() && button(t('New party'), newRoom, { id: 'new-room', glyph: 'add' }),
   );
   const about = isGuest()
     ? t('Open the link that you were given.')
-    : t('In a room, everybody hears the same music at the same instant.');
+    : t('At a party, everybody hears the same music at the same instant.');
 
   const build = () => {
     const playing = rooms().filter((room) => room.playing);
@@ -229,7 +229,13 @@ function roomSection(signal, rooms, wishes) {
     if (tiles.length === 0 && !wishes) return h('p', 'quiet', about);
     return h('div', { id: 'rooms', className: 'tiles' }, tiles, wishes);
   };
-  return section(t('Rooms'), actions, live(signal, rooms, build));
+  const element = section(t('Parties'), actions, live(signal, rooms, build));
+  watch(signal, () => {
+    // A host without guests has a plain player. The switcher still offers these actions.
+    const [only, ...others] = rooms();
+    element.hidden = !!only && others.length === 0 && plainName(only.name) !== only.name && !visit.isParty && !wishes;
+  });
+  return element;
 }
 
 /** The day's first request generates the mixes. If that takes long, Home is shown without waiting for them. */
@@ -326,11 +332,11 @@ async function friends() {
   );
 }
 
-function newRoom() {
+export function newRoom() {
   // A retry after a lost response reuses the session, so that it creates no second room.
   let session = randomHex(16);
   let guestsMaySearch = true;
-  const defaultName = t('{{name}}’s jam', { name: userName() });
+  const defaultName = t('Party with {{name}}', { name: userName() });
   const fields = [
     field(t('Name'), 'name', { required: false, placeholder: defaultName, maxLength: 100 }),
     toggle(t('Guests may search the library'), 'guests-search', guestsMaySearch, (isOn) => {
@@ -339,7 +345,7 @@ function newRoom() {
     }),
   ];
 
-  ask(t('New room'), t('Create'), fields, async ({ name }) => {
+  ask(t('New party'), t('Create'), fields, async ({ name }) => {
     player.listen();
     keep('listens', 'yes');
     await createRoom(name.trim() || defaultName, session).catch((failure) => {
@@ -347,12 +353,13 @@ function newRoom() {
       throw failure;
     });
     if (guestsMaySearch) await rpc('Library/ChangeRoom', { room: visit.code, guests_search: true });
+    visit.awaitsGuests = true;
     go('/search');
   });
 }
 
-function joinByCode() {
-  ask(t('Join a room'), t('Join'), [field(t('Code or link'), 'code', { placeholder: 'ABCD-EFGH-JKMN' })], (values) => {
+export function joinByCode() {
+  ask(t('Join a party'), t('Join'), [field(t('Code or link'), 'code', { placeholder: 'ABCD-EFGH-JKMN' })], (values) => {
     const withoutPrefix = values.code.trim().replace(/^.*\/j\//, '');
     const [typed, secret] = withoutPrefix.split('#');
     const code = roomCode(typed);

@@ -179,8 +179,8 @@ export function hero(row, kind, details, actions, songs) {
 
   /** @type {Start} */
   const start = (when, shuffle = false) => (songs ? songs.play(when, shuffle) : add(row, { when, shuffle }));
-  // In a jam, only a DJ starts a list. Everything else is a request.
-  const plays = !visit.isJam || (row.type !== 'song' && visit.isDj);
+  // At a party, only a DJ starts a list. Everything else is a request.
+  const plays = !visit.isParty || (row.type !== 'song' && visit.isDj);
   const main = plays ? playButtons(row, start, songs) : requestButtons(row, start, songs);
   // The radio button is the compact one, with only an icon.
   return banner(row, kind, [...details, ...size], [...main, radioButton(row, true), ...actions]);
@@ -202,7 +202,7 @@ function playButtons(row, start, songs) {
   return [
     main,
     row.type !== 'song' && requesting(iconButton('shuffle', t('Shuffle'), () => start(whenListsPlay(), true))),
-    visit.isJam && requesting(iconButton('add', t('Add all'), () => start('end'), { id: 'add-all' })),
+    visit.isParty && requesting(iconButton('add', t('Add all'), () => start('end'), { id: 'add-all' })),
   ];
 }
 

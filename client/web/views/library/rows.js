@@ -1,7 +1,7 @@
 // Songs as rows, and albums, artists and playlists as cards.
 
-import { add, hasRoomToSelf, mayAdd, requesting } from '../../state/adding.js';
-import { isGuest } from '../../state/app.js';
+import { add, mayAdd, requesting } from '../../state/adding.js';
+import { changes, isGuest, watch } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { shownTitle } from '../../texts.js';
 import { cover } from '../../ui/cover.js';
@@ -76,7 +76,7 @@ export const albumLink = ({ album, album_id: id }) =>
   id && album ? link(pathOf({ type: 'album', id }), '', album) : album;
 
 /**
- * A song's row. A tap plays the song when listening alone, and queues it in company.
+ * A song's row. A tap plays the song, or at a party queues it.
  * @param {Row} song
  * @param {SongOptions} options
  */
@@ -105,7 +105,7 @@ export function songRow(song, { within, from, number, albumArtist, detail, items
     row.ariaBusy = null;
   };
   const tap = () => {
-    if (!hasRoomToSelf() || !mayAdd('now')) return queue(song, {});
+    if (visit.isParty || !mayAdd('now')) return queue(song, {});
     return queue(within ?? song, { when: 'now', first: within && song.id, ...from });
   };
   const more = (/** @type {MouseEvent} */ event) => openMenu(event, song, { items });
@@ -206,16 +206,32 @@ export function card(row) {
 }
 
 /**
- * The button on a card, which plays its item, or queues it in a jam.
+ * The button on a card, which plays its item, or queues it at a party.
  * @param {Row} row
  */
 export function cardButton(row) {
-  const glyph = visit.isJam ? 'add' : 'play';
-  const title = shownTitle(row);
-  const label = visit.isJam ? t('Queue {{title}}', { title }) : t('Play {{title}}', { title });
-  const play = () => add(row, { when: visit.isJam ? 'end' : 'now' });
-  return requesting(iconButton(glyph, label, play, { className: 'primary' }));
+  const play = () => add(row, { when: visit.isParty ? 'end' : 'now' });
+  const element = iconButton('play', '', play, { className: 'primary starts' });
+  element.dataset.title = shownTitle(row);
+  labelCardButton(element);
+  return requesting(element);
 }
+
+/** @param {HTMLElement} element */
+function labelCardButton(element) {
+  const { title = '' } = element.dataset;
+  element.title = visit.isParty ? t('Queue {{title}}', { title }) : t('Play {{title}}', { title });
+  element.ariaLabel = element.title;
+  fill(element, icon(visit.isParty ? 'add' : 'play'));
+}
+
+const isNewMode = changes();
+watch(undefined, () => {
+  if (!isNewMode([visit.isParty])) return;
+  for (const element of document.querySelectorAll('button.starts')) {
+    labelCardButton(/** @type {HTMLElement} */ (element));
+  }
+});
 
 /**
  * A section with one line of cards, or false if there are no rows.

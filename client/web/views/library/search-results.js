@@ -214,7 +214,7 @@ async function stationList(words, reload) {
 
 /** @param {string} words */
 function wishButton(words) {
-  if (!visit.isJam || !visit.may('edit_own')) return null;
+  if (!visit.isParty || !visit.may('edit_own')) return null;
   const wish = () => attempt(async () => (await lazy.wishes()).askWish(words));
   return button(t('Wish for it'), wish, { id: 'add-wish', className: 'primary', glyph: 'add' });
 }

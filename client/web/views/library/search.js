@@ -2,7 +2,7 @@
 
 import { mayAdd, requesting } from '../../state/adding.js';
 import { setQuery } from '../../state/address.js';
-import { isGuest, nodes, offline, player } from '../../state/app.js';
+import { isGuest, nodes, offline, player, watch } from '../../state/app.js';
 import { asRow, catalog } from '../../state/catalog.js';
 import { TITLES } from '../../state/list-titles.js';
 import { waitWhile } from '../../state/priority.js';
@@ -27,7 +27,7 @@ const TYPES = {
   album: t('Albums'),
   artist: t('Artists'),
   playlist: t('Playlists'),
-  room: t('From rooms'),
+  room: t('From parties'),
 };
 /** Searching the songs of rooms is a rate-limited scan, so it waits for a pause in typing. The address does too. */
 export const TYPING_PAUSE_MS = 250;
@@ -64,6 +64,9 @@ export async function searchView({ signal, query }) {
 
   const isTyping = document.activeElement?.id === 'search';
   const input = searchField(draft.key === history.state?.key ? draft.text : (query.get('q') ?? ''), isTyping);
+  watch(signal, () => {
+    input.placeholder = visit.isParty ? t('Find a song to add') : t('Songs, albums, artists');
+  });
   const found = h('div', { id: 'found' }, loading());
   const count = h('p', { id: 'found-state', className: 'quiet small', role: 'status' });
   const choose = (/** @type {string} */ chosen) => {
@@ -156,7 +159,6 @@ const searchField = (value, hadFocus) =>
     autocomplete: 'off',
     spellcheck: false,
     ariaLabel: t('Search'),
-    placeholder: visit.isJam ? t('Find a song to add') : t('Songs, albums, artists'),
     value,
     autofocus: hadFocus || matchMedia('(hover: hover)').matches,
   });
@@ -236,7 +238,7 @@ export async function roomSongs(words, except) {
   };
 
   await load();
-  return list.firstChild && section(t('From your rooms and uploads'), null, list, more);
+  return list.firstChild && section(t('From your parties and uploads'), null, list, more);
 }
 
 async function suggestions() {
@@ -253,7 +255,7 @@ async function suggestions() {
     : await (await lazy.searchResults()).findPlayable(randomSongs, seed);
 
   if (songs.length === 0) {
-    const reason = isGuest() ? t('The host has not shared a library with this room.') : t('The library is empty.');
+    const reason = isGuest() ? t('The host has not shared a library with this party.') : t('The library is empty.');
     const uploads = await roomSongs('', []);
     return { parts: [uploads ?? empty('song', t('No songs to choose from yet'), reason, fallbackButton())] };
   }

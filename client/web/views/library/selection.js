@@ -135,7 +135,7 @@ class Selection {
     const playNext = this.#action((songs) => queueSongs(songs, 'next'));
     menu(event, plural(this.#chosen.size, '{{count}} song', '{{count}} songs'), [
       ...this.#mainItems(),
-      visit.isJam && this.#playNowItem(),
+      visit.isParty && this.#playNowItem(),
       mayAdd('next') && { glyph: 'skip', label: t('Play next'), run: playNext },
       !isGuest() && { glyph: 'heart', label: t('Like'), run: this.#action((songs) => likeSongs(songs, true)) },
       !isGuest() && { glyph: 'heart', label: t('Unlike'), run: this.#action((songs) => likeSongs(songs, false)) },
@@ -152,14 +152,14 @@ class Selection {
   }
 
   /**
-   * The items that are also buttons on the bar. In a jam, none of them cuts off the current song.
+   * The items that are also buttons on the bar. At a party, none of them cuts off the current song.
    * @returns {MenuItem[]}
    */
   #mainItems() {
     const addToQueue = this.#action((songs) => queueSongs(songs, 'end'));
     const addToPlaylist = () => choosePlaylist(this.songs, () => this.clear());
     return [
-      !visit.isJam && this.#playNowItem(),
+      !visit.isParty && this.#playNowItem(),
       mayAdd() && { glyph: 'queue', label: t('Add to the queue'), run: addToQueue },
       !isGuest() && { glyph: 'add', label: t('Add to a playlist'), run: addToPlaylist },
     ];

@@ -1,19 +1,24 @@
-// The party panel: the guest link, the wall, the wishes, the last song and the people. Guests see only the people.
+// The party panel: the guest link, the wall, the wishes, the last song, the sound and the people. Guests see
+// only the people.
 
+import { go } from '../../state/address.js';
 import { events, isGuest, rpc } from '../../state/app.js';
+import { controlled } from '../../state/remote.js';
 import { roomUrl, standingLink } from '../../state/room-links.js';
 import { visit } from '../../state/visit.js';
-import { button, h, lines, link, live } from '../../ui/dom.js';
+import { button, h, heading, lines, link, live, section } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { plural, t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { qrCode } from '../../ui/share.js';
 import { empty, later } from '../../ui/states.js';
+import { crossfadeSetting } from '../room/crossfade.js';
 import { doorNotice } from '../room/door.js';
 import { describeLink, mayInviteGuests, openInvite, openWall, replaceStandingLink } from '../room/invite.js';
 import { openOtherLinks } from '../room/other-links.js';
 import { peopleSections } from '../room/people.js';
-import { roomTabs } from '../room/tabs.js';
+import { peopleLabel } from '../room/status.js';
+import { speakerTitle, volumeSlider } from '../speakers/house.js';
 import { callLastSong, openRequests } from './last-song.js';
 
 /** A wish does not change the room, so the panel has to ask. */
@@ -40,10 +45,11 @@ export async function panelView({ signal }) {
   return h(
     'div',
     'view narrow',
-    h('h1', 'unseen', visit.may('invite') ? t('Party') : t('People')),
-    roomTabs('/people'),
+    heading(peopleLabel(), visit.may('manage') && settingsLink()),
     live(signal, sharesLink, card),
     controls,
+    live(signal, isWaiting, () => isWaiting() && waitingRow()),
+    soundSection(signal),
     live(
       signal,
       () => visit.isJam,
@@ -51,6 +57,35 @@ export async function panelView({ signal }) {
     ),
     await peopleSections(signal),
   );
+}
+
+const settingsLink = () =>
+  Object.assign(link(`/j/${visit.code}/settings`, 'button', icon('settings'), t('Settings')), { id: 'open-settings' });
+
+/** Whether only the invitation makes this a party. */
+const isWaiting = () => visit.may('manage') && visit.awaitsGuests && !visit.hasGuests && !visit.state?.requests_closed;
+
+function waitingRow() {
+  const giveUp = () => {
+    visit.awaitsGuests = false;
+    go(`/j/${visit.code}`, { replace: true });
+  };
+  const leave = button(t('Back to the player'), giveUp, { id: 'stop-waiting' });
+  return h('div', 'setting', h('span', 'quiet', t('No guest is here yet.')), leave);
+}
+
+/**
+ * The volume of each speaker on which the user plays the party, and the crossfade.
+ * @param {AbortSignal} signal
+ */
+function soundSection(signal) {
+  if (!visit.may('manage')) return null;
+
+  const row = (/** @type {import('../../state/remote.js').Controlled} */ speaker) =>
+    h('div', 'setting', h('span', '', speakerTitle(speaker.name)), icon('sound'), volumeSlider(speaker));
+  const levels = () => controlled().map(({ id, name, volume, muted }) => ({ id, name, volume, muted }));
+  const volumes = live(signal, levels, () => levels().map(row), h('div', { id: 'party-volume', className: 'group' }));
+  return section(t('Sound'), null, volumes, crossfadeSetting(signal));
 }
 
 /** @param {AbortSignal} signal */

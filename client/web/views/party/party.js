@@ -12,6 +12,7 @@ import { attempt } from '../../ui/overlays.js';
 import { slots } from '../player/player.js';
 import { startMissedTimes } from '../schedules/links.js';
 import { openRequests } from './last-song.js';
+import { watchMode } from './mode.js';
 import { watchOwnName } from './own-name.js';
 import { reactButton } from './reactions.js';
 
@@ -20,16 +21,17 @@ const VIBRATION_PATTERN_MS = [120, 80, 120];
 const NEXT_NOTICE_MS = 60_000;
 
 /**
- * The recap of the last jam that this browser was in, or null while that jam goes on. Its room may be closed by now.
+ * The recap of the last party that this browser was at, or null while that party goes on. Its room may be closed by now.
  * @type {{code: string, name: string, id: string} | null}
  */
 let offeredRecap = null;
 let latestLookup = 0;
 
-const isAtParty = () => visit.isJam && !visit.isWall;
+const isAtParty = () => visit.isParty && !visit.isWall;
 
 export function startParty() {
   startMissedTimes();
+  watchMode();
   watchOwnName();
   live(
     undefined,

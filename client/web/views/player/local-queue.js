@@ -46,7 +46,7 @@ export async function localQueue(signal) {
     if (isNew([local.key, local.list, local.queue.revision])) list.refresh();
   });
 
-  const leave = button(visit.isJam ? t('Back to the jam') : t('Stop'), () => local.stop(), { id: 'stop-local' });
+  const leave = button(visit.isParty ? t('Back to the party') : t('Stop'), () => local.stop(), { id: 'stop-local' });
   const isLast = () => !local.queue.following;
   const none = live(
     signal,

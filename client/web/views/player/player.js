@@ -98,7 +98,7 @@ export function playerBar() {
     write(artist, subtitle(current));
     const notes = decks.local
       ? [t('On this device')]
-      : [soundOrigin(), visit.playing.entry?.note, visit.isJam && activity()];
+      : [soundOrigin(), visit.playing.entry?.note, visit.isParty && activity()];
     write(about, notes.filter(Boolean).join(' · '));
   });
 

@@ -1,18 +1,18 @@
-// Switching between the user's own music and jams.
+// Switching between the user's own music and shared rooms.
 
 import { keepInTab, recallInTab } from '../../kept.js';
 import { local } from '../../local/deck.js';
 import { moveToRoom, pauseIfAlone, restoreAfterJam } from '../../local/routing.js';
 import { currentPath, go, reload } from '../../state/address.js';
-import { hasAccount, isGuest, player, rpc } from '../../state/app.js';
+import { hasAccount, isGuest, nodes, player, rpc } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { decks, queuePath } from '../../state/deck.js';
 import { isOwnPersonal, listRooms } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
-import { visit } from '../../state/visit.js';
+import { plainName, visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { confirm, dialog } from '../../ui/dialogs.js';
-import { h, lines } from '../../ui/dom.js';
+import { button, h, lines } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
@@ -45,17 +45,32 @@ async function choices(close) {
       close();
       if (!isCurrent) attempt(() => switchToJam(jam.room));
     };
-    return row(
-      jam.name,
-      jam.owner ? t('Hosted by {{name}}', { name: jam.owner.name }) : t('Jam'),
-      jam,
-      isCurrent,
-      choose,
-    );
+    const name = jam.room === visit.code ? visit.title : plainName(jam.name);
+    return row(name, aboutShared(jam), jam, isCurrent, choose);
   });
 
-  const about = jams.length > 0 ? t('A jam goes on for the others when you switch.') : t('Jams you join appear here.');
-  return [h('ul', { id: 'room-choices' }, ownRow, jamRows), h('p', 'quiet small', about)];
+  const open = (/** @type {'joinByCode' | 'newRoom'} */ name) => {
+    close();
+    attempt(async () => (await lazy.home())[name]());
+  };
+  return [
+    h('ul', { id: 'room-choices' }, ownRow, jamRows),
+    visit.isParty && h('p', 'quiet small', t('The party goes on for the others when you switch.')),
+    h(
+      'div',
+      'actions',
+      button(t('Join'), () => open('joinByCode'), { className: 'plain' }),
+      !isGuest() && button(t('New party'), () => open('newRoom'), { className: 'plain', glyph: 'add' }),
+    ),
+  ];
+}
+
+/** @param {RoomSummary} room */
+function aboutShared({ owner }) {
+  if (!owner) return t('Party');
+  return owner.id && owner.id === nodes.person?.id
+    ? t('You and your guests')
+    : t('Hosted by {{name}}', { name: owner.name });
 }
 
 /**
@@ -100,7 +115,7 @@ async function switchToOwnMusic() {
 async function switchToJam(code) {
   rememberSound();
   const lastSound = recallInTab(`sound.${code}`);
-  // The entry page asks whether this device should play the sound.
+  // The entry page takes a member in silently, and asks anybody else.
   if (!lastSound && code !== visit.code) return go(`/j/${code}`);
 
   // The pause is awaited only afterwards, because a browser lets sound begin only within the tap.
@@ -122,11 +137,11 @@ function rebuildView() {
   else reload();
 }
 
-/** Opens the invite dialog. In the personal room it asks first, because inviting turns that room into a jam. */
+/** Opens the invite dialog. In the personal room it asks first, because inviting turns that room into a party. */
 export async function invite() {
   if (!visit.isJam) {
-    const about = t('What you are playing becomes a jam. People with its link can listen along and add songs.');
-    if (!(await confirm(t('Start a jam?'), about, t('Start a jam')))) return;
+    const about = t('What you are playing becomes a party. People with its link can listen along and add songs.');
+    if (!(await confirm(t('Start a party?'), about, t('Start a party')))) return;
     if (decks.local) await moveToRoom();
   }
 

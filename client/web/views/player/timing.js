@@ -120,7 +120,7 @@ export function sleepState() {
   // The cluster runs the timer.
   const timer = sound.speaker?.sleep;
   if (!timer) return '';
-  if (timer.room !== visit.code) return t('It is set for another room');
+  if (timer.room !== visit.code) return t('It is set for another queue');
   const nowNs = player.nowNs();
   const leftMs = nowNs === null ? null : timer.at_ms - nowNs / NS_PER_MS;
   return describeTimer(timer.mutes ? 'mute' : 'pause', timer.after_song ? 'song' : leftMs);
@@ -130,10 +130,9 @@ export function sleepState() {
 function aboutSleep() {
   const action = remoteAction();
   const mayClose = action && sound.speaker && t('You can close this page meanwhile.');
-  if (action === 'pause' && deck().isShared)
-    return paragraph(t('Pauses the music for everybody in the room.'), mayClose);
+  if (action === 'pause' && deck().isShared) return paragraph(t('Pauses the music on every speaker.'), mayClose);
   if (!deck().isShared && action !== 'mute') return paragraph(t('Pauses what is playing.'), mayClose);
-  return paragraph(aboutMuting(action), t('The jam goes on for the others.'), mayClose);
+  return paragraph(aboutMuting(action), t('The party goes on for the others.'), mayClose);
 }
 
 /** @param {ReturnType<typeof remoteAction>} action */

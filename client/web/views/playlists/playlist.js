@@ -83,7 +83,7 @@ export async function playlistView(context) {
   };
 
   follow(signal, id, refresh, hasOtherSongs);
-  const key = () => [playlist, visit.isJam, visit.room?.you, visit.state?.requests_closed, isGuest()];
+  const key = () => [playlist, visit.isParty, visit.room?.you, visit.state?.requests_closed, isGuest()];
   const buildHead = () => head(playlist, list);
   return h('div', 'view', live(signal, key, buildHead), list.element);
 }

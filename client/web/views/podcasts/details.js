@@ -24,7 +24,7 @@ export const chapterTitle = ({ title }, index) => title || t('Chapter {{number}}
  */
 export function episodeDetails(signal, episode) {
   const { chapters, notes } = episode;
-  const mayJump = () => (isCurrent(episode) ? deck().may('seek') : !visit.isJam && mayAdd('now'));
+  const mayJump = () => (isCurrent(episode) ? deck().may('seek') : !visit.isParty && mayAdd('now'));
   const build = (/** @type {AbortSignal} */ signal) => {
     const rows = chapters.map((chapter, index) => {
       const onclick = () => attempt(() => playEpisode(episode, chapter.start_ms));

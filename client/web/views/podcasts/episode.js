@@ -62,7 +62,7 @@ export const podcastNotFound = () =>
  */
 export function episodeMenu(event, episode) {
   const { song, finished, position_ms: positionMs } = episode;
-  const playNow = () => (visit.isJam ? add(song, { when: 'now' }) : playEpisode(episode));
+  const playNow = () => (visit.isParty ? add(song, { when: 'now' }) : playEpisode(episode));
   const playHere = () => playEpisodeHere(episode);
   const markPlayed = () => setPosition(song.id, { position_ms: song.length_ms });
   const markUnplayed = () => setPosition(song.id, { clear: true });
@@ -114,7 +114,7 @@ function actionOf(episode) {
   }
 
   if (!mayAdd()) return null;
-  if (visit.isJam) return 'add';
+  if (visit.isParty) return 'add';
   return episode.position_ms > 0 ? 'resume' : 'play';
 }
 

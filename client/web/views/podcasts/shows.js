@@ -95,7 +95,7 @@ async function overview(signal, shows, episodes) {
   }
 
   const started = await withPositions(signal, async () => (await listEpisodes('started', STARTED_SHOWN)).episodes);
-  const key = () => [started(), visit.isJam, visit.room?.you, isGuest()];
+  const key = () => [started(), visit.isParty, visit.room?.you, isGuest()];
   const resume = () => {
     const rows = started().map((episode) => episodeRow(episode, true));
     return rows.length > 0 && section(t('Continue listening'), null, h('ul', { id: 'started' }, rows));

@@ -20,7 +20,7 @@ export function crossfadeSetting(signal) {
     const value = visit.state?.settings.crossfade;
     if (!value || !visit.may('manage')) return [];
     const about = t(
-      'Songs of one album in track order, episodes and downloads that play outside the room do not fade.',
+      'Songs of one album in track order, episodes, and downloads that play on one device only do not fade.',
     );
     return [h('div', 'group', setting(t('Crossfade'), lengthList(value))), h('p', 'quiet small', about)];
   };

@@ -7,7 +7,7 @@ import { randomHex } from '../../net/random.js';
 import { currentPath, go, linkSecret, reload, roomCode } from '../../state/address.js';
 import { hasAccount, isAdmitted, nodes, player, rpc } from '../../state/app.js';
 import { countOthers } from '../../state/headcount.js';
-import { isOwnPersonal, listRooms } from '../../state/rooms.js';
+import { listRooms } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { explain, randomName } from '../../texts.js';
@@ -20,6 +20,9 @@ import { gate, loading } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 
 /** @import {Failure} from '../../api.js' */
+
+/** From the fewest rights to the most. */
+const ROLES = ['listener', 'guest', 'dj', 'owner'];
 
 /** The login link of `jam host` works only once, so a retry must repeat the same attempt. */
 const hostLogin = { secret: '', attempt: randomHex(32) };
@@ -61,11 +64,10 @@ export async function entryView(context) {
   const invite = secret ? await inviteOf(secret) : null;
   const rooms = !invite && isAdmitted() ? await listRooms() : [];
   const knownRoom = rooms.find(({ room }) => room === code);
-  if (knownRoom && isOwnPersonal(knownRoom)) {
-    await visit.open(code);
-    if (visit.room) go(currentPath(), { replace: true });
-    return loading();
-  }
+  const members = nodes.person && (invite || knownRoom) ? await membersOf(code) : [];
+  const role = members.find(({ person }) => person.id === nodes.person?.id)?.role;
+  // A link that gives a member more rights still has to be accepted.
+  if (role && ROLES.indexOf(role) >= ROLES.indexOf(invite?.role ?? '')) return enterSilently(code);
 
   const showLogin = async () => {
     const { loginView } = await lazy.login();
@@ -77,11 +79,34 @@ export async function entryView(context) {
   if (location.hash && !invite && !knownRoom) {
     view = invalidLinkView(code, secret, logIn);
   } else if (!invite && !isAdmitted()) {
-    view = gate(t('This room needs an invite'), t('Ask somebody in the room for a link, or log in.'), logIn);
+    view = gate(t('This party needs an invite'), t('Ask somebody at the party for a link, or log in.'), logIn);
   } else {
-    view = await joinView(code, secret, invite, knownRoom, logIn);
+    view = joinView(code, secret, { invite, knownRoom, members }, logIn);
   }
   return view;
+}
+
+/**
+ * The node refuses this to somebody who may not enter the room.
+ * @param {string} room
+ */
+const membersOf = (room) =>
+  nodes.post('/web/members', { room }).then(
+    ({ members }) => members,
+    () => [],
+  );
+
+/**
+ * Takes a member into their room without a question. This device makes no sound unless it plays that room already.
+ * @param {string} code
+ */
+async function enterSilently(code) {
+  if (visit.code !== code) {
+    player.stopListening();
+    await visit.open(code);
+  }
+  if (visit.room) go(currentPath(), { replace: true });
+  return loading();
 }
 
 /**
@@ -104,20 +129,20 @@ function invalidLinkView(code, secret, logIn) {
 /**
  * @param {string} code
  * @param {string} secret
- * @param {import('../../types.js').LinkTarget | null} invite
- * @param {import('../../types.js').RoomSummary | undefined} knownRoom Set if there is no invite and the room is in the
- *   user's list.
+ * @param {object} known
+ * @param {import('../../types.js').LinkTarget | null} known.invite
+ * @param {import('../../types.js').RoomSummary | undefined} known.knownRoom Set if there is no invite and the room is in
+ *   the user's list.
+ * @param {import('../../api.js').RoomState['members']} known.members
  * @param {HTMLElement} logIn
  */
-async function joinView(code, secret, invite, knownRoom, logIn) {
+function joinView(code, secret, { invite, knownRoom, members }, logIn) {
   const host = invite?.host ?? knownRoom?.owner?.name;
-  // The node refuses this to somebody who has not joined.
-  const roster = invite && nodes.person ? await nodes.post('/web/members', { room: code }).catch(() => null) : null;
-  if (invite?.is_admitting === false && !roster) {
+  if (invite?.is_admitting === false && members.length === 0) {
     return gate(invite.name ?? '', t('The host admits no more people.'), !hasAccount() && logIn);
   }
 
-  const others = countOthers(invite?.members ?? 0, roster?.members ?? [], nodes.person?.id);
+  const others = countOthers(invite?.members ?? 0, members, nodes.person?.id);
   const about = [
     invite && t('You are invited.'),
     host && t('{{name}} is hosting.', { name: host }),
@@ -126,7 +151,7 @@ async function joinView(code, secret, invite, knownRoom, logIn) {
   ];
 
   return gate(
-    invite?.name ?? knownRoom?.name ?? t('Join the jam'),
+    invite?.name ?? knownRoom?.name ?? t('Join the party'),
     paragraph(...about),
     nowPlaying(invite?.song ?? (knownRoom?.playing ? knownRoom.current : null)),
     !invite && !knownRoom && recapLink(code),
@@ -282,8 +307,8 @@ export function endedView() {
     );
   }
 
-  if (failure.code === 'room_closed') return gate(t('The jam is over'), explain(failure), recapLink(code), home);
+  if (failure.code === 'room_closed') return gate(t('The party is over'), explain(failure), recapLink(code), home);
   const title =
-    wasInside && failure.code === 'not_member' ? t('You were removed from the room') : t('You cannot enter this room');
+    wasInside && failure.code === 'not_member' ? t('You were removed from the party') : t('You cannot join this party');
   return gate(title, explain(failure), home, link(`/j/${code}`, 'button', t('Try again')));
 }

@@ -44,9 +44,9 @@ const REPLACEMENTS = {
  * Turns the personal room into an ordinary one. That way the music goes on, and guests never see what the user listens
  * to later.
  */
-async function startJam() {
+async function startParty() {
   const room = connectedRoom();
-  await room.send({ kind: 'rename', name: t('{{name}}’s jam', { name: userName() }) });
+  await room.send({ kind: 'rename', name: t('Party with {{name}}', { name: userName() }) });
   await rpc('Library/ChangeRoom', { room: room.code, guests_search: true });
   await makeFair(room);
   await room.send({ kind: 'configure', setting: 'personal', value: 'off' });
@@ -115,7 +115,8 @@ export function invitableRoles() {
 export const mayInviteGuests = () => visit.may('invite') && 'guest' in invitableRoles();
 
 export async function openInvite() {
-  if (!visit.isJam && visit.may('manage')) await startJam();
+  if (!visit.isJam && visit.may('manage')) await startParty();
+  visit.awaitsGuests = true;
 
   const panel = link(`/j/${visit.code}/people`, 'button', t('Wall screen and other links'));
   panel.id = 'open-party';
@@ -123,6 +124,7 @@ export async function openInvite() {
     doorNotice(signal),
     mayInviteGuests() && later(async () => inviteBox(await standingLink())),
     inviteToJam(visit.code, invitableRoles(), close),
+    visit.may('manage') && h('p', 'quiet small', t('At a party, a tap on a song adds it to the queue.')),
     !document.getElementById('guest-link') && panel,
   ]);
 }

@@ -58,7 +58,7 @@ export function moderationItem(person, role) {
   const { name } = person;
   const label = visit.may('manage')
     ? t('Remove or ban {{name}}', { name })
-    : t('Remove {{name}} from the room', { name });
+    : t('Remove {{name}} from the party', { name });
   return mayModerate(person, role) && { glyph: 'leave', label, run: () => askToModerate(person) };
 }
 

@@ -3,6 +3,7 @@
 import { changed, changes, nodes, watch } from '../../state/app.js';
 import { attendees, isWall } from '../../state/attendance.js';
 import { command } from '../../state/commands.js';
+import { headcount } from '../../state/headcount.js';
 import { watchOrder } from '../../state/order.js';
 import { titleOf } from '../../state/queue.js';
 import { linksChanged } from '../../state/room-links.js';
@@ -17,7 +18,6 @@ import { COMMA, number, plural, t } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { mayModerate, moderationItem, naming, removeRequests, waitingRequests } from './moderation.js';
 import { syncLabel } from './status.js';
-import { headcount } from './tabs.js';
 
 /** @import {Listener, Person} from '../../api.js' */
 /** @import {Attendee} from '../../state/attendance.js' */
@@ -29,6 +29,9 @@ const OUTDATED = { state: 'out-of-step', text: t('Must upgrade'), title: t('This
 const NOTABLE_STATES = ['out-of-step', 'starved', 'blocked', 'playing', 'paused'];
 const TITLES_SHOWN = 3;
 const ROLE_CHANGES = { dj: t('Make DJ'), guest: t('Make Guest'), listener: t('Make Listener') };
+
+/** The people who are still here, although their phones have closed their connections. */
+const awayNames = () => visit.room?.here.away_names ?? [];
 
 /** @param {AbortSignal} signal */
 export async function peopleSections(signal) {
@@ -58,7 +61,14 @@ export async function peopleSections(signal) {
   });
 
   const everybody = () => attendees(roster.members, visit.room?.here.listeners ?? [], requests);
-  const key = () => [everybody(), roster.banned, visit.room?.here.total, headcount(), visit.room?.you, !visit.live];
+  const key = () => [
+    everybody(),
+    roster.banned,
+    awayNames(),
+    headcount(visit.room?.here),
+    visit.room?.you,
+    !visit.live,
+  ];
   const build = () => [memberSections(everybody()), bannedSection(roster.banned, reload)];
   return live(signal, key, build, h('div', 'contents people'));
 }
@@ -67,11 +77,11 @@ export async function peopleSections(signal) {
 function memberSections(everybody) {
   const walls = everybody.filter(isWall);
   const people = everybody.filter((attendee) => !isWall(attendee));
-  const present = people.filter(({ devices }) => devices.length > 0);
-  const others = people.filter(({ devices }) => devices.length === 0);
+  const present = people.filter(({ person, devices }) => devices.length > 0 || awayNames().includes(person.name));
+  const others = people.filter((attendee) => !present.includes(attendee));
 
   // The room counts a wall while it plays sound.
-  const peopleHere = headcount() - walls.filter(({ devices }) => devices.length > 0).length;
+  const peopleHere = headcount(visit.room?.here) - walls.filter(({ devices }) => devices.length > 0).length;
   const unlisted = peopleHere - present.length;
 
   return h(
@@ -122,7 +132,9 @@ function personRow(attendee) {
     'row',
     avatar(person.name),
     names,
-    devices.length > 0 && syncBadge(devices),
+    devices.length > 0
+      ? syncBadge(devices)
+      : awayNames().includes(person.name) && h('span', 'state', t('Not connected')),
     !!role &&
       mayModerate(person, role) &&
       iconButton('more', t('Manage {{name}}', { name: person.name }), more, {
@@ -180,7 +192,7 @@ function personItems({ person, role, requests }) {
 
   const handOver = async () => {
     const isAgreed = await confirm(
-      t('Hand the room over to {{name}}?', { name }),
+      t('Hand the party over to {{name}}?', { name }),
       t('You become a DJ.'),
       t('Hand over'),
     );
@@ -188,7 +200,7 @@ function personItems({ person, role, requests }) {
   };
   const clearRequests = async () => {
     const question = plural(requests.length, 'Remove {{count}} request?', 'Remove {{count}} requests?');
-    const about = t('{{name}} stays in the room, and is told.', { name });
+    const about = t('{{name}} stays at the party, and is told.', { name });
     if (!(await confirm(question, about, t('Remove')))) return;
 
     const count = await removeRequests(person);
@@ -204,7 +216,7 @@ function personItems({ person, role, requests }) {
   }));
   return [
     ...roleItems,
-    isOwner && { glyph: 'people', label: t('Hand the room over'), run: handOver },
+    isOwner && { glyph: 'people', label: t('Hand the party over'), run: handOver },
     requests.length > 0 &&
       visit.may('remove') && { glyph: 'close', label: t('Remove their requests'), run: clearRequests },
     moderationItem(person, role),

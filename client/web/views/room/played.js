@@ -12,7 +12,6 @@ import { empty } from '../../ui/states.js';
 import { newPlaylist } from '../library/menu.js';
 import { songRow } from '../library/rows.js';
 import { addedBy } from './status.js';
-import { roomTabs } from './tabs.js';
 
 /** @import {TimedEntry} from '../../types.js' */
 
@@ -41,8 +40,7 @@ export async function playedView({ signal }) {
   return h(
     'div',
     'view',
-    h('h1', 'unseen', t('Played')),
-    roomTabs('/played'),
+    h('h1', '', t('Played')),
     live(signal, recapRoom, recap),
     h(
       'section',
@@ -103,7 +101,7 @@ function listUpdater(list) {
 function originOf({ added_by: by, requested, list, is_client_list: isClientList }) {
   if (by.id === null && by.name === 'radio') return t('from radio');
   if (by.id === null && by.name === 'autoplay') return t('from autoplay');
-  if (!visit.isJam) return '';
+  if (!visit.isParty) return '';
   if (list) return t('from {{title}}', { title: isClientList ? listTitle(list) : list });
   return requested ? addedBy(by) : '';
 }

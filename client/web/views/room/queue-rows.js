@@ -29,7 +29,8 @@ import { requesterName } from './requester-name.js';
 /** @param {Heading} heading */
 export function headingRow({ section, title, count }) {
   const isShuffled = section === 'list' && !!visit.state?.list?.shuffle;
-  const hasTurns = section === 'request' && visit.state?.settings['fair-turns'] === 'on';
+  const hasTurns = isPartyRequest({ section }) && visit.state?.settings['fair-turns'] === 'on';
+  const name = section === 'request' && !visit.isParty ? t('Added to the queue') : title;
   const details = dotted([
     plural(count, '{{count}} song', '{{count}} songs'),
     isShuffled && t('shuffled'),
@@ -38,7 +39,7 @@ export function headingRow({ section, title, count }) {
   return h(
     'li',
     'row part',
-    h('div', 'lines', h('h3', { title }, title), h('span', 'quiet', details)),
+    h('div', 'lines', h('h3', { title: name }, name), h('span', 'quiet', details)),
     section === 'list' &&
       visit.may('move') &&
       iconButton('shuffle', t('Shuffle'), () => attempt(shuffle), { id: 'shuffle-list', ariaPressed: `${isShuffled}` }),
@@ -93,7 +94,7 @@ export function waitingRow(list, item, index, isWhole) {
     h('div', 'main', cover(song), songLines(item)),
     h('span', { className: 'album quiet', dir: 'auto' }, albumLink(song)),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
-    h('span', 'upvotes', isJamRequest(item) && isWhole && !item.announcement && upvoteButton(item)),
+    h('span', 'upvotes', isPartyRequest(item) && isWhole && !item.announcement && upvoteButton(item)),
     mayRemove && !mayMove && iconButton('close', t('Remove {{title}}', { title }), removeSong, { className: 'remove' }),
     (!!song.id || mayRemove) &&
       iconButton('more', t('More about {{title}}', { title }), more, { id: `more-${item.row}`, className: 'more' }),
@@ -109,8 +110,8 @@ export function waitingRow(list, item, index, isWhole) {
   return row;
 }
 
-/** @param {Waiting} item */
-const isJamRequest = ({ section }) => visit.isJam && section === 'request';
+/** @param {{section: string}} item */
+const isPartyRequest = ({ section }) => visit.isParty && section === 'request';
 
 /**
  * The title, the requester and the artist, and below them the waiting time and the note.
@@ -118,14 +119,14 @@ const isJamRequest = ({ section }) => visit.isJam && section === 'request';
  */
 function songLines(item) {
   const { song, section, own } = item;
-  const namesRequester = isJamRequest(item) || section === 'pick' || item.announcement;
+  const namesRequester = isPartyRequest(item) || section === 'pick' || item.announcement;
   const names = lines(
     titleOf(item),
     namesRequester && h('span', 'who', own ? t('you') : requesterName(item.by)),
     song.artist && h('span', 'credit', artistLinks(song)),
   );
 
-  const wait = isJamRequest(item) && item.after_ms !== null && h('span', 'wait', waitOf(item));
+  const wait = isPartyRequest(item) && item.after_ms !== null && h('span', 'wait', waitOf(item));
   const remarks = dotted([wait, item.note]);
   if (remarks.length > 0) names.append(h('small', { className: 'quiet', title: item.note }, remarks));
   return names;
@@ -211,6 +212,6 @@ function noteItem({ entry, own, note, section, song }) {
     ask(t('Note for everybody'), t('Save'), [input], ({ text }) => visit.room?.send({ kind: 'note', entry, text }));
   };
   const deleteNote = () => command({ kind: 'note', entry, text: '' });
-  if (own) return visit.isJam && { glyph: 'edit', label: t('Write a note'), run: writeNote };
+  if (own) return visit.isParty && { glyph: 'edit', label: t('Write a note'), run: writeNote };
   return visit.isDj && note && { glyph: 'edit', label: t('Delete the note'), run: deleteNote };
 }

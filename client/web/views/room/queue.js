@@ -11,17 +11,16 @@ import { HEADINGS_MAX, songCount, withHeadings } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { menu } from '../../ui/dialogs.js';
-import { button, dotted, fill, h, iconButton, lines, link, live, write } from '../../ui/dom.js';
+import { button, dotted, fill, h, heading, iconButton, lines, link, live, write } from '../../ui/dom.js';
 import { toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
-import { number, parts, t } from '../../ui/language.js';
+import { number, parts, t, tIn } from '../../ui/language.js';
 import { VirtualList } from '../../ui/list.js';
 import { attempt } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { newPlaylist } from '../library/menu.js';
 import { headingRow, waitingRow } from './queue-rows.js';
 import { soundOrigin } from './status.js';
-import { roomTabs } from './tabs.js';
 
 export { playedView } from './played.js';
 
@@ -33,10 +32,23 @@ const isClosed = () => !!visit.state?.requests_closed;
 
 /** @param {import('../../types.js').Context} context */
 export async function queueView({ signal }) {
-  const tabs = roomTabs('');
   const content = await queue(signal);
-  return h('div', 'view', h('h1', 'unseen', t('Queue')), tabs, content);
+  const settings = visit.may('manage') ? t('Settings') : t('About');
+  const head = heading(
+    tIn('tab', 'Queue'),
+    subpageLink('played', 'history', t('Played')),
+    subpageLink('settings', visit.may('manage') ? 'settings' : 'info', settings),
+  );
+  return h('div', 'view', head, content);
 }
+
+/**
+ * @param {string} part The last segment of its path.
+ * @param {import('../../ui/dom.js').IconName} glyph
+ * @param {string} label
+ */
+const subpageLink = (part, glyph, label) =>
+  Object.assign(link(`/j/${visit.code}/${part}`, 'button', icon(glyph), label), { id: `open-${part}` });
 
 /**
  * The content of the view, which the side panel shows too.
@@ -75,7 +87,7 @@ export async function queue(signal) {
   );
 
   return [
-    live(signal, () => [visit.current, liveRow(), visit.isJam, visit.isPlaying, soundOrigin()], nowPlaying),
+    live(signal, () => [visit.current, liveRow(), visit.isParty, visit.isPlaying, soundOrigin()], nowPlaying),
     h(
       'section',
       '',
@@ -102,7 +114,7 @@ async function orderList(signal) {
   // The list rebuilds a row only when its item differs, so each item includes the other state that its row depends on.
   const context = () => [
     visit.room?.you?.may,
-    visit.isJam,
+    visit.isParty,
     visit.state?.list?.shuffle,
     visit.state?.settings['fair-turns'],
   ];
@@ -124,7 +136,7 @@ async function orderList(signal) {
   const isNew = changes();
   watchOrder(signal, () => list.refresh());
   watch(signal, () => {
-    list.element.classList.toggle('shared', visit.isJam);
+    list.element.classList.toggle('shared', visit.isParty);
     if (isNew(context())) list.refresh();
     // The waiting times change as the current song plays.
     for (const { element, item } of list.rows.values()) {

@@ -7,16 +7,16 @@ import { namesOf, offerNextParty, scheduleOfRoom, speakersOfRoom } from '../../s
 import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
 import { visit } from '../../state/visit.js';
 import { confirm } from '../../ui/dialogs.js';
-import { button, h, lines, live, section } from '../../ui/dom.js';
+import { button, fill, h, lines, live, section } from '../../ui/dom.js';
 import { field } from '../../ui/form.js';
 import { ROLES } from '../../ui/format.js';
 import { ask, select, setting, toggle } from '../../ui/forms.js';
+import { icon } from '../../ui/icons.js';
 import { paragraph, plural, t, tIn } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { editRegions } from '../account/regions.js';
 import { alarmsLink, scheduleLink } from '../schedules/links.js';
 import { crossfadeSetting } from './crossfade.js';
-import { roomTabs } from './tabs.js';
 
 /** @import {RoomLibrary} from '../../types.js' */
 
@@ -41,28 +41,37 @@ export async function settingsView({ signal }) {
   const latestLibrary = watchRoomLibrary(signal, () => visit.code, initialLibrary);
   const crossfade = crossfadeSetting(signal);
 
-  const room = () => [visit.code, visit.state?.name, visit.state?.settings, visit.isJam];
+  const room = () => [visit.code, visit.state?.name, visit.state?.settings, visit.isJam, visit.isParty];
   const key = () => [room(), visit.room?.you, isGuest(), latestLibrary()];
+  // It outlasts a change of a setting, so that it stays open.
+  const folded = h('details', { id: 'guest-settings' });
+
   const build = () => {
     const library = latestLibrary() ?? initialLibrary;
-    const isOwner = visit.may('manage');
-    const names = lines(visit.state?.name, t('Code {{code}}', { code: visit.code }));
-    return [
-      h('div', 'row', names, isOwner && button(t('Rename'), askToRename, { id: 'rename-room' })),
-      isOwner && (visit.isJam ? scheduleLink() : alarmsLink()),
-      ...(isOwner ? ruleSettings(library, crossfade) : [...ruleSummary(library), crossfade]),
-      regionSetting(initialLibrary.region),
-      h('div', 'actions', exitButtons()),
-    ];
+    const ending = [regionSetting(initialLibrary.region), h('div', 'actions', exitButtons())];
+    if (!visit.may('manage')) return [nameRow(), ...ruleSummary(library), crossfade, ...ending];
+
+    const playing = [visit.isJam ? scheduleLink() : alarmsLink(), playingSettings(library), crossfade];
+    if (!visit.isJam) return [nameRow(), ...playing, hasAccount() && h('div', 'group', personalFlag()), ...ending];
+    if (visit.isParty) return [nameRow(), ...playing, ...guestSettings(library), ...ending];
+
+    const summary = h('summary', '', h('b', '', t('For guests')), icon('down'));
+    fill(folded, summary, h('div', '', nameRow(), guestSettings(library), ending));
+    return [...playing, folded];
   };
 
-  const title = visit.may('manage') ? t('Room settings') : t('About the room');
-  return h('div', 'view narrow', h('h1', 'unseen', title), roomTabs('/settings'), live(signal, key, build));
+  const title = visit.may('manage') ? t('Settings') : t('About');
+  return h('div', 'view narrow', h('h1', '', title), live(signal, key, build));
+}
+
+function nameRow() {
+  const names = lines(visit.state?.name, t('Code {{code}}', { code: visit.code }));
+  return h('div', 'row', names, visit.may('manage') && button(t('Rename'), askToRename, { id: 'rename-room' }));
 }
 
 function askToRename() {
   const input = field(t('Name'), 'name', { value: visit.state?.name, maxLength: 100 });
-  ask(t('Rename the room'), t('Rename'), [input], ({ name }) => visit.room?.send({ kind: 'rename', name }));
+  ask(t('Rename'), t('Rename'), [input], ({ name }) => visit.room?.send({ kind: 'rename', name }));
 }
 
 /**
@@ -177,17 +186,18 @@ function choice(name, label, options) {
   return setting(label, control);
 }
 
-/**
- * @param {RoomLibrary} library
- * @param {HTMLElement} crossfade
- */
-function ruleSettings(library, crossfade) {
-  const autoplayLabel = visit.isJam ? t('Autoplay songs that suit who is here') : t('Autoplay when the queue ends');
+/** @param {RoomLibrary} library */
+function playingSettings(library) {
+  const autoplayLabel = visit.isParty ? t('Autoplay songs that suit who is here') : t('Autoplay when the queue ends');
   const autoplay = libraryFlag(library, 'autoplay', 'setting-autoplay', autoplayLabel);
   const explicit = libraryFlag(library, 'exclude_explicit', 'setting-explicit', t('Exclude songs tagged explicit'));
-  const personal = hasAccount() && flag('personal', t('Personal room, which never expires'));
-  if (!visit.isJam) return [group(t('Queue'), autoplay, explicit), crossfade, group(t('Room'), personal)];
+  return group(t('Queue'), autoplay, explicit);
+}
 
+const personalFlag = () => flag('personal', t('Keep as My music, which never expires'));
+
+/** @param {RoomLibrary} library */
+function guestSettings(library) {
   return [
     group(
       t('Guests may'),
@@ -196,9 +206,7 @@ function ruleSettings(library, crossfade) {
       Object.entries(GUESTS_MAY).map(([name, label]) => flag(name, label)),
     ),
     group(
-      t('Queue'),
-      autoplay,
-      explicit,
+      t('Requests'),
       flag('fair-turns', t('People take turns')),
       flag('listeners-vote', t('Listeners vote to skip')),
       choice('waiting', t('Waiting songs per guest'), {
@@ -211,7 +219,6 @@ function ruleSettings(library, crossfade) {
         any: t('No limit'),
       }),
     ),
-    crossfade,
     group(
       t('Access'),
       flag('admit', t('Links let new people in')),
@@ -222,15 +229,17 @@ function ruleSettings(library, crossfade) {
       }),
       choice('visitors', t('Role without an invite'), { listener: ROLES.listener, guest: ROLES.guest, dj: ROLES.dj }),
       choice('invite', t('Lowest role that may invite'), ROLES),
-      personal,
+      hasAccount() && personalFlag(),
     ),
   ];
 }
 
+const closeLabel = () => (visit.isJam ? t('End the party') : t('Delete this queue'));
+
 function exitButtons() {
   const leave = button(t('Leave for now'), leaveRoom, { id: 'leave', glyph: 'leave' });
   if (visit.may('manage')) {
-    return [leave, button(t('Close the room'), () => attempt(closeRoom), { id: 'close-room', className: 'danger' })];
+    return [leave, button(closeLabel(), () => attempt(closeRoom), { id: 'close-room', className: 'danger' })];
   }
 
   const id = visit.room?.you?.person.id;
@@ -265,9 +274,10 @@ async function closeRoom() {
     speakers.length > 0 && next,
   ];
   const about = paragraph(...sentences);
+  const question = visit.isJam ? t('End the party?') : t('Delete this queue?');
 
   const { room } = visit;
-  if (!room || !(await confirm(t('Close the room?'), about, t('Close the room')))) return;
+  if (!room || !(await confirm(question, about, closeLabel()))) return;
   const isClosed = await leaveWith(room, { kind: 'close' });
   if (isClosed && speakers.length > 0) attempt(() => offerNextParty(speakers, schedule));
 }

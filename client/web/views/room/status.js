@@ -20,6 +20,9 @@ const VOTERS_NAMED = 3;
 /** Messages that stay above every view. */
 export const notices = h('div', { id: 'notices' });
 
+/** What the account's speakers play, where the player does not show it. It stays in sight above the full player. */
+export const sounding = h('div', { id: 'sounding' }, h('div', { id: 'alarm-slot', className: 'contents' }));
+
 /**
  * An error bound in milliseconds, rounded up.
  * @param {number} ns
@@ -65,7 +68,7 @@ export function soundOrigin(hidesSearch = () => false) {
     return hidesSearch(title) ? t('from a search') : t('from {{title}}', { title: listTitle(title, kind) });
   }
   if (state?.from_list) return '';
-  return current && visit.isJam ? addedBy(current.added_by) : '';
+  return current && visit.isParty ? addedBy(current.added_by) : '';
 }
 
 /** One line that says why the music has stopped, and reports the votes to skip or else the last action. */

@@ -61,7 +61,7 @@ export function chooseForLibrary(event) {
  * @param {boolean} toLibrary If false, the songs are queued in the room instead.
  */
 export async function uploadAll(dropped, toLibrary) {
-  if (!isAdmitted()) throw new Error(t('Join a room or log in first.'));
+  if (!isAdmitted()) throw new Error(t('Join a party or log in first.'));
   const files = await findFiles(dropped);
   const lists = listsAmong(files);
   const listFiles = new Set(lists.map(({ file }) => file));
@@ -73,7 +73,7 @@ export async function uploadAll(dropped, toLibrary) {
     if (archives.length > 0) throw new Error(t('Unpack the ZIP archive, and then add the songs or playlists in it.'));
   }
 
-  if (!toLibrary && !mayAdd()) throw new Error(t('You may not add songs in this room.'));
+  if (!toLibrary && !mayAdd()) throw new Error(t('You may not add songs at this party.'));
   if (songs.length === 0) throw new Error(t('There are no songs among these files.'));
   const room = toLibrary ? null : (await ensureRoom()).code;
 
@@ -195,7 +195,7 @@ async function uploadSongs(songs, room, signal, onProgress) {
       try {
         if (!room) await rpc('Library/Keep', { track, ...locations.get(track) });
         else if (room === visit.code) await enqueue(asRow({ track, title }));
-        else throw new Error(t('You have left the room, so it was not queued.'));
+        else throw new Error(t('You have left the party, so it was not queued.'));
         titles.push(title);
       } catch (failure) {
         report(title, failure);

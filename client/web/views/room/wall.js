@@ -5,6 +5,7 @@ import { linkSecret, roomCode } from '../../state/address.js';
 import { changed, changes, nodes, player } from '../../state/app.js';
 import { WALL_NAME } from '../../state/attendance.js';
 import { asRow } from '../../state/catalog.js';
+import { headcount } from '../../state/headcount.js';
 import { preview, publicLink } from '../../state/links.js';
 import { liveProblem, liveRow } from '../../state/live.js';
 import { showOrder, watchOrder } from '../../state/order.js';
@@ -26,7 +27,6 @@ import { timeline, waveforms } from '../player/timeline.js';
 import { requesterName } from './requester-name.js';
 import { activity, soundOrigin } from './status.js';
 import { stayAwake } from './stay-awake.js';
-import { headcount } from './tabs.js';
 
 const CHECK_LINK_MS = 3_000;
 const NEXT_SONGS = 3;
@@ -143,8 +143,10 @@ function orderParts(signal) {
 function topBar(signal) {
   const isPerson = (/** @type {string} */ name) =>
     !visit.state?.members.some((member) => member.is_wall && member.person.name === name);
-  const names = () =>
-    [...new Set(visit.room?.here.listeners.map(({ user }) => user))].filter(isPerson).slice(0, AVATARS_MAX);
+  const names = () => {
+    const { listeners = [], away_names: away = [] } = visit.room?.here ?? {};
+    return [...new Set([...listeners.map(({ user }) => user), ...away])].filter(isPerson).slice(0, AVATARS_MAX);
+  };
   const isSilent = () => ['remote', 'blocked'].includes(player.state);
   const toggleSound = () => (isSilent() ? player.listen() : player.stopListening());
   return h(
@@ -154,7 +156,7 @@ function topBar(signal) {
     languagePicker(),
     live(signal, isSilent, () => button(isSilent() ? t('Play sound here') : t('Stop sound here'), toggleSound)),
     live(signal, names, () => names().map(avatar), h('div', 'faces')),
-    liveText(signal, () => plural(headcount(), '{{count}} here', '{{count}} here'), h('span', '')),
+    liveText(signal, () => plural(headcount(visit.room?.here), '{{count}} here', '{{count}} here'), h('span', '')),
   );
 }
 

@@ -18,7 +18,7 @@ export function scheduleLink() {
     ariaLabel: t('Open the schedule'),
   });
   const about = h('span', 'quiet wraps', t('Opening hours, announcements'));
-  return h('div', 'row', h('span', 'lines', h('b', 'wraps', t('Schedule of this room')), about), open);
+  return h('div', 'row', h('span', 'lines', h('b', 'wraps', t('Weekly schedule')), about), open);
 }
 
 export function alarmsLink() {

@@ -11,7 +11,6 @@ import { ask } from '../../ui/forms.js';
 import { plural, t } from '../../ui/language.js';
 import { minutes } from '../../ui/minutes.js';
 import { attempt, toast } from '../../ui/overlays.js';
-import { roomTabs } from '../room/tabs.js';
 import { editTime } from './time-form.js';
 import {
   ACTIONS,
@@ -36,7 +35,7 @@ const TIMES = {
   add: t('Add a time'),
   edit: t('Edit the time'),
   isAlarm: false,
-  about: t('Open and close the room at the same hours each week.'),
+  about: t('Start and stop the music at the same hours each week.'),
 };
 const ALARMS = {
   title: t('Alarms'),
@@ -54,7 +53,7 @@ export async function scheduleView({ signal }) {
     announcementsSection(editor, schedule.announcements),
     wallTextSection(editor, schedule.wall_text),
   ]);
-  return h('div', 'view narrow schedule', roomTabs('/settings'), h('h1', '', t('Schedule')), sections);
+  return h('div', 'view narrow schedule', h('h1', '', t('Schedule')), sections);
 }
 
 /**

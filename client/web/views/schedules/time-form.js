@@ -153,7 +153,7 @@ function zoneSelect(chosen) {
 function musicFields(existing, lists) {
   /** @type {Record<string, string>} */
   const labels = {
-    '': t('What the room has queued'),
+    '': t('What is in the queue'),
     library: t('The whole library'),
     'daily-mix': t('Your daily mix'),
   };
@@ -233,14 +233,14 @@ function speakerChoices(house, chosen) {
 function speakerFields(speakers) {
   if (speakers.length === 0) {
     const warning = t(
-      'You have no speaker that stays on. It plays only on devices that are in the room then, such as this page.',
+      'You have no speaker that stays on. It plays only on devices that are listening then, such as this page.',
     );
     return [h('p', { id: 'no-speaker', className: 'quiet small' }, warning)];
   }
 
   return [
     ...speakers.map(speakerSwitch),
-    h('p', 'quiet small', t('Any speaker that is still in this room plays too, even if it is not chosen here.')),
+    h('p', 'quiet small', t('Any speaker that is still listening plays too, even if it is not chosen here.')),
   ];
 }
 

@@ -50,9 +50,9 @@ function askToDownload() {
 
     const songs = h('input', { type: 'checkbox', role: 'switch', id: 'with-songs', checked: true });
     const warning = isSecureContext
-      ? t('The file holds password hashes and private rooms, and is not encrypted.')
+      ? t('The file holds password hashes and private parties, and is not encrypted.')
       : t(
-          'The file holds password hashes and private rooms, and is not encrypted. Neither is this connection, so use a network that you trust.',
+          'The file holds password hashes and private parties, and is not encrypted. Neither is this connection, so use a network that you trust.',
         );
     const lacking = plural(
       uncopied,
@@ -65,7 +65,7 @@ function askToDownload() {
     };
     return form(
       submit,
-      h('p', '', t('One file with all accounts, rooms, playlists and history.')),
+      h('p', '', t('One file with all accounts, parties, playlists and history.')),
       h('div', 'group', setting(t('With uploads and copied songs ({{size}})', { size: size(bytes) }), songs)),
       uncopied > 0 && h('p', 'quiet', lacking),
       caution(warning),

@@ -56,7 +56,7 @@ async function promote({ id, name }) {
 
 /** @param {import('../../types.js').Account} person */
 async function demote({ id, name }) {
-  const about = t('The account keeps its logins, playlists and rooms. Its links for new operators and resets end.');
+  const about = t('The account keeps its logins, playlists and parties. Its links for new operators and resets end.');
   if (!(await confirm(t('Make {{name}} an ordinary account?', { name }), about, t('Make an ordinary account')))) return;
   await nodes.post('/web/account', { action: 'set_operator', person: id, is_operator: false });
 

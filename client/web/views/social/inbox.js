@@ -91,7 +91,7 @@ const summary = (row) => [
   cover(row),
   lines(
     row.title,
-    row.type === 'room' ? t('Jam') : artistOf(row),
+    row.type === 'room' ? t('Party') : artistOf(row),
     row.songs > 0 && plural(row.songs, '{{count}} song', '{{count}} songs'),
   ),
 ];

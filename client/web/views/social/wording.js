@@ -9,9 +9,9 @@ const NAMES_MAX = 3;
 const SLOT = '\0';
 /** Keyed by the role that is offered. @type {Record<string, string>} */
 const INVITED = {
-  listener: t('{{name}} invited you to listen to a jam', { name: SLOT }),
-  guest: t('{{name}} invited you to a jam', { name: SLOT }),
-  dj: t('{{name}} invited you to DJ at a jam', { name: SLOT }),
+  listener: t('{{name}} invited you to listen at a party', { name: SLOT }),
+  guest: t('{{name}} invited you to a party', { name: SLOT }),
+  dj: t('{{name}} invited you to DJ at a party', { name: SLOT }),
   editor: t('{{name}} invited you to edit a playlist', { name: SLOT }),
   follower: t('{{name}} invited you to follow a playlist', { name: SLOT }),
 };

@@ -78,7 +78,7 @@ function openLocalDevices() {
       qualitySetting(signal),
       h('p', 'quiet', t('Other speakers stream from the server, at normal speed.')),
       visit.isJam
-        ? button(t('Listen to the jam'), listenToJam)
+        ? visit.isParty && button(t('Listen to the party'), listenToJam)
         : button(t('Play on other speakers'), move, { id: 'move-to-room', disabled: offline.isOn }),
       testLink(),
     ];
@@ -191,7 +191,7 @@ function otherDevice({ id, name, sounds, room, volume, muted, asked_room: askedR
   let state = t('Silent');
   if (isOn) state = soundState(muted);
   else if (askedRoom) state = t('Getting ready…');
-  else if (sounds) state = t('In another room');
+  else if (sounds) state = t('Used for other music');
 
   const actions = isOn
     ? [volumeSlider({ id, name, volume, muted }), button(t('Stop'), () => sound.speaker?.stop(id))]
@@ -212,7 +212,7 @@ function signed(value) {
 function accuracyText(ms, underruns, silences) {
   return paragraph(
     t(
-      'The browser reports that this device is within {{ms}} ms of the room. It cannot measure any delay that the speaker adds.',
+      'The browser reports that this device is in sync to within {{ms}} ms. It cannot measure any delay that the speaker adds.',
       { ms },
     ),
     plural(underruns, 'So far: {{count}} output dropout.', 'So far: {{count}} output dropouts.'),

@@ -71,7 +71,7 @@ function stateOf(speaker) {
   if (playsHere(speaker)) return soundState(speaker.muted);
   if (speaker.is_busy) return t('In use by {{name}}', { name: speaker.user });
   if (speaker.is_preparing) return t('Getting ready…');
-  return speaker.is_yours ? t('In another room') : t('Silent');
+  return speaker.is_yours ? t('Used for other music') : t('Silent');
 }
 
 /** @param {HouseSpeaker} speaker */

@@ -94,7 +94,7 @@ test('a browser that shows a code learns that it was declined', async () => {
 test('a TV at the short address becomes a wall, as a listener', async () => {
   const { room } = server.jam('create', 'Kitchen');
   await ann.load(`${server.url}/j/${room}`);
-  await ann.tap('#as-remote');
+  await ann.expectGuests();
   await ann.tap('#tab-people');
   await ann.tap('#open-wall');
   await ann.says('#tv-address', `${server.url}/tv`);

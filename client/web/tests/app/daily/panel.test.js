@@ -37,10 +37,8 @@ before(async () => {
   otherSam = await Tab.open(browser, 'phone');
   wall = await Tab.open(browser, 'desktop');
   await ann.logIn(server.url, 'Ann');
-  await ann.go(`/j/${room}`);
-  await ann.tap('#as-remote');
-  await ann.says('#step');
-  await ann.lacks('#as-remote');
+  await ann.openRoom(room);
+  await ann.says('#step', 'This device is silent');
 });
 after(() => Promise.all([browser?.close(), server.remove()]));
 
@@ -66,8 +64,7 @@ async function request(tab, ...titles) {
 }
 
 test('a host who is alone plays a song with one tap', async () => {
-  await ann.tap('#tab-people', 'Party');
-  await ann.says('#members', 'Here now · 1');
+  await ann.lacks('#tab-people');
   await ann.tap('#tab-library');
   await ann.tap('.card a', 'Trees');
   for (const title of ['Birch', 'Amber']) {
@@ -76,7 +73,22 @@ test('a host who is alone plays a song with one tap', async () => {
   }
 });
 
+test('Invite brings out the party’s controls, and they can be put away until a guest comes', async () => {
+  await ann.expectGuests();
+  await ann.tap('#tab-people', 'Party');
+  await ann.says('#members', 'Here now · 1');
+  await ann.says('#setting-crossfade');
+  await shoot(ann, 'waiting-for-guests');
+  await ann.tap('#stop-waiting');
+  await ann.lacks('#tab-people');
+  await ann.tap('#open-settings');
+  await ann.tap('#guest-settings summary');
+  await ann.says('#guests-search');
+  await shoot(ann, 'plain-settings');
+});
+
 test('there is one standing link, and only a button makes a named one', async () => {
+  await ann.expectGuests();
   await ann.tap('#tab-people');
   link = await shownLink(ann, '#guest-link');
   await ann.tap('#open-invite');

@@ -30,8 +30,7 @@ before(async () => {
     await Tab.open(browser, 'desktop'),
   ];
   await ann.logIn(server.url, 'Ann');
-  await ann.go(`/j/${room}`);
-  await ann.tap('#as-remote');
+  await ann.openRoom(room);
   await ann.rpc('Library/ChangeRoom', { room, guests_search: true });
   const { rows } = await ann.rpc('Catalog/List', { type: 'song', limit: 500 });
   const isUnique = (song) => rows.filter(({ title }) => title.includes(song.title)).length === 1;

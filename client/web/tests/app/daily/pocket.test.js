@@ -132,7 +132,9 @@ test('in a jam, the headset and the sleep timer mute only this device', async ()
   server.jam('add', jam, '--find', 'Velvet Gardens');
   server.jam('play', jam);
   await switchTo('Friday night');
-  await tab.tap('#come-in');
+  await tab.says('#step', 'This device is silent');
+  await tab.expectGuests();
+  await tab.tap('#play-unheard');
   await tab.says('#step', ' sync');
   await press(false);
   await isMuted(true);
@@ -163,7 +165,7 @@ test('a reload stays in the room that was chosen, also on its queue', async () =
   await isMuted(false);
   await switchTo('My music');
   await tab.says('#queue', 'Open Parade');
-  await tab.tap('#open-invite', 'Start a jam');
+  await tab.tap('#open-invite', 'Invite');
   await tab.tap('#cancel');
   await tab.tap('#tab-home');
   await tab.page.reload();

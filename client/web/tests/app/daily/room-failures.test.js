@@ -40,7 +40,12 @@ test('a socket that ends for another reason does not count as a closed room', as
   await ann.tap('#close-room');
   await ann.tap('#confirm');
   await ann.says('#toast', 'You have been logged out');
-  await ann.says('#as-remote');
+  await ann.waitFor(
+    'the same room',
+    async (room) => (await import('/web/app/state/visit.js')).visit.code === room,
+    room,
+  );
+  await ann.says('#close-room');
 });
 
 test('a room is not offered for closing while its schedule cannot be read', async () => {

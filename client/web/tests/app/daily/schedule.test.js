@@ -29,12 +29,12 @@ before(async () => {
   sam = await Tab.open(browser, 'phone');
   wall = await Tab.open(browser, 'desktop');
   await ann.logIn(server.url, 'Ann');
-  await ann.go(`/j/${room}`);
-  await ann.tap('#as-remote');
+  await ann.openRoom(room);
   const { link } = server.jam('invite');
   await sam.enter(link, 'Sam');
   await wall.load(link.replace('#', '/screen#'));
-  await ann.tap('#view .chips a', 'Settings');
+  await ann.tap('#tab-queue');
+  await ann.tap('#open-settings');
   await ann.tap('#open-schedule');
 });
 after(() => Promise.all([browser?.close(), server.remove()]));
@@ -70,7 +70,8 @@ test('a time says that its playlist was deleted', async () => {
   const { id } = server.jam('schedule', 'start', '11:00', 'Calm', '--days', LATER_DAY, '--zone', 'UTC');
   server.jam('playlist', 'delete', playlist);
   assert.deepEqual(server.jam('schedule').without_music, [id]);
-  await ann.tap('#view .chips a', 'Settings');
+  await ann.tap('#tab-queue');
+  await ann.tap('#open-settings');
   await ann.tap('#open-schedule');
   await ann.says(`#edit-${id}`, 'Its music is gone');
 });

@@ -143,11 +143,11 @@ test('an invitation to a private jam survives a restart, and lets its recipient 
   await server.start();
   await until('the node', async () => (await inbox(phone).catch(() => null))?.unread === 1);
   await phone.tap('#open-inbox');
-  await phone.says('#inbox', 'Ann invited you to a jam');
+  await phone.says('#inbox', 'Ann invited you to a party');
   await shoot(phone, 'inbox');
   await phone.tap('#inbox button', 'Accept');
   await phone.tap('#as-remote');
-  await phone.says('#room-name', 'Ann’s jam');
+  await phone.says('#room-name', 'Party with Ann');
 });
 
 test('Home shows the plays of those who share them, for as long as they do', async () => {
@@ -181,7 +181,7 @@ test('a restricted source stays out of the inbox and of Home, and guests get nei
   );
   assert.deepEqual(await bea.rpc('Social/Popular'), { songs: [], albums: [], sharing: true });
   const guest = await Tab.open(browser, 'phone');
-  await guest.enter(server.jam('invite', 'Ann’s jam').link, 'Gus');
+  await guest.enter(server.jam('invite', 'Party with Ann').link, 'Gus');
   for (const method of ['People', 'Profile', 'Popular', 'Inbox', 'MarkRead'])
     assert.equal(await refusal(guest, `Social/${method}`), 'forbidden');
   assert.equal((await ann.rpc('Social/People')).total, 1);

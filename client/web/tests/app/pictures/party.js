@@ -37,8 +37,9 @@ export async function takeParty(camera, server, ann) {
   const link = onLoopback(server, server.jam('invite', room).link);
 
   await ann.load(link);
-  await ann.tap('#come-in');
-  await ann.says('#step');
+  await ann.tap('#step');
+  await ann.tap('#play-here');
+  await ann.tap('#close-dialog');
   const sam = await camera.open('phone');
   await sam.enter(link, 'Sam', '#come-in');
   const kim = await camera.open('phone');
