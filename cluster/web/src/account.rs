@@ -82,7 +82,11 @@ pub async fn account(
         }
         Action::People => {
             let reply = accounts.list_people(call(from, Default::default())).await?;
-            json!({"people": Value::from_iter(reply.get_ref().people.iter().map(person))})
+            let wire::ListPeopleReply { people, walls, .. } = reply.get_ref();
+            json!({
+                "people": Value::from_iter(people.iter().map(person)),
+                "walls": Value::from_iter(walls.iter().map(hex::encode)),
+            })
         }
 
         Action::Invites => {

@@ -105,9 +105,11 @@ impl Shard {
     pub fn walls(&self, code: &RoomCode) -> Vec<&Author> {
         let people = self.people();
         // Most rooms have no wall, and some have many members.
-        let has_link = !people.links_of_kind(code, LinkKind::Wall).is_empty();
-        let Some(room) = self.room(code).filter(|_| has_link) else { return Vec::new() };
+        if people.links_of_kind(code, LinkKind::Wall).is_empty() {
+            return Vec::new();
+        }
 
+        let Some(room) = self.room(code) else { return Vec::new() };
         let members = room.members().into_iter().map(|(member, _)| member);
         members.filter(|member| member.id().is_some_and(|id| people.is_wall(id, code))).collect()
     }

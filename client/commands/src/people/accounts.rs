@@ -108,11 +108,14 @@ impl Run for PeopleArgs {
 }
 
 async fn list(options: &Options) -> Result<(), Failure> {
-    let ListPeopleReply { mut people, locked } = list_by_name(options, "").await?;
+    let ListPeopleReply { mut people, locked, walls } = list_by_name(options, "").await?;
     people.sort_by_cached_key(|person| person.name.to_lowercase());
     if !options.output().is_json() {
         for person in people.iter_mut().filter(|person| locked.contains(&person.id)) {
             person.kind += " (locked)";
+        }
+        for wall in people.iter_mut().filter(|person| walls.contains(&person.id)) {
+            "wall".clone_into(&mut wall.kind);
         }
     }
 

@@ -171,7 +171,9 @@ function folderSection({ name: source, ...status }, index) {
 }
 
 async function peopleTab() {
-  const { people } = await nodes.post('/web/account', { action: 'people' });
+  const reply = await nodes.post('/web/account', { action: 'people' });
+  // Walls are listed under their parties.
+  const people = reply.people.filter(({ id }) => !reply.walls?.includes(id));
   people.sort(byNameWithGuestsLast);
 
   const list = h('ul', { id: 'people' });

@@ -152,7 +152,12 @@ impl Accounts for AccountsService {
                 .filter(|person| folded_name.is_empty() || person.name.folded == folded_name);
             let locked =
                 state.people().locked_accounts().map(|account| account.id.to_wire()).collect();
-            wire::ListPeopleReply { people: people.map(Person::summary).collect(), locked }
+            let is_wall = |person: &&Person| {
+                person.rooms.keys().any(|room| state.people().is_wall(person.id, room))
+            };
+            let walls =
+                state.people().iter().filter(is_wall).map(|wall| wall.id.to_wire()).collect();
+            wire::ListPeopleReply { people: people.map(Person::summary).collect(), locked, walls }
         };
         let prepared = self.encoder.prepare(list).await;
         let reply = prepared.map_err(|error| ApiError::Unavailable(error.to_string()))?;
