@@ -85,8 +85,9 @@ async fn a_song_plays_from_its_file_through_another_node_and_on_from_its_copy() 
     let home = Home::start(std::slice::from_ref(&file)).await;
     let older_player = home.add_older_player().await;
 
-    home.jam.done("play --find Ebb").await;
-    assert_eq!(home.jam.row("search Ebb --type song").await["state"], "copied");
+    let answer = home.jam.done("play --find Ebb").await;
+    assert_eq!(answer["state"], "copied");
+    assert_eq!(answer["track"], *blake3::hash(&file).to_string());
 
     // This is further than the source cuts ahead.
     sleep(Duration::from_secs(70)).await;

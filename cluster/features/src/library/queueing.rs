@@ -183,6 +183,7 @@ impl Queueing {
             return Ok(progress);
         }
 
+        let state = self.changes.group.read(Shard::clone);
         let reply = QueueReply { entry: entry.0, revision: answer.revision, ..reply };
         Ok(complete_reply(&state, &viewer, &code, entry, item, reply))
     }

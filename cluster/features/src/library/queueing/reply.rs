@@ -49,14 +49,18 @@ pub(crate) fn describe(
     let items =
         state.library().items_of(entry.track).filter(|candidate| state.may_use(viewer, candidate));
     // Several items may share the track, so the one that was queued is preferred.
-    let song = match items.max_by_key(|candidate| Some(candidate.id) == item) {
+    let item = items.max_by_key(|candidate| Some(candidate.id) == item);
+    let song = match item {
         Some(item) => rows::song(state, item),
         None => rows::track(entry.track, state.track(&entry.track)?),
     };
 
+    // The entry may not have got its copy yet, and then has an estimated length.
+    let is_provisional = state.track(&entry.track).is_some_and(|it| it.provisional.is_some());
+    let copy = item.filter(|_| is_provisional).and_then(|item| state.track(&state.copy_of(item)?));
     Some(QueueReply {
         song: Some(song),
-        frames: entry.frames,
+        frames: copy.map_or(entry.frames, |copy| copy.frames),
         sample_rate: entry.sample_rate,
         ..QueueReply::default()
     })
