@@ -53,6 +53,3 @@ export function liveProblem() {
   const isRecent = failure && (player.nowNs() ?? Infinity) - failure.at_ns < FAILURE_NS;
   return isRecent ? t('{{name}} has ended: {{problem}}', { name: failure.name, problem: failure.problem }) : '';
 }
-
-/** The player's extras replace this with `upgradeAdvice`, which the first view can do without. */
-export const liveAdvice = { text: () => '' };

@@ -103,6 +103,8 @@ async function takeOver() {
   const speaker = speakerName(party.speakers[0].name);
   if (!(await confirm(t('Take over {{speaker}}?', { speaker }), about, t('Take over')))) return;
   await stopAll(all);
+  // Until the list shows it, the speaker would still count as playing.
+  await sound.speaker?.refresh();
   await resume();
 }
 

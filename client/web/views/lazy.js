@@ -16,6 +16,7 @@ const forAll = {
   login: () => import('./account/login.js'),
   language: () => import('./language-picker.js'),
   join: () => styled('login', import('./room/join.js')),
+  gates: () => import('./room/gates.js'),
   lockScreen: () => import('../state/lock-screen.js'),
   theme: () => import('../ui/theme.js'),
   shortcuts: () => styled('sideways', import('./player/shortcuts.js')),

@@ -12,7 +12,7 @@ import { t } from '../ui/language.js';
 import { empty, failed, loading } from '../ui/states.js';
 import { startBackgroundWork } from './background.js';
 import { lazy } from './lazy.js';
-import { endedView, entryView, prefetchEntry } from './room/entry.js';
+import { entryView, prefetchEntry } from './room/entry.js';
 
 /** @import {View} from '../types.js' */
 
@@ -94,7 +94,7 @@ export function prefetchRoute() {
  */
 async function chooseView({ section, id, part }) {
   if (visit.isWall) visit.leave();
-  if (visit.ended) return endedView;
+  if (visit.ended) return (await lazy.gates()).endedView;
   // Offline, the downloads replace Home and any room whose state the page does not have.
   if (offline.isOn && (!section || (section === 'j' && id !== 'here' && !visit.state))) {
     return (await lazy.offline()).downloadsView;

@@ -4,7 +4,6 @@ import { keep, recall } from '../kept.js';
 import { currentPath } from '../state/address.js';
 import { changed, events, isGuest, nodes, offline, player, userName, watch } from '../state/app.js';
 import { decks, queuePath } from '../state/deck.js';
-import { liveAdvice, liveProblem } from '../state/live.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
 import { links, linksWhilePlaying, speakerName } from '../texts.js';
@@ -105,7 +104,7 @@ function header() {
     ],
   );
 
-  notices.append(connectionNotice(), listenNotice(), liveNotice());
+  notices.append(connectionNotice(), listenNotice());
 
   const back = iconButton('left', t('Back'), () => history.back());
   watch(undefined, () => {
@@ -142,16 +141,6 @@ function listenNotice() {
     const needsTap = wasListening || sound.state === 'blocked' || isInterrupted || sound.speaker?.needsTap;
     notice.hidden = !visit.state || !needsTap;
   });
-  return notice;
-}
-
-/**
- * Reports problems with live sound. Players that are too old are reported only to DJs, who can do something about them.
- * Others see them under *Who’s here*.
- */
-function liveNotice() {
-  const notice = h('p', { id: 'live-notice', className: 'notice problem', role: 'status' });
-  watch(undefined, () => write(notice, liveProblem() || (visit.isDj ? liveAdvice.text() : '')));
   return notice;
 }
 

@@ -26,6 +26,12 @@ export const guestStops = ({ room, album }) => ({
   'guest-player': '/?player=1',
 });
 
+/** For a host who has invited people, and whose first guest has not come. */
+export const loneHostStops = () => ({
+  'waiting-for-guests': '/party',
+  'plain-settings': ['/party', '#stop-waiting', '#open-settings', '#guest-settings summary'],
+});
+
 export function roomStops({ room }) {
   const queue = `/j/${room}`;
   const people = `${queue}/people`;

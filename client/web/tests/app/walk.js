@@ -4,7 +4,15 @@ import { writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { ARTISTS, GENRES, name as titleOf, writeCollection, writeSong } from './collection.js';
 import { Server, until } from './server.js';
-import { accountStops, borrowerStops, endingStops, guestStops, libraryStops, roomStops } from './stops.js';
+import {
+  accountStops,
+  borrowerStops,
+  endingStops,
+  guestStops,
+  libraryStops,
+  loneHostStops,
+  roomStops,
+} from './stops.js';
 import { Tab } from './tab.js';
 import { LINES, subscribe, WORDS, writeLyrics } from './words.js';
 
@@ -92,6 +100,7 @@ class Walker {
     await ann.tap('#new-room');
     await ann.fill('#name', 'Friday night\n');
     await ann.says('#search');
+    for (const [name, stop] of Object.entries(loneHostStops())) await this.visit(ann, name, ...[stop].flat());
     ids.album = (await ann.rpc('Catalog/Search', { words: 'Amber Harbour', type: 'album' })).rows[0];
     await ann.go(`/album/${ids.album.id}`);
     await ann.says('.hero');

@@ -5,15 +5,16 @@ import { changed, changes, isGuest, nodes, offline, watch } from '../../state/ap
 import { resolve } from '../../state/catalog.js';
 import { currentEpisode, currentLyrics } from '../../state/current.js';
 import { deck, queuePath } from '../../state/deck.js';
-import { liveAdvice } from '../../state/live.js';
+import { liveProblem } from '../../state/live.js';
 import { upgradeAdvice } from '../../state/upgrade-advice.js';
 import { visit } from '../../state/visit.js';
 import { waveformPeaks } from '../../state/waveform.js';
-import { dotted, fill, h, iconButton, link, live } from '../../ui/dom.js';
+import { dotted, fill, h, iconButton, link, live, write } from '../../ui/dom.js';
 import { t } from '../../ui/language.js';
 import { later } from '../../ui/states.js';
 import { openMenu, pathOf } from '../library/rows.js';
 import { likeButton } from '../playlists/likes.js';
+import { notices } from '../room/status.js';
 import { startCaptions } from './captions.js';
 import { reportSongsCutShort } from './cut-short.js';
 import { lyricsOrNotes } from './lyrics.js';
@@ -28,7 +29,7 @@ const largeScreen = matchMedia('(min-width: 1100px) and (min-height: 560px)');
 largeScreen.onchange = changed;
 
 export function startExtras() {
-  liveAdvice.text = upgradeAdvice;
+  notices.append(liveNotice());
   waveforms.peaksOf = waveformPeaks(nodes, changed);
   startCaptions();
   reportSongsCutShort();
@@ -95,4 +96,14 @@ function sidePanel(signal) {
     live(signal, key, (signal) => hasText() && lyricsOrNotes(signal), h('div', 'words')),
     h('div', { className: 'scroller upcoming', role: 'region', ariaLabel: t('Queue'), tabIndex: 0 }, queue),
   ];
+}
+
+/**
+ * Reports problems with live sound. Players that are too old are reported only to DJs, who can do something about them.
+ * Others see them under *Who’s here*.
+ */
+function liveNotice() {
+  const notice = h('p', { id: 'live-notice', className: 'notice problem', role: 'status' });
+  watch(undefined, () => write(notice, liveProblem() || (visit.isDj ? upgradeAdvice() : '')));
+  return notice;
 }

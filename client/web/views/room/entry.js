@@ -1,16 +1,15 @@
-// The page for joining a room, and the page that explains why the user is no longer in one.
+// The page for joining a room.
 
 import { keep, keepInTab, recall, recallInTab } from '../../kept.js';
-import { BASE } from '../../net/base.js';
 import { dialEarly } from '../../net/early-sockets.js';
 import { randomHex } from '../../net/random.js';
-import { currentPath, go, linkSecret, reload, roomCode } from '../../state/address.js';
+import { currentPath, go, linkSecret, roomCode } from '../../state/address.js';
 import { hasAccount, isAdmitted, nodes, player, rpc } from '../../state/app.js';
 import { countOthers } from '../../state/headcount.js';
 import { listRooms } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
-import { explain, randomName } from '../../texts.js';
+import { randomName } from '../../texts.js';
 import { button, h, lines, link } from '../../ui/dom.js';
 import { field, form } from '../../ui/form.js';
 import { icon } from '../../ui/icons.js';
@@ -19,13 +18,11 @@ import { attempt } from '../../ui/overlays.js';
 import { gate, loading } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 
-/** @import {Failure} from '../../api.js' */
-
 /** From the fewest rights to the most. */
 const ROLES = ['listener', 'guest', 'dj', 'owner'];
 
 /** The login link of `jam host` works only once, so a retry must repeat the same attempt. */
-const hostLogin = { secret: '', attempt: randomHex(32) };
+export const hostLogin = { secret: '', attempt: randomHex(32) };
 
 /** @param {string} secret */
 const preview = async (secret) => (await nodes.post('/web/preview', { invite: secret })).invite;
@@ -59,7 +56,7 @@ export async function entryView(context) {
   const code = roomCode(context.id);
   const secret = linkSecret();
   hostLogin.secret ||= linkSecret('login=');
-  if (hostLogin.secret) return redeemHostLogin(code);
+  if (hostLogin.secret) return (await lazy.gates()).redeemHostLogin(code);
 
   const invite = secret ? await inviteOf(secret) : null;
   const rooms = !invite && isAdmitted() ? await listRooms() : [];
@@ -77,7 +74,7 @@ export async function entryView(context) {
   /** @type {HTMLElement} */
   let view;
   if (location.hash && !invite && !knownRoom) {
-    view = invalidLinkView(code, secret, logIn);
+    view = (await lazy.gates()).invalidLinkView(code, secret, logIn);
   } else if (!invite && !isAdmitted()) {
     view = gate(t('This party needs an invite'), t('Ask somebody at the party for a link, or log in.'), logIn);
   } else {
@@ -107,23 +104,6 @@ async function enterSilently(code) {
   }
   if (visit.room) go(currentPath(), { replace: true });
   return loading();
-}
-
-/**
- * @param {string} code
- * @param {string} secret Empty if the link's secret is malformed.
- * @param {HTMLElement} logIn
- */
-function invalidLinkView(code, secret, logIn) {
-  const title = secret ? t('This link has ended') : t('This link is incomplete');
-  const reason = secret ? t('It has expired, is used up, or was withdrawn.') : t('A part of it is missing.');
-  return gate(
-    title,
-    paragraph(reason, t('Ask the host for a new one.')),
-    recapLink(code),
-    !hasAccount() && logIn,
-    link('/', 'button', t('Home')),
-  );
 }
 
 /**
@@ -174,7 +154,7 @@ const nowPlaying = (song) =>
  * A link that stays hidden unless the room has a recap for this person.
  * @param {string} room
  */
-function recapLink(room) {
+export function recapLink(room) {
   const anchor = Object.assign(link(`/recap/${room}`, 'button primary', t('See the recap')), { hidden: true });
   if (isAdmitted()) {
     rpc('Party/Recap', { room }).then(
@@ -265,50 +245,4 @@ async function openRoom(code, isInvited) {
   const part = currentPath().split('/')[3];
   const roomPath = part ? `/j/${code}/${part}` : `/j/${code}`;
   go(isInvited && visit.may('add') ? '/search' : roomPath, { replace: true });
-}
-
-/**
- * Logs in with the one-time link of `jam host`. That machine already plays, so the page starts as a remote control.
- * @param {string} code
- */
-async function redeemHostLogin(code) {
-  history.replaceState(history.state, '', location.pathname);
-  const failure = await nodes
-    .admit({ action: 'redeem', ...hostLogin })
-    .catch((/** @type {Failure} */ caught) => caught);
-  // Unless the node has refused it, the secret is kept for a retry.
-  if (failure && failure.outcome !== 'refused') throw failure;
-  hostLogin.secret = '';
-  if (failure && !hasAccount()) {
-    return gate(
-      t('This login link has ended'),
-      explain(failure),
-      link('/login', 'button', t('Log in with a password')),
-    );
-  }
-
-  sound.stop();
-  await visit.open(code);
-  if (visit.room) reload();
-  return loading();
-}
-
-/** Explains why a node has disconnected this page from its room. */
-export function endedView() {
-  const { failure, code, wasInside } = /** @type {NonNullable<typeof visit.ended>} */ (visit.ended);
-  visit.ended = null;
-  const home = link('/', failure.code === 'room_closed' ? 'button' : 'button primary', t('Home'));
-
-  if (['logged_out', 'unauthenticated'].includes(failure.code)) {
-    return gate(
-      t('You are logged out'),
-      explain(failure),
-      button(t('Log in'), () => location.assign(`${BASE}/login`), { className: 'primary' }),
-    );
-  }
-
-  if (failure.code === 'room_closed') return gate(t('The party is over'), explain(failure), recapLink(code), home);
-  const title =
-    wasInside && failure.code === 'not_member' ? t('You were removed from the party') : t('You cannot join this party');
-  return gate(title, explain(failure), home, link(`/j/${code}`, 'button', t('Try again')));
 }

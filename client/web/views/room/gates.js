@@ -1,0 +1,77 @@
+// The rarer pages around a room: a link that does not work, the host's login, and why the user is no longer in a room.
+
+import { BASE } from '../../net/base.js';
+import { reload } from '../../state/address.js';
+import { hasAccount, nodes } from '../../state/app.js';
+import { sound } from '../../state/sound.js';
+import { visit } from '../../state/visit.js';
+import { explain } from '../../texts.js';
+import { button, link } from '../../ui/dom.js';
+import { paragraph, t } from '../../ui/language.js';
+import { gate, loading } from '../../ui/states.js';
+import { hostLogin, recapLink } from './entry.js';
+
+/** @import {Failure} from '../../api.js' */
+
+/**
+ * @param {string} code
+ * @param {string} secret Empty if the link's secret is malformed.
+ * @param {HTMLElement} logIn
+ */
+export function invalidLinkView(code, secret, logIn) {
+  const title = secret ? t('This link has ended') : t('This link is incomplete');
+  const reason = secret ? t('It has expired, is used up, or was withdrawn.') : t('A part of it is missing.');
+  return gate(
+    title,
+    paragraph(reason, t('Ask the host for a new one.')),
+    recapLink(code),
+    !hasAccount() && logIn,
+    link('/', 'button', t('Home')),
+  );
+}
+
+/**
+ * Logs in with the one-time link of `jam host`. That machine already plays, so the page starts as a remote control.
+ * @param {string} code
+ */
+export async function redeemHostLogin(code) {
+  history.replaceState(history.state, '', location.pathname);
+  const failure = await nodes
+    .admit({ action: 'redeem', ...hostLogin })
+    .catch((/** @type {Failure} */ caught) => caught);
+  // Unless the node has refused it, the secret is kept for a retry.
+  if (failure && failure.outcome !== 'refused') throw failure;
+  hostLogin.secret = '';
+  if (failure && !hasAccount()) {
+    return gate(
+      t('This login link has ended'),
+      explain(failure),
+      link('/login', 'button', t('Log in with a password')),
+    );
+  }
+
+  sound.stop();
+  await visit.open(code);
+  if (visit.room) reload();
+  return loading();
+}
+
+/** Explains why a node has disconnected this page from its room. */
+export function endedView() {
+  const { failure, code, wasInside } = /** @type {NonNullable<typeof visit.ended>} */ (visit.ended);
+  visit.ended = null;
+  const home = link('/', failure.code === 'room_closed' ? 'button' : 'button primary', t('Home'));
+
+  if (['logged_out', 'unauthenticated'].includes(failure.code)) {
+    return gate(
+      t('You are logged out'),
+      explain(failure),
+      button(t('Log in'), () => location.assign(`${BASE}/login`), { className: 'primary' }),
+    );
+  }
+
+  if (failure.code === 'room_closed') return gate(t('The party is over'), explain(failure), recapLink(code), home);
+  const title =
+    wasInside && failure.code === 'not_member' ? t('You were removed from the party') : t('You cannot join this party');
+  return gate(title, explain(failure), home, link(`/j/${code}`, 'button', t('Try again')));
+}
