@@ -6,7 +6,7 @@ import { button, h, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { list, t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
-import { notices } from '../room/status.js';
+import { sounding } from '../room/status.js';
 import { clockAt } from './wording.js';
 
 /** @import {Alarm} from '../../wire.js' */
@@ -17,7 +17,7 @@ export function startAlarmBar() {
     if (!current) return null;
     return current.snoozed_until_unix ? snoozed(current) : ringing(current);
   };
-  (document.getElementById('alarm-slot') ?? notices).append(live(undefined, alarm, banner));
+  sounding.querySelector('#alarm-slot')?.append(live(undefined, alarm, banner));
 }
 
 /** @param {Alarm} current */
