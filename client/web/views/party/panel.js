@@ -49,12 +49,12 @@ export async function panelView({ signal }) {
     live(signal, sharesLink, card),
     controls,
     live(signal, isWaiting, () => isWaiting() && waitingRow()),
-    soundSection(signal),
     live(
       signal,
       () => visit.isJam,
       (scope) => visit.isJam && doorNotice(scope, { offer: t('Is everybody here?') }),
     ),
+    soundSection(signal),
     await peopleSections(signal),
   );
 }

@@ -1,5 +1,6 @@
 // Says so when the room plays to no speaker, and offers one.
 
+import { isRinging } from '../../state/alarm.js';
 import { rpc, watch } from '../../state/app.js';
 import { decks } from '../../state/deck.js';
 import { playbacks } from '../../state/heard.js';
@@ -21,7 +22,8 @@ export function startUnheard() {
     if (!isUnheard()) heardMs = performance.now();
   });
 
-  const isShown = () => isUnheard() && performance.now() - heardMs > SHOWN_AFTER_MS;
+  // Beside a ringing alarm, the banner would seem to contradict it.
+  const isShown = () => isUnheard() && !isRinging() && performance.now() - heardMs > SHOWN_AFTER_MS;
   const key = () => isShown() && [visit.code, offeredSpeaker()?.id];
   sounding.append(live(undefined, key, () => isShown() && banner(), h('div', { id: 'unheard', role: 'status' })));
 }
