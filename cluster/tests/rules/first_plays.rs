@@ -52,7 +52,8 @@ impl Home {
     /// A player of the last release, for whose sake a song stays on its provisional track.
     async fn add_older_player(&self) -> JoinSet<()> {
         let level = FeatureLevel::CROSSFADE.0;
-        let players = listen_at_level(&at(&self.cluster, 2), &self.room, 1, level);
+        let (leader, _) = self.cluster.leader().await;
+        let players = listen_at_level(&at(&self.cluster, leader), &self.room, 1, level);
         let count = async || self.jam.done("status").await["listeners"].as_array().map(Vec::len);
         wait("the older player", async || (count().await == Some(2)).then_some(())).await;
         players

@@ -186,8 +186,10 @@ mod tests {
     }
 
     #[test]
-    fn a_song_that_lacks_its_second_half_has_no_preview() {
-        assert_eq!(preview(|| open(&TUNE[..TUNE.len() / 2]), LIMITS), None);
+    fn a_song_whose_second_half_was_never_written_has_no_preview() {
+        let mut file = TUNE.to_vec();
+        file[TUNE.len() / 2..].fill(0);
+        assert_eq!(preview(|| open(&file), LIMITS), None);
     }
 
     #[test]

@@ -306,6 +306,11 @@ mod largest {
                 disc: u32::MAX,
                 number: u32::MAX,
             })),
+            provisional: Some(wire::Provisional {
+                item: u32::MAX,
+                file_version: u64::MAX,
+                failure: wire::CopyFailure::Offline.into(),
+            }),
         }
     }
 
