@@ -37,6 +37,15 @@ export class SongBuffer {
   }
 
   /**
+   * The song may go on past the end of an outdated rendition, if that is of a provisional track.
+   * @param {Rendition} rendition
+   */
+  #validUntil(rendition) {
+    const { frames, sample_rate: rate } = rendition.manifest;
+    return this.#outdated.has(rendition) ? (frames * 1e9) / rate : Infinity;
+  }
+
+  /**
    * It takes the place of an outdated rendition of its quality, and keeps the segments that both have.
    * @param {Rendition} rendition
    */
@@ -44,7 +53,8 @@ export class SongBuffer {
     for (const earlier of this.#outdated) {
       if (earlier.kbps !== rendition.kbps) continue;
       for (const [index, bytes] of earlier.held) {
-        if (earlier.manifest.segments[index].hash === rendition.manifest.segments[index]?.hash) rendition.held.set(index, bytes);
+        const isSame = earlier.manifest.segments[index].hash === rendition.manifest.segments[index]?.hash;
+        if (isSame) rendition.held.set(index, bytes);
       }
       this.#outdated.delete(earlier);
       this.#renditions.splice(this.#renditions.indexOf(earlier), 1);
@@ -71,7 +81,8 @@ export class SongBuffer {
   heldUntil(ns, kbpsMin = 0) {
     const renditions = this.#renditions.filter(({ kbps }) => kbps >= kbpsMin);
     for (let fromNs = ns; ; ) {
-      const untilNs = Math.max(fromNs, ...renditions.map((rendition) => rendition.heldUntil(fromNs)));
+      const ends = renditions.map((rendition) => Math.min(rendition.heldUntil(fromNs), this.#validUntil(rendition)));
+      const untilNs = Math.max(fromNs, ...ends);
       if (untilNs === Infinity || untilNs - OVERLAP_NS <= fromNs) return untilNs;
       fromNs = untilNs - OVERLAP_NS;
     }
@@ -83,7 +94,8 @@ export class SongBuffer {
    * @param {number} toNs
    */
   pick(fromNs, toNs) {
-    const holders = this.#renditions.filter((rendition) => rendition.holds(fromNs, toNs));
+    const valid = this.#renditions.filter((rendition) => fromNs < this.#validUntil(rendition));
+    const holders = valid.filter((rendition) => rendition.holds(fromNs, toNs));
     const lasts = (/** @type {Rendition} */ rendition) => rendition.heldUntil(fromNs) - fromNs >= UPGRADE_RUN_NS;
     return holders.find((rendition) => rendition === this.playing || lasts(rendition)) ?? holders.at(0);
   }

@@ -182,8 +182,10 @@ impl SongCache {
         let known = self.known.load();
         let Some(known) = known.get(&track) else { return false };
         let Some(rendition) = known.song.rendition(quality) else { return false };
+        // The manifest of a provisional track may have got shorter.
+        let Some(segment) = rendition.manifest.segments().get(index) else { return false };
 
-        let bytes = f64::from(rendition.manifest.segments()[index].bytes);
+        let bytes = f64::from(segment.bytes);
         let in_time = self
             .selector()
             .bytes_per_s()
@@ -299,7 +301,7 @@ impl SongCache {
         let Some(rendition) = known.and_then(|song| song.rendition(quality)) else {
             return Err(FetchError::Changed);
         };
-        let hash = rendition.manifest.segments()[index].hash;
+        let hash = rendition.manifest.segments().get(index).ok_or(FetchError::Changed)?.hash;
 
         let disk = self.segments.disk.clone();
         if let Ok(Some(_)) = self.on_disk(move || disk.load(&hash)).await {

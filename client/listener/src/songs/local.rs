@@ -177,6 +177,12 @@ impl LocalRendition {
         self.manifest.segment_at(self.own_frame(frame).min(last))
     }
 
+    /// As [`Self::segment_at`], but `None` past its end. That comes before the song's end if it was
+    /// inherited from a provisional track whose length was underestimated.
+    pub(super) fn segment_within(&self, frame: u64) -> Option<usize> {
+        self.segment_at(frame).filter(|_| frame < self.frames)
+    }
+
     /// A segment's first frame and the frame after its last, in frames of the song.
     pub fn span(&self, index: usize) -> (u64, u64) {
         let segment = &self.manifest.segments()[index];

@@ -224,7 +224,7 @@ impl Plan<'_> {
 
             // The end of a rendition's segment at this frame, if that segment needs no new job.
             let covered_until = |rendition: &Arc<LocalRendition>| {
-                let index = rendition.segment_at(at)?;
+                let index = rendition.segment_within(at)?;
                 let is_good_enough = at < soon || rendition.quality >= quality;
                 let is_running = self.running.contains(&FetchJob::Segment(
                     wanted.track,
@@ -237,7 +237,7 @@ impl Plan<'_> {
             at = match renditions.iter().filter_map(covered_until).max() {
                 Some(end) => end,
                 None => {
-                    let Some(index) = chosen.segment_at(at) else { return };
+                    let Some(index) = chosen.segment_within(at) else { return };
                     self.add(FetchJob::Segment(wanted.track, quality, index));
                     chosen.segment_end(index)
                 }

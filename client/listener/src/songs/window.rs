@@ -45,7 +45,7 @@ impl Window {
 
         let mut at = from;
         while at < to {
-            let Some(index) = chosen.segment_at(at) else { return at };
+            let Some(index) = chosen.segment_within(at) else { return at };
             let end = chosen.segment_end(index).max(at + 1);
             let mut segments = vec![(&*chosen, index)];
             for other in renditions.iter().filter(|other| other.quality != chosen.quality) {

@@ -23,6 +23,8 @@ const SEGMENTS = 20;
 class Node {
   cut = 1;
   cutMax = 3;
+  /** The segments that the file's headers declare. */
+  declared = SEGMENTS;
   /** Requests for the track `copy` wait for this. */
   copyIsServed = Promise.resolve();
   fetched = [];
@@ -34,12 +36,13 @@ class Node {
 
     if (index === 'manifest.json') {
       const hashOf = (at) => (at < real ? `real${at}` : `after${real}`);
-      const segments = Array.from({ length: SEGMENTS }, (_, at) => ({
+      const length = track === 'file' ? this.declared : SEGMENTS;
+      const segments = Array.from({ length }, (_, at) => ({
         hash: hashOf(at),
         first_frame: at * FRAMES,
         frames: FRAMES,
       }));
-      const manifest = { sample_rate: RATE, frames: SEGMENTS * FRAMES, segments };
+      const manifest = { sample_rate: RATE, frames: length * FRAMES, segments };
       return { bytes: new TextEncoder().encode(JSON.stringify(manifest)).buffer, headers: new Headers() };
     }
     if (hash.startsWith('after')) {
@@ -56,8 +59,8 @@ async function settle() {
   for (let turn = 0; turn < 50; turn += 1) await setImmediate();
 }
 
-function play(songs, entry, track) {
-  const song = { entry, track, frames: SEGMENTS * FRAMES, sample_rate: RATE, renditions: [] };
+function play(songs, entry, track, segments = SEGMENTS) {
+  const song = { entry, track, frames: segments * FRAMES, sample_rate: RATE, renditions: [] };
   songs.follow([{ from_ns: 0, position_ns: 0, playing: true, song }], 0);
   return song;
 }
@@ -93,4 +96,16 @@ test('another entry does not get the sound of the one before it', async () => {
   node.copyIsServed = new Promise(() => {});
   const next = play(songs, 2, 'copy');
   assert.equal(songs.read(next, 1e9, 2e9), null);
+});
+
+test('a copy that is longer than its provisional track plays past the end of that', async () => {
+  const node = Object.assign(new Node(), { declared: 3 });
+  const songs = new Songs(node, () => {});
+  play(songs, 1, 'file', node.declared);
+  await settle();
+  assert.deepEqual(node.fetched, ['file/0', 'file/1', 'file/2']);
+
+  play(songs, 1, 'copy');
+  await settle();
+  assert.deepEqual(node.fetched.slice(3, 5), ['copy/3', 'copy/4']);
 });

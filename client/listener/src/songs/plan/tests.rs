@@ -208,3 +208,21 @@ fn a_lower_quality_that_is_here_stays_and_counts() {
     assert_eq!(settle(&wanted_tracks, &known, 12), [Vec::from_iter(2..6)]);
     assert_eq!(known[&track(1)].song.here_until(0), 6 * SEGMENT);
 }
+
+#[test]
+fn a_copy_that_is_longer_than_its_provisional_track_is_planned_at_once() {
+    let provisional = [wanted(1, 0, 2)];
+    let before = known(&provisional);
+    carry_out(&provisional, &before, Quality::Original);
+
+    // A plan that stepped through the frames of this song would never end.
+    let copy = [wanted(2, 0, 1 << 40)];
+    let song = Arc::new(before[&track(1)].song.replaced_by(track(2), copy[0].frames));
+    let jobs = |offers: &[Offer]| {
+        let state = TrackState { song: song.clone(), offers: offers.to_vec() };
+        let known = BTreeMap::from([(track(2), state)]);
+        plan(&copy, &known, &BTreeSet::new(), |_| Quality::Original, u64::MAX)
+    };
+    assert_eq!(jobs(&[]), [FetchJob::Manifest(track(2), Quality::Original)]);
+    assert!(jobs(&OFFERS).is_empty());
+}
