@@ -158,3 +158,15 @@ async fn a_small_song_and_one_that_waits_its_turn_are_copied_first() {
     sleep(Duration::from_secs(5)).await;
     assert!(!home.listener.stdout().contains("track_replaced"));
 }
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn a_song_whose_length_was_wrong_gets_its_copy_although_an_older_player_listens() {
+    // The header of two joined files declares the length of the first.
+    let file = include_bytes!("../../../docs/tunes/lantern-street.mp3").repeat(2);
+    let home = Home::start(std::slice::from_ref(&file)).await;
+    let _older_player = home.add_older_player().await;
+
+    home.jam.done("play --find Lantern").await;
+    home.wait_for_track(&file).await;
+    home.listener.wait_for_output("track_replaced").await;
+}

@@ -16,6 +16,7 @@ mod migration;
 mod outages;
 mod people;
 mod phrases;
+mod provisional;
 mod requests;
 mod schedules;
 mod turns;

@@ -282,7 +282,11 @@ fn follow_going_back(core: &Core, order: &mut Order, room: &Room, entry: EntryId
 
     // If the two have gone back to different songs, the room has to switch to the order's.
     let track = room.entry(entry).map(|entry| entry.track);
-    let is_heard = order.current.iter().all(|row| songs::track_of(core, row) == track);
+    let is_its_row = |row: &Row| match track {
+        Some(track) => songs::is_track_of(core, row, track),
+        None => songs::track_of(core, row).is_none(),
+    };
+    let is_heard = order.current.iter().all(is_its_row);
     order.switch = if is_heard { None } else { Some(Default::default()) };
 }
 

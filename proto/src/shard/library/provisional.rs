@@ -32,6 +32,17 @@ impl Core {
         self.track(track)?.provisional
     }
 
+    /// Whether a track is provisional, and its song could not be copied.
+    pub(in crate::shard) fn has_failed(&self, track: &TrackId) -> bool {
+        self.provisional(track).is_some_and(|it| it.failure() != CopyFailure::None)
+    }
+
+    /// Whether `later` is the track `earlier`, or the copy that has taken its place.
+    pub(in crate::shard) fn is_same_song(&self, earlier: TrackId, later: TrackId) -> bool {
+        let item = self.provisional(&earlier).and_then(|it| self.library.item(ItemId(it.item)));
+        earlier == later || item.is_some_and(|item| item.track == Some(later))
+    }
+
     /// The provisional track of the present version of an item's file, even if it has failed.
     fn provisional_of(&self, item: &Item) -> Option<TrackId> {
         let is_current = |track: &TrackId| {
@@ -47,8 +58,7 @@ impl View<'_> {
     /// The song with which an item that has no copy can begin.
     pub(in crate::shard) fn provisional_song(self, item: &Item) -> Option<Arc<Song>> {
         let track = self.core.provisional_of(item)?;
-        let has_failed = self.core.provisional(&track)?.failure() != CopyFailure::None;
-        if has_failed || self.state_of(item) != ItemState::Indexed {
+        if self.core.has_failed(&track) || self.state_of(item) != ItemState::Indexed {
             return None;
         }
         self.song(&track, "")
@@ -60,6 +70,13 @@ impl Shard {
     #[doc(hidden)]
     pub fn provisional_of(&self, item: &Item) -> Option<TrackId> {
         self.core.provisional_of(item)
+    }
+
+    /// Whether somebody has a saved position in a spoken item, from which it would resume.
+    #[doc(hidden)]
+    pub fn may_resume(&self, item: ItemId) -> bool {
+        let library = &self.core.library;
+        library.is_spoken(item) && library.positions.items().any(|saved| saved == item)
     }
 
     /// All provisional tracks, each with its item. They are forgotten like other unused tracks.
@@ -164,6 +181,24 @@ impl Catalog<'_> {
             let kind = EventKind::CutShort { entry: current.id, failure };
             events.push(self.room_editor().append(act.code, kind, act.by, act.times));
             events.extend(self.skip(current.id, act));
+            events.extend(self.remove_repeats(track, act));
+        }
+        events
+    }
+
+    /// Removes the entry with which repeat has queued a failed track again, in a room without an
+    /// order. An order passes over the song by itself.
+    fn remove_repeats(&mut self, track: TrackId, act: Act<'_>) -> Vec<Event> {
+        if self.orders.stored_order(act.code).is_some() {
+            return Vec::new();
+        }
+
+        let room = &self.core.rooms[act.code];
+        let queue = room.queue_at(act.times.effective_in(room));
+        let mut events = Vec::new();
+        for entry in queue.iter().filter(|entry| entry.track == track) {
+            let kind = EventKind::Removed { entry: entry.id };
+            events.push(self.room_editor().append(act.code, kind, act.by, act.times));
         }
         events
     }

@@ -126,7 +126,8 @@ impl Sources {
     }
 }
 
-/// The track of a cue sheet is no file of its own, and is extracted before it can be played.
+/// The track of a cue sheet is no file of its own, and is extracted before it can be played. A
+/// book that resumes would be silent while its file is cut up to the position, and lose those words.
 fn may_get_provisional(state: &Shard, id: ItemId, song: &ItemDetails) -> bool {
     let Some((item, file)) = state.library().item(id).zip(song.file.as_ref()) else { return false };
     let is_whole_file = (file.cue_start, file.cue_end) == (0, 0);
@@ -136,6 +137,7 @@ fn may_get_provisional(state: &Shard, id: ItemId, song: &ItemDetails) -> bool {
         && is_whole_file
         && file.bytes >= FILE_BYTES_MIN
         && state.provisional_of(item).is_none()
+        && !state.may_resume(id)
 }
 
 /// The track of a previewed song, as yet without bytes. It gets no renditions.

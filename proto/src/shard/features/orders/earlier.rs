@@ -29,7 +29,7 @@ impl RoomOrders {
         let is_earlier = order.earlier.len() < earlier_len;
         let is_from_history = cx.has_controls() && order.history.len() < history_len;
         let was_played = |row: &Row| {
-            cx.rooms[act.code].history().any(|entry| Some(entry.track) == songs::track_of(cx, row))
+            cx.rooms[act.code].history().any(|entry| songs::is_track_of(cx, row, entry.track))
         };
         let is_hidden = |row: &Row| {
             is_hidden_from_guest(cx.view(), row, act)
@@ -156,7 +156,7 @@ impl RoomOrders {
 fn is_hidden_from_guest(view: View<'_>, row: &Row, act: Act<'_>) -> bool {
     let room = &view.rooms[act.code];
     let was_heard = |entry: &Entry| {
-        Some(entry.track) == songs::track_of(view.core, row)
+        songs::is_track_of(view.core, row, entry.track)
             && !view.guest_access.is_before_arrival(view.core, act.by.id(), act.code, entry.id)
     };
     view.guest_access.arrival_revision(view.core, act.by.id(), act.code).is_some()

@@ -218,7 +218,7 @@ impl<'a> Update<'a> {
 
         // If the song is the last one of the room's history, the room can go back by itself.
         let is_same_song = |entry: &Entry| {
-            Some(entry.track) == songs::track_of(self.cx, &row) && entry.added_by == row.by
+            songs::is_track_of(self.cx, &row, entry.track) && entry.added_by == row.by
         };
         if *cause == Cause::Back
             && let Some(last) = self.room().history_at(self.at()).pop().filter(is_same_song)

@@ -6,6 +6,7 @@ use super::entries::Cause;
 use super::{Context, RoomOrders};
 use crate::author::Author;
 use crate::event::{Event, EventKind};
+use crate::ids::TrackId;
 use crate::level::FeatureLevel;
 use crate::order::{Order, Row, RowId};
 use crate::shard::features::Act;
@@ -135,7 +136,8 @@ impl RoomOrders {
         let room = &cx.rooms[act.code];
         let current = room.at(act.times.effective_in(room));
         // Another list may have a row with the same key.
-        let entry = current.entry.filter(|entry| entry.track.to_wire() == song.track)?;
+        let track = TrackId::from_wire(&song.track).ok()?;
+        let entry = current.entry.filter(|entry| cx.is_same_song(track, entry.track))?;
         let position = Flicks(song.position);
         if current.position == position {
             return None;

@@ -179,7 +179,8 @@ pub(super) fn readiness(view: View<'_>, row: &Row, room: &Room) -> Readiness {
     }
 
     let mut item = row.item.and_then(|id| view.library.item(id));
-    let song = match row.track.and_then(|track| view.song(&track, &row.title)) {
+    let named = row.track.filter(|track| !view.core.has_failed(track));
+    let song = match named.and_then(|track| view.song(&track, &row.title)) {
         // Access to it was checked when it was requested.
         Some(song) if allows_track(view.core, row, song.track, room) => song,
         // Otherwise the item's present copy is used.
@@ -267,6 +268,12 @@ fn allows_item(view: View<'_>, row: &Row, item: &Item, room: &Room) -> bool {
 /// A row's own track, or else that of its item.
 pub(super) fn track_of(core: &Core, row: &Row) -> Option<TrackId> {
     row.track.or_else(|| core.library.item(row.item?)?.track)
+}
+
+/// Whether a track is the song of a row. A row of a list does not name its provisional track.
+pub(super) fn is_track_of(core: &Core, row: &Row, track: TrackId) -> bool {
+    let stands_for = core.library.provisional.get(&track).copied();
+    track_of(core, row) == Some(track) || (stands_for.is_some() && stands_for == row.item)
 }
 
 pub(super) fn is_spoken(core: &Core, row: &Row) -> bool {

@@ -28,6 +28,8 @@ const BACKOFF: Duration = Duration::from_secs(1);
 /// A source that is back within this time, as after a restart, does not end its song. Listeners
 /// usually have more than this in their caches.
 const OFFLINE_GRACE: Duration = Duration::from_secs(15);
+/// A larger error in a song's length is worse than a player's moment of silence.
+const LENGTH_ERROR_MS_MAX: u64 = 1000;
 
 /// Settles each provisional track in a task of its own.
 pub struct SettleProvisional {
@@ -56,7 +58,9 @@ impl SettleProvisional {
             room.at(now).entry.is_some_and(|entry| entry.track == track)
                 && self.presence.has_listener_that(room.code(), drops_out_at_replacement)
         };
-        let is_held = rooms().any(would_drop_out) && can_serve(state, track, item);
+        let is_held = rooms().any(would_drop_out)
+            && can_serve(state, track, item)
+            && has_length_of_copy(state, track, item);
         rooms().next().is_some() && !is_held
     }
 }
@@ -135,6 +139,17 @@ fn can_serve(state: &Shard, track: TrackId, item: ItemId) -> bool {
         && !item.is_missing
         && !state.library().is_unreachable(item.id)
         && state.provisional_of(item) == Some(track)
+}
+
+/// If the file's headers were wrong, the provisional track would end early, or in silence.
+fn has_length_of_copy(state: &Shard, track: TrackId, item: ItemId) -> bool {
+    let length_ms = |id: TrackId| {
+        let track = state.track(&id)?;
+        track.frames.saturating_mul(1000).checked_div(track.sample_rate.into())
+    };
+    let copy = state.library().item(item).and_then(|item| state.copy_of(item));
+    let lengths = length_ms(track).zip(copy.and_then(length_ms));
+    lengths.is_some_and(|(declared, exact)| declared.abs_diff(exact) <= LENGTH_ERROR_MS_MAX)
 }
 
 /// Whether a player can play a provisional track, but would be silent for a moment at its

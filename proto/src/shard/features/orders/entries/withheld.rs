@@ -46,7 +46,7 @@ impl Update<'_> {
         let is_heard = withheld_current.is_some() && !order.is_switching();
         // A song that was skipped keeps playing until the next one is copied.
         let was_skipped = |entry: &Entry| {
-            let is_its_row = |row: &&Row| songs::track_of(view.core, row) == Some(entry.track);
+            let is_its_row = |row: &&Row| songs::is_track_of(view.core, row, entry.track);
             order.is_switching() && order.history.iter().filter(is_its_row).any(is_withheld)
         };
         let cuts_skipped = view.level >= FeatureLevel::TRUST;

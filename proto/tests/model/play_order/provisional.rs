@@ -1,0 +1,108 @@
+//! Songs that begin with a provisional track, before they are copied.
+
+use jam_proto::command::Command;
+use jam_proto::event::Repeat;
+use jam_proto::ids::TrackId;
+use jam_proto::level::FeatureLevel;
+use jam_proto::time::Flicks;
+use jam_proto::wire::log::v1 as log;
+use jam_proto::wire::v1::{CopyFailure, Provisional, Track};
+use jam_reference::{Control, Song};
+use log::library_change::Kind;
+use log::log_entry::Op;
+
+use super::jam::{ANN, DAN, Jam, NODE, code, length_secs, track};
+
+/// It begins like the id of the copy, by which [`Jam::heard`] knows the song.
+fn provisional(song: Song) -> TrackId {
+    let mut id = track(song);
+    id.0[31] = 0xff;
+    id
+}
+
+impl Jam {
+    fn preview(&mut self, song: Song) {
+        let track = Some(Track {
+            id: provisional(song).to_wire(),
+            frames: length_secs(song).into(),
+            sample_rate: 1,
+            bytes: 10,
+            provisional: Some(Provisional { item: song, ..Provisional::default() }),
+            ..Track::default()
+        });
+        self.apply(Op::RegisterTrack(log::RegisterTrack { track, holders: Vec::new() }));
+    }
+
+    fn play_from_file(&mut self, song: Song) {
+        self.preview(song);
+        let room = code().to_string();
+        let queue = log::QueueItem { room, item: song, now: true, ..Default::default() };
+        assert_eq!(self.ask(ANN, Kind::QueueItem(queue)), Ok(()));
+        assert_eq!(self.waiting_at().0, Some(song));
+    }
+
+    fn settle_provisional(&mut self, song: Song, failure: CopyFailure) {
+        let track = provisional(song).to_wire();
+        let settle = log::SettleProvisional { track, failure: failure.into() };
+        let kind = Some(log::folder_change::Kind::SettleProvisional(settle));
+        assert_eq!(self.ask(NODE, Kind::Folder(log::FolderChange { kind })), Ok(()));
+        self.restart();
+    }
+}
+
+#[test]
+fn repeat_does_not_queue_a_song_again_that_was_cut_short() {
+    for has_list in [false, true] {
+        let mut jam = Jam::at_level(FeatureLevel::PROVISIONAL, &[2, 1]);
+        if has_list {
+            jam.play_album(0);
+            jam.catch_up();
+        }
+        assert_eq!(jam.send(ANN, Command::Repeat { repeat: Repeat::All }), Ok(()));
+        jam.play_from_file(3);
+        let begun = jam.entry();
+
+        jam.settle_provisional(3, CopyFailure::Damaged);
+
+        let mut again = jam.room().queue_at(jam.room().last_effective());
+        again.retain(|entry| entry.track == provisional(3) && Some(entry.id) != begun);
+        assert_eq!(again, [], "with a list: {has_list}");
+    }
+}
+
+#[test]
+fn a_song_that_is_copied_during_an_interruption_returns_to_its_position() {
+    let mut jam = Jam::at_level(FeatureLevel::PROVISIONAL, &[2, 1, 1]);
+    jam.play_album(0);
+    jam.catch_up();
+    jam.play_from_file(3);
+    jam.now = jam.now + Flicks::from_secs(60);
+    jam.go_live(ANN, "station");
+    let before = jam.waiting_at();
+    jam.does(DAN, Control::Request(vec![4], false));
+
+    jam.copy(3);
+    jam.settle_provisional(3, CopyFailure::None);
+
+    assert_eq!(jam.hear_request(), Some(4));
+    assert_eq!(jam.waiting_at(), before);
+}
+
+#[test]
+fn previous_returns_to_the_provisional_entry_of_a_list() {
+    let mut jam = Jam::at_level(FeatureLevel::PROVISIONAL, &[3]);
+    jam.play_album(0);
+    let mut entries = Vec::new();
+    for song in [2, 3] {
+        jam.preview(song);
+        jam.does(ANN, Control::Skip);
+        assert_eq!(jam.waiting_at().0, Some(song));
+        assert!(!jam.has_copy(song));
+        entries.push(jam.entry());
+    }
+
+    jam.does(ANN, Control::Previous);
+
+    assert_eq!(jam.waiting_at().0, Some(2));
+    assert_eq!(jam.entry(), entries[0]);
+}
