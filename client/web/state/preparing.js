@@ -16,6 +16,7 @@ let latestChoice = '';
 
 /**
  * Works like `rpc`. It gives up when the user leaves the room, or chooses another song to play instead of this one.
+ * The reply has `preparing` if the song has begun before its copy was made.
  * @template {'Library/Queue' | 'Order/Edit'} Name
  * @param {Name} method
  * @param {Request<Name>} asked
@@ -28,16 +29,22 @@ export async function rpcWhenPrepared(method, asked, playsNow) {
   const room = visit.code;
   let shownMs = -Infinity;
   let dismiss = () => {};
+  /** @type {import('../wire.js').Preparation | undefined} */
+  let begun;
   if (playsNow) latestChoice = request;
 
   try {
     for (;;) {
       const reply = await rpc(method, message);
-      if (!reply.preparing) return reply;
+      if (!reply.preparing) return begun ? { ...reply, preparing: begun } : reply;
 
       const { title, percent, has_begun: hasBegun } = reply.preparing;
-      // The song already plays, so only the answer is missing.
-      if (hasBegun) continue;
+      // The song that was chosen plays, and the room says so if its copy fails.
+      if (hasBegun && playsNow) return reply;
+      if (hasBegun) {
+        begun = reply.preparing;
+        continue;
+      }
 
       if (room !== visit.code) throw new Error(leftText(title));
       if (playsNow && latestChoice !== request) throw new Error(replacedText(title));

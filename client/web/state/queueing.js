@@ -49,7 +49,9 @@ export async function enqueue(row, { when = 'end', ...more } = {}) {
     ? await room.send({ kind: 'enqueue', track: row.id.slice('track-'.length), next: when !== 'end' })
     : await rpcWhenPrepared('Library/Queue', { room: room.code, id: row.id, when, ...more }, when === 'now');
   await waitForRevision(room, reply.revision);
-  if (room !== visit.room) return reply;
+  // A song that has begun in a silent room may have been paused on purpose while it was copied.
+  const hasBegun = when !== 'now' && 'preparing' in reply && !!reply.preparing;
+  if (room !== visit.room || hasBegun) return reply;
 
   if (isTrack && when === 'now' && !wasEmpty) await command({ kind: 'jump', entry: reply.entry });
   else if (wasEmpty && !visit.isPlaying && room.may('pause')) await command({ kind: 'play', entry: reply.entry });

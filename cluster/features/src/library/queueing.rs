@@ -157,7 +157,8 @@ impl Queueing {
             Some(answer) => (answer, None),
             None => {
                 let start = start?;
-                let wait = self.waits.resume(&self.sources, reporting_to);
+                let mut wait = self.waits.resume(&self.sources, reporting_to);
+                wait.may_begin_early = may_begin_early;
                 if may_begin_early && !wait.is_repeat {
                     self.prepare_early_start(&op, &start).await;
                 }
@@ -179,12 +180,10 @@ impl Queueing {
             _ => choice.repeated(),
         }
 
-        if let Some(progress) = self.await_copy(&viewer, &code, entry, reporting_to).await? {
-            return Ok(progress);
-        }
+        let reply = QueueReply { entry: entry.0, revision: answer.revision, ..reply };
+        let reply = self.await_copy(&viewer, &code, reply, reporting_to).await?;
 
         let state = self.changes.group.read(Shard::clone);
-        let reply = QueueReply { entry: entry.0, revision: answer.revision, ..reply };
         Ok(complete_reply(&state, &viewer, &code, entry, item, reply))
     }
 
@@ -202,8 +201,10 @@ impl Queueing {
             let item = attempt.item;
             // The dry run comes first, so that somebody who may not add songs causes no copy.
             let state = self.changes.group.read(Shard::clone);
+            let must_wait = !wait.may_begin_early && early::is_only_provisional(&state, item);
             let dry_run = self.changes.try_out(state, op(&attempt.change));
             let progress = match dry_run {
+                Ok(_) if must_wait => wait.copy(item).await,
                 Ok(_) => Ok(None),
                 Err(error) if error.code() == ErrorCode::NotCopied => wait.copy(item).await,
                 Err(error) => return Err(error),

@@ -278,8 +278,12 @@ impl Sender {
                     node.service(LibraryClient::new).queue(request.clone()).await
                 })
                 .await?;
-            self.preparing.send_replace(reply.preparing.clone());
-            if reply.preparing.is_none() {
+            // Later changes must not wait for the copy of a list's first song. If that fails, the
+            // room says so.
+            let plays = |preparation: &Preparation| preparation.has_begun && request.when == "now";
+            let preparing = reply.preparing.clone().filter(|preparation| !plays(preparation));
+            self.preparing.send_replace(preparing.clone());
+            if preparing.is_none() {
                 return Ok(reply);
             }
         }

@@ -10,7 +10,7 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::Caller;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::v1::QueueReply;
+use jam_proto::wire::v1::{Preparation, QueueReply};
 
 use super::{Queueing, Start, is_temporary};
 
@@ -37,25 +37,26 @@ impl Queueing {
         }
     }
 
-    /// Waits for the copy of a new entry's song, if that has begun without one. Returns the reply
-    /// to give while the copy continues.
+    /// Waits for the copy of a new entry's song, if that has begun without one. While the copy
+    /// continues, the reply has its progress too.
     pub(super) async fn await_copy(
         &self,
         viewer: &Viewer,
         code: &RoomCode,
-        entry: EntryId,
+        reply: QueueReply,
         reporting_to: Option<&Caller>,
-    ) -> Result<Option<QueueReply>, ApiError> {
+    ) -> Result<QueueReply, ApiError> {
+        let mut wait = self.waits.resume(&self.sources, reporting_to);
+        let reply = wait.with_replaced_list(reply);
         let provisional = self.changes.group.read(|state| {
-            let entry = state.room(code)?.entry(entry)?;
+            let entry = state.room(code)?.entry(EntryId(reply.entry))?;
             state.track(&entry.track)?.provisional
         });
-        let Some(provisional) = provisional else { return Ok(None) };
+        let Some(provisional) = provisional else { return Ok(reply) };
 
         let item = ItemId(provisional.item);
-        let mut wait = self.waits.resume(&self.sources, reporting_to);
         let percent = match wait.copy(item).await {
-            Ok(None) => return Ok(None),
+            Ok(None) => return Ok(reply),
             Ok(Some(percent)) => percent,
             // The song is queued and may still be copied, so the request has not failed.
             Err(error) if is_temporary(&error) || wait.has_given_up() => {
@@ -65,10 +66,14 @@ impl Queueing {
             Err(error) => return Err(error),
         };
 
-        let mut reply = self.preparing(viewer, item, percent);
-        if let Some(preparation) = &mut reply.preparing {
-            preparation.has_begun = true;
-        }
-        Ok(Some(reply))
+        let progress = self.preparing(viewer, item, percent).preparing;
+        let preparing = progress.map(|progress| Preparation { has_begun: true, ..progress });
+        Ok(QueueReply { preparing, ..reply })
     }
+}
+
+/// Whether an item has a provisional track and no copy. It then passes a dry run.
+pub(super) fn is_only_provisional(state: &Shard, id: ItemId) -> bool {
+    let Some(item) = state.library().item(id) else { return false };
+    state.copy_of(item).is_none() && state.provisional_of(item).is_some()
 }

@@ -11,6 +11,7 @@ use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::TrackId;
 use jam_proto::library::ItemId;
 use jam_proto::wire::log::v1::Caller;
+use jam_proto::wire::v1::QueueReply;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -43,6 +44,8 @@ struct History {
     refused: BTreeMap<ItemId, ApiError>,
     failures: u32,
     percent: u32,
+    /// The reply to the sending that has queued a song before its copy.
+    first_reply: Option<QueueReply>,
 }
 
 struct RunningCopy {
@@ -62,6 +65,8 @@ pub(crate) struct Wait<'a> {
     /// Whether the request can do without this source. It then waits no longer than one that does
     /// not ask for progress.
     pub has_fallback: bool,
+    /// Whether its song may be queued with a provisional track.
+    pub may_begin_early: bool,
 }
 
 impl Waits {
@@ -79,7 +84,15 @@ impl Waits {
         let earlier = request.as_ref().and_then(|request| waits.remove(request));
         let is_repeat = earlier.is_some();
         let history = earlier.map(|suspended| suspended.history).unwrap_or_default();
-        Wait { waits: self, sources, request, is_repeat, history, has_fallback: false }
+        Wait {
+            waits: self,
+            sources,
+            request,
+            is_repeat,
+            history,
+            has_fallback: false,
+            may_begin_early: false,
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Vec<u8>, Suspended>> {
@@ -128,6 +141,13 @@ impl Wait<'_> {
         let history = std::mem::take(&mut self.history);
         self.waits.lock().insert(request, Suspended { answered_at: Instant::now(), history });
         Ok(Some(percent))
+    }
+
+    /// Gives a reply the list that the request has replaced, which only its first sending saw.
+    pub fn with_replaced_list(&mut self, reply: QueueReply) -> QueueReply {
+        let first = self.history.first_reply.get_or_insert_with(|| reply.clone());
+        let QueueReply { replaced, replaced_phrase, replaced_kind, .. } = first.clone();
+        QueueReply { replaced, replaced_phrase, replaced_kind, ..reply }
     }
 
     /// Whether the last error ends the request, although no file is to blame for it.
