@@ -81,7 +81,8 @@ test('a guest loses the button for files when the owner turns them off', async (
 
   await ann.go(`/j/${room}/settings`);
   await ann.run(() => document.getElementById('guest-settings')?.toggleAttribute('open', true));
-  await ann.tap('#setting-guests-upload:not(:checked)');
+  await ann.says('#setting-guests-upload:not(:checked)');
+  await ann.tap('#setting-guests-upload');
   await stranger.says('#drop');
 });
 
