@@ -86,6 +86,7 @@ test('a folder plays with all that is in it, and a radio that replaces it can be
 test('a missed song is matched by hand, a move is undone, and an editor is picked', async () => {
   writeFileSync(`${server.dir}/Birds.csv`, 'Title,Artist\nEmber,Pia\nSea Swallow,Nobody\n');
   await ann.go('/import');
+  await ann.says('#import');
   await (await ann.page.$('#import-files')).uploadFile(`${server.dir}/Birds.csv`);
   await ann.tap('summary', 'Missing');
   await ann.tap('.find');

@@ -54,7 +54,8 @@ export async function folderView({ signal, query }, tabs) {
   const list = await new VirtualList({ signal, source, row }).start();
   list.element.id = 'folder-rows';
 
-  return h('div', 'view', top, folder && folderHead(folder, id ? parents : null), list.element);
+  // Inside a folder, the tabs would leave a phone little room for its rows.
+  return h('div', 'view', !id && top, folder && folderHead(folder, id ? parents : null), list.element);
 }
 
 /**
@@ -63,7 +64,7 @@ export async function folderView({ signal, query }, tabs) {
  */
 function folderHead(folder, parents) {
   const above = parents?.map(({ id, name }) => link(pathOfFolder(id), 'quiet', h('bdi', '', name)));
-  const trail = above?.length === 0 ? [link(TOP, 'quiet', t('Folders'))] : above;
+  const trail = above && h('p', { id: 'folder-trail' }, link(TOP, 'quiet', t('Folders')), above);
   const start = (/** @type {boolean} */ shuffles) => () =>
     attempt(() => queueFolder(folder, whenListsPlay(), shuffles));
   const mayPlay = mayAdd('now');
@@ -71,7 +72,7 @@ function folderHead(folder, parents) {
   return h(
     'div',
     { id: 'folder-head' },
-    h('div', '', trail && h('p', { id: 'folder-trail' }, trail), h('h2', { dir: 'auto' }, folder.title)),
+    h('div', '', trail, h(trail ? 'h1' : 'h2', { dir: 'auto' }, folder.title)),
     h(
       'div',
       'actions',
