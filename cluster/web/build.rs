@@ -81,13 +81,14 @@ fn file_names() -> io::Result<Vec<String>> {
     Ok(names)
 }
 
-/// Removes the indentation of a bundle or a style sheet, and the lines that are one `/* */`
-/// comment. No string spans lines, so none changes.
+/// Removes the indentation of a bundle or a style sheet, and the lines that are empty or one
+/// `/* */` comment. No string spans lines, so none changes.
 fn compact(code: &str) -> Vec<u8> {
     let is_comment = |line: &str| {
         let ends = line.split_once("*/").is_some_and(|(_, rest)| rest.is_empty());
         line.starts_with("/*") && ends
     };
-    let lines = code.lines().map(str::trim_start).filter(|line| !is_comment(line));
+    let lines = code.lines().map(str::trim_start);
+    let lines = lines.filter(|line| !line.is_empty() && !is_comment(line));
     lines.flat_map(|line| [line, "\n"]).collect::<String>().into_bytes()
 }
