@@ -117,7 +117,7 @@ async fn undoing_a_radio_returns_to_the_list_that_it_replaced() {
             request["room"] = json!(room);
             request["user"] = json!(user);
             let target = format!("POST /web/api/{method}");
-            json_of(&cluster.http(1, &target, "", &request.to_string()).await)
+            cluster.http(1, &target, "", &request.to_string()).await
         };
         let mut ids = Vec::new();
         for title in ["Polka0-0", "Polka1-0", "Polka2-0"] {
@@ -127,13 +127,13 @@ async fn undoing_a_radio_returns_to_the_list_that_it_replaced() {
         let before = party.queue_of(3).await;
 
         let seed = party.id("Jazz0-0").await;
-        let started = call("Radio/Start", "host", json!({"id": seed, "now": now})).await;
+        let started = json_of(&call("Radio/Start", "host", json!({"id": seed, "now": now})).await);
         assert_eq!(started["can_undo"], true, "{started}");
         assert!(count_of(&party.queue_of(6).await, "Jazz") >= 5);
 
         let undo = json!({"action": "undo_list", "undoes": started["revision"]});
-        call("Order/Edit", "ann", undo.clone()).await;
-        assert!(!host.row("status").await["radio"].is_null(), "it is not Ann's radio");
+        let refusal = call("Order/Edit", "ann", undo.clone()).await;
+        assert!(refusal.contains("no list of yours"), "{refusal}");
 
         let undone = call("Order/Edit", "host", undo).await;
         assert!(host.row("status").await["radio"].is_null(), "{undone}");
