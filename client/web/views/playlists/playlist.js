@@ -47,7 +47,10 @@ export async function playlistView(context) {
     const page = await rpc('Playlists/Show', { playlist: id, offset, limit });
     playlist = page.playlist;
     changed();
-    return { rows: page.entries.map(({ song, entry, added_by }) => ({ ...song, entry, added_by })), total: page.total };
+    // A row is built again only if its item changes, which it must when the first editor comes.
+    const hasEditors = playlist.editors.length > 0;
+    const rows = page.entries.map(({ song, entry, added_by }) => ({ ...song, entry, added_by, hasEditors }));
+    return { rows, total: page.total };
   };
 
   /** @type {ArrangedList} */
