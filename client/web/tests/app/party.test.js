@@ -200,7 +200,7 @@ test('without a server, a command is refused at once and a view loads when the s
   await ann.says('#view', 'Try again');
   await server.start();
   await ann.lacks('#trouble:not(:empty)');
-  await ann.says('#view', 'No albums yet');
+  await ann.says('#view', 'No songs yet');
 });
 
 test('a folder that is dropped on the library stays there', async () => {
