@@ -49,6 +49,7 @@ test('of two recordings with one title, only the one that plays is marked, and S
   await ann.run(() => document.querySelector('.song-row .main').focus());
   await ann.page.keyboard.press('Enter');
   await ann.says('.song-row.current .number', '2');
+  await ann.says('.song-row .length', '3:59');
   await ann.point('#toggle', 'Pause');
   assert.equal(await ann.run(() => document.querySelectorAll('.song-row.current').length), 1);
 

@@ -1,9 +1,9 @@
-// Marks the row of the song that plays, and says on the rows of waiting songs who has queued them.
+// Marks rows of songs: the one that plays, those that somebody has queued, and recordings that share a title.
 
 import { changes, watch } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
 import { deck } from '../../state/deck.js';
-import { isSameFile } from '../../state/same-song.js';
+import { isSameFile, isSameRecording } from '../../state/same-song.js';
 import { visit } from '../../state/visit.js';
 import { write } from '../../ui/dom.js';
 import { t } from '../../ui/language.js';
@@ -39,9 +39,16 @@ export function startMarks() {
 }
 
 export function drawMarks() {
-  for (const row of document.querySelectorAll('.song-row')) {
-    const song = rowOf.get(row);
+  const rows = [...document.querySelectorAll('.song-row')];
+  const songs = rows.map((row) => rowOf.get(row));
+  for (const [index, row] of rows.entries()) {
+    const song = songs[index];
     if (!song) continue;
+
+    // A phone shows a song's length only where that tells it from another recording.
+    const isNamesake = (/** @type {typeof song | undefined} */ other) =>
+      other?.title === song.title && other.artist === song.artist && !isSameRecording(song, other);
+    if (songs.some(isNamesake)) row.classList.add('namesake');
     row.classList.toggle('current', song.id === playing?.id || (!!song.track && song.track === playing?.track));
 
     const request = requests.find((entry) => isSameFile(song, entry));
