@@ -28,6 +28,7 @@ let files;
 
 /** Whether this browser decodes a known packet rightly. Some say that they can, and stay silent. */
 export async function decodesOpus() {
+  if (!HAS_WEB_CODECS && typeof OfflineAudioContext !== 'function') return false;
   if (!HAS_WEB_CODECS) return Promise.race([decodesFiles(), new Promise((resolve) => setTimeout(resolve, IMPORT.timeoutMs, false))]);
   if (!(await passes(TRIALS.single))) return false;
   passes(TRIALS.joined).then((hasPassed) => (takesJoined = hasPassed));

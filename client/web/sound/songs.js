@@ -27,6 +27,8 @@ export class Songs {
   /** By track, the one that was wanted last at the end. @type {Map<string, SongBuffer>} */
   #buffers = new Map();
   #rules = new BitrateRules();
+  /** @type {Span[]} */
+  #spans = [];
   /** Paths that are being fetched. @type {Set<string>} */
   #fetching = new Set();
   /** The segments among them. @type {Map<Transfer, AbortController>} */
@@ -114,8 +116,12 @@ export class Songs {
 
   /** An entry that gets its copy plays on from the buffer of its provisional track. @param {Span[]} spans */
   #followReplacements(spans) {
-    for (const { song } of this.#rules.wants) {
-      const replaced = spans.findLast((span) => span.song?.entry === song.entry)?.song;
+    const before = this.#spans;
+    this.#spans = spans;
+    for (const { song, from_ns: fromNs } of before) {
+      if (!song) continue;
+      // The ids of repeats to come may go to other songs, which then begin at another time.
+      const replaced = spans.find((span) => span.from_ns === fromNs && span.song?.entry === song.entry)?.song;
       const buffer = this.#buffers.get(song.track);
       if (!replaced || !buffer || this.#buffers.has(replaced.track)) continue;
       buffer.outdate();

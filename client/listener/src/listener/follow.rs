@@ -9,6 +9,7 @@
 //! is kept if no node is better.
 
 mod freshness;
+mod replaced;
 mod search;
 mod way;
 
@@ -37,6 +38,7 @@ use crate::net::news::{News, Outdated, Reporter};
 use crate::songs::cache::SongCache;
 
 use freshness::SearchSchedule;
+use replaced::Replaced;
 use search::{Ended, Search, Watch, ended};
 pub use way::Way;
 
@@ -116,8 +118,7 @@ impl Follower {
         if let Some(songs) = &self.songs
             && let Some(before) = self.config.room.load().as_deref()
             && let Some(after) = &room
-            && let Some(new) = after.at(after.last_effective()).entry
-            && let Some(old) = before.entry(new.id).filter(|old| old.track != new.track)
+            && let Some(Replaced { old, new }) = Replaced::between(before, after)
         {
             songs.follow_replacement(&old, &new);
         }

@@ -109,3 +109,19 @@ test('a copy that is longer than its provisional track plays past the end of tha
   await settle();
   assert.deepEqual(node.fetched.slice(3, 5), ['copy/3', 'copy/4']);
 });
+
+test('a new song does not get the sound of the repeat whose id it takes', async () => {
+  const node = new Node();
+  const songs = new Songs(node, () => {});
+  const repeated = { entry: 1, track: 'file', frames: SEGMENTS * FRAMES, sample_rate: RATE, renditions: [] };
+  const span = (song, fromSecs, untilSecs) => {
+    return { from_ns: fromSecs * 1e9, until_ns: untilSecs * 1e9, position_ns: 0, playing: true, song };
+  };
+  songs.follow([span(repeated, 0, 100), span({ ...repeated, entry: 2 }, 100, 200)], 0);
+  await settle();
+
+  node.copyIsServed = new Promise(() => {});
+  const chosen = { ...repeated, entry: 2, track: 'copy' };
+  songs.follow([span(repeated, 0, 1), span(chosen, 1, 101)], 0);
+  assert.equal(songs.read(chosen, 1e9, 2e9), null);
+});

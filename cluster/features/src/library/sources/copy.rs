@@ -139,6 +139,8 @@ impl Sources {
     /// A file that was retagged or moved since the last scan is found by another scan.
     async fn make_copy(&self, item: ItemId, purpose: Purpose) -> Result<TrackId, ApiError> {
         let progress = self.preparations.begin(item);
+        self.yield_to_first_segments(item).await;
+
         for _ in 0..2 {
             let state = self.changes.current().await.map_err(unavailable)?;
             let (folder, song) = self.locate_here(&state, item)?;

@@ -24,7 +24,7 @@ use jam_proto::wire::peer::v1::{ProvisionalRequest, SourceItem};
 use jam_proto::wire::v1::{Loudness, Provisional, Track};
 use jam_world::Cursor;
 use prost::Message;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 pub(super) use self::cuts::Cuts;
 pub use self::settle::SettleProvisional;
@@ -41,6 +41,10 @@ const FILE_BYTES_MIN: u64 = 2 << 20;
 const MAKE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Listeners give up after five seconds. The cut goes on, and their next request gets its result.
 const READ_TIMEOUT: Duration = Duration::from_secs(4);
+/// Listeners get the time to fetch this much sound over a busy Wi-Fi, before a copy fills the link.
+const HEAD_START_SOUND_MS: u64 = 20_000;
+const BUSY_LINK_BYTES_PER_SEC: u64 = 1_250_000;
+const HEAD_START_MAX: Duration = Duration::from_secs(8);
 
 impl Sources {
     /// Tries to give an item without a copy a provisional track. Returns whether it has got one
@@ -93,6 +97,22 @@ impl Sources {
 
         tracing::info!(song = %item, provisional = %track, "a song begins from its file");
         Ok(track)
+    }
+
+    /// Holds back the copy of a song that is beginning from its file, if other nodes will fetch it.
+    pub(super) async fn yield_to_first_segments(&self, id: ItemId) {
+        let song = self.changes.group.read(|state| {
+            let item = state.library().item(id)?;
+            state.rooms_with_track(state.provisional_of(item)?).next()?;
+            Some(item.details())
+        });
+        let has_peers = self.changes.group.voter_sets().iter().any(|voters| voters.len() > 1);
+        let Some(song) = song.filter(|_| has_peers) else { return };
+
+        let file_bytes = song.file.map_or(0, |file| file.bytes);
+        let head_bytes = file_bytes * HEAD_START_SOUND_MS / u64::from(song.length_ms.max(1));
+        let head_start = Duration::from_millis(1000 * head_bytes / BUSY_LINK_BYTES_PER_SEC);
+        sleep(head_start.min(HEAD_START_MAX)).await;
     }
 
     /// Gets a manifest or a segment of a provisional track from the node that reads its file.
