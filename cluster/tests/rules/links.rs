@@ -269,8 +269,10 @@ async fn a_wall_neither_votes_nor_raises_the_votes_that_are_needed() {
     let site = Site::start(1, &[]).await;
     let room = &site.room;
     request_song(&site, "Long", 120).await;
-    let guest = site.invite("Gil", Purpose::Room(room.clone(), Role::Guest)).await;
-    site.invite("Kim", Purpose::Room(room.clone(), Role::Guest)).await;
+    let mut guests = Vec::new();
+    for name in ["Gil", "Kim", "Lou", "Max"] {
+        guests.push(site.invite(name, Purpose::Room(room.clone(), Role::Guest)).await);
+    }
 
     let owner = Caller::owner(&site, 1);
     let link = json!({
@@ -284,9 +286,12 @@ async fn a_wall_neither_votes_nor_raises_the_votes_that_are_needed() {
 
     let vote = Command::Vote { entry: EntryId(1), present: 0 };
     assert_eq!(site.send(&wall, room, vote.clone()).await, Err(ErrorCode::NotAllowed));
-    assert_eq!(site.send(&guest, room, vote).await, Ok(()));
+    for guest in &guests[..2] {
+        assert_eq!(site.send(guest, room, vote.clone()).await, Ok(()));
+    }
+    sleep(Duration::from_secs(5)).await;
 
-    // One vote is enough among two people, and would not be among three.
+    // Two votes are enough among four people, and would not be among five.
     let queue = owner.post("/web/queue", json!({"room": room.as_str()})).await.expect("the queue");
     assert_eq!(queue["total"], 0);
 }

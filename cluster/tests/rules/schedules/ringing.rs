@@ -122,6 +122,6 @@ async fn an_alarm_wakes_a_speaker_that_rests_in_a_paused_party() {
 
     assert_eq!(ringing(&home.ann).await["speakers"], json!(["Bedroom"]));
     assert_eq!(home.ann.done("use").await["room"], party);
-    home.ann.expect_shown("schedule --room 'My music'", "later commands act on 'My music'").await;
+    home.ann.expect_shown("play --room 'My music'", "later commands act on 'My music'").await;
     home.ann.expect_listeners(1, "playing").await;
 }
