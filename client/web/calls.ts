@@ -166,7 +166,10 @@ export type Exported = {
 export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } & {
   '/web/accept': Call<{ invite: string }>;
   '/web/account': AccountCall;
-  '/web/address': Call<Empty, { public_url: string | null; origins: string[]; node_urls?: string[]; client?: string | null }>;
+  '/web/address': Call<
+    Empty,
+    { public_url: string | null; origins: string[]; node_urls?: string[]; client?: string | null }
+  >;
   '/web/create': Call<{ name: string; session: string; user?: string }, { room: string }>;
   '/web/export': Call<
     { playlist: string; prefix?: string; folders?: Record<string, string>; base: string; user: string },
@@ -186,10 +189,7 @@ export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } 
     { public_url: string | null; id: string; uses_left: number; expires_unix: number; secret?: string }
   >;
   '/web/logout': Call<Empty>;
-  '/web/members': Call<
-    { room: string },
-    { members: RoomState['members']; banned: Person[] }
-  >;
+  '/web/members': Call<{ room: string }, { members: RoomState['members']; banned: Person[] }>;
   '/web/preview': Call<{ invite?: string; code?: string }, Preview & { secret?: string | null }>;
   '/web/qr': Call<{ text: string }, { rows: string[] }>;
   '/web/queue': Call<

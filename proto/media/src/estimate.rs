@@ -1,7 +1,8 @@
 //! Inspects a long song in a fraction of the time that decoding all of it takes.
 //!
 //! Every packet is counted, so the length is exact. Only short excerpts are decoded, which give the
-//! waveform and an estimate of the loudness. A preview reads nothing but its excerpts. This module is public only for the node's crates.
+//! waveform and an estimate of the loudness. A preview reads nothing but its excerpts. This module
+//! is public only for the node's crates.
 
 use crate::demux::Demux;
 use crate::header::guarded;

@@ -180,7 +180,7 @@ impl LocalRendition {
     /// As [`Self::segment_at`], but `None` past its end. That comes before the song's end if it was
     /// inherited from a provisional track whose length was underestimated.
     pub(super) fn segment_within(&self, frame: u64) -> Option<usize> {
-        self.segment_at(frame).filter(|_| frame < self.frames)
+        if frame < self.frames { self.segment_at(frame) } else { None }
     }
 
     /// A segment's first frame and the frame after its last, in frames of the song.

@@ -1,5 +1,5 @@
-//! Queues a song, or the first of many. The song is on a majority of the nodes before the request is
-//! answered. One that is to play at once may begin before that (`early`).
+//! Queues a song, or the first of many. The song is on a majority of the nodes before the request
+//! is answered. One that is to play at once may begin before that (`early`).
 
 mod early;
 mod prepare;

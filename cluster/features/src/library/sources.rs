@@ -8,7 +8,8 @@
 //! changed files. A scan leaves out the files that are being written (`writing`), and
 //! songs wait for files that can't be read (`unreachable`). Uploads of the songs of a folder merge
 //! into those songs (`uploads`). Files that Jam itself wrote are no songs (`own_files`). A source
-//! may also be a Subsonic server (`remote`). A large song begins before it is copied (`provisional`).
+//! may also be a Subsonic server (`remote`). A large song begins before it is copied
+//! (`provisional`).
 
 mod arrivals;
 mod artists;

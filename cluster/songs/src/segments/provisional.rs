@@ -35,7 +35,9 @@ impl Segments {
     ) -> Result<Arc<Pack>, SongError> {
         let count = known.as_ref().map_or(0, |pack| pack.manifest().real_segments());
         let wire = self.ask_source(rendition, Part::ManifestAfter(count as u32)).await?;
-        if let Some(known) = known.filter(|_| wire.is_empty()) {
+        if wire.is_empty()
+            && let Some(known) = known
+        {
             return Ok(known);
         }
 

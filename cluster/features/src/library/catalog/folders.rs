@@ -1,7 +1,7 @@
 //! The folders of the sources, from the paths in the catalog. It reads no disk.
 //!
-//! A tree is made from the songs that one viewer sees, so it has no other folder, and its sums count
-//! no other song. It begins at each source, and has no name of a folder above that.
+//! A tree is made from the songs that one viewer sees, so it has no other folder, and its sums
+//! count no other song. It begins at each source, and has no name of a folder above that.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;

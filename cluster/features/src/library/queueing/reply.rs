@@ -57,7 +57,11 @@ pub(crate) fn describe(
 
     // The entry may not have got its copy yet, and then has an estimated length.
     let is_provisional = state.track(&entry.track).is_some_and(|it| it.provisional.is_some());
-    let copy = item.filter(|_| is_provisional).and_then(|item| state.track(&state.copy_of(item)?));
+    let copy = if is_provisional {
+        item.and_then(|item| state.track(&state.copy_of(item)?))
+    } else {
+        None
+    };
     Some(QueueReply {
         song: Some(song),
         frames: copy.map_or(entry.frames, |copy| copy.frames),

@@ -78,8 +78,10 @@ impl Sources {
     pub(super) async fn make_provisional_here(&self, item: ItemId) -> Result<TrackId, ApiError> {
         let state = self.changes.group.read(Shard::clone);
         let (folder, song) = self.locate_here(&state, item)?;
-        let indexed =
-            song.file.clone().filter(|_| folder.server.is_none()).ok_or_else(no_preview)?;
+        if folder.server.is_some() {
+            return Err(no_preview());
+        }
+        let indexed = song.file.clone().ok_or_else(no_preview)?;
 
         let previewed = folder.root.clone().run(Lane::Serve, move |root| {
             let file = open_current(root, &indexed).ok()?;
@@ -106,8 +108,10 @@ impl Sources {
             state.rooms_with_track(state.provisional_of(item)?).next()?;
             Some(item.details())
         });
-        let has_peers = self.changes.group.voter_sets().iter().any(|voters| voters.len() > 1);
-        let Some(song) = song.filter(|_| has_peers) else { return };
+        let Some(song) = song else { return };
+        if self.changes.group.voter_sets().iter().all(|voters| voters.len() == 1) {
+            return;
+        }
 
         let file_bytes = song.file.map_or(0, |file| file.bytes);
         let head_bytes = file_bytes * HEAD_START_SOUND_MS / u64::from(song.length_ms.max(1));
@@ -147,7 +151,8 @@ impl Sources {
 }
 
 /// The track of a cue sheet is no file of its own, and is extracted before it can be played. A
-/// book that resumes would be silent while its file is cut up to the position, and lose those words.
+/// book that resumes would be silent while its file is cut up to the position, and lose those
+/// words.
 fn may_get_provisional(state: &Shard, id: ItemId, song: &ItemDetails) -> bool {
     let Some((item, file)) = state.library().item(id).zip(song.file.as_ref()) else { return false };
     let is_whole_file = (file.cue_start, file.cue_end) == (0, 0);

@@ -25,7 +25,8 @@ use crate::library::sources::root::Lane;
 /// More is cut once fewer seconds than this lie ahead. A page fetches half a minute.
 const AHEAD_SECS_MIN: u64 = 40;
 const AHEAD_SECS_MAX: u64 = 60;
-/// Each step multiplies what lies ahead by this, so that the first sound waits for one segment only.
+/// Each step multiplies what lies ahead by this, so that the first sound waits for one segment
+/// only.
 const GROWTH: u64 = 3;
 /// The segments that one cut keeps. This is two minutes at 192 kHz.
 const HELD_BYTES_MAX: usize = 96 << 20;
@@ -95,9 +96,10 @@ impl Sources {
         let state = self.changes.group.read(Shard::clone);
         let track = state.track(&id).cloned().ok_or_else(no_preview)?;
         let (folder, song) = self.locate_here(&state, item_of(&state, id)?)?;
-        let is_same_file =
-            track.provisional.is_some_and(|it| it.file_version == song.file_version());
-        let indexed = song.file.filter(|_| is_same_file).ok_or_else(no_preview)?;
+        if track.provisional.is_none_or(|it| it.file_version != song.file_version()) {
+            return Err(no_preview());
+        }
+        let indexed = song.file.ok_or_else(no_preview)?;
 
         // The lock is taken first, so that waiting requests hold none of the folder's threads.
         let mut slot = self.cuts.of(id).lock_owned().await;
@@ -136,7 +138,9 @@ impl Cuts {
         let cut = slots.remove(&track).map(|slot| slot.cut).unwrap_or_default();
 
         let oldest = slots.iter().min_by_key(|(_, slot)| slot.used_at).map(|(track, _)| *track);
-        if let Some(oldest) = oldest.filter(|_| slots.len() >= CUTS_MAX) {
+        if slots.len() >= CUTS_MAX
+            && let Some(oldest) = oldest
+        {
             slots.remove(&oldest);
         }
         slots.insert(track, Slot { used_at: Instant::now(), cut: cut.clone() });
