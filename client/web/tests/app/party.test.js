@@ -109,7 +109,7 @@ test('the end of a long queue can be reached, and a drag scrolls', async () => {
   await ann.page.mouse.move(x, 890, { steps: 3 });
   // The heading is a row too.
   await ann.waitFor('the last row', () =>
-    document.querySelector('#queue [aria-posinset="154"]').style.translate.includes('-72'),
+    document.querySelector('#queue [aria-posinset="154"]').style.translate.includes('-84'),
   );
   await ann.page.mouse.up();
   await ann.says('#toast', 'Dvořák is number 153 now');
