@@ -35,11 +35,12 @@ use self::reply::complete_reply;
 pub(crate) use self::reply::describe;
 use self::reservations::Adder;
 pub use self::reservations::Reservations;
+pub(crate) use self::waiting::Wait;
 pub use self::waiting::Waits;
-pub(crate) use self::waiting::{Wait, is_temporary};
 use super::members::Members;
 use super::rows;
 use super::sources::Sources;
+pub(crate) use super::sources::is_temporary;
 use crate::changes::{Changes, operation, viewer};
 use crate::library::titles;
 

@@ -57,6 +57,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 pub use self::batch::folder_change;
+pub(crate) use self::copy::is_temporary;
 use self::folder::Folder;
 pub use self::folder::MusicFolder;
 use self::folders::Folders;

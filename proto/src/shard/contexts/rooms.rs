@@ -14,7 +14,7 @@ use crate::plays::Plays;
 use crate::rules::Setting;
 use crate::shard::answers::Sender;
 use crate::shard::features::{
-    Act, Position, Queues, Rooms, View, cursors, episodes, live, positions, radio, regions,
+    Act, Position, Queues, Rooms, View, cursors, episodes, live, orders, positions, radio, regions,
     speakers,
 };
 use crate::shard::rooms::RoomEditor;
@@ -142,7 +142,7 @@ impl radio::Context for RoomEditor<'_> {
         cursors::end_background(self, code, by, times)
     }
 
-    fn yield_to_radio(&mut self, start: radio::RadioStart, act: Act<'_>) -> Vec<Event> {
+    fn yield_to_radio(&mut self, start: orders::RadioStart, act: Act<'_>) -> Vec<Event> {
         self.with_orders(|orders, cx| orders.yield_to_radio(cx, start, act))
     }
 

@@ -21,6 +21,7 @@ mod songs;
 use std::collections::BTreeSet;
 
 pub(in crate::shard) use self::context::Context;
+pub(in crate::shard) use self::earlier::RadioStart;
 use self::entries::Cause;
 use super::export::Field;
 use super::{Act, Feature, Upkeep, View};

@@ -7,7 +7,7 @@ mod context;
 mod mixes;
 mod picks;
 
-pub(in crate::shard) use self::context::{Context, RadioStart};
+pub(in crate::shard) use self::context::Context;
 pub(in crate::shard) use self::mixes::set_audio_features;
 pub(in crate::shard) use self::picks::{
     change_room_and_radio, end_station, pick_song, record_feedback, settle_all_picks,

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::library::ItemId;
 use jam_proto::wire::log::v1::Caller;
@@ -15,7 +15,7 @@ use jam_proto::wire::v1::QueueReply;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::library::sources::Sources;
+use crate::library::sources::{Sources, is_temporary};
 
 const REPORT_AFTER: Duration = Duration::from_millis(500);
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -174,16 +174,4 @@ impl Wait<'_> {
         sleep(RETRY_AFTER).await;
         Ok(())
     }
-}
-
-/// Whether a copy failed for a reason other than its file.
-pub(crate) fn is_temporary(error: &ApiError) -> bool {
-    error.kind() != ErrorKind::Refused
-        || matches!(
-            error.code(),
-            ErrorCode::TooFewCopies
-                | ErrorCode::DiskFull
-                | ErrorCode::Incomplete
-                | ErrorCode::TracksFull
-        )
 }

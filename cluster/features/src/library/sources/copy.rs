@@ -14,7 +14,7 @@ use jam_engine::refuse;
 use jam_files::names;
 use jam_proto::command::Rejection;
 use jam_proto::convert::cut_tag;
-use jam_proto::error_code::ErrorCode;
+use jam_proto::error_code::{self, ErrorCode};
 use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, SourceId};
@@ -430,6 +430,18 @@ pub(super) fn locate(state: &Shard, id: ItemId) -> Result<Location, ApiError> {
         )),
         None => Err(unplayable(&song, Phrased::other("its file is missing or damaged"))),
     }
+}
+
+/// Whether a copy failed for a reason other than its file.
+pub(crate) fn is_temporary(error: &ApiError) -> bool {
+    error.kind() != error_code::ErrorKind::Refused
+        || matches!(
+            error.code(),
+            ErrorCode::TooFewCopies
+                | ErrorCode::DiskFull
+                | ErrorCode::Incomplete
+                | ErrorCode::TracksFull
+        )
 }
 
 fn unavailable(reason: impl ToString) -> ApiError {

@@ -5,11 +5,21 @@ use super::entries::Cause;
 use super::{Context, RoomOrders, songs};
 use crate::command::Rejection;
 use crate::event::{Entry, Event, EventKind};
-use crate::ids::RoomCode;
+use crate::ids::{EntryId, RoomCode};
 use crate::order::{Order, Row};
 use crate::reject;
-use crate::shard::features::radio::RadioStart;
 use crate::shard::features::{Act, View};
+
+/// How a radio begins.
+#[derive(Clone, Copy)]
+pub(in crate::shard) struct RadioStart {
+    /// Its first song.
+    pub entry: EntryId,
+    /// Whether that cuts off the current song.
+    pub interrupts: bool,
+    /// The room's revision before the start.
+    pub revision: u64,
+}
 
 impl RoomOrders {
     /// Applies *Previous*. A guest can't go back to a song from before their arrival.

@@ -7,20 +7,10 @@ use crate::ids::{EntryId, RoomCode};
 use crate::library::radio::Radio;
 use crate::plays::Plays;
 use crate::shard::answers::Sender;
+use crate::shard::features::orders::RadioStart;
 use crate::shard::features::{Act, Queues};
 use crate::shard::{Applied, Times};
 use crate::wire::log::v1 as log;
-
-/// How a radio begins.
-#[derive(Clone, Copy)]
-pub(in crate::shard) struct RadioStart {
-    /// Its first song.
-    pub entry: EntryId,
-    /// Whether that cuts off the current song.
-    pub interrupts: bool,
-    /// The room's revision before the start.
-    pub revision: u64,
-}
 
 /// A radio replaces whatever else fills the queue of its room.
 pub(in crate::shard) trait Context: Queues {

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::{Context, RadioStart};
+use super::Context;
 use crate::answer::Revised;
 use crate::author::{AUTOPLAY, Author, RADIO, User};
 use crate::command::{Command, Rejection};
@@ -18,6 +18,7 @@ use crate::reject;
 use crate::rules::Role;
 use crate::shard::answers::Proposal;
 use crate::shard::features::evenings::Evenings;
+use crate::shard::features::orders::RadioStart;
 use crate::shard::features::orders::RoomOrders;
 use crate::shard::features::{Act, Position, View};
 use crate::shard::{Applied, Core, Times};

@@ -19,8 +19,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::sleep;
 
 use crate::changes::NO_CALLER;
-use crate::library::queueing::is_temporary;
-use crate::library::sources::{Sources, folder_change};
+use crate::library::sources::{Sources, folder_change, is_temporary};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause before a track is looked at again.
