@@ -3,10 +3,13 @@
 //! A tree is made from the songs that one viewer sees, so it has no other folder, and its sums
 //! count no other song. It begins at each source, and has no name of a folder above that.
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
-use std::fmt::Write;
+use std::ffi::OsString;
 use std::sync::Arc;
 
+use jam_files::names::natural_order;
+use jam_media::{clean, decode_text};
 use jam_proto::command::Rejection;
 use jam_proto::library::{Item, ItemId, SourceId, Viewer};
 use jam_proto::shard::Shard;
@@ -18,8 +21,6 @@ use crate::library::rows;
 
 /// The length of the path's hash in a folder's id.
 const ID_HASH_DIGITS: usize = 16;
-/// Numbers in names are padded to this length, so that `2` sorts before `10`.
-const NUMBER_DIGITS: usize = 10;
 
 /// All folders that hold a song, at any depth.
 #[derive(Default)]
@@ -72,7 +73,7 @@ impl Tree {
             state.keep_best_encodings(&mut items);
             items.sort_by_cached_key(|item| {
                 let file = item.details().file.unwrap_or_default();
-                (natural_key(&String::from_utf8_lossy(split(&file.path).1)), file.cue_start)
+                (SortName::of_file(&file.path), file.cue_start)
             });
             tree.add(state, source, below.unwrap_or(&path), &items);
         }
@@ -111,15 +112,16 @@ impl Tree {
                 self.roots.extend(new_child);
                 return;
             }
-            folder.name = String::from_utf8_lossy(name).into_owned();
+            folder.name = shown(name);
             folder.parent = Some(folder_id(source, parent_path));
             path = parent_path;
         }
     }
 
     fn sort(&mut self) {
-        let keys = self.folders.iter().map(|(id, folder)| (id.clone(), natural_key(&folder.name)));
-        let keys: BTreeMap<String, String> = keys.collect();
+        let keys =
+            self.folders.iter().map(|(id, folder)| (id.clone(), SortName::new(&folder.name)));
+        let keys: BTreeMap<String, SortName> = keys.collect();
         let subfolders = self.folders.values_mut().map(|folder| &mut folder.subfolders);
         for ids in subfolders.chain([&mut self.roots]) {
             ids.sort_by(|one, other| keys[one].cmp(&keys[other]));
@@ -234,16 +236,38 @@ fn common_folder<'a>(mut one: &'a [u8], other: &[u8]) -> &'a [u8] {
     one
 }
 
-/// The text that a file or a folder is sorted by: without case and accents, and with numbers in
-/// their order.
-fn natural_key(name: &str) -> String {
-    let letters: Vec<char> = fold(name).chars().collect();
-    let mut key = String::new();
-    for run in letters.chunk_by(|one, other| one.is_ascii_digit() == other.is_ascii_digit()) {
-        let width = if run[0].is_ascii_digit() { NUMBER_DIGITS } else { 0 };
-        write!(key, "{:0>width$}", String::from_iter(run)).expect("a string takes any text");
+/// A name as text for one line. Bytes that are not UTF-8 are read in a detected code page.
+fn shown(name: &[u8]) -> String {
+    clean(&decode_text(name))
+}
+
+/// What a file or a folder is sorted by: its name without case and accents, with numbers and discs
+/// in their order.
+#[derive(PartialEq, Eq)]
+struct SortName(OsString);
+
+impl SortName {
+    fn new(name: &str) -> Self {
+        Self(OsString::from(fold(name)))
     }
-    key
+
+    /// Leaves out the extension, which would put `Song.mp3` after `Song 2.mp3`.
+    fn of_file(path: &[u8]) -> Self {
+        let name = shown(split(path).1);
+        Self::new(name.rsplit_once('.').map_or(name.as_str(), |(stem, _)| stem))
+    }
+}
+
+impl Ord for SortName {
+    fn cmp(&self, other: &Self) -> Ordering {
+        natural_order(&self.0, &other.0)
+    }
+}
+
+impl PartialOrd for SortName {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 #[cfg(test)]
@@ -257,5 +281,23 @@ mod tests {
         assert_eq!(relative(b"/srv/music/Owls", base), Some(&b"Owls"[..]));
         assert_eq!(relative(b"/srv/music", base), Some(&b""[..]));
         assert_eq!(relative(b"/srv/musicals", base), None);
+    }
+
+    #[test]
+    fn discs_and_numbers_sort_by_value_and_accents_do_not_count() {
+        let names = ["2", "10", "Disc One", "Disc Two", "Disc Three", "Disc Four", "Édith", "Zoe"];
+        assert!(names.map(SortName::new).is_sorted());
+    }
+
+    #[test]
+    fn a_file_sorts_before_those_that_continue_its_name() {
+        let paths = ["A/Song.mp3", "A/Song 2.mp3", "A/Song (live).flac"];
+        assert!(paths.map(|path| SortName::of_file(path.as_bytes())).is_sorted());
+    }
+
+    #[test]
+    fn a_name_is_shown_on_one_line_whatever_its_code_page() {
+        assert_eq!(shown(b"caf\xe9"), "café");
+        assert_eq!(shown(b"one\ntwo"), "one two");
     }
 }
