@@ -5,6 +5,7 @@
 
 mod account;
 mod add_music;
+mod alarm_visit;
 pub mod args;
 mod backup_thread;
 mod backups;

@@ -17,6 +17,9 @@ use crate::common::run::{Context, Run};
 use crate::common::values;
 use crate::common::view::View;
 
+/// The warning beside a link to a room whose setting `admit` is off.
+pub const NOT_ADMITTING: &str = "this link lets nobody in now, because the room admits no new people; `jam room admit on` changes that";
+
 /// Create an invite link and a QR code for guests
 #[derive(Args, Debug, Clone)]
 #[command(
@@ -58,7 +61,8 @@ impl Run for InviteArgs {
 }
 
 /// Says which room the link opens, because the default room may not be the one that the user has in
-/// mind. The link exists already, so a failure only leaves this remark out.
+/// mind, and warns if that room admits nobody. The link exists already, so a failure only leaves
+/// these remarks out.
 async fn name_room(options: &Options, target: Target) {
     if !options.output().is_text() || options.quiet {
         return;
@@ -67,6 +71,9 @@ async fn name_room(options: &Options, target: Target) {
     let mut target = Target::for_one_command(target.cluster, target.room);
     if let Ok(view) = View::of(&mut target).await {
         options.output().remark(&format!("the link opens '{}'", text::clean(view.room.name())));
+        if !view.room.settings().admits() {
+            options.output().warn(NOT_ADMITTING);
+        }
     }
 }
 

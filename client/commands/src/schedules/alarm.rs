@@ -68,7 +68,10 @@ enum AlarmVerb {
 impl Run for AlarmArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
-        let cluster = connect(options).await?;
+        let mut cluster = connect(options).await?;
+        if let Some(AlarmVerb::Off { number } | AlarmVerb::Remove { number }) = &self.verb {
+            silence(options, &mut cluster, *number).await?;
+        }
 
         let verb = match self.verb {
             None => return list(options, cluster).await,
@@ -151,14 +154,38 @@ async fn stop(options: &Options, mut cluster: ClusterConnection) -> Result<(), F
     };
 
     let time = alarm.time;
-    let sending = once::change(options, &mut cluster, "the stop", &alarm, async |node, request| {
-        node.service(ScheduleClient::new).stop_alarm(wire::StopAlarmRequest { time, request }).await
-    });
-    sending.await?;
+    send_stop(options, &mut cluster, time, alarm.due_unix).await?;
 
     let what = if alarm.snoozed_until_unix == 0 { "stopped" } else { "cancelled the snooze of" };
     output.show(|| json!({"stopped": time}), || format!("{what} alarm {time}"));
     Ok(())
+}
+
+/// Ends the ringing or the snooze of one alarm. Turning it off would not: one that rings once is
+/// off already by then.
+async fn silence(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    number: u64,
+) -> Result<(), Failure> {
+    // To the node, 0 means whichever alarm is current.
+    match current(cluster).await? {
+        Some(alarm) if number != 0 => send_stop(options, cluster, number, alarm.due_unix).await,
+        _ => Ok(()),
+    }
+}
+
+async fn send_stop(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    time: u64,
+    due_unix: i64,
+) -> Result<(), Failure> {
+    let content = (time, due_unix);
+    let sending = once::change(options, cluster, "the stop", &content, async |node, request| {
+        node.service(ScheduleClient::new).stop_alarm(wire::StopAlarmRequest { time, request }).await
+    });
+    sending.await.map(drop)
 }
 
 async fn snooze(

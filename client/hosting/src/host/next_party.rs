@@ -43,18 +43,14 @@ pub(super) async fn adopt(closed: &Party<'_>, speaker: u64) -> Result<(), Failur
     })
 }
 
-/// Sends this machine's speaker back to the party if it has lost its other room.
+/// Sends this machine's speaker back to the party, after it has lost its other room.
 pub(super) async fn recall_speaker(
     party: &Party<'_>,
     cluster: &mut ClusterConnection,
-    speaker: u64,
+    speaker: String,
 ) -> Result<(), Failure> {
-    let Some(row) = listed(cluster, speaker).await?.filter(|row| row.room.is_empty()) else {
-        return Ok(());
-    };
-
     let send = wire::SendSoundRequest {
-        speaker: row.id,
+        speaker,
         room: party.room.to_string(),
         also: true,
         request: request_id(),
@@ -68,7 +64,8 @@ pub(super) async fn recall_speaker(
 async fn find(closed: &Party<'_>, speaker: u64) -> Result<Option<RoomCode>, Failure> {
     let quiet = Options { quiet: true, ..closed.user.clone() };
     let mut cluster = quiet.find().await?;
-    let row = listed(&mut cluster, speaker).await?;
+    let list = speakers(&mut cluster).await?;
+    let row = own_row(&list, speaker);
     let Some(code) = row.and_then(|row| RoomCode::parse(&row.room).ok()) else { return Ok(None) };
 
     let mut target = Target::for_one_command(cluster, code.clone());
@@ -77,14 +74,17 @@ async fn find(closed: &Party<'_>, speaker: u64) -> Result<Option<RoomCode>, Fail
     Ok((is_own && !room.settings().is_on(Switch::Personal)).then_some(code))
 }
 
-/// This machine's row in the user's list of speakers. It has none while somebody has borrowed it.
-async fn listed(
+pub(super) async fn speakers(
     cluster: &mut ClusterConnection,
-    speaker: u64,
-) -> Result<Option<wire::Speaker>, Failure> {
-    let list = cluster.ask("your speakers", async |node, _| {
+) -> Result<wire::SpeakerList, Failure> {
+    let listing = cluster.ask("your speakers", async |node, _| {
         node.speakers().list(wire::ListSpeakersRequest {}).await
     });
+    listing.await
+}
+
+/// This machine's row in the user's list of speakers. It has none while somebody has borrowed it.
+pub(super) fn own_row(list: &wire::SpeakerList, speaker: u64) -> Option<&wire::Speaker> {
     let id = format!("{speaker:016x}");
-    Ok(list.await?.speakers.into_iter().find(|row| row.id == id))
+    list.speakers.iter().find(|row| row.id == id)
 }

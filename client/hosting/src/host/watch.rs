@@ -3,13 +3,17 @@
 use std::time::Duration;
 
 use jam_commands::common::view::View;
+use jam_commands::people::invite::NOT_ADMITTING;
 use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
 use jam_listener::options::Options;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_world::system::Awake;
+use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use super::alarm_visit::{self, Seen, Whereabouts};
 use super::friends::Presence;
 use super::party::{Link, Party};
 use super::{banner, idle_speaker, next_party};
@@ -28,17 +32,30 @@ struct Watch<'a> {
     presence: Presence,
     /// The id of this machine's speaker.
     speaker: u64,
+    whereabouts: Whereabouts,
 }
 
 /// Returns when the party's room is closed.
 pub(super) async fn run(party: &Party<'_>, link: Link, speaker: u64) {
-    let hint_at = if party.args.listen.ip().is_loopback() {
+    let is_shut = matches!(Box::pin(admits(party)).await, Ok(false));
+    if is_shut {
+        banner::event(&party.user, "not_admitting", NOT_ADMITTING, json!({})).await;
+    }
+
+    let hint_at = if is_shut || party.args.listen.ip().is_loopback() {
         None
     } else {
         Instant::now().checked_add(party.args.hint_after)
     };
-    let mut watch =
-        Watch { party, link, awake: None, hint_at, presence: Presence::default(), speaker };
+    let mut watch = Watch {
+        party,
+        link,
+        awake: None,
+        hint_at,
+        presence: Presence::default(),
+        speaker,
+        whereabouts: Whereabouts::default(),
+    };
 
     loop {
         // The player reports outages, and the next poll tries again.
@@ -51,6 +68,11 @@ pub(super) async fn run(party: &Party<'_>, link: Link, speaker: u64) {
         }
         sleep(POLL_INTERVAL).await;
     }
+}
+
+async fn admits(party: &Party<'_>) -> Result<bool, Failure> {
+    let mut target = party.target().await?;
+    Ok(View::of(&mut target).await?.room.settings().admits())
 }
 
 impl Watch<'_> {
@@ -109,8 +131,29 @@ impl Watch<'_> {
         if has_begun {
             idle_speaker::recall(self.party, &mut cluster, &rooms).await?;
         }
-        let recalled = next_party::recall_speaker(self.party, &mut cluster, self.speaker).await;
-        polled.and(recalled)
+        let followed = Box::pin(self.check_speaker(&mut cluster, &rooms)).await;
+        polled.and(followed)
+    }
+
+    /// Recalls a speaker that has lost its room, and restores the default room after an alarm.
+    async fn check_speaker(
+        &mut self,
+        cluster: &mut ClusterConnection,
+        rooms: &[wire::RoomSummary],
+    ) -> Result<(), Failure> {
+        let list = next_party::speakers(cluster).await?;
+        let Some(row) = next_party::own_row(&list, self.speaker) else { return Ok(()) };
+        if row.room.is_empty() {
+            return next_party::recall_speaker(self.party, cluster, row.id.clone()).await;
+        }
+
+        let party = self.party;
+        let alarm = list.alarm.as_ref();
+        let seen = Seen { speaker_room: &row.room, party: party.room.as_str(), alarm, rooms };
+        match self.whereabouts.update(&seen) {
+            Some(alarm_room) => alarm_visit::restore_default(party, &alarm_room).await,
+            None => Ok(()),
+        }
     }
 }
 

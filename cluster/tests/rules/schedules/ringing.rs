@@ -95,6 +95,27 @@ async fn stopping_a_snoozed_alarm_leaves_the_music_and_the_next_day_alone() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn turning_off_an_alarm_that_rings_once_cancels_its_snooze() {
+    let (cluster, ann) = bedroom(1).await;
+    let due = set_alarm(&cluster, &ann, "--once").await;
+    sleep_until(&cluster, due).await;
+    ringing(&ann).await;
+
+    ann.all(&["alarm snooze 2", "alarm off 1"]).await;
+
+    assert_eq!(ann.done("alarm").await["alarm"], Value::Null);
+    sleep_until(&cluster, due + 180).await;
+    assert!(!is_playing(&ann).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_link_to_a_room_that_admits_nobody_comes_with_a_warning() {
+    let (_cluster, ann) = bedroom(1).await;
+    ann.all(&["create Party", "room admit off"]).await;
+    ann.expect_shown("invite", "this link lets nobody in now").await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn music_that_is_resumed_after_an_alarm_is_no_alarm() {
     let (cluster, ann) = bedroom(1).await;
     let due = set_alarm(&cluster, &ann, "").await;
