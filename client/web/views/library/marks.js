@@ -3,7 +3,7 @@
 import { changes, watch } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
 import { deck } from '../../state/deck.js';
-import { isSameFile, isSameRecording } from '../../state/same-song.js';
+import { isSameRecording, likeliestRow } from '../../state/same-song.js';
 import { visit } from '../../state/visit.js';
 import { write } from '../../ui/dom.js';
 import { t } from '../../ui/language.js';
@@ -41,6 +41,7 @@ export function startMarks() {
 export function drawMarks() {
   const rows = [...document.querySelectorAll('.song-row')];
   const songs = rows.map((row) => rowOf.get(row));
+  const requestedIds = requests.map((entry) => likeliestRow(songs, entry)?.id);
   for (const [index, row] of rows.entries()) {
     const song = songs[index];
     if (!song) continue;
@@ -51,7 +52,7 @@ export function drawMarks() {
     if (songs.some(isNamesake)) row.classList.add('namesake');
     row.classList.toggle('current', song.id === playing?.id || (!!song.track && song.track === playing?.track));
 
-    const request = requests.find((entry) => isSameFile(song, entry));
+    const request = requests[requestedIds.indexOf(song.id)];
     const mark = row.querySelector('.queued');
     if (mark) write(mark, request ? queuedBy(request.added_by) : '');
   }
