@@ -13,7 +13,7 @@ import { attempt } from '../../ui/overlays.js';
 import { qrCode } from '../../ui/share.js';
 import { empty, later } from '../../ui/states.js';
 import { crossfadeSetting } from '../room/crossfade.js';
-import { doorNotice } from '../room/door.js';
+import { doorNotice, isAdmitting } from '../room/door.js';
 import { describeLink, mayInviteGuests, openInvite, openWall, replaceStandingLink } from '../room/invite.js';
 import { openOtherLinks } from '../room/other-links.js';
 import { peopleSections } from '../room/people.js';
@@ -35,7 +35,8 @@ export async function panelView({ signal }) {
     );
   }
 
-  const sharesLink = () => visit.isJam && mayInviteGuests();
+  const isOpen = () => visit.isJam && isAdmitting();
+  const sharesLink = () => isOpen() && mayInviteGuests();
   const card = () => sharesLink() && h('div', { id: 'guest-link' }, linkCard(signal));
   const wishes = h('span', 'contents');
   if (!isGuest()) followWishes(signal, wishes);
@@ -46,14 +47,11 @@ export async function panelView({ signal }) {
     'div',
     'view narrow',
     heading(peopleLabel(), visit.may('manage') && settingsLink()),
+    doorNotice(signal),
     live(signal, sharesLink, card),
     controls,
     live(signal, isWaiting, () => isWaiting() && waitingRow()),
-    live(
-      signal,
-      () => visit.isJam,
-      (scope) => visit.isJam && doorNotice(scope, { offer: t('Is everybody here?') }),
-    ),
+    live(signal, isOpen, (scope) => isOpen() && doorNotice(scope, { offer: t('Is everybody here?') })),
     soundSection(signal),
     await peopleSections(signal),
   );

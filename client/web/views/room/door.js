@@ -5,7 +5,7 @@ import { visit } from '../../state/visit.js';
 import { button, h, live } from '../../ui/dom.js';
 import { t } from '../../ui/language.js';
 
-const isAdmitting = () => visit.state?.settings.admit !== 'off';
+export const isAdmitting = () => visit.state?.settings.admit !== 'off';
 
 /** A node of an earlier release does not have the setting. */
 const mayChange = () => visit.may('manage') && !!visit.state?.settings.admit;

@@ -57,6 +57,7 @@ test('after a ban, the owner can stop admitting people, and the wall’s code le
 
   await ann.says('dialog', 'No link or code lets anybody in now');
   await ann.tap('#close-dialog');
+  await ann.lacks('#guest-link');
   await shoot(ann, 'door-shut');
   await wall.says('#wall-invite', 'The host admits no more people');
   await wall.lacks('#wall .qr, #wall-code');
@@ -67,6 +68,7 @@ test('after a ban, the owner can stop admitting people, and the wall’s code le
 
   await ann.tap('#view .admit-again');
 
+  await ann.says('#guest-link', 'It lets');
   assert.equal(await wallCode(), code);
   await typeCode(stranger, code);
   await stranger.fill('#name', 'Kim');
