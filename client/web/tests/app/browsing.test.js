@@ -123,6 +123,17 @@ test('a phone on its side shows search results beside its tabs and its player', 
     return isInView && view.offsetHeight > 300 && title.scrollWidth <= title.clientWidth;
   });
   await ann.audit('search on its side');
+
+  await ann.tap('#found .song-row button', 'More about');
+  await ann.says('.menu h2');
+  const growthPx = await ann.run(() => {
+    const title = document.querySelector('.menu h2');
+    const heightPx = title.parentElement.offsetHeight;
+    title.append(' of a long title'.repeat(12));
+    return title.parentElement.offsetHeight - heightPx;
+  });
+  assert.equal(growthPx, 0);
+  await ann.tap('#close-dialog');
   await ann.page.setViewport(SIZES.phone);
 });
 
