@@ -48,6 +48,10 @@ export type Methods = {
   'Live/Show': { request: Input<ShowLiveRequest>; reply: ShowLiveReply };
   'Live/Start': { request: Input<StartLiveRequest>; reply: StartLiveReply };
   'Lyrics/Get': { request: Input<LyricsRequest>; reply: SongLyrics };
+  'LyricsLookup/Configure': { request: Input<ConfigureLyricsLookupRequest>; reply: LyricsLookupSettings };
+  'LyricsLookup/Remove': { request: Input<LookedUpSong>; reply: LookedUpSongReply };
+  'LyricsLookup/Retry': { request: Input<LookedUpSong>; reply: LookedUpSongReply };
+  'LyricsLookup/Show': { request: Input<ShowLyricsLookupRequest>; reply: LyricsLookupSettings };
   'Offline/Lease': { request: Input<LeaseRequest>; reply: LeaseReply };
   'Offline/List': { request: Input<DownloadRequest>; reply: DownloadPage };
   'Offline/Record': { request: Input<PlayBatch>; reply: PlayBatchReply };
@@ -171,6 +175,7 @@ export type ChangeRoomRequest = { room: string; user: string; autoplay: boolean 
 export type Chapter = { start_ms: number; title: string; };
 export type ConfigureLibraryReply = { };
 export type ConfigureLibraryRequest = { copy_budget_bytes: number | null; source: string; copy_all: boolean | null; restricted: boolean | null; accounts: string[]; restore: boolean; forget: boolean; };
+export type ConfigureLyricsLookupRequest = { enabled: boolean; url: string; };
 export type CountedSong = { id: string; title: string; artist: string; isrc: string; holder: string; plays: number; left_out: number; weight: number; left_out_late: number; };
 export type CountedSongs = { songs: CountedSong[]; };
 export type CreatePlaylistRequest = { name: string; description: string; visibility: string; ids: string[]; room: string; evening: boolean; request: string; user: string; };
@@ -245,7 +250,10 @@ export type ListeningNowReply = { people: ListeningPerson[]; };
 export type ListeningNowRequest = { };
 export type ListeningPerson = { person: string; name: string; song: Row; };
 export type Listing = { rows: Row[]; total: number; };
+export type LookedUpSong = { id: string; };
+export type LookedUpSongReply = { };
 export type LyricLine = { start_ms: number; text: string; };
+export type LyricsLookupSettings = { enabled: boolean; url: string; };
 export type LyricsRequest = { id: string; room: string; };
 export type MissedTime = { number: number; time: number; due_unix: number; action: string; partly: boolean; reason: string; };
 export type Mix = { id: string; kind: string; title: string; until_unix: number; songs: Row[]; };
@@ -342,6 +350,7 @@ export type SetSleepRequest = { room: string; after_secs: number; mutes: boolean
 export type ShareSpeakerRequest = { speaker: string; account: string; invite: string; withdraw: boolean; };
 export type ShowLiveReply = { stream: number; title: string; problem: string; };
 export type ShowLiveRequest = { room: string; };
+export type ShowLyricsLookupRequest = { };
 export type ShowOrderRequest = { room: string; offset: number; limit: number; user: string; with_played: boolean; };
 export type ShowPlaylistRequest = { playlist: string; offset: number; limit: number; user: string; };
 export type ShowRoomRequest = { room: string; };
@@ -357,7 +366,7 @@ export type SnoozeAlarmRequest = { time: number; minutes: number; request: strin
 export type SocialReply = { };
 export type SongFile = { song: Row; path: string; codec: string; bytes: number; cue: boolean; sample_rate: number; channels: number; loudness: number | null; };
 export type SongFiles = { files: SongFile[]; };
-export type SongLyrics = { synced: boolean; lines: LyricLine[]; };
+export type SongLyrics = { synced: boolean; lines: LyricLine[]; looked_up: boolean; pending: boolean; };
 export type SourceNames = { names: string[]; };
 export type SourceStatus = { name: string; node: number; online: boolean; items: number; copied: number; missing: number; copy_all: boolean; restricted: boolean; accounts: string[]; scanning: boolean; files_seen: number; scanned_unix: number; problem: string; skipped: number; skipped_files: SkippedFile[]; dropped: boolean; watch_problem: string; moved: MovedSongs[]; set_aside: number; used_by: SourceUse | null; renamed_to: string; };
 export type SourceUse = { playlists: number; entries: number; likes: number; };

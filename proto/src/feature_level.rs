@@ -126,6 +126,8 @@ impl FeatureLevel {
     pub const PHRASES: Self = Self(24);
     /// A song of the library can begin as a provisional track, before it is copied.
     pub const PROVISIONAL: Self = Self(24);
+    /// The lyrics of queued songs can be looked up at LRCLIB.
+    pub const LYRICS_LOOKUP: Self = Self(24);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(24);
 }

@@ -55,6 +55,8 @@ pub const DETAILS_BYTES_MAX: usize = 16 << 10;
 pub const ATTACHED_LYRICS: &str = "lyrics";
 /// The name of the lyrics that were copied from a track's source.
 pub const SOURCE_LYRICS: &str = "source-lyrics";
+/// The name of the lyrics that were found at LRCLIB.
+pub const LOOKED_UP_LYRICS: &str = "lrclib-lyrics";
 const COPY_BUDGET_BYTES_DEFAULT: u64 = 10 << 30;
 /// The number of renames after which the old id of an album or an artist still resolves. The limit
 /// also ends a cycle of renames.

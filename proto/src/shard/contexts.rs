@@ -71,7 +71,13 @@ impl Shard {
     }
 
     pub(super) fn track_table(&mut self) -> TrackTable<'_> {
-        let Core { tracks, songs, derived, .. } = &mut self.core;
+        self.core.track_table()
+    }
+}
+
+impl Core {
+    pub(super) fn track_table(&mut self) -> TrackTable<'_> {
+        let Self { tracks, songs, derived, .. } = self;
         TrackTable { tracks, songs, derived }
     }
 }

@@ -124,6 +124,12 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
             shard.core.library.radio.store_mixes(message, proposal.sender)
         }),
         Kind::ChangeParty(message) => route_party(message),
+        Kind::ChangeLyricsLookup(message) => {
+            answered(FeatureLevel::LYRICS_LOOKUP, move |shard, proposal| {
+                let Shard { core, features, .. } = shard;
+                features.lyrics_lookup.apply(core.track_table(), message, proposal)
+            })
+        }
 
         Kind::QueueItem(message) => {
             in_rooms(LIBRARY, move |rooms, proposal| cursors::queue_item(rooms, message, proposal))
@@ -177,7 +183,10 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::PlanFade(message) => unanswered(FeatureLevel::CROSSFADE, move |shard, times| {
             crossfade::plan_fade(&mut shard.room_editor(), message, times)
         }),
-        Kind::SetLyrics(message) => unanswered(LIBRARY, move |shard, _| {
+        Kind::SetLyrics(message) => unanswered(lyrics::level(message), move |shard, _| {
+            if shard.features.lyrics_lookup.forbids(message) {
+                return None;
+            }
             lyrics::set_lyrics(shard.track_table(), message).ok()
         }),
     }

@@ -25,6 +25,7 @@ pub(super) mod guest_access;
 pub(super) mod live;
 pub(super) mod loudness;
 pub(super) mod lyrics;
+pub(super) mod lyrics_lookup;
 pub(super) mod orders;
 pub(super) mod playlists;
 pub(super) mod plays;
@@ -47,6 +48,7 @@ use self::evenings::Evenings;
 use self::export::Field;
 use self::guest_access::GuestAccess;
 use self::live::LiveRooms;
+use self::lyrics_lookup::LyricsLookup;
 use self::orders::RoomOrders;
 use self::schedules::Schedules;
 use self::stations::StationLists;
@@ -74,6 +76,7 @@ use crate::wire::v1::Track;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Features {
     pub live: LiveRooms,
+    pub lyrics_lookup: LyricsLookup,
     pub orders: RoomOrders,
     pub evenings: Evenings,
     pub wishes: WishLists,

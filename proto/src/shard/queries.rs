@@ -7,6 +7,7 @@ use super::features::deferred::DeferredTracks;
 use super::features::evenings::Evenings;
 use super::features::guest_access::GuestAccess;
 use super::features::live::LiveRooms;
+use super::features::lyrics_lookup::LyricsLookup;
 use super::features::orders::RoomOrders;
 use super::features::schedules::Schedules;
 use super::features::stations::StationLists;
@@ -86,6 +87,12 @@ impl Shard {
     #[doc(hidden)]
     pub fn live(&self) -> &LiveRooms {
         &self.features.live
+    }
+
+    /// Whether missing lyrics are looked up, and which songs are not looked up again.
+    #[doc(hidden)]
+    pub fn lyrics_lookup(&self) -> &LyricsLookup {
+        &self.features.lyrics_lookup
     }
 
     /// The requests and lists that rooms are going to play.

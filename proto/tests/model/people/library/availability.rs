@@ -1,6 +1,6 @@
 //! Regions, explicit songs and lyrics through scans, rendering and snapshots.
 
-use jam_proto::library::ATTACHED_LYRICS;
+use jam_proto::library::{ATTACHED_LYRICS, LOOKED_UP_LYRICS};
 use jam_proto::wire::v1::Derived;
 
 use super::*;
@@ -48,4 +48,34 @@ fn lyrics_that_come_while_a_song_is_rendered_stay() {
     catalog.0.apply(Op::SetDerived(log::SetDerived { track: track(1).to_wire(), derived }));
     let kept = [7, 8].map(|byte| catalog.0.shard.blob(&TrackId([byte; 32]).into()));
     assert_eq!(kept, [Some(9), Some(1)]);
+}
+
+#[test]
+fn an_answer_that_was_under_way_does_not_bring_removed_lyrics_back() {
+    use log::change_lyrics_lookup::Kind as Change;
+    let change = |kind| Kind::ChangeLyricsLookup(log::ChangeLyricsLookup { kind: Some(kind) });
+    let is_stored = |catalog: &Catalog| catalog.0.shard.blob(&TrackId([7; 32]).into()).is_some();
+    let store = |catalog: &mut Catalog| {
+        let name = LOOKED_UP_LYRICS.into();
+        let set = log::SetLyrics { track: track(1).to_wire(), name, blob: vec![7; 32], bytes: 9 };
+        let kind = Some(Kind::SetLyrics(set));
+        catalog.0.apply(Op::Library(Box::new(log::LibraryChange { caller: None, kind })));
+    };
+
+    let mut catalog = Catalog::with_copies();
+    catalog.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::LYRICS_LOOKUP.0 }));
+    store(&mut catalog);
+    let remove = change(Change::Remove(track(1).to_wire()));
+    assert_eq!(catalog.ask(BOB, remove.clone()), Err(ErrorCode::Forbidden));
+    assert!(is_stored(&catalog));
+
+    catalog.does(OPERATOR, remove);
+    assert!(!is_stored(&catalog));
+    store(&mut catalog);
+    assert!(!is_stored(&catalog));
+
+    let retry = log::RetryLookup { track: track(1).to_wire(), miss: None };
+    catalog.does(OPERATOR, change(Change::Retry(retry)));
+    store(&mut catalog);
+    assert!(is_stored(&catalog));
 }
