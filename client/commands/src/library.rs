@@ -3,6 +3,7 @@
 pub mod browse;
 mod hidden;
 mod keep;
+mod lookup;
 pub mod lyrics;
 mod manage;
 pub mod regions;
@@ -17,6 +18,7 @@ use jam_listener::error::Failure;
 use jam_screen::commands::JobKind;
 
 use self::browse::ListArgs;
+use self::lookup::LookupArgs;
 use self::manage::SourceArgs;
 use crate::common::run::{Context, Run};
 use crate::common::values;
@@ -96,6 +98,11 @@ enum LibraryVerb {
         #[arg(value_parser = values::size)]
         size: Option<u64>,
     },
+    /// Look up missing lyrics at LRCLIB, which reveals what is queued (operators)
+    #[command(
+        after_help = "Examples:\n  jam library lyrics\n  jam library lyrics on\n\nLRCLIB learns this server's IP address, and the title, artist, album and length of each queued song without lyrics."
+    )]
+    Lyrics(LookupArgs),
     /// Stop adding an album, a playlist or the library to a room; queued songs stay
     #[command(
         after_help = "Examples:\n  jam library stop\n  jam library stop 12 --room \"Friday night\""
@@ -123,6 +130,7 @@ impl Run for LibraryArgs {
             LibraryVerb::Restore { ids } => hidden::restore(options, &ids, output).await,
             LibraryVerb::Source(args) => manage::source(options, args, output).await,
             LibraryVerb::Budget { size } => manage::budget(options, size, output).await,
+            LibraryVerb::Lyrics(args) => lookup::run(options, args, output).await,
             LibraryVerb::Stop { number } => stop::stop(options, number, output).await,
         }
     }
@@ -131,6 +139,7 @@ impl Run for LibraryArgs {
         match &self.verb {
             LibraryVerb::Status | LibraryVerb::List(_) | LibraryVerb::Hidden => false,
             LibraryVerb::Budget { size } => size.is_some(),
+            LibraryVerb::Lyrics(args) => args.state.is_some(),
             LibraryVerb::Source(args) => args.changes_something(),
             _ => true,
         }

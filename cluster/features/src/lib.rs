@@ -14,6 +14,7 @@
 //! | `schedules` | Weekly times, announcements and wall texts |
 //! | `stations` | Saved radio stations, and the fetching of those that rooms play |
 //! | `live` | Live sound, and the relay of its chunks |
+//! | `lyrics_lookup` | Looks up missing lyrics at LRCLIB |
 //! | `scrobbling` | Sends plays to ListenBrainz and Last.fm |
 //! | `links` | Links to rooms, and the short codes on walls |
 //! | `app_passwords` | The logins of Subsonic apps, and the keys that are kept outside the log |
@@ -42,6 +43,7 @@ mod fetching;
 pub mod library;
 pub mod links;
 pub mod live;
+pub mod lyrics_lookup;
 pub mod orders;
 pub mod party;
 pub mod playlists;

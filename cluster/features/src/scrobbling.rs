@@ -36,6 +36,7 @@ pub use self::budget::Budget;
 pub use self::client::ScrobbleClient;
 use self::client::change;
 use self::lastfm::LastFm;
+pub(crate) use self::now_playing::listen_of_track;
 pub use self::now_playing::{AnnounceSongs, NowPlaying};
 pub use self::sender::SendListens;
 use crate::changes::operation;
@@ -220,7 +221,7 @@ async fn checked<T>(call: impl Future<Output = Result<T, Failure>>) -> Result<T,
 
 /// Parses a service's address, or `default` for an empty one. It is stored unencrypted, so it may
 /// hold no secret.
-fn parse_url(text: &str, default: &str) -> Result<String, ApiError> {
+pub(crate) fn parse_url(text: &str, default: &str) -> Result<String, ApiError> {
     let url =
         address::parse(if text.trim().is_empty() { default } else { text }).map_err(refusal)?;
     let has_secret =

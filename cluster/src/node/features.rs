@@ -4,6 +4,7 @@ mod app_passwords;
 mod bridges;
 mod library;
 mod live;
+mod lyrics_lookup;
 mod orders;
 mod party;
 mod playlists;
@@ -58,6 +59,7 @@ impl Parts {
         routes.add_offline(&Arc::new(downloads), REQUEST_BYTES_MAX);
         let sources = self.open_sources(&changes, blobs, routes, tasks);
         self.open_provisional(joined, &sources, tasks);
+        self.open_lyrics_lookup(&changes, &sources, routes, tasks);
         let bridges = self.open_bridges(&changes, routes, tasks);
         self.open_podcasts(&changes, blobs, routes, tasks);
         self.open_speakers(&changes, bridges, routes, tasks);

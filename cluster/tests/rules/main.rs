@@ -58,6 +58,7 @@ mod joining;
 mod library_stories;
 mod live;
 mod long_lists;
+mod lyrics_lookup;
 mod members;
 mod operators;
 mod own_files;

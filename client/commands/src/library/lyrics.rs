@@ -11,11 +11,13 @@ use jam_proto::library::Selection;
 use jam_proto::playing::Ability;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::lyrics_client::LyricsClient;
-use jam_proto::wire::v1::{LyricsRequest, Row};
+use jam_proto::wire::v1::lyrics_lookup_client::LyricsLookupClient;
+use jam_proto::wire::v1::{LookedUpSong, LyricsRequest, Row};
 use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use crate::common::catalog::Catalog;
+use crate::common::once;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
 
@@ -28,17 +30,31 @@ pub struct LyricsArgs {
     /// The song's id, or words [default: the room's current song]
     #[arg(value_name = "ID")]
     pub(crate) words: Vec<String>,
+    /// Remove wrong lyrics that came from LRCLIB (operators)
+    #[arg(long)]
+    remove: bool,
+    /// Look the song up at LRCLIB again (operators)
+    #[arg(long, conflicts_with = "remove")]
+    retry: bool,
 }
 
 impl Run for LyricsArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
         let output = context.output();
-        Box::pin(show(options, &self.words, output)).await
+        let subject = Box::pin(Subject::find(options, &self.words)).await?;
+
+        if self.remove {
+            Box::pin(remove(options, subject.song, output)).await
+        } else if self.retry {
+            Box::pin(retry(options, subject.song, output)).await
+        } else {
+            Box::pin(show(subject, output)).await
+        }
     }
 
     fn changes_something(&self) -> bool {
-        false
+        self.remove || self.retry
     }
 
     fn on_screen(&self) -> Option<JobKind> {
@@ -55,6 +71,15 @@ struct Subject {
 }
 
 impl Subject {
+    /// The song that `words` name, or without words the current one.
+    async fn find(options: &Options, words: &[String]) -> Result<Self, Failure> {
+        if words.is_empty() {
+            Self::current(options).await
+        } else {
+            Self::named(options, words).await
+        }
+    }
+
     /// The current song of the default room, with its position.
     async fn current(options: &Options) -> Result<Self, Failure> {
         let mut target = Target::find(options, None).await?;
@@ -81,15 +106,9 @@ impl Subject {
     }
 }
 
-/// Prints the lyrics of the song that `words` name. Without words, it prints those of the current
-/// song and marks the current lines.
-async fn show(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
-    let Subject { mut catalog, song, position } = if words.is_empty() {
-        Subject::current(options).await?
-    } else {
-        Subject::named(options, words).await?
-    };
-
+/// Prints a song's lyrics. For the current song, it marks the current lines.
+async fn show(subject: Subject, output: Output) -> Result<(), Failure> {
+    let Subject { mut catalog, song, position } = subject;
     let request = LyricsRequest { id: song.id.clone(), room: catalog.room.clone() };
     let asking = catalog.cluster.ask("the lyrics", async |node, _| {
         node.service(LyricsClient::new).get(request.clone()).await
@@ -105,15 +124,46 @@ async fn show(options: &Options, words: &[String], output: Output) -> Result<(),
         "artist": song.artist,
         "synced": found.synced,
         "lines": found.lines,
+        "looked_up": found.looked_up,
+        "pending": found.pending,
         "current": (!current.is_empty()).then_some(current.start),
     });
     let page = || {
-        if found.lines.is_empty() {
+        if found.pending {
+            format!("{name} has no lyrics yet; Jam is looking for them at LRCLIB")
+        } else if found.lines.is_empty() {
             format!("{name} has no lyrics; they come from its tags, or from an .lrc file beside it")
         } else {
-            format!("{name}\n\n{}", lyrics::page(&found, &current))
+            let origin = if found.looked_up { " (lyrics from LRCLIB)" } else { "" };
+            format!("{name}{origin}\n\n{}", lyrics::page(&found, &current))
         }
     };
     output.show(|| object, page);
+    Ok(())
+}
+
+async fn remove(options: &Options, song: Row, output: Output) -> Result<(), Failure> {
+    let mut cluster = options.find_for_operator().await?;
+    let sending = once::send(options, &mut cluster, "the removal of the lyrics", async |node| {
+        node.service(LyricsLookupClient::new).remove(LookedUpSong { id: song.id.clone() }).await
+    });
+    sending.await?;
+
+    let name = text::song(&song.title, &song.artist);
+    let line = format!("removed the lyrics of {name}; only --retry looks them up again");
+    output.show(|| json!({"id": song.id}), || line);
+    Ok(())
+}
+
+async fn retry(options: &Options, song: Row, output: Output) -> Result<(), Failure> {
+    let mut cluster = options.find_for_operator().await?;
+    let sending = once::send(options, &mut cluster, "the new lookup", async |node| {
+        node.service(LyricsLookupClient::new).retry(LookedUpSong { id: song.id.clone() }).await
+    });
+    sending.await?;
+
+    let name = text::song(&song.title, &song.artist);
+    let line = format!("{name} is looked up again once it is queued, unless it has its own lyrics");
+    output.show(|| json!({"id": song.id}), || line);
     Ok(())
 }

@@ -119,10 +119,8 @@ impl Fetches {
         let found = move |details| report_details(Fetched::Details(Box::new(details)));
 
         self.details = spawn_scoped(async move {
-            let fetch_lyrics = async {
-                let found = lyrics::fetch(&nodes, id).await;
-                report_lyrics(Fetched::Lyrics(id, found));
-            };
+            let report = move |lyrics| report_lyrics(Fetched::Lyrics(id, lyrics));
+            let fetch_lyrics = lyrics::fetch(&nodes, id, report);
             tokio::join!(details::fetch(&nodes, id, &user, covers, found), fetch_lyrics);
         });
     }

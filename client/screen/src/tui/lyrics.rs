@@ -79,12 +79,17 @@ impl LyricsPane {
     }
 }
 
-/// Asks one node after another until one answers. A node of an earlier release has no lyrics.
-pub(super) async fn fetch(nodes: &NodeDirectory, track: TrackId) -> SongLyrics {
+/// Asks one node after another, and reports each answer until no lookup is pending. A node of an
+/// earlier release has no lyrics.
+pub(super) async fn fetch(nodes: &NodeDirectory, track: TrackId, report: impl Fn(SongLyrics)) {
     let mut pause = PAUSE_MIN;
     loop {
         if let Ok(Some(lyrics)) = timeout(TRY_TIMEOUT, fetch_once(nodes, track)).await {
-            return lyrics;
+            let is_final = !lyrics.pending;
+            report(lyrics);
+            if is_final {
+                return;
+            }
         }
         sleep(pause).await;
         pause = PAUSE_MAX.min(pause * 2);

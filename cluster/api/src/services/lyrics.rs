@@ -11,17 +11,18 @@ use jam_engine::refuse;
 use jam_engine::task::on_runtime::in_own_task;
 use jam_features::changes::browsing_viewer;
 use jam_features::library::sources::lyrics_to_wire;
+use jam_features::lyrics_lookup;
 use jam_files::lyrics::LyricsError;
 use jam_people::Requester;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
-use jam_proto::library::{ATTACHED_LYRICS, Selection};
+use jam_proto::library::{ATTACHED_LYRICS, LOOKED_UP_LYRICS, Selection};
 use jam_proto::people::Denial;
 use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::lyrics_server::Lyrics;
-use jam_proto::wire::v1::{AttachLyricsRequest, LyricsRequest, SongLyrics, Track};
+use jam_proto::wire::v1::{AttachLyricsRequest, Derived, LyricsRequest, SongLyrics, Track};
 use tonic::{Request, Response, Status};
 
 use super::sources::SourcesService;
@@ -72,15 +73,24 @@ impl SourcesService {
     ) -> Result<SongLyrics, ApiError> {
         let sources = self.sources.clone();
         let state = self.changes.read().await;
+
         match Selection::parse(&request.id) {
             Some(Selection::Song(id)) => {
                 let viewer = browsing_viewer(&state, who, &request.room)?;
                 let item = state.view().item_for(&viewer, id)?.clone();
-                in_own_task(async move { sources.lyrics_of_item(&state, &item).await }).await
+                let read = async move {
+                    let lyrics = sources.lyrics_of_item(&state, &item).await?;
+                    Ok(with_pending(lyrics, &state, item.current_track()))
+                };
+                in_own_task(read).await
             }
             Some(Selection::Track(track)) => {
                 who.expect_hear(track).await?;
-                in_own_task(async move { sources.lyrics_of_track(&state, track).await }).await
+                let read = async move {
+                    let lyrics = sources.lyrics_of_track(&state, track).await?;
+                    Ok(with_pending(lyrics, &state, Some(track)))
+                };
+                in_own_task(read).await
             }
             Some(_) => Err(ApiError::bad_request("only songs have lyrics; name a song")),
             None => Err(Rejection::item_unknown(&"such song").into()),
@@ -128,6 +138,13 @@ impl SourcesService {
     }
 }
 
+/// Tells a caller who gets no lyrics whether to ask again.
+fn with_pending(lyrics: SongLyrics, state: &Shard, track: Option<TrackId>) -> SongLyrics {
+    let pending = lyrics.lines.is_empty()
+        && track.is_some_and(|track| lyrics_lookup::is_pending(state, track));
+    SongLyrics { pending, ..lyrics }
+}
+
 /// Whether the caller may set the lyrics of a track.
 fn may_attach(state: &Shard, who: &Requester, id: TrackId, track: &Track) -> bool {
     if who.operates(state) {
@@ -143,6 +160,7 @@ fn may_attach(state: &Shard, who: &Requester, id: TrackId, track: &Track) -> boo
 
     // A guest could upload any song that they hear, so they may add lyrics, but replace none.
     let is_shared = state.library().items_of(id).any(|item| !item.is_hidden);
-    let is_first = !is_shared && !track.derived.iter().any(|derived| derived.is_lyrics());
+    let is_own = |blob: &Derived| blob.is_lyrics() && blob.name != LOOKED_UP_LYRICS;
+    let is_first = !is_shared && !track.derived.iter().any(is_own);
     who.has_uploaded(id) && (who.guest().is_none() || is_first)
 }

@@ -99,7 +99,7 @@ fn cover_of(view: &View) -> Result<String, Failure> {
 /// Answers with a song's structured lyrics: one version, or none if it has no lyrics.
 pub(super) async fn lyrics_by_id(call: &Call) -> Reply {
     let id = call.parameters.required("id")?;
-    let SongLyrics { synced, lines } = lyrics(call, id).await?;
+    let SongLyrics { synced, lines, .. } = lyrics(call, id).await?;
 
     let lines = lines.into_iter().map(|line| {
         let text = Element::new().text("value", line.text);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::event::Entry;
-use jam_proto::ids::{EntryId, PersonId, RoomCode};
+use jam_proto::ids::{EntryId, PersonId, RoomCode, TrackId};
 use jam_proto::playing::{Ability, Playing};
 use jam_proto::plays::scrobbling::listen_of;
 use jam_proto::shard::Shard;
@@ -110,7 +110,7 @@ impl Job for AnnounceSongs {
             let Some((code, entry)) = heard_by(&state, person, now) else { continue };
             let current = RoomEntry { room: code, entry: entry.id };
             if before.get(&person) != Some(&current)
-                && let Some(listen) = listen_of_entry(&state, &entry)
+                && let Some(listen) = listen_of_track(&state, entry.track)
             {
                 self.now_playing.announce(&state, person, listen);
             }
@@ -135,15 +135,15 @@ fn heard_by(state: &Shard, person: PersonId, now: SharedTime) -> Option<(RoomCod
     playing.is_playing.then_some((code, entry))
 }
 
-/// Describes an entry's song by its library item, preferably one that is not hidden, or else by its
-/// track's tags.
-fn listen_of_entry(state: &Shard, entry: &Entry) -> Option<Listen> {
-    if let Some(item) = state.library().items_of(entry.track).min_by_key(|item| item.is_hidden) {
+/// Describes a track by its library item, preferably one that is not hidden, or else by its tags.
+/// Returns `None` for speech, and for a song whose tags do not identify it.
+pub(crate) fn listen_of_track(state: &Shard, id: TrackId) -> Option<Listen> {
+    if let Some(item) = state.library().items_of(id).min_by_key(|item| item.is_hidden) {
         return state.scrobbling().listen_of(state.core(), item.id);
     }
 
     // An upload has no item before its first play.
-    let track = state.track(&entry.track)?;
+    let track = state.track(&id)?;
     let length = Flicks::from_frames(track.frames, track.sample_rate);
     listen_of(&ItemDetails {
         title: track.title.clone(),

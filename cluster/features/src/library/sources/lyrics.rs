@@ -12,7 +12,7 @@ use jam_engine::task::on_runtime::in_own_task;
 use jam_files::lyrics::{BYTES_MAX, Line, Lyrics, LyricsError, sidecars_among};
 use jam_media::{Refusal, SECTORS_PER_SEC};
 use jam_proto::ids::{ContentHash, TrackId};
-use jam_proto::library::{ATTACHED_LYRICS, Item, ItemId, SOURCE_LYRICS};
+use jam_proto::library::{ATTACHED_LYRICS, Item, ItemId, LOOKED_UP_LYRICS, SOURCE_LYRICS};
 use jam_proto::people::Denial;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::library_change::Kind;
@@ -39,8 +39,33 @@ const COPIED_TIMEOUT: Duration = Duration::from_secs(2);
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Sources {
-    /// The caller checks access. A file without lyrics takes those of another encoding.
+    /// The caller checks access.
     pub async fn lyrics_of_item(
+        self: &Arc<Self>,
+        state: &Shard,
+        item: &Item,
+    ) -> Result<SongLyrics, ApiError> {
+        let own = self.own_lyrics(state, item).await?;
+        self.or_looked_up(own, item.current_track().and_then(|id| state.track(&id))).await
+    }
+
+    /// A song's own lyrics win, even if only those from the lookup have times.
+    async fn or_looked_up(
+        &self,
+        own: SongLyrics,
+        track: Option<&Track>,
+    ) -> Result<SongLyrics, ApiError> {
+        if !own.lines.is_empty() {
+            return Ok(own);
+        }
+
+        let Some(track) = track else { return Ok(own) };
+        let found = self.stored_lyrics(track, LOOKED_UP_LYRICS).await?;
+        Ok(SongLyrics { looked_up: !found.lines.is_empty(), ..found })
+    }
+
+    /// A file without lyrics takes those of another encoding.
+    async fn own_lyrics(
         self: &Arc<Self>,
         state: &Shard,
         item: &Item,
@@ -94,10 +119,11 @@ impl Sources {
         // Among identical files, prefer the one that was queued last.
         let item =
             state.library().items_of(id).max_by_key(|item| (item.source.is_some(), item.used));
-        match item {
-            Some(item) => self.lyrics_of_item(state, item).await,
-            None => self.lyrics_of_copy(state.track(&id).ok_or(Denial::TrackGone)?).await,
-        }
+        let own = match item {
+            Some(item) => self.own_lyrics(state, item).await?,
+            None => self.lyrics_of_copy(state.track(&id).ok_or(Denial::TrackGone)?).await?,
+        };
+        self.or_looked_up(own, state.track(&id)).await
     }
 
     /// Returns when a majority holds the lyrics and the log names them. Lyrics without lines remove
@@ -210,7 +236,7 @@ impl Sources {
 pub fn to_wire(lyrics: Lyrics) -> SongLyrics {
     let lines =
         lyrics.lines.into_iter().map(|Line { start_ms, text }| LyricLine { start_ms, text });
-    SongLyrics { synced: lyrics.is_synced, lines: lines.collect() }
+    SongLyrics { synced: lyrics.is_synced, lines: lines.collect(), ..SongLyrics::default() }
 }
 
 /// Prefers `first`, unless it is empty or only `second` is synced, as [`Lyrics::or`] does.
