@@ -28,7 +28,7 @@ debian_packages() {
     journeys) say curl ffmpeg python3 ;;
     processes) say age curl dbus-bin dbus-daemon ffmpeg git python3 xz-utils; fault_debs; node_debs; pip_debs ;;
     app-journey) say ffmpeg python3; browser_debs ;;
-    app | daily) say ffmpeg libfaketime python3; browser_debs ;;
+    app | daily) say ffmpeg libfaketime python3; browser_debs; pip_debs ;;
     subsonic) say ffmpeg; npm_debs; pip_debs ;;
     eavesdrop) say tcpdump ;;
     scenarios | all-scenarios | planted) say ffmpeg python3; fault_debs ;;
@@ -53,6 +53,12 @@ need_yt_dlp() {
     export PATH=$venv/yt-dlp:$PATH
 }
 
+# The independent client that checks the stand-in for LRCLIB.
+need_lrclib_client() {
+    python_packages lrclibapi==0.3.1
+    export LRCLIB_PYTHON=${venv:?}/bin/python
+}
+
 need_sound_servers() {
     unpack_server pipewire-pulse pipewire-bin pipewire-pulse
     unpack_server wireplumber
@@ -75,7 +81,7 @@ need_tools() {
     build | only | changed | unit | compute | plans | journeys) need_nextest ;;
     processes) need_nextest; need_yt_dlp; unpack_server caddy; unpack_server nginx; unpack_server pebble ;;
     app-journey) need_puppeteer ;;
-    app | daily) need_puppeteer; need_oidc_provider; unpack_server nginx ;;
+    app | daily) need_puppeteer; need_oidc_provider; need_lrclib_client; unpack_server nginx ;;
     subsonic) need_subsonic_software ;;
     realtime) need_nextest; need_puppeteer; need_sound_servers ;;
     live | crossfade) need_puppeteer; need_numpy ;;

@@ -10,10 +10,11 @@ import { dateTime } from '../../ui/format.js';
 import { ask, setting, toggle } from '../../ui/forms.js';
 import { COMMA, locale, number, parts, plural, t, tIn } from '../../ui/language.js';
 import { attempt, toast } from '../../ui/overlays.js';
-import { empty } from '../../ui/states.js';
+import { empty, later } from '../../ui/states.js';
 import { figures } from '../plays/stats.js';
 import { addFolder } from '../server/add-folder.js';
 import { showHiddenSongs } from '../server/hidden-songs.js';
+import { lyricsLookupSection } from '../server/lyrics-lookup.js';
 import { overview } from '../server/overview.js';
 import { health, polled } from '../server/parts.js';
 import { forgetSource, operatorItem } from '../server/removals.js';
@@ -71,10 +72,13 @@ async function leaveIfDemoted(signal) {
  * @param {string} tab
  * @param {AbortSignal} signal
  */
-function tabContent(tab, signal) {
+async function tabContent(tab, signal) {
   if (tab === 'people') return peopleTab();
   if (tab === 'regions') return regionRules();
-  if (tab === 'library') return polled(signal, POLL_MS, () => rpc('Sources/Status'), libraryTab);
+  if (tab === 'library') {
+    const folders = await polled(signal, POLL_MS, () => rpc('Sources/Status'), libraryTab);
+    return [...folders, later(lyricsLookupSection)];
+  }
   return overview(signal);
 }
 

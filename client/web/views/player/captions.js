@@ -19,7 +19,7 @@ export function startCaptions() {
   addLyricsButton();
   addJumpButtons();
 
-  const key = () => isExpanded() && [currentLyrics().key, !currentLyrics().value, !currentEpisode().value];
+  const key = () => isExpanded() && [currentLyrics().key, currentLyrics().value?.lines.length, !currentEpisode().value];
   live(undefined, key, (signal) => isExpanded() && caption(signal), slots.caption);
 }
 

@@ -1,12 +1,15 @@
 // The lyrics of the current song, or the chapters and notes of the current episode.
 
-import { currentEpisode, currentLyrics } from '../../state/current.js';
+import { nodes, rpc } from '../../state/app.js';
+import { currentEpisode, currentLyrics, expire } from '../../state/current.js';
 import { deck, queuePath } from '../../state/deck.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
 import { cover } from '../../ui/cover.js';
-import { h, lines, link, live } from '../../ui/dom.js';
+import { menu } from '../../ui/dialogs.js';
+import { h, iconButton, lines, link, live } from '../../ui/dom.js';
 import { t } from '../../ui/language.js';
+import { toast } from '../../ui/overlays.js';
 import { empty, loading } from '../../ui/states.js';
 import { episodeDetails } from '../podcasts/details.js';
 import { followCues, markCurrent } from './cues.js';
@@ -23,12 +26,15 @@ export function lyricsView({ signal }) {
   const root = h('div', 'stage');
   const key = () => {
     const { key, value, failure } = currentLyrics();
-    return [key, !value, !failure, !currentEpisode().value, deck().may('seek'), visit.code];
+    const loaded = [value?.lines.length, value?.pending, !failure, !currentEpisode().value];
+    return [key, loaded, deck().may('seek'), visit.code, nodes.person?.kind];
   };
 
   const build = (/** @type {AbortSignal} */ signal) => {
     const { song: current } = deck();
     const isUntimed = currentLyrics().value?.lines.length && !currentLyrics().value?.synced;
+    const isLookedUp = !!currentLyrics().value?.looked_up;
+    const notes = [!!isUntimed && t('These lyrics have no timing'), isLookedUp && t('Lyrics from LRCLIB')];
     return [
       h('h1', 'unseen', currentEpisode().value ? t('Chapters and notes') : t('Lyrics')),
       current &&
@@ -36,12 +42,26 @@ export function lyricsView({ signal }) {
           'div',
           'row',
           cover(current, root),
-          lines(current.title, current.artist, !!isUntimed && t('These lyrics have no timing')),
+          lines(current.title, current.artist, ...notes),
+          isLookedUp && nodes.person?.kind === 'operator' && menuButton(current.id),
         ),
       lyricsOrNotes(signal),
     ];
   };
   return live(signal, key, build, root);
+}
+
+/** @param {string} id A song whose lyrics were looked up. */
+function menuButton(id) {
+  const reload = () => expire(currentLyrics());
+  const remove = async () => {
+    await rpc('LyricsLookup/Remove', { id });
+    reload();
+    toast(t('Removed the lyrics'), () => rpc('LyricsLookup/Retry', { id }).then(reload));
+  };
+  const openMenu = (/** @type {MouseEvent} */ event) =>
+    menu(event, t('Lyrics'), [{ glyph: 'close', label: t('Remove wrong lyrics'), run: remove }]);
+  return iconButton('more', t('More'), openMenu, { id: 'lyrics-menu' });
 }
 
 /**
@@ -66,6 +86,9 @@ export function lyricsOrNotes(signal) {
   if (failure) return empty('warning', t('The lyrics could not be loaded'), explain(failure), queueLink);
   if (!lyrics) return loading();
   if (lyrics.lines.length > 0) return lyricsPane(signal, lyrics);
+  if (lyrics.pending) {
+    return empty('lyrics', t('This song has no lyrics yet'), t('Jam is looking for them at LRCLIB.'), queueLink);
+  }
   return empty(
     'lyrics',
     t('This song has no lyrics'),
@@ -89,7 +112,7 @@ const scrollable = (ariaLabel, className, children) =>
 export const wallLyrics = (signal) =>
   live(
     signal,
-    () => [currentLyrics().key, !currentLyrics().value],
+    () => [currentLyrics().key, currentLyrics().value?.lines.length],
     (signal) => {
       const { value } = currentLyrics();
       return !!value?.lines.length && lyricsPane(signal, value);
