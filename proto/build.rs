@@ -51,6 +51,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .bytes(".jam.v1.SegmentChunk")
         .bytes(".jam.v1.Rendition.manifest")
         .boxed(".jam.log.v1.SetDeferred.register")
+        .boxed(".jam.log.v1.UpdateSubscription.episode")
         .bytes(".jam.peer.v1")
         .boxed(".jam.log.v1.LogEntry.op.people")
         .bytes(".jam.log.v1.StoredItem.details")

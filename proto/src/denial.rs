@@ -178,6 +178,9 @@ impl Denial {
             Self::Full("stations of one account", limit) => {
                 Phrase::new("stations_full").with("limit", &limit)
             }
+            Self::Full("podcast subscriptions", limit) => {
+                Phrase::new("subscriptions_full").with("limit", &limit)
+            }
             Self::Full(..) => return self.cap().map(|_| Phrase::new("server_limit")),
             Self::NeedsLogin
             | Self::NeedsNode

@@ -128,6 +128,8 @@ impl FeatureLevel {
     pub const PROVISIONAL: Self = Self(24);
     /// The lyrics of queued songs can be looked up at LRCLIB.
     pub const LYRICS_LOOKUP: Self = Self(24);
+    /// The cluster keeps podcast subscriptions, and the leader refreshes them.
+    pub const SUBSCRIPTIONS: Self = Self(24);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(24);
 }

@@ -219,6 +219,20 @@ impl People {
         first.is_some_and(|(uploaded, _)| *uploaded == track)
     }
 
+    /// Checks that the cluster can record one more upload.
+    pub(crate) fn expect_space_for_upload(&self) -> Result<(), Denial> {
+        if self.uploads.len() >= limits::UPLOADS_MAX {
+            return Err(Denial::Full("uploads in a cluster", limits::UPLOADS_MAX));
+        }
+        Ok(())
+    }
+
+    /// Records a person as an uploader of a track. The caller has checked the limits.
+    pub(crate) fn add_upload(&mut self, id: PersonId, track: TrackId) {
+        self.uploads.insert((track, id));
+        self.edit(id, |person| person.uploads.insert(track));
+    }
+
     /// Drops the uploads of a track that the cluster no longer has.
     pub(crate) fn forget_track(&mut self, track: TrackId) {
         let all = (track, PersonId([0; 16]))..=(track, PersonId([u8::MAX; 16]));
@@ -346,12 +360,8 @@ impl Applying<'_> {
 
     fn uploaded(&mut self, track: TrackId) -> Result<(), Denial> {
         let id = self.caller()?.id;
-        if self.state.uploads.len() >= limits::UPLOADS_MAX {
-            return Err(Denial::Full("uploads in a cluster", limits::UPLOADS_MAX));
-        }
-
-        self.state.uploads.insert((track, id));
-        self.state.edit(id, |person| person.uploads.insert(track));
+        self.state.expect_space_for_upload()?;
+        self.state.add_upload(id, track);
         Ok(())
     }
 }

@@ -63,8 +63,9 @@ class Recorder(BaseHTTPRequestHandler):
 
 
 class Node:
-    def __init__(self, on_exit, env=None):
-        """`on_exit` registers a function that cleans up."""
+    def __init__(self, on_exit, env=None, flags=()):
+        """`on_exit` registers a function that cleans up. `flags` are further flags of the node."""
+        self.flags = flags
         folder = tempfile.TemporaryDirectory()
         on_exit(folder.cleanup)
         self.home = Path(folder.name)
@@ -92,7 +93,9 @@ class Node:
         (self.home / "peers").write_text("a-token-that-only-nodes-know")
         log = self.home / "log"
         with log.open("w") as file:
-            node = subprocess.Popen([BIN / "jamd", *flags], cwd=self.home, env=self.env, stdout=file, stderr=file)
+            node = subprocess.Popen(
+                [BIN / "jamd", *flags, *self.flags], cwd=self.home, env=self.env, stdout=file, stderr=file
+            )
         on_exit(node.wait)
         on_exit(node.kill)
         wait("the setup code", lambda: (self.home / "data/claim").exists() or node.poll() is not None)

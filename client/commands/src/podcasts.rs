@@ -1,14 +1,18 @@
-//! `jam podcast`. Subscriptions and their URLs stay on this machine; the cluster gets audio,
-//! titles, notes and chapters.
+//! `jam podcast`. The cluster keeps the subscriptions that it can fetch. The others stay on this
+//! machine, which uploads their audio, titles, notes and chapters.
 
 pub mod args;
 mod backup;
 mod books;
 mod elsewhere;
+mod export;
 mod feeds;
 mod index;
+mod moving;
 mod play;
 mod reading;
+mod remote;
+mod remove;
 mod search;
 mod service;
 mod show;
@@ -18,12 +22,14 @@ mod transfer;
 use futures_util::FutureExt;
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
+use jam_proto::error_code::ErrorCode;
 use jam_screen::commands::JobKind;
 use serde_json::{Value, json};
 
 use self::args::{PodcastArgs, PodcastVerb};
 pub use self::backup::Subscriptions;
 pub use self::feeds::keep_refreshing;
+use self::moving::Offer;
 pub(crate) use self::search::Episodes;
 use self::service::Service;
 pub(crate) use self::store::Store;
@@ -34,15 +40,11 @@ impl Run for PodcastArgs {
         let options = &context.logged_in();
 
         let verb = self.verb.unwrap_or(PodcastVerb::List { limit: None });
-        let open =
-            || Service::open(options, options.output(), self.allow_host.clone()).boxed_local();
+        let needs = Needs::of(&verb);
+        let open = || open_service(options, self.allow_host.clone(), needs).boxed_local();
 
         match verb {
-            PodcastVerb::Export => {
-                show::opml(options)?;
-                elsewhere::after_export(options).await;
-                Ok(())
-            }
+            PodcastVerb::Export => export::opml(options).await,
             PodcastVerb::Subscribe { url, latest } => {
                 let wanted = feeds::named_by(&url)?;
                 feeds::subscribe(&mut open().await?, wanted, latest.count).await
@@ -74,7 +76,7 @@ impl Run for PodcastArgs {
                 play::mark(&mut open().await?, &episode.join(" "), &state).await
             }
             PodcastVerb::Remove { name } => {
-                feeds::remove(&mut open().await?, &name.join(" ")).await
+                remove::remove(&mut open().await?, &name.join(" ")).await
             }
         }
     }
@@ -93,6 +95,51 @@ impl Run for PodcastArgs {
             matches!(&self.verb, Some(PodcastVerb::Subscribe { url, .. }) if url == "-");
         (!reads_stdin).then_some(JobKind::Other)
     }
+}
+
+/// What a command needs to be up to date before it begins.
+#[derive(Clone, Copy)]
+enum Needs {
+    Nothing,
+    Subscriptions(Offer),
+    /// The subscriptions, and the entries of the feeds that the cluster keeps.
+    Entries,
+}
+
+impl Needs {
+    fn of(verb: &PodcastVerb) -> Self {
+        use PodcastVerb::{Add, Chapter, Episodes, Export, Mark, Play, Refresh, Show};
+        match verb {
+            Add { .. } | Chapter { .. } | Export => Self::Nothing,
+            Refresh { .. } => Self::Subscriptions(Offer::All),
+            Episodes { .. } | Show { .. } | Play(_) | Mark { .. } => Self::Entries,
+            _ => Self::Subscriptions(Offer::NotRecentlyRefused),
+        }
+    }
+}
+
+async fn open_service(
+    options: &Options,
+    allowed: Vec<String>,
+    needs: Needs,
+) -> Result<Service<'_>, Failure> {
+    let mut service = Service::open(options, options.output(), allowed).await?;
+    match needs {
+        Needs::Nothing => {}
+        Needs::Subscriptions(offer) => moving::synchronize(&mut service, offer).await?,
+        Needs::Entries => {
+            moving::synchronize(&mut service, Offer::NotRecentlyRefused).await?;
+            for kept in service.remote.clone() {
+                // A feed that is down would delay every command.
+                if kept.problem_code != ErrorCode::FetchFailed.as_str() {
+                    remote::cache_entries(&mut service, &kept).await?;
+                }
+            }
+        }
+    }
+
+    service.cluster.extend(options.deadline);
+    Ok(service)
 }
 
 /// Adds the user's episodes and positions to `jam me export`. Older nodes have neither.

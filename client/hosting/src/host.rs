@@ -15,6 +15,7 @@ mod copying_record;
 mod defaults;
 mod earlier_settings;
 mod fallback;
+mod feed_keys;
 mod folder;
 mod founder;
 mod friends;

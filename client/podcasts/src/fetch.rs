@@ -45,8 +45,8 @@ impl Limits {
 /// The validators from which a server can tell that a resource has not changed.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Version {
-    etag: Option<String>,
-    modified: Option<String>,
+    pub(crate) etag: Option<String>,
+    pub(crate) modified: Option<String>,
 }
 
 /// One GET.

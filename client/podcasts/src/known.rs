@@ -49,6 +49,11 @@ impl KnownEpisodes {
         self.0.is_empty()
     }
 
+    /// So many of the newest.
+    pub(crate) fn first(&self, count: usize) -> Self {
+        Self(self.0.iter().take(count).cloned().collect())
+    }
+
     /// Adds episodes that already have their lasting keys.
     pub fn learn(&mut self, episodes: &[Episode]) {
         let keys: BTreeSet<_> = self.0.iter().map(|known| known.key.clone()).collect();

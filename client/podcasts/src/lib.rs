@@ -1,8 +1,7 @@
 //! Podcast feeds and OPML files, fetching them within limits, and splitting long audiobooks.
 //!
-//! Only the client links this crate: a node never fetches a feed or an episode. URLs can hold
-//! secrets, so no error here contains more of one than its host, and no type that holds one
-//! implements `Debug`.
+//! A node uses the parsers, and makes its requests with `jam-fetch`. URLs can hold secrets, so no
+//! error here contains more of one than its host, and no type that holds one implements `Debug`.
 
 pub mod chapters;
 mod error;
@@ -13,6 +12,8 @@ pub mod known;
 pub mod opml;
 mod secrets;
 pub mod split;
+#[doc(hidden)]
+pub mod subscription;
 pub mod target;
 #[cfg(test)]
 mod tests;

@@ -5,6 +5,7 @@ mod episodes;
 mod feeds;
 mod fetching;
 mod targets;
+mod trimming;
 
 use proptest::test_runner::{Config, RngSeed};
 

@@ -11,6 +11,7 @@ mod lists;
 mod media;
 mod personal;
 mod playlists;
+mod podcasts;
 mod remote;
 mod rooms;
 mod route;

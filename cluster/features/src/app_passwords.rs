@@ -31,6 +31,8 @@ use crate::changes::{Changes, operation};
 pub struct AppPasswords {
     changes: Changes,
     pub keys: Arc<Keys>,
+    /// Nodes exchange these by the same call as `keys`.
+    pub feed_keys: Arc<Keys>,
     recent_logins: login::RecentLogins,
 }
 
@@ -51,6 +53,7 @@ impl AppPasswords {
         Arc::new(Self {
             changes: changes.clone(),
             keys,
+            feed_keys: Arc::new(Keys::for_feeds(changes.clone())),
             recent_logins: login::RecentLogins::default(),
         })
     }

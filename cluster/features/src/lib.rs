@@ -11,6 +11,7 @@
 //!
 //! | Layer | Job |
 //! | --- | --- |
+//! | `subscriptions` | Podcast subscriptions, and the fetching of their feeds and episodes |
 //! | `schedules` | Weekly times, announcements and wall texts |
 //! | `stations` | Saved radio stations, and the fetching of those that rooms play |
 //! | `live` | Live sound, and the relay of its chunks |
@@ -54,6 +55,7 @@ pub mod schedules;
 pub mod scrobbling;
 pub mod speakers;
 pub mod stations;
+pub mod subscriptions;
 
 /// Marks a request that came as JSON, in its extensions.
 #[derive(Clone, Copy, Debug)]

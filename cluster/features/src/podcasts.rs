@@ -1,4 +1,4 @@
-//! The `Podcasts` service. Clients fetch feeds and upload episodes; nothing here knows a URL.
+//! The `Podcasts` service. It lists episodes and keeps uploaded ones; nothing here knows a URL.
 
 mod listing;
 
@@ -20,6 +20,7 @@ use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::podcasts_server::Podcasts;
 use jam_songs::blobs::Blobs;
+use jam_world::Cursor;
 use tonic::{Request, Response, Status};
 
 use self::listing::Reader;
@@ -146,7 +147,13 @@ impl PodcastsService {
             ApiError::Unavailable("this node does not have the episode yet; try again".to_owned())
         };
         let file = self.blobs.file(&id.into()).await.ok_or_else(absent)?;
+        let source = jam_media::source(Cursor::new(file.clone()), track.bytes);
         let tags = changes.compute(move || details::of_upload(file, &track, "")).await?;
+        if new.from_tags {
+            new.author.clone_from(&tags.artist);
+            new.chapters = changes.compute(move || spoken::read_chapters(source)).await?;
+        }
+
         let invalid = || ApiError::bad_request("each key must be 16 hex digits, not all zero");
         let details = spoken::of_episode(new, &owner, tags).ok_or_else(invalid)?;
         let details = Box::pin(books::adopt(changes, &owner, id, details)).await?;

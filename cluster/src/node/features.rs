@@ -15,6 +15,7 @@ mod schedules;
 mod scrobbling;
 mod speakers;
 mod stations;
+mod subscriptions;
 
 use std::sync::Arc;
 
@@ -68,6 +69,7 @@ impl Parts {
         let relay = self.open_song_relay(&changes, &sources, routes, tasks);
         let stations = self.open_stations(&changes, live_relay.clone(), routes, tasks);
         let now_playing = self.open_scrobbling(&changes, &app_passwords, routes, tasks);
+        let subscriptions = self.open_subscriptions(&changes, blobs, &app_passwords, routes, tasks);
 
         // The features that queue songs of the library.
         let queueing = self.queueing(&changes, &catalog, &sources);
@@ -86,6 +88,7 @@ impl Parts {
             plays,
             podcasts: PodcastsService { changes: changes.clone(), blobs: blobs.clone() },
             radio: recommender.clone(),
+            subscriptions: subscriptions.clone(),
         });
         routes.add_data_export(&export, REQUEST_BYTES_MAX);
 
@@ -95,8 +98,10 @@ impl Parts {
             catalog,
             now_playing,
             playlists,
+            podcasts: PodcastsService { changes: changes.clone(), blobs: blobs.clone() },
             sources: Arc::new(SourcesService { changes, sources }),
             stations,
+            subscriptions,
             queueing,
             recommender,
             relay,

@@ -1,6 +1,7 @@
 //! Podcasts and audiobooks, through `jam`.
 
 mod changing;
+mod in_cluster;
 mod playing;
 mod publisher;
 

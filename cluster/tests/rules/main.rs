@@ -85,5 +85,6 @@ mod sources;
 mod speakers;
 mod stand_ins;
 mod stations;
+mod subscriptions;
 mod subsonic;
 mod uploads;

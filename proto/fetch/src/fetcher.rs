@@ -38,6 +38,8 @@ const REDIRECTS: [StatusCode; 5] = [
     StatusCode::TEMPORARY_REDIRECT,
     StatusCode::PERMANENT_REDIRECT,
 ];
+const PERMANENT_REDIRECTS: [StatusCode; 2] =
+    [StatusCode::MOVED_PERMANENTLY, StatusCode::PERMANENT_REDIRECT];
 /// Limits the headers of a response.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
@@ -99,8 +101,9 @@ impl Fetcher {
             request.cookies.clone_from(&jar);
         }
 
+        let mut home = request.url.clone();
         for _ in 0..=REDIRECTS_MAX {
-            let response = self.hop(&request).await?;
+            let response = Response { home: home.clone(), ..self.hop(&request).await? };
             if let Some(mut jar) = self.jar() {
                 jar.store(&response.url, response.inner.headers());
             }
@@ -111,6 +114,12 @@ impl Fetcher {
             let Some(link) = response.header("location") else { return Ok(response) };
 
             let next = address::resolve(&response.url, &String::from_utf8_lossy(link))?;
+            let is_permanent = PERMANENT_REDIRECTS.contains(&response.inner.status());
+            let is_downgrade = home.scheme() == "https" && next.scheme() != "https";
+            if is_permanent && !is_downgrade && response.url == home {
+                home.clone_from(&next);
+            }
+
             request.cookies.store(&response.url, response.inner.headers());
             request.redirect(next)?;
         }
@@ -148,6 +157,7 @@ impl Fetcher {
         let inner = sender.send_request(message).await.map_err(broken)?;
         Ok(Response {
             url: url.clone(),
+            home: url.clone(),
             inner,
             is_icy: is_icy.load(Ordering::Relaxed),
             had_credentials: request.has_credentials(),

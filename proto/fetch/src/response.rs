@@ -19,6 +19,7 @@ const STALL_MAX: Duration = Duration::from_secs(20);
 /// A response whose headers have arrived. Dropping it closes the connection.
 pub struct Response {
     pub(crate) url: Url,
+    pub(crate) home: Url,
     pub(crate) inner: http::Response<Incoming>,
     /// Whether the status line started with `ICY`, as that of Shoutcast 1 does.
     pub(crate) is_icy: bool,
@@ -32,6 +33,12 @@ impl Response {
     /// The URL at which the redirects ended. It may hold a password.
     pub fn url(&self) -> &Url {
         &self.url
+    }
+
+    /// Where to ask next time: the end of the unbroken chain of permanent redirects from the
+    /// requested URL. It never leads from HTTPS to HTTP.
+    pub fn home(&self) -> &Url {
+        &self.home
     }
 
     /// The HTTP status code.

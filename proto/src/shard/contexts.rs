@@ -21,12 +21,12 @@ use super::features::live::LiveRooms;
 use super::features::playlists::Holds;
 use super::features::schedules::Schedules;
 use super::features::stations::StationLists;
-use super::features::{Features, TrackTable};
+use super::features::{Features, TrackTable, episodes};
 use super::rooms::RoomEditor;
 use super::{Core, Outcome, Shard};
 use crate::convert::Malformed;
-use crate::ids::PersonId;
-use crate::library::ItemId;
+use crate::ids::{PersonId, TrackId};
+use crate::library::{Item, ItemId};
 use crate::speakers::Speakers;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
@@ -112,5 +112,19 @@ impl deferred::Context for CoreEditor<'_> {
 
     fn mark_item_used(&mut self, item: ItemId, aged: SharedTime) {
         self.0.mark_item_used(item, aged);
+    }
+}
+
+impl episodes::Context for CoreEditor<'_> {
+    fn next_item_id(&mut self) -> ItemId {
+        self.0.next_item_id()
+    }
+
+    fn put_item(&mut self, item: Item) {
+        self.0.put_item(item);
+    }
+
+    fn add_upload(&mut self, person: PersonId, track: TrackId) {
+        self.0.people.add_upload(person, track);
     }
 }

@@ -7,8 +7,8 @@
 use super::answers::{Answer, IntoAnswer, Proposal};
 use super::contexts::{CoreEditor, with_playlists, with_plays, with_schedules};
 use super::features::{
-    app_passwords, crossfade, cursors, episodes, live, loudness, lyrics, orders, positions, radio,
-    regions, schedules, scrobbling, stations,
+    Rooms, app_passwords, crossfade, cursors, episodes, live, loudness, lyrics, orders, positions,
+    radio, regions, schedules, scrobbling, stations,
 };
 use super::rooms::RoomEditor;
 use super::{Applied, Outcome, Shard, Times, library};
@@ -147,12 +147,10 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
             in_rooms(LIBRARY, move |rooms, _| radio::set_audio_features(rooms, message))
         }
 
-        Kind::KeepEpisode(message) => in_rooms(LIBRARY, move |rooms, proposal| {
-            episodes::keep_episode(rooms, message, proposal.sender)
-        }),
-        Kind::RemoveEpisodes(message) => in_rooms(LIBRARY, move |rooms, proposal| {
-            Ok(episodes::remove_episodes(rooms, message, proposal.sender))
-        }),
+        Kind::KeepEpisode(message) => route_new_episode(message),
+        Kind::RemoveEpisodes(message) => route_episode_removal(message),
+        Kind::ChangeSubscription(message) => route_subscription(message),
+        Kind::UpdateSubscription(message) => route_refresh(message),
         Kind::SetPosition(message) => in_rooms(LIBRARY, move |rooms, proposal| {
             positions::set_position(rooms, message, proposal)
         }),
@@ -190,6 +188,34 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
             lyrics::set_lyrics(shard.track_table(), message).ok()
         }),
     }
+}
+
+fn route_new_episode(keep: &log::KeepUpload) -> Routed<'_> {
+    in_rooms(FeatureLevel::LIBRARY, move |rooms, proposal| {
+        episodes::expect_may_keep(Rooms::view(&*rooms), keep, proposal.sender)?;
+        episodes::keep_episode(&mut CoreEditor(rooms.core), keep, &proposal.sender.author)
+    })
+}
+
+fn route_episode_removal(remove: &log::RemoveItems) -> Routed<'_> {
+    answered(FeatureLevel::LIBRARY, move |shard, proposal| {
+        let cx = &mut CoreEditor(&mut shard.core);
+        Ok(episodes::remove_episodes(cx, remove, &proposal.sender.author))
+    })
+}
+
+fn route_subscription(change: &log::ChangeSubscription) -> Routed<'_> {
+    answered(FeatureLevel::SUBSCRIPTIONS, move |shard, proposal| {
+        let cx = &mut CoreEditor(&mut shard.core);
+        shard.features.subscriptions.change(cx, change, proposal.sender)
+    })
+}
+
+fn route_refresh(update: &log::UpdateSubscription) -> Routed<'_> {
+    answered(FeatureLevel::SUBSCRIPTIONS, move |shard, proposal| {
+        let cx = &mut CoreEditor(&mut shard.core);
+        shard.features.subscriptions.update(cx, update, proposal.caller)
+    })
 }
 
 /// Routes a `ChangeParty`, which the wishes and the evenings share.

@@ -36,6 +36,7 @@ pub(super) mod schedules;
 pub(super) mod scrobbling;
 pub(super) mod speakers;
 pub(super) mod stations;
+pub(super) mod subscriptions;
 pub(super) mod wishes;
 
 use std::ops::Deref;
@@ -52,6 +53,7 @@ use self::lyrics_lookup::LyricsLookup;
 use self::orders::RoomOrders;
 use self::schedules::Schedules;
 use self::stations::StationLists;
+use self::subscriptions::Subscriptions;
 use self::wishes::WishLists;
 use super::derived::Blobs;
 use super::uses::Clips;
@@ -81,6 +83,7 @@ pub(super) struct Features {
     pub evenings: Evenings,
     pub wishes: WishLists,
     pub stations: StationLists,
+    pub subscriptions: Subscriptions,
     pub schedules: Schedules,
     pub scrobbling: Scrobbling,
     pub deferred: DeferredTracks,

@@ -27,6 +27,7 @@ macro_rules! all_features {
             $($borrow)+ $shard.features.evenings,
             $($borrow)+ $shard.features.wishes,
             $($borrow)+ $shard.features.stations,
+            $($borrow)+ $shard.features.subscriptions,
             $($borrow)+ $shard.features.schedules,
             $($borrow)+ $shard.core.library.account_regions,
             $($borrow)+ $shard.features.deferred,
@@ -82,7 +83,7 @@ impl Shard {
         times: Times,
     ) -> Vec<(RoomCode, Vec<Event>)> {
         // This must precede the library's part, because episodes are found by their uploader.
-        episodes::forget(&mut self.room_editor(), person);
+        episodes::forget(&mut CoreEditor(&mut self.core), person);
         self.core.forget_in_library(person);
 
         let events = match person.id() {

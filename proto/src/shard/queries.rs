@@ -11,6 +11,7 @@ use super::features::lyrics_lookup::LyricsLookup;
 use super::features::orders::RoomOrders;
 use super::features::schedules::Schedules;
 use super::features::stations::StationLists;
+use super::features::subscriptions::Subscriptions;
 use super::features::wishes::WishLists;
 use super::features::{Features, View};
 use super::{Core, Shard};
@@ -131,6 +132,12 @@ impl Shard {
     #[doc(hidden)]
     pub fn stations(&self) -> &StationLists {
         &self.features.stations
+    }
+
+    /// The podcast subscriptions of all people.
+    #[doc(hidden)]
+    pub fn subscriptions(&self) -> &Subscriptions {
+        &self.features.subscriptions
     }
 
     /// The wish lists of hosts.

@@ -179,6 +179,16 @@ fn levels_of_station_changes() {
 }
 
 #[test]
+fn levels_of_subscription_changes() {
+    use log::library_change::Kind;
+    check(
+        library,
+        24,
+        [Some(Kind::ChangeSubscription(any())), Some(Kind::UpdateSubscription(any()))],
+    );
+}
+
+#[test]
 fn levels_of_playlist_changes() {
     use log::playlist_change::Kind;
     check(

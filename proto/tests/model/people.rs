@@ -12,6 +12,7 @@ mod scrobbling;
 mod speakers;
 mod stations;
 mod steps;
+mod subscriptions;
 
 use jam_proto::command::{Command, Rejection};
 use jam_proto::event::Repeat;

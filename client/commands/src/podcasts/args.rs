@@ -23,7 +23,7 @@ pub struct PodcastArgs {
 pub(crate) enum PodcastVerb {
     /// Subscribe to a feed, and fetch its latest episodes
     #[command(
-        after_help = "Examples:\n  jam podcast subscribe https://example.com/feed.xml\n  jam podcast subscribe http://nas.local/feed.xml --allow-host nas.local\n\nThe URL stays on this machine."
+        after_help = "Examples:\n  jam podcast subscribe https://example.com/feed.xml\n  jam podcast subscribe http://nas.local/feed.xml --allow-host nas.local\n\nThe cluster keeps and refreshes the subscription. One that only this machine can fetch stays here."
     )]
     Subscribe {
         /// The feed's URL, or - to read it from standard input
@@ -39,12 +39,12 @@ pub(crate) enum PodcastVerb {
         #[command(flatten)]
         latest: Latest,
     },
-    /// Print this machine's subscriptions as OPML, with any secrets in their URLs
+    /// Print your subscriptions as OPML, with any secrets in their URLs
     #[command(after_help = "Example:\n  jam podcast export > subscriptions.opml")]
     Export,
     /// Fetch the feeds and their new episodes
     #[command(
-        after_help = "Examples:\n  jam podcast refresh\n  jam podcast refresh night sky --latest 10\n\n`jam host` does this every hour."
+        after_help = "Examples:\n  jam podcast refresh\n  jam podcast refresh night sky --latest 10\n\nThe cluster does this every hour, and `jam host` does it for the feeds that only its machine can fetch."
     )]
     Refresh {
         /// An id, or words of a title [default: all]

@@ -1,20 +1,28 @@
-//! The subscriptions in a backup of `jam host`. Their URLs may contain secrets, so they never pass
-//! through a node.
+//! What a backup of `jam host` needs for podcasts: the subscriptions on this machine, and the keys
+//! to those in the cluster. Both reveal URLs, so no node serves them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use jam_listener::error::{Failure, is_damage};
 use jam_listener::options::Options;
 use jam_listener::print::output::Output;
+use jam_podcasts::subscription::Subscription;
 use jam_proto::shard::Shard;
 use serde::{Deserialize, Serialize};
 
-use super::store::{Store, Subscription};
+use super::store::Store;
 
-/// The subscriptions of each account, by the account's id in hex.
+/// The contents of a backup's `.podcasts` file.
 #[derive(Default, Serialize, Deserialize)]
-pub struct Subscriptions(BTreeMap<String, Vec<Subscription>>);
+pub struct Subscriptions {
+    /// The lines of the node's file `feed-keys`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub feed_keys: BTreeSet<String>,
+    /// By the account's id in hex.
+    #[serde(flatten)]
+    accounts: BTreeMap<String, Vec<Subscription>>,
+}
 
 impl Subscriptions {
     /// Reads the subscriptions on this machine that belong to accounts of this cluster.
@@ -34,28 +42,32 @@ impl Subscriptions {
                     Err(failure) => tracing::warn!(%failure, "the backup lacks a subscription"),
                 }
             }
+            // A file without a URL only caches what the cluster has.
+            shows.retain(|show: &Subscription| !show.url.is_empty());
             if !shows.is_empty() {
                 all.insert(name, shows);
             }
         }
-        Ok(Self(all))
+        Ok(Self { feed_keys: BTreeSet::new(), accounts: all })
     }
 
     /// Adds the subscriptions of another backup that belong to accounts of this cluster. Of two to
     /// one feed, [`Self::restore`] takes the one that was there first.
     pub fn complete(&mut self, other: Self, shard: &Shard) {
-        for (name, shows) in other.0.into_iter().filter(|(name, _)| has_account(shard, name)) {
-            self.0.entry(name).or_default().extend(shows);
+        self.feed_keys.extend(other.feed_keys);
+        for (name, shows) in other.accounts.into_iter().filter(|(name, _)| has_account(shard, name))
+        {
+            self.accounts.entry(name).or_default().extend(shows);
         }
     }
 
     pub fn leave_out_accounts_of(&mut self, other: &Self) {
-        self.0.retain(|name, _| !other.0.contains_key(name));
+        self.accounts.retain(|name, _| !other.accounts.contains_key(name));
     }
 
-    /// Returns `None` if there are no subscriptions.
+    /// Returns `None` if there is nothing to store.
     pub fn encode(&self) -> io::Result<Option<Vec<u8>>> {
-        if self.0.is_empty() {
+        if self.accounts.is_empty() && self.feed_keys.is_empty() {
             return Ok(None);
         }
         Ok(Some(serde_json::to_vec(self)?))
@@ -66,7 +78,9 @@ impl Subscriptions {
         let is_hex =
             |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_hexdigit());
         let is_valid = |all: &Self| {
-            all.0.iter().all(|(id, shows)| is_hex(id) && shows.iter().all(|show| is_hex(&show.key)))
+            all.accounts
+                .iter()
+                .all(|(id, shows)| is_hex(id) && shows.iter().all(|show| is_hex(&show.key)))
         };
 
         // The parser's error is dropped, because its message could quote a URL.
@@ -78,7 +92,7 @@ impl Subscriptions {
     /// number. The others stay as they are, since they may have a newer URL.
     pub async fn restore(&self, options: &Options) -> Result<usize, Failure> {
         let mut added = 0;
-        for (name, shows) in &self.0 {
+        for (name, shows) in &self.accounts {
             let store = Store::named(options, name)?;
             for show in shows {
                 let _lock = store.lock(&show.key, Output::silent()).await?;
@@ -109,6 +123,15 @@ fn has_account(shard: &Shard, hex_id: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_keys_are_stored_beside_the_accounts() {
+        let text = r#"{"feed_keys":["0c"],"0a":[{"key":"1b","latest":5}]}"#;
+        let stored = Subscriptions::decode(text.as_bytes()).and_then(|all| all.encode());
+        let again = Subscriptions::decode(&stored.expect("JSON").expect("contents")).expect("JSON");
+        assert_eq!(Vec::from_iter(again.feed_keys), ["0c"]);
+        assert_eq!(again.accounts["0a"][0].latest, Some(5));
+    }
 
     #[test]
     fn decoding_refuses_paths_as_names_and_quotes_no_url() {

@@ -1,19 +1,11 @@
 //! Advice on podcasts that the user has subscribed to on another machine. Only that machine has
 //! their URLs.
 
-use std::time::Duration;
-
-use futures_util::FutureExt;
 use jam_listener::error::Failure;
-use jam_listener::options::Options;
-use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_proto::wire::v1::PodcastShow;
 
 use super::service::Service;
-
-/// An export needs no cluster, so it does not wait long for one.
-const EXPORT_WAIT: Duration = Duration::from_secs(5);
 
 /// Says where to run `jam podcast VERB` for a show that has no subscription on this machine. It is
 /// `None` if the show has no feed.
@@ -54,24 +46,9 @@ pub(super) async fn advice_for_all(
     service: &mut Service<'_>,
     verb: &str,
 ) -> Result<Vec<String>, Failure> {
-    let local_keys = service.store.keys()?;
+    let mut known_keys = service.store.keys()?;
+    known_keys.extend(service.remote.iter().map(|kept| kept.key.clone()));
     let shows = service.page("", 0).await?.shows;
-    let others = shows.iter().filter(|show| !local_keys.contains(&show.key));
+    let others = shows.iter().filter(|show| !known_keys.contains(&show.key));
     Ok(others.filter_map(|show| advice(show, verb)).collect())
-}
-
-/// Warns of the subscriptions that an export has left out. The export works without a cluster, so
-/// nothing is said if none answers.
-pub(super) async fn after_export(options: &Options) {
-    let quiet = Options { quiet: true, ..options.clone() };
-    let asking = async {
-        let mut service = Service::open(&quiet, Output::silent(), Vec::new()).await?;
-        advice_for_all(&mut service, "export").await
-    };
-
-    if let Ok(Ok(lines)) = tokio::time::timeout(EXPORT_WAIT, asking.boxed_local()).await {
-        for line in &lines {
-            options.output().warn(line);
-        }
-    }
 }

@@ -1,5 +1,5 @@
-//! Subscribing, refreshing and unsubscribing. One feed or episode that fails does not stop the
-//! others.
+//! Subscribing and refreshing. The cluster keeps the feeds that it can fetch, and this machine the
+//! others. One feed or episode that fails does not stop the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -15,17 +15,18 @@ use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_podcasts::feed::{Episode, Feed};
 use jam_podcasts::opml::{self, Outline};
+use jam_podcasts::subscription::{LATEST_DEFAULT, Subscription};
 use jam_podcasts::{key, target};
 use jam_proto::error_code::ErrorCode;
-use serde_json::json;
 
-use super::index::{Index, Listed, is_show, unknown};
+use super::index::{Index, Listed, unknown};
+use super::moving::{self, Offer};
 use super::reading::read_feed;
-use super::service::{Service, blocking, failure};
-use super::store::{Store, Subscription};
-use super::{elsewhere, transfer};
+use super::service::{Service, Summary, blocking, failure};
+use super::store::Store;
+use super::{elsewhere, remote, transfer};
+use crate::common::file_failures::ends_command;
 
-const LATEST_DEFAULT: u16 = 3;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The feeds that an argument names: a URL, `-` for a URL on standard input, or an OPML file.
@@ -61,7 +62,9 @@ pub(super) async fn subscribe(
     wanted: Vec<Outline>,
     latest: Option<u16>,
 ) -> Result<(), Failure> {
-    let mut keys = service.store.all()?.iter().flat_map(keys_by_url).collect();
+    let mut known = service.store.all()?;
+    known.retain(|show| show.moved_to.is_empty() || service.is_remote(show));
+    let mut keys = known.iter().flat_map(keys_by_url).collect();
     for Outline { title, url } in wanted {
         if let Err(failure) = subscribe_to(service, &url, latest, &mut keys).boxed_local().await {
             service.skip(&title, failure)?;
@@ -88,6 +91,34 @@ async fn subscribe_to(
         return refresh_one(service, key, latest, Chosen::ByName).await;
     }
 
+    if !service.has_subscriptions() {
+        return subscribe_here(service, url, latest, keys).await;
+    }
+
+    match remote::subscribe(service, &url, latest, String::new()).await {
+        Ok(kept) => {
+            moving::mirror(service, &kept, &url).await?;
+            keys.insert(url, kept.key.clone());
+            remote::report(service, kept, "subscribed to").await
+        }
+        Err(failure) if ends_command(&failure) => Err(failure),
+        Err(failure) => {
+            subscribe_here(service, url, latest, keys).await?;
+            service.output.remark(&format!(
+                "only this machine refreshes this feed, because the cluster can't: {failure}"
+            ));
+            Ok(())
+        }
+    }
+}
+
+/// Subscribes to a feed that this machine is to fetch.
+async fn subscribe_here(
+    service: &mut Service<'_>,
+    url: String,
+    latest: Option<u16>,
+    keys: &mut BTreeMap<String, String>,
+) -> Result<(), Failure> {
     let count = service.store.keys()?.len();
     if count >= opml::FEEDS_MAX {
         let why = format!("you have {count} subscriptions, the limit; remove one first");
@@ -95,7 +126,8 @@ async fn subscribe_to(
     }
 
     let allowed = service.allowed.clone();
-    let mut show = Subscription { url, allowed, latest, ..Subscription::default() };
+    let refused_unix = if service.has_subscriptions() { moving::now_unix() } else { 0 };
+    let mut show = Subscription { url, allowed, latest, refused_unix, ..Subscription::default() };
     let feed = read_feed(&mut show, &[]).boxed_local().await?.unwrap_or_default();
     // The URL may have redirected to that of an existing subscription.
     if let Some(key) = keys.get(&show.url) {
@@ -126,7 +158,7 @@ pub(super) async fn refresh(
     if chosen == Chosen::WithAll {
         let remarks = elsewhere::advice_for_all(service, "refresh").await?;
         if keys.is_empty() && remarks.is_empty() {
-            let none = "you have no subscriptions on this machine; see `jam podcast subscribe`";
+            let none = "you have no subscriptions; see `jam podcast subscribe`";
             service.output.remark(none);
         }
         for remark in &remarks {
@@ -144,6 +176,15 @@ pub(super) async fn refresh(
         }
     }
 
+    refresh_each(service, keys, latest, chosen).await
+}
+
+async fn refresh_each(
+    service: &mut Service<'_>,
+    keys: BTreeSet<String>,
+    latest: Option<u16>,
+    chosen: Chosen,
+) -> Result<(), Failure> {
     for key in keys {
         if let Err(failure) = refresh_one(service, &key, latest, chosen).boxed_local().await {
             service.skip("", failure)?;
@@ -152,8 +193,8 @@ pub(super) async fn refresh(
     service.outcome()
 }
 
-/// The hourly refresh of `jam host`. `report` gets the message of a failure, unless the previous
-/// round had the same one.
+/// The hourly refresh of `jam host`, for the feeds that the cluster does not keep. `report` gets
+/// the message of a failure, unless the previous round had the same one.
 pub async fn keep_refreshing(options: &Options, report: impl AsyncFn(String)) -> Infallible {
     let options = Options { quiet: true, ..options.clone() };
     let mut unplayable = BTreeSet::new();
@@ -181,8 +222,14 @@ async fn refresh_silently(
     }
 
     let mut service = Service::open(options, Output::silent(), Vec::new()).await?;
+    moving::synchronize(&mut service, Offer::All).await?;
+
+    let mut keys = service.store.keys()?;
+    keys.retain(
+        |key| !matches!(service.store.read(key), Ok(Some(show)) if !show.moved_to.is_empty()),
+    );
     service.unplayable = std::mem::take(unplayable);
-    let refreshed = refresh(&mut service, "", None).await;
+    let refreshed = refresh_each(&mut service, keys, None, Chosen::WithAll).await;
     *unplayable = service.unplayable;
     refreshed
 }
@@ -202,8 +249,20 @@ async fn refresh_one(
     latest: Option<u16>,
     chosen: Chosen,
 ) -> Result<(), Failure> {
-    let _lock = service.store.lock(key, service.output).await?;
+    let lock = service.store.lock(key, service.output).await?;
     let Some(mut show) = service.store.read(key)? else { return Ok(()) };
+    if service.is_remote(&show) {
+        drop(lock);
+        return match remote::request(service, key, latest, "").await {
+            Ok(asked) => remote::report(service, asked, "refreshed").await,
+            Err(failure) => service.skip(&show.feed.title, failure),
+        };
+    }
+    // Another cluster keeps it.
+    if !show.moved_to.is_empty() {
+        return Ok(());
+    }
+
     show.latest = latest.or(show.latest);
     if chosen == Chosen::ByName {
         show.allowed.retain(|host| !service.allowed.contains(host));
@@ -278,7 +337,7 @@ async fn deliver(
     verb: &str,
 ) -> Result<(), Failure> {
     // Uploads to another cluster don't count.
-    let cluster = hex::encode(service.cluster.id());
+    let cluster = service.cluster_id();
     if show.cluster != cluster {
         show.cluster = cluster;
         show.delivered.clear();
@@ -302,10 +361,7 @@ async fn deliver(
 
     let title = &show.feed.title;
     let total = show.feed.episodes.len();
-    service.output.show(
-        || json!({"type": "podcast", "id": format!("podcast-{}", show.key), "title": title, "in_feed": total, "fetched": fetched, "removed": removed}),
-        || format!("{verb} {}: {}, {fetched} fetched, {removed} removed", text::clean(title), text::count(total, "episode")),
-    );
+    Summary { key: &show.key, title, total, fetched, removed }.print(service.output, verb);
     Ok(())
 }
 
@@ -377,66 +433,4 @@ async fn remove_old(
         service.store.write(show)?;
     }
     Ok(count)
-}
-
-/// Removes a podcast with its subscription, a book, or one episode.
-pub(super) async fn remove(service: &mut Service<'_>, name: &str) -> Result<(), Failure> {
-    let index = Index::load(service).await?;
-    let Removable { id, title, key } = find_removable(&index, name)?;
-    if key.is_empty() {
-        let why = "this is part of the shared library; use `jam library remove`";
-        return Err(Failure::refused(ErrorCode::Forbidden, why));
-    }
-
-    let mut what = text::clean(title);
-    if service.store.keys()?.contains(key) {
-        let _lock = service.store.lock(key, service.output).await?;
-        service.store.remove(key)?;
-    } else if let Some(show) = index.shows.iter().find(|show| show.id == id)
-        && let Some(advice) = elsewhere::how_to_unsubscribe(show)
-    {
-        service.output.warn(&advice);
-        what = format!("the episodes of {what}");
-    }
-
-    // A show has such an id only while the cluster has none of its episodes.
-    let ids = if id.starts_with("podcast-") { Vec::new() } else { vec![id.to_owned()] };
-    let removed = service.change(None, ids).await?.removed;
-    service.output.show(
-        || json!({"id": id, "title": title, "removed": removed}),
-        || format!("removed {what}"),
-    );
-    Ok(())
-}
-
-/// A show or a fetched episode.
-#[derive(Clone, Copy)]
-struct Removable<'a> {
-    id: &'a str,
-    title: &'a str,
-    key: &'a str,
-}
-
-/// Finds the one show with this id or whole title, or else the one fetched episode.
-fn find_removable<'a>(index: &'a Index, name: &str) -> Result<Removable<'a>, Failure> {
-    let shows = index.shows.iter().filter(|show| is_show(show, name));
-    let mut found: Vec<_> =
-        shows.map(|show| Removable { id: &show.id, title: &show.title, key: &show.key }).collect();
-    if found.is_empty() {
-        let episodes = index
-            .episodes
-            .iter()
-            .filter(|listed| listed.is_named(name) && listed.in_feed.is_none());
-        found.extend(episodes.map(|listed| Removable {
-            id: &listed.row.id,
-            title: &listed.row.title,
-            key: &listed.episode.key,
-        }));
-    }
-
-    match found[..] {
-        [] => Err(unknown("id or whole title", name, "list")),
-        [one] => Ok(one),
-        _ => Err(Failure::Usage(format!("'{}' is ambiguous; give an id", text::clean(name)))),
-    }
 }

@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 use jam_listener::error::Failure;
 use jam_listener::print::{episodes, rows, text};
 use jam_podcasts::chapters::Chapter;
+use jam_podcasts::subscription::Subscription;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{self as wire, Episode, PodcastShow, Row};
 use nucleo_matcher::chars::normalize;
 use serde_json::{Value, json};
 
 use super::service::Service;
-use super::store::Subscription;
 
 const TITLE_COLUMNS_MAX: usize = 48;
 const SHOW_COLUMNS_MAX: usize = 24;
@@ -55,7 +55,8 @@ impl Index {
             episodes.iter().map(|listed| listed.episode.key.clone()).collect();
 
         // Add the shows and episodes that the cluster lacks.
-        let subscriptions = service.store.all()?;
+        let mut subscriptions = service.store.all()?;
+        subscriptions.retain(|show| show.moved_to.is_empty() || service.is_remote(show));
         for (subscription, Subscription { key, feed, .. }) in subscriptions.iter().enumerate() {
             let show_index = shows.iter().position(|show| show.key == *key).unwrap_or(shows.len());
             if show_index == shows.len() {

@@ -15,7 +15,7 @@ use serde_json::json;
 use super::args::PlayEpisodeArgs;
 use super::index::{Index, Listed, has_words, unknown};
 use super::service::{NowPlaying, Service};
-use super::{show, transfer};
+use super::{remote, show, transfer};
 use crate::common::edit::Editor;
 use crate::common::once::{self, RequestId};
 use crate::common::room_library;
@@ -101,7 +101,11 @@ async fn find_or_fetch(service: &mut Service<'_>, words: &str) -> Result<Listed,
     let listed = index.episode(words)?;
     let Some(position) = listed.in_feed else { return Ok(listed.clone()) };
     let show = &index.subscriptions[position.subscription];
-    transfer::fetch(service, show, &show.feed.episodes[position.episode]).boxed_local().await
+    let episode = &show.feed.episodes[position.episode];
+    if service.is_remote(show) {
+        return remote::fetch(service, show, episode).boxed_local().await;
+    }
+    transfer::fetch(service, show, episode).boxed_local().await
 }
 
 /// Seeks to the chapter that `words` name, or lists the chapters if there are no words.

@@ -9,11 +9,14 @@ use jam_listener::options::Options;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
+use jam_podcasts::subscription::Subscription;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::podcasts_client::PodcastsClient;
 use jam_proto::wire::v1::{self as wire, Episode, EpisodeList};
+use serde_json::json;
 
 use super::store::Store;
 use crate::common::file_failures::ends_command;
@@ -31,7 +34,19 @@ pub(super) struct Service<'a> {
     pub allowed: Vec<String>,
     /// The keys of episodes whose audio was refused. `jam host` does not download them every hour.
     pub unplayable: BTreeSet<String>,
+    /// The subscriptions that the cluster keeps, once they have been listed.
+    pub remote: Vec<wire::Subscription>,
     failures: Vec<Failure>,
+}
+
+/// The outcome of one refresh.
+pub(super) struct Summary<'a> {
+    pub key: &'a str,
+    pub title: &'a str,
+    /// How many entries the feed has.
+    pub total: usize,
+    pub fetched: usize,
+    pub removed: usize,
 }
 
 /// The episode that the default room is playing.
@@ -57,8 +72,24 @@ impl<'a> Service<'a> {
             store,
             allowed,
             unplayable: BTreeSet::new(),
+            remote: Vec::new(),
             failures: Vec::new(),
         })
+    }
+
+    /// Whether the cluster can keep subscriptions.
+    pub fn has_subscriptions(&self) -> bool {
+        self.cluster.status().level >= FeatureLevel::SUBSCRIPTIONS.0
+    }
+
+    /// In hex, as subscriptions store it.
+    pub fn cluster_id(&self) -> String {
+        hex::encode(self.cluster.id())
+    }
+
+    /// Whether this cluster keeps the subscription.
+    pub fn is_remote(&self, show: &Subscription) -> bool {
+        !show.moved_to.is_empty() && show.moved_to == self.cluster_id()
     }
 
     /// Reads all pages of a listing. `id` selects it, as in [`wire::ListEpisodesRequest`]; an empty
@@ -142,6 +173,17 @@ impl<'a> Service<'a> {
             }
         }
         last.map_or(Ok(()), Err)
+    }
+}
+
+impl Summary<'_> {
+    /// `verb` begins the line.
+    pub fn print(&self, output: Output, verb: &str) {
+        let Self { key, title, total, fetched, removed } = *self;
+        output.show(
+            || json!({"type": "podcast", "id": format!("podcast-{key}"), "title": title, "in_feed": total, "fetched": fetched, "removed": removed}),
+            || format!("{verb} {}: {}, {fetched} fetched, {removed} removed", text::clean(title), text::count(total, "episode")),
+        );
     }
 }
 

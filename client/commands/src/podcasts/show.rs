@@ -1,17 +1,15 @@
 //! The podcast commands that only print.
 
 use jam_listener::error::Failure;
-use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::{episodes, text};
-use jam_podcasts::opml::{self, Outline};
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::{Chapter, PodcastShow};
 use serde_json::{Value, json};
 
 use super::index::{Index, Listed};
+use super::remote;
 use super::service::Service;
-use super::store::Store;
 
 const NAME_COLUMNS_MAX: usize = 56;
 const NOTHING_YET: &str =
@@ -23,17 +21,6 @@ pub(super) struct Line {
     cells: Vec<String>,
 }
 
-pub(super) fn opml(options: &Options) -> Result<(), Failure> {
-    let subscriptions = Store::of(options)?.all()?.into_iter();
-    let mut feeds: Vec<_> =
-        subscriptions.map(|show| Outline { title: show.feed.title, url: show.url }).collect();
-    feeds.sort_by_cached_key(|feed| feed.title.to_lowercase());
-
-    let file = opml::write(&feeds);
-    options.output().show(|| json!({"opml": file}), || file.clone());
-    Ok(())
-}
-
 /// Lists the podcasts and books.
 pub(super) async fn shows(service: &mut Service<'_>, limit: Option<usize>) -> Result<(), Failure> {
     let index = Index::load(service).await?;
@@ -43,6 +30,10 @@ pub(super) async fn shows(service: &mut Service<'_>, limit: Option<usize>) -> Re
         let mut object = json!(show);
         object["type"] = kind.into();
         object["subscribed"] = index.is_subscribed(show).into();
+        let kept = service.remote.iter().find(|kept| kept.key == show.key);
+        object["in_cluster"] = kept.is_some().into();
+        object["problem"] = kept.map_or("", |kept| kept.problem.as_str()).into();
+
         let name = text::fit(&text::song(&show.title, &show.author), NAME_COLUMNS_MAX);
         let cells = vec![text::clean(&show.id), kind.to_owned(), name, episodes::contents(show)];
         Line { object, cells }
@@ -50,6 +41,12 @@ pub(super) async fn shows(service: &mut Service<'_>, limit: Option<usize>) -> Re
 
     let lines = index.shows.iter().take(limit.unwrap_or(usize::MAX)).map(line);
     print(service.output, lines.collect(), NOTHING_YET);
+
+    for kept in &service.remote {
+        if let Some(problem) = remote::problem(kept) {
+            service.output.remark(&format!("{}: {problem}", text::clean(&kept.title)));
+        }
+    }
     Ok(())
 }
 

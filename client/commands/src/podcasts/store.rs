@@ -1,6 +1,8 @@
 //! Stores one person's subscriptions on this machine, each in a file that only its owner can read.
+//! Of a subscription that the cluster keeps, the file only caches the feed's entries, and has the
+//! URL if that was given here.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind, Write};
 use std::path::PathBuf;
@@ -10,69 +12,12 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
-use jam_podcasts::feed::{Episode, Feed};
-use jam_podcasts::fetch::Version;
-use jam_podcasts::known::KnownEpisodes;
+use jam_podcasts::subscription::Subscription;
 use jam_world::system;
-use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 
 const FOLDER: &str = "podcasts";
 const LOCK_POLL: Duration = Duration::from_millis(100);
-
-#[derive(Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub(super) struct Subscription {
-    /// It is derived from the title and author that the show had at first, so that the person's
-    /// other machines choose the same key.
-    pub key: String,
-    pub url: String,
-    /// The addresses that the feed had before it moved, the latest first.
-    pub former_urls: Vec<String>,
-    /// The private hosts that this subscription may fetch from.
-    pub allowed: Vec<String>,
-    /// How many episodes are kept ready, or `None` for the default.
-    pub latest: Option<u16>,
-    pub version: Version,
-    pub feed: Feed,
-    pub known: KnownEpisodes,
-    /// The keys of the episodes that a refresh has uploaded. A refresh fetches none of them twice,
-    /// and removes no other episodes.
-    pub delivered: BTreeSet<String>,
-    /// The id of the cluster to which those were uploaded, in hex.
-    pub cluster: String,
-    /// The keys of episodes that were published again. A refresh replaces their audio, even if they
-    /// are in `delivered`.
-    pub reissued: BTreeSet<String>,
-}
-
-impl Subscription {
-    /// Stores a new feed whose episodes already have their permanent keys, and notes which of them
-    /// were reissued.
-    pub fn replace_feed(&mut self, feed: Feed) {
-        let earlier: BTreeMap<_, _> =
-            self.feed.episodes.iter().map(|old| (&old.key, old)).collect();
-        let reissued = feed.episodes.iter().filter(|new| {
-            self.reissued.contains(&new.key)
-                || earlier.get(&new.key).is_some_and(|old| is_reissue(new, old))
-        });
-        self.reissued = reissued.map(|new| new.key.clone()).collect();
-        self.feed = feed;
-    }
-
-    pub fn has_had(&self, url: &str) -> bool {
-        self.url == url || self.former_urls.iter().any(|former| former == url)
-    }
-}
-
-/// Whether an episode was published again. That takes both a later date and another file or title,
-/// since some feeds change their dates, or the queries of their URLs, with every request.
-fn is_reissue(new: &Episode, old: &Episode) -> bool {
-    let is_same_file = new.audio_url.split('?').next() == old.audio_url.split('?').next();
-    // A date of 0 is unknown.
-    let is_later = old.published_unix > 0 && old.published_unix < new.published_unix;
-    is_later && (!is_same_file || new.title != old.title)
-}
 
 pub(crate) struct Store {
     folder: PathBuf,

@@ -13,6 +13,7 @@ use jam_podcasts::chapters::{self, Chapter};
 use jam_podcasts::feed::{Episode, redact_chapters};
 use jam_podcasts::fetch::{Limits, Request, Version};
 use jam_podcasts::joined;
+use jam_podcasts::subscription::Subscription;
 use jam_proto::convert::cut_tag;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::limits::SONG_SECS_MAX;
@@ -20,7 +21,6 @@ use jam_proto::wire::v1::NewEpisode;
 
 use super::index::{Listed, wire_chapters};
 use super::service::{Service, blocking, failure};
-use super::store::Subscription;
 use crate::common::progress::Progress;
 
 /// Downloads an episode with its cover and chapters, and uploads it to the cluster.

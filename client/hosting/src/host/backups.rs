@@ -27,6 +27,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
 use super::backup_thread::{cannot_run, on_thread};
+use super::feed_keys;
 use super::folder::{BACKUPS, BACKUPS_KEPT, NODE, unusable};
 use super::second_folder::{self, Copier};
 use super::{banner, overdue_backups, quorum, swap};
@@ -264,8 +265,12 @@ async fn write(
         };
         let state = runtime.map_err(cannot_run)?.block_on(fetch)?;
 
-        let subscriptions =
-            Subscriptions::of(&admin, &state.shard)?.encode().map_err(cannot_run)?;
+        let mut subscriptions = Subscriptions::of(&admin, &state.shard)?;
+        if state.shard.subscriptions().all().next().is_some() {
+            subscriptions.feed_keys = feed_keys::read(&data.join(NODE))?;
+        }
+
+        let subscriptions = subscriptions.encode().map_err(cannot_run)?;
         let contents = fingerprint(&state.shard, subscriptions.as_deref());
         if contents.is_none() || contents != previous || !file.exists() {
             store(state, subscriptions.as_deref(), &data, &file)?;

@@ -2,6 +2,7 @@
 //!
 //! The new cluster has its own id and CA, so it refuses the machines of the old one.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use super::folder::{self, Folder};
 use super::logins::{self, Logins};
 use super::node::{self, Node};
 use super::sources::Sources;
-use super::{banner, defaults, prompt, quorum, swap, takeover};
+use super::{banner, defaults, feed_keys, prompt, quorum, swap, takeover};
 use crate::cluster::recover::last_state;
 
 /// A node that has just started gets this long to find the others.
@@ -70,6 +71,7 @@ pub(super) async fn run(
     if seed.state.head.keeps_logins {
         logins::copy_app_keys(&folder, &new)?;
     }
+    feed_keys::carry_over(&folder.node(), &new, &BTreeSet::new())?;
     let kept = swap::commit(&folder, &folder.state())?;
 
     let text = format!(

@@ -16,7 +16,7 @@ use serde_json::json;
 use super::args::HostArgs;
 use super::folder::{BACKUPS, Folder, PASSWORD, SONGS, unusable};
 use super::restored_party::RestoredParty;
-use super::{backups, banner, founder, prompt, second_folder, swap};
+use super::{backups, banner, feed_keys, founder, prompt, second_folder, swap};
 use crate::cluster::backup::args::BackupPlace;
 use crate::cluster::backup::choice::{Choice, choose, of_other_machines, warn_of_newer_in};
 use crate::cluster::backup::encryption::SecretKeys;
@@ -98,6 +98,7 @@ async fn stage(
         BackupPlace::Path(file) => gather_subscriptions(typed, file, keys, &state.shard).await,
         BackupPlace::Store(..) => Subscriptions::default(),
     };
+    feed_keys::carry_over(&folder.node(), &new, &subscriptions.feed_keys)?;
 
     let day = backups::day(state.head.taken_unix);
     let what = format!("the backup of {day} ({})", backup::summary(&state));

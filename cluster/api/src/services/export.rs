@@ -18,6 +18,7 @@ use jam_features::playlists::PlaylistService;
 use jam_features::plays::PlaysService;
 use jam_features::podcasts::PodcastsService;
 use jam_features::radio::Recommender;
+use jam_features::subscriptions::SubscriptionService;
 use jam_people::Requester;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::User;
@@ -41,6 +42,7 @@ pub struct ExportService {
     pub plays: Arc<PlaysService>,
     pub podcasts: PodcastsService,
     pub radio: Recommender,
+    pub subscriptions: Arc<SubscriptionService>,
 }
 
 /// The person whose data is exported.

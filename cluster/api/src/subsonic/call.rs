@@ -11,9 +11,11 @@ use jam_features::changes::Changes;
 use jam_features::library::catalog::CatalogService;
 use jam_features::library::queueing::Queueing;
 use jam_features::playlists::PlaylistService;
+use jam_features::podcasts::PodcastsService;
 use jam_features::radio::Recommender;
 use jam_features::scrobbling::NowPlaying;
 use jam_features::stations::StationService;
+use jam_features::subscriptions::SubscriptionService;
 use jam_people::Requester;
 use jam_proto::library::ItemId;
 use jam_proto::shard::Shard;
@@ -41,8 +43,10 @@ pub struct Services {
     pub catalog: Arc<CatalogService>,
     pub now_playing: NowPlaying,
     pub playlists: Arc<PlaylistService>,
+    pub podcasts: PodcastsService,
     pub sources: Arc<dyn sources_server::Sources>,
     pub stations: Arc<StationService>,
+    pub subscriptions: Arc<SubscriptionService>,
     pub queueing: Queueing,
     pub recommender: Recommender,
     pub relay: Arc<RelayService>,

@@ -82,7 +82,12 @@ pub(super) fn song(view: &View, item: &Item) -> Element {
         .time("played", played.last_unix);
 
     let genres = details.genres.iter().map(|genre| Element::new().text("name", &genre.name));
-    song.text("type", if details.spoken.is_some() { "audiobook" } else { "music" })
+    let kind = match &details.spoken {
+        Some(spoken) if spoken.key != 0 && !spoken.book => "podcast",
+        Some(_) => "audiobook",
+        None => "music",
+    };
+    song.text("type", kind)
         .text("mediaType", "song")
         .text("sortName", details.sort_title)
         .text("musicBrainzId", details.recording_mbid)

@@ -24,7 +24,9 @@ use super::call::{Call, Reply, Services, Shared, respond};
 use super::elements::Style::{Folders, Tags};
 use super::failure::{Answer, Failure};
 use super::view::View;
-use super::{browse, jukebox, lists, media, personal, playlists, search, stations, system};
+use super::{
+    browse, jukebox, lists, media, personal, playlists, podcasts, search, stations, system,
+};
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
 use crate::services::admission::PendingAdmission;
@@ -152,6 +154,13 @@ fn dispatch<'a>(name: &str, call: &'a Call, head: &'a Parts) -> Option<BoxFuture
         "createInternetRadioStation" => stations::create(call).boxed(),
         "updateInternetRadioStation" => stations::update(call).boxed(),
         "deleteInternetRadioStation" => stations::delete(call).boxed(),
+        "getPodcasts" => podcasts::channels(call).boxed(),
+        "getNewestPodcasts" => podcasts::newest(call).boxed(),
+        "createPodcastChannel" => podcasts::subscribe(call).boxed(),
+        "deletePodcastChannel" => podcasts::unsubscribe(call).boxed(),
+        "refreshPodcasts" => podcasts::refresh(call).boxed(),
+        "downloadPodcastEpisode" => podcasts::download(call).boxed(),
+        "deletePodcastEpisode" => podcasts::delete_episode(call).boxed(),
         "jukeboxControl" => jukebox::control(call).boxed(),
         "star" | "unstar" => personal::star(call, name == "unstar").boxed(),
         "setRating" => personal::rate(call).boxed(),
@@ -194,8 +203,6 @@ fn reader(name: &str) -> Option<fn(&View) -> Answer> {
         "getPlayQueueByIndex" => |view| personal::queue(view, true),
         "getBookmarks" => personal::bookmarks,
         // Apps show an error in place of a tab whose list is refused.
-        "getPodcasts" => |_| system::empty_list("podcasts", "channel"),
-        "getNewestPodcasts" => |_| system::empty_list("newestPodcasts", "episode"),
         "getShares" => |_| system::empty_list("shares", "share"),
         "getNowPlaying" => |_| system::empty_list("nowPlaying", "entry"),
         _ => return None,

@@ -11,23 +11,18 @@ use super::view::View;
 const EXTENSIONS: [&str; 5] =
     ["apiKeyAuthentication", "formPost", "indexBasedQueue", "songLyrics", "transcodeOffset"];
 /// The roles that every user has. `commentRole` includes ratings.
-const GRANTED: [&str; 6] = [
+const GRANTED: [&str; 7] = [
     "scrobblingEnabled",
     "downloadRole",
     "playlistRole",
     "streamRole",
     "jukeboxRole",
     "commentRole",
+    "podcastRole",
 ];
 /// The roles that no user has.
-const NOT_OFFERED: [&str; 6] = [
-    "settingsRole",
-    "uploadRole",
-    "coverArtRole",
-    "podcastRole",
-    "shareRole",
-    "videoConversionRole",
-];
+const NOT_OFFERED: [&str; 5] =
+    ["settingsRole", "uploadRole", "coverArtRole", "shareRole", "videoConversionRole"];
 
 pub(super) fn extensions() -> Element {
     let all = EXTENSIONS.map(|name| Element::new().text("name", name).numbers("versions", vec![1]));

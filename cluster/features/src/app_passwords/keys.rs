@@ -1,6 +1,9 @@
 //! The keys from which app passwords are derived, and which encrypt scrobbling tokens and links.
 //! Nodes pass them to each other directly, so no log or backup has them.
 //!
+//! Podcast subscriptions have keys of their own, which open nothing else. So those can be kept
+//! beside a backup.
+//!
 //! A cluster normally has one. Two nodes may each create a first key at the same time, so nodes
 //! keep the union of what they have seen, and each password names its key. That needs no consensus.
 
@@ -27,11 +30,10 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
+use super::AppPasswords;
 use super::secret::Key;
 use crate::changes::Changes;
 
-/// The file in the data folder that holds the keys, one a line, in hex.
-const FILE: &str = "app-keys";
 const KEYS_MAX: usize = 256;
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(2);
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -39,8 +41,33 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// Keys by their ids.
 type Ring = BTreeMap<u64, Key>;
 
+/// What a set of keys is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Apps,
+    Feeds,
+}
+
+impl Purpose {
+    /// The file in the data folder that holds the keys, one a line, in hex.
+    fn file(self) -> &'static str {
+        match self {
+            Self::Apps => "app-keys",
+            Self::Feeds => "feed-keys",
+        }
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Apps => "app passwords",
+            Self::Feeds => "podcast subscriptions",
+        }
+    }
+}
+
 pub struct Keys {
     changes: Changes,
+    purpose: Purpose,
     /// What the file held when it was last read or written.
     ring: ArcSwap<Ring>,
     writing: Arc<Mutex<()>>,
@@ -48,7 +75,18 @@ pub struct Keys {
 
 impl Keys {
     pub fn new(changes: Changes) -> Self {
-        Self { changes, ring: ArcSwap::from_pointee(Ring::new()), writing: Arc::default() }
+        let ring = ArcSwap::from_pointee(Ring::new());
+        Self { changes, purpose: Purpose::Apps, ring, writing: Arc::default() }
+    }
+
+    /// The keys of podcast subscriptions.
+    pub(super) fn for_feeds(changes: Changes) -> Self {
+        Self { purpose: Purpose::Feeds, ..Self::new(changes) }
+    }
+
+    /// Whether this node can decrypt a secret without asking the others.
+    pub(crate) fn opens(&self, secret: &SealedSecret) -> bool {
+        self.ring.load().contains_key(&secret.key)
     }
 
     /// Derives a stored password. Returns `None` if this node lacks its key.
@@ -88,14 +126,19 @@ impl Keys {
         loop {
             let state = self.changes.group.read(Shard::clone);
             let ring = self.ring.load_full();
-            let is_complete =
-                state.people().app_passwords().all(|password| ring.contains_key(&password.key))
-                    && state.scrobbling().sealing_keys().all(|key| ring.contains_key(&key))
-                    && state.people().link_keys().all(|key| ring.contains_key(&key));
+            let has = |key: u64| ring.contains_key(&key);
+            let is_complete = match self.purpose {
+                Purpose::Apps => {
+                    state.people().app_passwords().all(|password| has(password.key))
+                        && state.scrobbling().sealing_keys().all(has)
+                        && state.people().link_keys().all(has)
+                }
+                Purpose::Feeds => state.subscriptions().sealing_keys().all(has),
+            };
             drop(state);
 
             if !is_complete && let Err(error) = self.synchronize().await {
-                tracing::debug!(%error, "could not fetch the keys of app passwords");
+                tracing::debug!(%error, "could not fetch the keys of {}", self.purpose.name());
             }
             poll::pause(CHECK_INTERVAL).await;
         }
@@ -111,8 +154,9 @@ impl Keys {
             this.store(vec![key]).await?;
 
             if !this.synchronize().await? {
-                let too_few = "too few nodes have stored the key of app passwords; try again";
-                return Err(ApiError::Unavailable(too_few.to_owned()));
+                let name = this.purpose.name();
+                let too_few = format!("too few nodes have stored the key of {name}; try again");
+                return Err(ApiError::Unavailable(too_few));
             }
             Ok(key)
         })
@@ -153,7 +197,9 @@ impl Keys {
         self.changes.group.sign(member.id, request.metadata_mut()).ok()?;
         let mut client = AppKeysClient::new(links.to(&member.addresses.peers).ok()?);
         let answer = timeout(EXCHANGE_TIMEOUT, client.exchange(request)).await.ok()?.ok()?;
-        Some(from_wire(answer.get_ref()))
+        // An older node knows only the keys of apps.
+        let is_same_purpose = answer.get_ref().for_feeds == (self.purpose == Purpose::Feeds);
+        is_same_purpose.then(|| from_wire(answer.get_ref()))
     }
 
     /// Adds the file's keys to those in memory.
@@ -166,8 +212,9 @@ impl Keys {
         let writing = self.writing.clone().lock_owned().await;
         new.extend(self.ring.load().values().copied());
 
+        let file = self.purpose.file();
         let stored = self.changes.people.in_folder(move |disk, data| {
-            let path = data.join(FILE);
+            let path = data.join(file);
             let mut ring = match disk.read(&path) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ring::new(),
                 read => parse(&read?),
@@ -188,7 +235,7 @@ impl Keys {
         });
 
         let (ring, _writing) = stored.await.map_err(|error| {
-            ApiError::Unavailable(format!("this node can't use its file {FILE}: {error}"))
+            ApiError::Unavailable(format!("this node can't use its file {file}: {error}"))
         })?;
         self.ring.store(Arc::new(ring));
         Ok(())
@@ -196,17 +243,18 @@ impl Keys {
 
     fn to_wire(&self) -> AppKeyRing {
         let ring = self.ring.load();
-        AppKeyRing { keys: ring.values().map(|key| Bytes::copy_from_slice(&key.0)).collect() }
+        let keys = ring.values().map(|key| Bytes::copy_from_slice(&key.0)).collect();
+        AppKeyRing { keys, for_feeds: self.purpose == Purpose::Feeds }
     }
 }
 
 #[tonic::async_trait]
-impl AppKeys for Keys {
+impl AppKeys for AppPasswords {
     async fn exchange(&self, request: Request<AppKeyRing>) -> Result<Response<AppKeyRing>, Status> {
         self.changes.group.admit(request.metadata())?;
-        let keys = from_wire(request.get_ref());
-        self.store(keys).await?;
-        Ok(Response::new(self.to_wire()))
+        let own = if request.get_ref().for_feeds { &self.feed_keys } else { &self.keys };
+        own.store(from_wire(request.get_ref())).await?;
+        Ok(Response::new(own.to_wire()))
     }
 }
 

@@ -20,7 +20,7 @@ use jam_proto::wire::v1::Track;
 use jam_search::fold;
 use jam_world::{Cursor, File, system};
 
-pub(super) const LIMITS: Limits = Limits { secs_max: SONG_SECS_MAX };
+pub(crate) const LIMITS: Limits = Limits { secs_max: SONG_SECS_MAX };
 
 /// The entry of an upload whose path is unknown. Blocks.
 pub(crate) fn of_upload(file: Arc<dyn File>, track: &Track, folder: &str) -> ItemDetails {

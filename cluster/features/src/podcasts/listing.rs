@@ -13,6 +13,7 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::StoredPosition;
 use jam_proto::wire::v1::{Episode, EpisodeList, ListEpisodesRequest, PodcastShow, Row};
 
+use crate::library::details::spoken::key_text;
 use crate::library::queueing::parse_id;
 use crate::library::rows;
 
@@ -164,8 +165,4 @@ impl Reader {
     fn position(&self, item: &Item) -> Option<&StoredPosition> {
         self.state.library().positions().position_in(self.state.core(), &self.person, item)
     }
-}
-
-fn key_text(key: u64) -> String {
-    if key == 0 { String::new() } else { format!("{key:016x}") }
 }

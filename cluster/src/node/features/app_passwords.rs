@@ -17,7 +17,8 @@ pub(super) fn open(
 ) -> Arc<AppPasswords> {
     let passwords = AppPasswords::new(changes, keys);
     tasks.spawn(passwords.keys.clone().follow());
-    routes.grpc.add_service(AppKeysServer::from_arc(passwords.keys.clone()));
+    tasks.spawn(passwords.feed_keys.clone().follow());
+    routes.grpc.add_service(AppKeysServer::from_arc(passwords.clone()));
     routes.add_app_passwords(&passwords, REQUEST_BYTES_MAX);
     passwords
 }

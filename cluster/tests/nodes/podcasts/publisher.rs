@@ -26,6 +26,7 @@ impl Publisher {
         let (folder, (seen, requests)) = (tempfile::tempdir().expect("a folder"), channel());
         let root = folder.path().to_owned();
         std::thread::spawn(move || {
+            let mut stalled = Vec::new();
             for mut stream in listener.incoming().flatten() {
                 let head = BufReader::new(&stream).lines().map_while(Result::ok);
                 let head: String = head.take_while(|line| !line.is_empty()).collect();
@@ -36,7 +37,12 @@ impl Publisher {
                     Ok(body) => [&b"HTTP/1.0 200 OK\r\n\r\n"[..], &body[..]].concat(),
                     Err(_) => b"HTTP/1.0 404 Not Found\r\n\r\n".to_vec(),
                 };
-                let _ = stream.write_all(&answer);
+                if fs::remove_file(root.join(format!("{name}.stall"))).is_ok() {
+                    let _ = stream.write_all(&answer[..answer.len() / 2]);
+                    stalled.push(stream);
+                } else {
+                    let _ = stream.write_all(&answer);
+                }
             }
         });
         Self { address, folder, requests }
@@ -48,6 +54,11 @@ impl Publisher {
 
     pub fn file(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
+    }
+
+    /// The next download of this file stops halfway, and its connection stays open.
+    pub fn stall_once(&self, name: &str) {
+        fs::write(self.file(&format!("{name}.stall")), "").expect("a file");
     }
 
     /// The files that were asked for since the last call.

@@ -7,15 +7,12 @@ use crate::command::Rejection;
 use crate::event::{Event, Song};
 use crate::ids::{EntryId, RoomCode};
 use crate::library::radio::Radio;
-use crate::library::{
-    AccountRegions, Item, ItemId, Positions, Regions, RoomLibraries, Source, SourceId,
-};
+use crate::library::{AccountRegions, ItemId, Positions, Regions, RoomLibraries, Source, SourceId};
 use crate::plays::Plays;
 use crate::rules::Setting;
 use crate::shard::answers::Sender;
 use crate::shard::features::{
-    Act, Position, Queues, Rooms, View, cursors, episodes, live, orders, positions, radio, regions,
-    speakers,
+    Act, Position, Queues, cursors, live, orders, positions, radio, regions, speakers,
 };
 use crate::shard::rooms::RoomEditor;
 use crate::shard::{Applied, Times};
@@ -80,20 +77,6 @@ impl cursors::Context for RoomEditor<'_> {
         applied: &mut Applied,
     ) {
         RoomEditor::remove_unavailable(self, code, by, times, applied);
-    }
-}
-
-impl episodes::Context for RoomEditor<'_> {
-    fn view(&self) -> View<'_> {
-        Rooms::view(self)
-    }
-
-    fn next_item_id(&mut self) -> ItemId {
-        self.core.next_item_id()
-    }
-
-    fn put_item(&mut self, item: Item) {
-        self.core.put_item(item);
     }
 }
 

@@ -12,8 +12,8 @@ use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::event::Event;
-use crate::ids::{EntryId, RoomCode, TrackId};
-use crate::library::{Item, ItemId};
+use crate::ids::{EntryId, PersonId, RoomCode, TrackId};
+use crate::library::{Group, Item, ItemId};
 use crate::people::Kind;
 use crate::shard::answers::{Sender, key_of};
 use crate::shard::{Core, Times};
@@ -26,11 +26,29 @@ const UNSHUFFLED_MAX: usize = 100;
 
 /// What episodes may ask of the rest of the shard.
 pub(in crate::shard) trait Context: Deref<Target = Core> {
-    fn view(&self) -> View<'_>;
-
     fn next_item_id(&mut self) -> ItemId;
 
     fn put_item(&mut self, item: Item);
+
+    fn add_upload(&mut self, person: PersonId, track: TrackId);
+}
+
+/// The parts that every new episode must have.
+struct Kept<'a> {
+    track: TrackId,
+    details: &'a log::ItemDetails,
+    key: u64,
+    show: Group,
+}
+
+impl<'a> Kept<'a> {
+    fn parse(keep: &'a log::KeepUpload) -> Result<Self, Malformed> {
+        let track = TrackId::from_wire(&keep.track)?;
+        let details = keep.details.as_ref().ok_or(Malformed::Missing("the details"))?;
+        let key = details.spoken.as_ref().ok_or(Malformed::Missing("the episode"))?.key;
+        let show = details.album_group().ok_or(Malformed::Missing("the show"))?;
+        Ok(Self { track, details, key, show })
+    }
 }
 
 /// A waiting entry of a spoken item.
@@ -82,22 +100,51 @@ pub(super) fn unshuffle(
     events
 }
 
-/// Stores an uploaded track as one of the sender's episodes. An episode that they had before keeps
-/// its item.
-pub(in crate::shard) fn keep_episode(
-    cx: &mut dyn Context,
+/// Checks that the sender may keep their upload as an episode.
+pub(in crate::shard) fn expect_may_keep(
+    view: View<'_>,
     keep: &log::KeepUpload,
     sender: &Sender,
-) -> Result<ItemId, Rejection> {
-    let track = TrackId::from_wire(&keep.track).map_err(Malformed::from)?;
-    let details = keep.details.as_ref().ok_or(Malformed::Missing("the details"))?;
-    let key = details.spoken.as_ref().ok_or(Malformed::Missing("the episode"))?.key;
-    let show = details.album_group().ok_or(Malformed::Missing("the show"))?;
-
+) -> Result<(), Rejection> {
+    let track = Kept::parse(keep)?.track;
     if sender.kind == Some(Kind::Guest) || sender.author == Author::default() {
         return Err(Denial::NeedsAccount.into());
     }
-    cx.view().expect_uploader(sender, track)?;
+    view.expect_uploader(sender, track)
+}
+
+/// Stores a track that a node has fetched as one of a person's episodes, and counts it against
+/// their quota.
+pub(super) fn keep_fetched(
+    cx: &mut dyn Context,
+    keep: &log::KeepUpload,
+    owner: &Author,
+) -> Result<(), Rejection> {
+    let track = Kept::parse(keep)?.track;
+    let bytes = cx.track(&track).ok_or(Rejection::TrackGone(track))?.bytes;
+    let account = owner.id().and_then(|id| cx.people.get(id));
+    let uploader = account.filter(|person| !person.uploads.contains(&track));
+    if let Some(person) = uploader {
+        cx.expect_upload_within_quota(person, bytes)?;
+        cx.people.expect_space_for_upload()?;
+    }
+    let uploader = uploader.map(|person| person.id);
+
+    keep_episode(cx, keep, owner)?;
+    if let Some(person) = uploader {
+        cx.add_upload(person, track);
+    }
+    Ok(())
+}
+
+/// Stores a track as one of a person's episodes, without checking their right to it. An episode
+/// that they had before keeps its item.
+pub(in crate::shard) fn keep_episode(
+    cx: &mut dyn Context,
+    keep: &log::KeepUpload,
+    owner: &Author,
+) -> Result<ItemId, Rejection> {
+    let Kept { track, details, key, show } = Kept::parse(keep)?;
     let stored = details.to_stored()?;
 
     // A show's album key includes its owner, so this also finds an episode that they removed.
@@ -108,7 +155,7 @@ pub(in crate::shard) fn keep_episode(
     let known = known.cloned();
 
     let is_new = known.as_ref().is_none_or(|item| !item.is_episode());
-    if is_new && episodes_of(cx, &sender.author).len() >= EPISODES_MAX {
+    if is_new && episodes_of(cx, owner).len() >= EPISODES_MAX {
         return Err(Denial::Full("episodes", EPISODES_MAX).into());
     }
 
@@ -121,27 +168,41 @@ pub(in crate::shard) fn keep_episode(
     };
     cx.put_item(Item {
         track: Some(track),
-        uploader: Some(sender.key()),
+        uploader: Some(key_of(owner)),
         is_hidden: true,
         ..Item::new(id, stored, added_unix)
     });
     Ok(id)
 }
 
-/// Removes some of the sender's episodes, and returns how many. Other items are left alone.
+/// Removes some of a person's episodes, and returns how many. Other items are left alone.
 pub(in crate::shard) fn remove_episodes(
     cx: &mut dyn Context,
     remove: &log::RemoveItems,
-    sender: &Sender,
+    owner: &Author,
 ) -> Count {
     let mut removed = 0;
     for id in remove.items.iter().copied().map(ItemId) {
-        if cx.library.item(id).is_some_and(|item| item.is_episode_of(&sender.author)) {
+        if cx.library.item(id).is_some_and(|item| item.is_episode_of(owner)) {
             release_episode(cx, id);
             removed += 1;
         }
     }
     Count(removed)
+}
+
+/// Removes a person's episodes of one show, and returns how many.
+pub(super) fn remove_show(cx: &mut dyn Context, show_key: u64, owner: &Author) -> Count {
+    let mut episodes = episodes_of(cx, owner);
+    episodes.retain(|id| {
+        let spoken = cx.library.item(*id).and_then(|item| item.details().spoken);
+        spoken.is_some_and(|spoken| spoken.show_key == show_key)
+    });
+
+    for id in &episodes {
+        release_episode(cx, *id);
+    }
+    Count::of(episodes.len())
 }
 
 /// Releases the episodes of a forgotten person.

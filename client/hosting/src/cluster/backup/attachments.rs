@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! NAME.jam          the state
-//! NAME.podcasts     the machine's subscriptions, whose URLs no node may see
+//! NAME.podcasts     the machine's subscriptions, and the keys to those in the cluster
 //! NAME.uploads/     the songs, as hard links
 //! shared.uploads/   the songs of all backups in a second folder, whose disk may have no hard links
 //! ```

@@ -10,6 +10,7 @@ use jam_proto::wire::v1::accounts_server::Accounts;
 use jam_proto::wire::v1::app_passwords_server::AppPasswords;
 use jam_proto::wire::v1::plays_server::Plays;
 use jam_proto::wire::v1::radio_server::Radio;
+use jam_proto::wire::v1::subscriptions_server::Subscriptions;
 use serde_json::{Value, json};
 use tonic::Status;
 
@@ -41,6 +42,11 @@ impl ExportService {
             None => Vec::new(),
         };
 
+        let request =
+            wire::ListSubscriptionsRequest { with_urls: true, user: user(), ..Default::default() };
+        let feeds =
+            self.subscriptions.list(caller.request(request)).await?.into_inner().subscriptions;
+
         let state = self.changes.read().await;
         let owner = User::new(who.person(), &caller.name);
         let account = if who.is_guest()? { None } else { who.person() };
@@ -63,6 +69,9 @@ impl ExportService {
                 ("skips", json!(radio.skipped)),
                 ("social", social::export(state, &smart, &who, &name)),
             ]);
+            if !feeds.is_empty() {
+                fields.push(("subscriptions", json!(feeds)));
+            }
             if let Some(identity) = identity {
                 fields.push(("identity", identity));
             }

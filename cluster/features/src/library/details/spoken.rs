@@ -55,13 +55,16 @@ pub(crate) fn with_chapters(
     open: impl FnOnce() -> Option<Source>,
 ) -> ItemDetails {
     if let Some(spoken) = &mut details.spoken {
-        let read = open().map(jam_media::read_chapters).unwrap_or_default().into_iter();
-        let chapters = read
-            .map(|chapter| Chapter { start_ms: chapter.start_ms, title: chapter.title })
-            .collect();
+        let chapters = open().map(read_chapters).unwrap_or_default();
         spoken.chapters = bounded(chapters, details.length_ms);
     }
     details
+}
+
+/// The chapters in a file. Blocks.
+pub(crate) fn read_chapters(file: Source) -> Vec<Chapter> {
+    let read = jam_media::read_chapters(file).into_iter();
+    read.map(|chapter| Chapter { start_ms: chapter.start_ms, title: chapter.title }).collect()
 }
 
 /// The entry of a person's episode. `file` is the entry of its upload. Returns `None` if a key is
@@ -100,8 +103,13 @@ pub(crate) fn of_episode(
     })
 }
 
+/// The inverse of [`parse_key`]. 0 becomes an empty text.
+pub(crate) fn key_text(key: u64) -> String {
+    if key == 0 { String::new() } else { format!("{key:016x}") }
+}
+
 /// Parses the key of a show or an episode, which must not be 0.
-fn parse_key(text: &str) -> Option<u64> {
+pub(crate) fn parse_key(text: &str) -> Option<u64> {
     let key = u64::from_str_radix(text, 16).ok()?;
     (key != 0 && text.len() == KEY_DIGITS).then_some(key)
 }

@@ -1,0 +1,155 @@
+//! What is remembered of a feed from one refresh to the next, by `jam` or by the cluster.
+//!
+//! This module is public only for Jam's other crates. It is not an interface for other programs.
+
+mod reading;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+pub use self::reading::{Ask, Read, read_feed};
+use crate::feed::{Episode, Feed};
+use crate::fetch::Version;
+use crate::known::KnownEpisodes;
+
+/// How many of the latest episodes are kept, unless the subscriber chooses.
+pub const LATEST_DEFAULT: u16 = 3;
+/// Of how many entries without dates the cluster remembers the order of arrival.
+const UNDATED_MAX: usize = 300;
+/// How many entries the cluster recognizes by more than their GUID, their title and their date.
+const KNOWN_MAX: usize = 50;
+/// In how many of the latest entries the cluster notices that they were published again.
+const RECENT_MAX: usize = 20;
+const RECENT_URL_BYTES_MAX: usize = 1 << 10;
+
+/// One person's subscription to one feed.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Subscription {
+    /// It is derived from the title and author that the show had at first, so that the person's
+    /// other machines choose the same key.
+    pub key: String,
+    /// The feed's current address.
+    pub url: String,
+    /// The addresses that the feed had before it moved, the latest first.
+    pub former_urls: Vec<String>,
+    /// The private hosts that this subscription may fetch from.
+    pub allowed: Vec<String>,
+    /// How many episodes are kept ready, or `None` for the default.
+    pub latest: Option<u16>,
+    /// The validators of `feed`.
+    pub version: Version,
+    /// The feed as it was last read.
+    pub feed: Feed,
+    /// The episodes that the show has had.
+    pub known: KnownEpisodes,
+    /// The keys of the episodes that a refresh has uploaded. A refresh fetches none of them twice,
+    /// and removes no other episodes.
+    pub delivered: BTreeSet<String>,
+    /// The id of the cluster to which those were uploaded, in hex.
+    pub cluster: String,
+    /// The keys of episodes that were published again. A refresh replaces their audio, even if they
+    /// are in `delivered`.
+    pub reissued: BTreeSet<String>,
+    /// In `jam`: the id of the cluster that keeps it, in hex. Empty if this machine does.
+    pub moved_to: String,
+    /// In `jam`: when a cluster last refused to keep it.
+    pub refused_unix: i64,
+    /// A hash of the feed's entries, from the cluster that keeps it.
+    pub listing: String,
+}
+
+impl Subscription {
+    /// Stores a new feed whose episodes already have their permanent keys, and notes which of them
+    /// were reissued.
+    pub fn replace_feed(&mut self, feed: Feed) {
+        let earlier: BTreeMap<_, _> =
+            self.feed.episodes.iter().map(|old| (&old.key, old)).collect();
+        let reissued = feed.episodes.iter().filter(|new| {
+            self.reissued.contains(&new.key)
+                || earlier.get(&new.key).is_some_and(|old| is_reissue(new, old))
+        });
+        self.reissued = reissued.map(|new| new.key.clone()).collect();
+        self.feed = feed;
+    }
+
+    /// Whether [`Self::trimmed`] keeps all that is needed to tell which entries are new.
+    pub fn survives_trimming(&self) -> bool {
+        !is_undated(&self.feed) || self.feed.episodes.len() <= UNDATED_MAX
+    }
+
+    /// The part that the cluster stores, which stays small however long the feed is.
+    pub fn trimmed(&self) -> Self {
+        let outline = |episode: &Episode| {
+            let file = episode.audio_url.split('?').next().unwrap_or_default();
+            (file.len() <= RECENT_URL_BYTES_MAX).then(|| Episode {
+                key: episode.key.clone(),
+                title: episode.title.clone(),
+                published_unix: episode.published_unix,
+                audio_url: file.to_owned(),
+                ..Episode::default()
+            })
+        };
+        let feed = Feed {
+            title: self.feed.title.clone(),
+            author: self.feed.author.clone(),
+            picture_url: None,
+            episodes: self.feed.episodes.iter().take(RECENT_MAX).filter_map(outline).collect(),
+        };
+
+        let known_max = KNOWN_MAX + if is_undated(&self.feed) { UNDATED_MAX } else { 0 };
+        Self {
+            key: self.key.clone(),
+            url: self.url.clone(),
+            former_urls: self.former_urls.clone(),
+            latest: self.latest,
+            version: self.version.clone(),
+            feed,
+            known: self.known.first(known_max),
+            delivered: self.delivered.clone(),
+            reissued: self.reissued.iter().take(RECENT_MAX).cloned().collect(),
+            listing: self.listing.clone(),
+            ..Self::default()
+        }
+    }
+
+    /// Takes in a new feed for a [trimmed](Self::trimmed) subscription. `stored` are the episodes
+    /// that the cluster has ever had of this show, which keep their keys.
+    pub fn take_in(&mut self, mut feed: Feed, stored: &[Episode]) {
+        // New entries appear at either end. The others would count as new, since they are not
+        // remembered.
+        let mut middle = Vec::new();
+        let count = feed.episodes.len();
+        if is_undated(&feed) && count > UNDATED_MAX {
+            middle = feed.episodes.drain(UNDATED_MAX / 2..count - UNDATED_MAX / 2).collect();
+            KnownEpisodes::default().recognize(&self.key, &mut middle);
+        }
+
+        self.known.learn(stored);
+        self.known.recognize(&self.key, &mut feed.episodes);
+        feed.episodes.append(&mut middle);
+
+        let entries = feed.episodes.iter().flat_map(|entry| [entry.key.as_str(), &entry.title]);
+        self.listing = crate::key(&entries.collect::<Vec<_>>());
+        self.replace_feed(feed);
+    }
+
+    /// Whether this is the feed's address, or was before it moved.
+    pub fn has_had(&self, url: &str) -> bool {
+        self.url == url || self.former_urls.iter().any(|former| former == url)
+    }
+}
+
+/// Whether an episode was published again. That takes both a later date and another file or title,
+/// since some feeds change their dates, or the queries of their URLs, with every request.
+fn is_reissue(new: &Episode, old: &Episode) -> bool {
+    let is_same_file = new.audio_url.split('?').next() == old.audio_url.split('?').next();
+    // A date of 0 is unknown.
+    let is_later = old.published_unix > 0 && old.published_unix < new.published_unix;
+    is_later && (!is_same_file || new.title != old.title)
+}
+
+fn is_undated(feed: &Feed) -> bool {
+    feed.episodes.iter().all(|episode| episode.published_unix == 0)
+}

@@ -1,0 +1,161 @@
+//! Fetches and parses feeds. It remembers the last few, so that the subscribers of one feed, the
+//! pages of one listing and the retries of one call share a request.
+
+use std::num::NonZeroUsize;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
+use jam_engine::task::on_runtime::in_own_task;
+use jam_fetch::{Fetcher, Request, Response, Url, address};
+use jam_podcasts::feed::Feed;
+use jam_podcasts::subscription::{Ask, Read, Subscription, read_feed};
+use jam_proto::error_code::ErrorCode;
+use jam_proto::phrase;
+use jam_proto::phrase::Phrased;
+use lru::LruCache;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout};
+
+use crate::changes::Changes;
+use crate::fetching::refusal;
+
+/// How old a feed may be for an hourly refresh, or for a later page of its entries.
+pub(super) const SHARED_FOR: Duration = Duration::from_secs(300);
+/// How old it may be for a new subscription, and for the first refresh of that.
+pub(super) const FRESH_FOR: Duration = Duration::from_secs(5);
+
+const FEED_BYTES_MAX: usize = 32 << 20;
+const FEED_TIMEOUT: Duration = Duration::from_secs(60);
+const REMEMBERED: NonZeroUsize = NonZeroUsize::new(8).expect("it is not zero");
+/// Bounds the memory that bodies take.
+const READS_MAX: usize = 6;
+const NOT_MODIFIED: u16 = 304;
+/// A longer `ETag` or `Last-Modified` is not stored.
+const VALIDATOR_BYTES_MAX: usize = 256;
+
+/// The last answer from one address. It is locked while that address is asked.
+type Slot = Arc<tokio::sync::Mutex<Option<Remembered>>>;
+/// By all addresses of a feed, which decide what is removed from its texts. The last one is asked.
+type Slots = LruCache<Vec<Url>, Slot>;
+
+struct Remembered {
+    read: Read,
+    at: Instant,
+}
+
+pub(super) struct Feeds {
+    changes: Changes,
+    fetcher: Fetcher,
+    slots: Mutex<Slots>,
+    reads: Semaphore,
+}
+
+impl Feeds {
+    pub fn new(changes: Changes, fetcher: Fetcher) -> Self {
+        let slots = Mutex::new(LruCache::new(REMEMBERED));
+        Self { changes, fetcher, slots, reads: Semaphore::new(READS_MAX) }
+    }
+
+    /// Updates a subscription's address and version, and returns its feed unless that is known to
+    /// be unchanged.
+    pub async fn read(
+        self: &Arc<Self>,
+        show: &mut Subscription,
+        age_max: Duration,
+    ) -> Result<Option<Feed>, ApiError> {
+        let this = self.clone();
+        // A slow feed outlasts the call that has asked for it, and the retry gets the answer.
+        read_feed(show, move |ask| in_own_task(this.clone().read_at(ask, age_max))).await
+    }
+
+    pub fn forget_all(&self) {
+        self.slots().clear();
+    }
+
+    fn slots(&self) -> MutexGuard<'_, Slots> {
+        self.slots.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn read_at(self: Arc<Self>, ask: Ask, age_max: Duration) -> Result<Read, ApiError> {
+        let slot = self.slots().get_or_insert(ask.all_urls.clone(), Slot::default).clone();
+        let mut last = slot.lock().await;
+        let recent = last.as_ref().filter(|last| last.at.elapsed() < age_max);
+        if let Some(read) = recent.and_then(|last| last.read.reuse(&ask)) {
+            return Ok(read);
+        }
+
+        let _permit = self.reads.acquire().await;
+        let read = self.fetch(ask).await?;
+        *last = Some(Remembered { read: read.clone(), at: Instant::now() });
+        Ok(read)
+    }
+
+    async fn fetch(&self, ask: Ask) -> Result<Read, ApiError> {
+        let conditions = ask.conditions();
+        let is_conditional = !conditions.is_empty();
+        let mut request = Request::get(address::parse(&ask.url).map_err(refusal)?);
+        for (name, value) in conditions {
+            request = request.header(name, value);
+        }
+
+        let response = self.fetcher.send(request).await.map_err(refusal)?;
+        let home = response.home().clone();
+        if is_conditional && response.status() == NOT_MODIFIED {
+            return Ok(ask.unchanged(home));
+        }
+
+        let mut response = response.success().map_err(refusal)?;
+        let reading = read_rest(&mut response, Vec::new(), FEED_BYTES_MAX);
+        let body = timeout(FEED_TIMEOUT, reading).await.map_err(|_| too_slow(FEED_TIMEOUT))??;
+
+        let parse = move || {
+            let version = Ask::version(|name| {
+                let value = response.header(name).filter(|it| it.len() <= VALIDATOR_BYTES_MAX)?;
+                String::from_utf8(value.to_vec()).ok()
+            });
+            let body = response.unpack(body, FEED_BYTES_MAX).map_err(refusal)?;
+            ask.parse(&body, response.url(), home, version).map_err(bad_feed)
+        };
+        self.changes.compute(parse).await?
+    }
+}
+
+/// Appends the rest of a response's body to its start.
+pub(super) async fn read_rest(
+    response: &mut Response,
+    mut body: Vec<u8>,
+    bytes_max: usize,
+) -> Result<Vec<u8>, ApiError> {
+    while let Some(chunk) = response.chunk().await.map_err(refusal)? {
+        if body.len() + chunk.len() > bytes_max {
+            return Err(too_large(bytes_max));
+        }
+        body.extend_from_slice(&chunk);
+    }
+    Ok(body)
+}
+
+pub(super) fn too_large(bytes_max: usize) -> ApiError {
+    refuse!(
+        Limit::download_large,
+        "the download is larger than {limit} MiB, the limit",
+        limit = bytes_max >> 20
+    )
+}
+
+pub(super) fn too_slow(time_max: Duration) -> ApiError {
+    refuse!(
+        FetchFailed::download_slow,
+        "the download took more than {limit} s, the limit",
+        limit = time_max.as_secs()
+    )
+}
+
+fn bad_feed(why: jam_podcasts::Error) -> ApiError {
+    let is_limit = matches!(why, jam_podcasts::Error::Limit(_));
+    let code = if is_limit { ErrorCode::Limit } else { ErrorCode::Invalid };
+    let message = phrase!(bad_feed, "can't use this feed: {why}");
+    ApiError::phrased(code, message.because(Phrased::other(why)))
+}

@@ -1,0 +1,119 @@
+//! Checks a new subscription, and chooses its key.
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::refuse;
+use jam_fetch::address;
+use jam_podcasts::feed::Feed;
+use jam_podcasts::fetch::Version;
+use jam_podcasts::key;
+use jam_podcasts::subscription::{LATEST_DEFAULT, Subscription};
+use jam_proto::author::User;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::change_subscription::Kind;
+use jam_proto::wire::log::v1::{ChangeSubscription, NewSubscription, SubscriptionRequest};
+use jam_proto::wire::v1::SubscribeRequest;
+
+use super::client::FeedClient;
+use super::feeds::FRESH_FOR;
+use super::memory::{Memory, Opened};
+use crate::fetching::refusal;
+use crate::library::details::spoken::{key_text, parse_key};
+
+/// Reads the feed, and returns the change that subscribes to it. For a feed that the owner has
+/// already, that is a request to refresh it.
+pub(super) async fn plan(
+    client: &FeedClient,
+    state: &Shard,
+    owner: &User,
+    asked: &SubscribeRequest,
+) -> Result<ChangeSubscription, ApiError> {
+    let own = client.open_all(state.subscriptions().of(owner)).await?;
+    let mut show = handed_over(&asked.handover)?;
+    show.url = address::parse(&asked.url).map_err(refusal)?.into();
+    if let Some(change) = refresh_of(&own, &show.url, asked.keep) {
+        return Ok(change);
+    }
+
+    let feed = client.feeds.read(&mut show, FRESH_FOR).await?.unwrap_or_default();
+    // The address may have led to that of an existing subscription.
+    if let Some(change) = refresh_of(&own, &show.url, asked.keep) {
+        return Ok(change);
+    }
+    if asked.has_fallback {
+        expect_reachable_audio(client, &feed).await?;
+    }
+
+    if show.key.is_empty() {
+        show.key = choose_key(&own, &feed);
+    }
+    let key = parse_key(&show.key).ok_or_else(bad_handover)?;
+    let replaced = own.iter().find(|known| known.stored.key == key);
+    if replaced.is_some_and(|known| known.memory.is_some()) {
+        return Err(refuse!(
+            Invalid::other_feed_of_show,
+            "the cluster has this podcast already, from another address"
+        ));
+    }
+
+    // The leader takes the feed in, so it must not find it unchanged.
+    show.version = Version::default();
+    show.feed.title = feed.title;
+    show.feed.author = feed.author;
+    let memory = Memory { show, ..Memory::default() }.trimmed();
+
+    let replaced = replaced.map(|known| &known.stored);
+    let keep = asked.keep.or(replaced.map(|known| known.keep)).unwrap_or(LATEST_DEFAULT.into());
+    let if_revision = replaced.and_then(|known| known.record.as_ref()).map_or(0, |it| it.revision);
+    let record = Some(client.seal(&owner.to_string(), key, &memory).await?);
+    let kind = Some(Kind::Put(NewSubscription { record, if_revision, keep }));
+    Ok(ChangeSubscription { key, kind })
+}
+
+/// What `jam` knew of a subscription, or nothing for a new one.
+fn handed_over(json: &str) -> Result<Subscription, ApiError> {
+    if json.is_empty() {
+        return Ok(Subscription::default());
+    }
+    // The parser's error is dropped, because its message could quote a URL.
+    let show = serde_json::from_str(json).map_err(|_| bad_handover())?;
+    Ok(Subscription { version: Version::default(), ..show })
+}
+
+fn refresh_of(own: &[Opened], url: &str, keep: Option<u32>) -> Option<ChangeSubscription> {
+    let has_url = |known: &&Opened| known.memory.as_ref().is_some_and(|it| it.show.has_had(url));
+    let key = own.iter().find(has_url)?.stored.key;
+    let kind = Some(Kind::Request(SubscriptionRequest { keep, episode: 0 }));
+    Some(ChangeSubscription { key, kind })
+}
+
+/// Refuses a feed whose newest episode is at a host that this node can't resolve, or may not
+/// fetch from.
+async fn expect_reachable_audio(client: &FeedClient, feed: &Feed) -> Result<(), ApiError> {
+    let Some(newest) = feed.episodes.first() else { return Ok(()) };
+    let url = address::parse(&newest.audio_url).map_err(refusal)?;
+    client.fetcher.check(&url).await.map_err(refusal)
+}
+
+/// The key is the one that `jam` would choose, so that episodes which it has uploaded stay with
+/// their show. A subscription whose address is lost gives its key to the feed of the same name.
+fn choose_key(own: &[Opened], feed: &Feed) -> String {
+    let is_repaired = |known: &&Opened| {
+        let record = known.stored.record.as_ref();
+        known.memory.is_none()
+            && record.is_some_and(|it| it.title == feed.title && it.author == feed.author)
+    };
+    if let Some(known) = own.iter().find(is_repaired) {
+        return key_text(known.stored.key);
+    }
+
+    // The free and the paid feed of a show often have the same title.
+    let mut chosen = key(&[&feed.title, &feed.author]);
+    while own.iter().any(|known| known.memory.is_some() && key_text(known.stored.key) == chosen) {
+        chosen = key(&[&chosen]);
+    }
+    chosen
+}
+
+fn bad_handover() -> ApiError {
+    refuse!(Invalid::bad_handover, "the subscription's file is damaged; subscribe again")
+}

@@ -1,0 +1,32 @@
+//! Wires podcast subscriptions, and starts the leader's job that refreshes them.
+
+use std::sync::Arc;
+
+use jam_api::calls::routes::Routes;
+use jam_features::app_passwords::AppPasswords;
+use jam_features::changes::Changes;
+use jam_features::subscriptions::{FeedClient, RefreshFeeds, SubscriptionService};
+use jam_proto::limits::REQUEST_BYTES_MAX;
+use jam_songs::blobs::Blobs;
+use tokio::task::JoinSet;
+
+use crate::node::Parts;
+
+impl Parts {
+    pub(super) fn open_subscriptions(
+        &self,
+        changes: &Changes,
+        blobs: &Arc<Blobs>,
+        passwords: &AppPasswords,
+        routes: &mut Routes,
+        tasks: &mut JoinSet<()>,
+    ) -> Arc<SubscriptionService> {
+        let keys = passwords.feed_keys.clone();
+        let client = FeedClient::new(changes.clone(), blobs.clone(), self.fetcher.clone(), keys);
+        tasks.spawn(self.leader(&changes.group).repeat(RefreshFeeds::new(client.clone())));
+
+        let service = Arc::new(SubscriptionService { client });
+        routes.add_subscriptions(&service, REQUEST_BYTES_MAX);
+        service
+    }
+}
