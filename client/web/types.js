@@ -84,6 +84,7 @@
 /** @typedef {import('./wire.js').Chapter} Chapter */
 /** @typedef {import('./wire.js').PodcastShow} Show */
 /** @typedef {import('./wire.js').Episode} Episode */
+/** @typedef {import('./wire.js').Subscription} Subscription */
 
 /**
  * @typedef {object} RoomSummary

@@ -53,6 +53,20 @@ export const PROBLEMS = {
     t('The library is at its limit of {{limit}} songs; raise it, or index a smaller folder.', { limit }),
   subsonic_empty: () => t('The Subsonic server lists no songs; check its music folder, and what the account may see.'),
 
+  // Podcast subscriptions
+  bad_feed: () => t("Can't use this feed."),
+  bad_handover: () => t("Can't use this file."),
+  download_large: ({ limit }) => t('The download is larger than {{limit}} MiB, the limit.', { limit }),
+  download_slow: ({ limit }) => t('The download took more than {{limit}} seconds, the limit.', { limit }),
+  episode_failed: ({ title }) => t("Can't get {{title}}.", { title }),
+  feed_key_lost: () =>
+    t('The server has lost the key to this feed’s address, as after a restore. Subscribe to it again.'),
+  no_subscription: () => t('You have no such subscription.'),
+  not_in_feed: () => t('The feed no longer has this episode.'),
+  other_feed_of_show: () => t('You have this podcast already, from another address.'),
+  subscription_changed: () => t('The subscription has just changed. Try again.'),
+  subscriptions_full: ({ limit }) => t('You have {{limit}} subscriptions, the limit. Remove one first.', { limit }),
+
   // Stations and other addresses
   station_unplayable: () => t("The station can't be played."),
   bad_station_file: () => t("Can't use this file."),

@@ -14,7 +14,7 @@ import {
   roomStops,
 } from './stops.js';
 import { Tab } from './tab.js';
-import { LINES, subscribe, WORDS, writeLyrics } from './words.js';
+import { LINES, publish, WORDS, writeLyrics } from './words.js';
 
 const PLAYLISTS = ['Kitchen dancing', 'Late trains', 'Slow Sunday'];
 const STATIONS = ['Night Jazz', 'Deep Dub'];
@@ -67,7 +67,8 @@ class Walker {
     writeFileSync(`${server.music}/0/broken.mp3`, 'no audio');
     const biography = `<biography>${`${BIOGRAPHY} `.repeat(8)}</biography>`;
     writeFileSync(`${server.music}/0/artist.nfo`, `<artist><name>${ARTISTS[0]}</name>${biography}</artist>`);
-    await server.start();
+    this.feed = await publish(server);
+    await server.start('', { 'allow-fetch': this.feed.host });
     server.claimAndScan();
 
     for (const size of ['desktop', 'phone', 'desktop']) this.tabs.push(await Tab.open(browser, size, language));
@@ -148,7 +149,7 @@ class Walker {
     ids.smart = smart.playlist.row.id;
     ids.mix = (await ann.rpc('Radio/Mixes')).mixes[0].id;
 
-    await subscribe(server);
+    await server.jamAsync('podcast', 'subscribe', this.feed.href);
     const { shows, episodes } = await ann.rpc('Podcasts/List');
     ids.show = shows[0].id;
     ids.episode = episodes[0].song.id;

@@ -50,8 +50,8 @@ const item = (origin, title, at) => `<item>
   </psc:chapters>
 </item>`;
 
-/** Subscribes the server's account to "Field Notes", whose episodes last ten minutes. */
-export async function subscribe(server) {
+/** Serves "Field Notes", whose episodes last ten minutes, until the process ends. Resolves with the feed's URL. */
+export async function publish(server) {
   const files = new Map();
   const feeds = createServer(({ url }, answer) => answer.end(files.get(url))).listen(0, '127.0.0.1');
   await once(feeds, 'listening');
@@ -63,9 +63,11 @@ export async function subscribe(server) {
     '/feed',
     `<rss version="2.0" xmlns:psc="http://podlove.org/simple-chapters"><channel><title>Field Notes</title>${items}</channel></rss>`,
   );
-  try {
-    await server.jamAsync('podcast', 'subscribe', `${origin}/feed`, '--allow-host', '127.0.0.1');
-  } finally {
-    feeds.close();
-  }
+  feeds.unref();
+  return new URL('/feed', origin);
+}
+
+/** Subscribes the server's account to it with `jam`. The node may not fetch it, so `jam` does. */
+export async function subscribe(server) {
+  await server.jamAsync('podcast', 'subscribe', (await publish(server)).href, '--allow-host', '127.0.0.1');
 }

@@ -1,0 +1,157 @@
+// The dialog that subscribes to a feed, imports an OPML file, or uploads an audiobook.
+
+import { upload } from '../../net/upload.js';
+import { go, reload } from '../../state/address.js';
+import { nodes, rpc } from '../../state/app.js';
+import { explain } from '../../texts.js';
+import { dialog } from '../../ui/dialogs.js';
+import { button, h, write } from '../../ui/dom.js';
+import { field, form } from '../../ui/form.js';
+import { plural, t } from '../../ui/language.js';
+import { pathOf } from '../library/rows.js';
+
+/**
+ * Where a long task reports. It stops before its next feed or file once `signal` aborts.
+ * @typedef {object} Report
+ * @property {AbortSignal} signal
+ * @property {(text: string) => void} say
+ * @property {(name: string, failure: unknown) => void} fail
+ */
+
+const OPML_BYTES_MAX = 4 << 20;
+/** A key has this many hexadecimal digits. */
+const KEY_DIGITS = 16;
+
+export function addPodcasts() {
+  const element = dialog(t('Add podcasts and audiobooks'), ({ signal, close }) => {
+    const subscribe = async (/** @type {Record<string, string>} */ { url }) => {
+      const { show } = await rpc('Subscriptions/Subscribe', { url });
+      close();
+      go(pathOf({ type: 'podcasts', id: show }));
+    };
+    const address = field(t('The feed’s address'), 'url', { type: 'url', placeholder: 'https://', spellcheck: false });
+
+    return [
+      form(subscribe, address, h('button', { className: 'primary', id: 'submit' }, t('Subscribe'))),
+      h('p', 'quiet', t('The server fetches new episodes every hour. It stores the address encrypted.')),
+      fromFiles(signal),
+    ];
+  });
+  element.querySelector('input')?.focus();
+}
+
+/**
+ * The buttons that choose files, with the progress of what they start.
+ * @param {AbortSignal} signal
+ */
+function fromFiles(signal) {
+  const status = h('p', { id: 'adding-status', role: 'status' });
+  const problems = h('div', { id: 'adding-problems', role: 'alert' });
+  const actions = h('div', 'actions');
+  /** @type {Report} */
+  const report = {
+    signal,
+    say: (text) => write(status, text),
+    fail: (name, failure) => problems.append(h('p', 'problem', h('bdi', 'strong', name), ' ', explain(failure))),
+  };
+
+  /**
+   * @param {HTMLInputElement} picker
+   * @param {(files: File[], report: Report) => Promise<void>} add
+   */
+  const connect = (picker, add) => {
+    picker.onchange = async () => {
+      const files = [...(picker.files ?? [])];
+      picker.value = '';
+      if (files.length === 0) return;
+
+      signal.addEventListener('abort', reload);
+      problems.replaceChildren();
+      actions.inert = true;
+      await add(files, report).catch((failure) => report.fail(files[0].name, failure));
+      actions.inert = false;
+    };
+    return picker;
+  };
+
+  const opml = connect(h('input', { id: 'opml-file', type: 'file', hidden: true }), importOpml);
+  const book = connect(h('input', { id: 'book-files', type: 'file', multiple: true, hidden: true }), uploadBook);
+  actions.append(
+    button(t('Import an OPML file'), () => opml.click(), { glyph: 'list' }),
+    button(t('Upload an audiobook'), () => book.click(), { glyph: 'upload' }),
+  );
+  return h('div', 'contents', actions, status, problems, opml, book);
+}
+
+/**
+ * @param {File[]} files
+ * @param {Report} report
+ */
+async function importOpml([file], { signal, say, fail }) {
+  const feeds = file.size > OPML_BYTES_MAX ? [] : feedsIn(await file.text());
+  if (feeds.length === 0) throw new Error(t('This file lists no feeds. Export your subscriptions as OPML.'));
+
+  let count = 0;
+  for (const [index, { url, title }] of feeds.entries()) {
+    if (signal.aborted) return;
+    say(t('Adding {{number}} of {{total}}. Keep this open.', { number: index + 1, total: feeds.length }));
+    try {
+      await rpc('Subscriptions/Subscribe', { url });
+      count += 1;
+    } catch (failure) {
+      fail(title || t('Feed {{number}}', { number: index + 1 }), failure);
+    }
+  }
+  say(plural(count, 'Subscribed to {{count}} podcast', 'Subscribed to {{count}} podcasts'));
+}
+
+/**
+ * The distinct feeds of an OPML file. The parsed document is inert, and only its attributes are read.
+ * @param {string} text
+ */
+function feedsIn(text) {
+  const parser = new DOMParser();
+  const strict = parser.parseFromString(text, 'application/xml');
+  // Some apps do not escape ampersands, which the HTML parser tolerates.
+  const parsed = strict.querySelector('parsererror') ? parser.parseFromString(text, 'text/html') : strict;
+
+  /** @type {Map<string, string>} */
+  const titles = new Map();
+  for (const outline of parsed.querySelectorAll('outline')) {
+    const url = outline.getAttribute('xmlUrl')?.trim();
+    const title = outline.getAttribute('text') ?? outline.getAttribute('title') ?? '';
+    if (url) titles.set(url, title.includes('://') ? '' : title);
+  }
+  return [...titles].map(([url, title]) => ({ url, title }));
+}
+
+/**
+ * Uploads files as the parts of one book, in the order of their names. Its keys come from the audio, so a second
+ * upload replaces the first.
+ * @param {File[]} files
+ * @param {Report} report
+ */
+async function uploadBook(files, { signal, say, fail }) {
+  const parts = files.toSorted((one, other) => one.name.localeCompare(other.name, 'en', { numeric: true }));
+  /** @type {{show_key: string, show: string} | undefined} */
+  let book;
+  let count = 0;
+
+  for (const [index, file] of parts.entries()) {
+    const step = t('Adding {{number}} of {{total}}. Keep this open.', { number: index + 1, total: parts.length });
+    say(step);
+    try {
+      const progress = (/** @type {number} */ share) => say(`${step} ${Math.round(100 * share)}%`);
+      const { track, title, album } = await upload(nodes, file, progress, signal);
+      const key = track.slice(0, KEY_DIGITS);
+      book ??= { show_key: key, show: album || title };
+      const keep = { ...book, track, key, title, book: true, number: index + 1, from_tags: true };
+      await rpc('Podcasts/Change', { keep });
+      count += 1;
+    } catch (failure) {
+      if (signal.aborted) return;
+      fail(file.name, failure);
+    }
+  }
+  say(plural(count, 'Added {{count}} part', 'Added {{count}} parts'));
+}
