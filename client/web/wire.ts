@@ -25,6 +25,7 @@ export type Outgoing =
 
 export type Methods = {
   'AppPasswords/Manage': { request: Input<AppPasswordsRequest>; reply: AppPasswordsReply };
+  'AppPasswords/ManageTokens': { request: Input<ApiTokensRequest>; reply: ApiTokensReply };
   'Bridges/Change': { request: Input<ChangeBridgeRequest>; reply: BridgeList };
   'Bridges/List': { request: Input<ListBridgesRequest>; reply: BridgeList };
   'Browse/Duplicates': { request: Input<DuplicatesRequest>; reply: DuplicatesReply };
@@ -156,6 +157,9 @@ export type Alarm = { room: string; time: number; title: string; due_unix: numbe
 export type AlarmReply = { alarm: Alarm; };
 export type AnnounceRequest = { room: string; track: string; title: string; every_minutes: number | null; next: boolean; request: string; user: string; };
 export type Announcement = { id: number; track: string; title: string; every_minutes: number; length_ms: number; lost: boolean; };
+export type ApiToken = { id: string; name: string; created_unix: number; };
+export type ApiTokensReply = { tokens: ApiToken[]; token: string; id: string; };
+export type ApiTokensRequest = { create: string | null; secret: string; revoke: string | null; request: string; };
 export type AppPassword = { id: string; name: string; created_unix: number; };
 export type AppPasswordsReply = { passwords: AppPassword[]; user: string; password: string; id: string; public_url: string; };
 export type AppPasswordsRequest = { create: string | null; revoke: string | null; request: string; };

@@ -7,6 +7,7 @@
 mod accounts;
 #[doc(hidden)]
 pub mod address_proof;
+mod api_tokens;
 mod app_passwords;
 mod calendar;
 mod change;
@@ -39,6 +40,7 @@ pub use crate::rules::Role;
 use crate::settings::{Cap, Settings};
 use crate::time::SharedTime;
 use crate::wire::log::v1::InviteLabel;
+pub(crate) use api_tokens::ApiTokens;
 pub use app_passwords::AppPassword;
 pub(crate) use app_passwords::AppPasswords;
 pub use change::{Actor, Change, NewDevice, Purpose, Request};
@@ -145,7 +147,8 @@ impl People {
         self.get(*self.names.get(folded)?).filter(|person| person.name.folded == folded)
     }
 
-    /// The owner of a device, while it is logged in. An app password counts as a device.
+    /// The owner of a device, while it is logged in. App passwords and API tokens count as
+    /// devices.
     pub fn of_device(&self, device: DeviceId) -> Option<&Person> {
         let person = self.devices.get(&device).map(Arc::as_ref);
         person.or_else(|| self.get(self.app_passwords.owner(device)?))

@@ -2,6 +2,7 @@
 
 mod account;
 pub mod accounts;
+pub mod api_tokens;
 pub mod app_passwords;
 pub mod ban;
 pub mod calls;

@@ -50,6 +50,7 @@ export const ERRORS = {
   provider_down: () =>
     t("The login provider is unavailable; try again later, or ask an operator to check the server's log."),
   app_password_name: () => t('You already have an app password of this name; revoke it, or choose another name.'),
+  api_token_name: () => t('You already have an API token of this name; revoke it, or choose another name.'),
   earlier_password: () => t('An earlier attempt has set another password. Log in with that one.'),
   gone: () => t('That does not exist, or you may not see it.'),
   older_leader: () => t('This needs a newer Jam on all servers. Ask the host to upgrade them.'),

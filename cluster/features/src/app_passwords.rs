@@ -4,6 +4,7 @@
 //! It derives it from a salt in the log and a key that is outside the log (`keys`). The log's hash
 //! of the password is enough for the other ways to log in (`login`).
 
+mod api_tokens;
 mod keys;
 mod login;
 mod secret;
@@ -44,6 +45,15 @@ impl wire::app_passwords_server::AppPasswords for AppPasswords {
     ) -> Result<Response<AppPasswordsReply>, Status> {
         let who = Requester::of(request.extensions());
         let reply = self.answer(&who, request.into_inner()).await?;
+        Ok(Response::new(reply))
+    }
+
+    async fn manage_tokens(
+        &self,
+        request: Request<wire::ApiTokensRequest>,
+    ) -> Result<Response<wire::ApiTokensReply>, Status> {
+        let who = Requester::of(request.extensions());
+        let reply = self.answer_for_tokens(&who, request.into_inner()).await?;
         Ok(Response::new(reply))
     }
 }

@@ -128,6 +128,16 @@ impl Directory {
         })
     }
 
+    /// Returns the person whom an API token belongs to.
+    pub fn identify_api_token(&self, token: &[u8]) -> Result<Principal, ApiError> {
+        match self.group.read(|shard| shard.people().api_token_claims(token)) {
+            Some(claims) => Ok(Principal::Person(claims)),
+            // This node may have missed its creation, and a program must not give up a good token.
+            None if !self.group.contact().is_live() => Err(Denial::Behind.into()),
+            None => Err(ApiError::WrongToken),
+        }
+    }
+
     /// Checks the token of a track's signed URL, and returns for how many more seconds it is valid.
     pub fn check_address(&self, token: &[u8], track: TrackId) -> Result<i64, ApiError> {
         let payload = self.verify(token)?.payload;

@@ -38,6 +38,7 @@ mod stored_songs;
 mod testbed;
 
 // The tests.
+mod api_tokens;
 mod backups;
 mod clock_files;
 mod crossfade;

@@ -3,6 +3,7 @@
 use imbl::OrdMap;
 
 use super::People;
+use super::api_tokens::ApiTokens;
 use super::person::Kind;
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -36,6 +37,8 @@ pub(crate) struct AppPasswords {
     /// No list is empty.
     by_person: OrdMap<PersonId, Vec<AppPassword>>,
     owners: OrdMap<DeviceId, PersonId>,
+    /// They are kept here, because whatever ends a person's app passwords must end these too.
+    pub tokens: ApiTokens,
 }
 
 impl AppPassword {
@@ -58,7 +61,7 @@ impl AppPassword {
 
 impl AppPasswords {
     pub fn owner(&self, id: DeviceId) -> Option<PersonId> {
-        self.owners.get(&id).copied()
+        self.owners.get(&id).copied().or_else(|| self.tokens.owner(id))
     }
 
     fn insert(&mut self, person: PersonId, password: AppPassword) {
@@ -66,7 +69,13 @@ impl AppPasswords {
         self.by_person.entry(person).or_default().push(password);
     }
 
-    pub fn remove_all(&mut self, person: PersonId) -> Vec<AppPassword> {
+    /// Ends a person's app passwords and API tokens.
+    pub fn remove_all(&mut self, person: PersonId) {
+        self.take_passwords(person);
+        self.tokens.remove_all(person);
+    }
+
+    fn take_passwords(&mut self, person: PersonId) -> Vec<AppPassword> {
         let all = self.by_person.remove(&person).unwrap_or_default();
         for password in &all {
             self.owners.remove(&password.id);
@@ -146,7 +155,7 @@ impl People {
         short_id: u64,
     ) -> Result<u64, Rejection> {
         let person = person.ok_or(Denial::NeedsLogin)?;
-        for password in self.app_passwords.remove_all(person) {
+        for password in self.app_passwords.take_passwords(person) {
             if password.short_id() != short_id {
                 self.app_passwords.insert(person, password);
             }

@@ -5,6 +5,8 @@ use crate::ids::{DeviceId, InvalidName, InviteId, TokenHash};
 
 /// The prefix of a node's admin token.
 pub const ADMIN_TOKEN_PREFIX: &str = "jam-admin-";
+/// The prefix of an API token.
+pub const API_TOKEN_PREFIX: &str = "jam-api-";
 /// The bytes at the start of a refresh token that all tokens of its device share.
 const FAMILY_BYTES: usize = 16;
 
@@ -61,6 +63,17 @@ impl InviteSecret {
     pub fn id(&self) -> InviteId {
         InviteId(digest("jam 2026-12-25 invite", &self.0))
     }
+}
+
+/// The hash that the state stores instead of an API token. The token acts as the device with this
+/// id.
+pub fn api_token_id(token: &[u8]) -> DeviceId {
+    DeviceId(digest("jam 2027-01-04 api token", token))
+}
+
+/// The id by which people name the API token with this hash.
+pub fn shown_api_token_id(id: DeviceId) -> String {
+    format!("token-{}", hex::encode(&id.0[..6]))
 }
 
 /// 128 bits of BLAKE3. `context` keeps digests for different purposes apart.

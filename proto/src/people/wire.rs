@@ -53,6 +53,7 @@ impl People {
             keys: keys.collect(),
             forgotten: self.forgotten,
             app_passwords: Vec::new(),
+            api_tokens: Vec::new(),
         }
     }
 

@@ -96,6 +96,14 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::RevokeAppPassword(id) => answered(LIBRARY, move |shard, proposal| {
             app_passwords::revoke(&mut shard.core.people, *id, proposal.sender)
         }),
+        Kind::CreateApiToken(message) => {
+            answered(FeatureLevel::API_TOKENS, move |shard, proposal| {
+                shard.core.people.create_api_token(proposal.sender.author.id(), message)
+            })
+        }
+        Kind::RevokeApiToken(id) => answered(FeatureLevel::API_TOKENS, move |shard, proposal| {
+            shard.core.people.revoke_api_token(proposal.sender.author.id(), id)
+        }),
         Kind::ChangeScrobbling(message) => {
             answered(scrobbling::level(message), move |shard, proposal| {
                 shard.features.scrobbling.apply(message, proposal.sender)

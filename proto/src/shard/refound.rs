@@ -167,7 +167,7 @@ impl Shard {
     }
 }
 
-/// Removes all devices, invites, app passwords and scrobbling secrets from a snapshot.
+/// Removes all devices, invites, app passwords, API tokens and scrobbling secrets from a snapshot.
 fn end_logins(wire: &mut log::ShardSnapshot) {
     if let Some(scrobbling) = &mut wire.scrobbling {
         crate::plays::scrobbling::drop_secrets(scrobbling);
@@ -178,6 +178,7 @@ fn end_logins(wire: &mut log::ShardSnapshot) {
     if let Some(people) = &mut wire.people {
         people.invites.clear();
         people.app_passwords.clear();
+        people.api_tokens.clear();
         for person in &mut people.people {
             person.devices.clear();
         }

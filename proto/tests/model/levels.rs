@@ -82,6 +82,7 @@ fn levels_of_library_changes() {
     ];
     check(library, 24, of_alarms.map(schedule));
     check(library, 16, [Some(Kind::SetLoudness(any()))]);
+    check(library, 24, [Some(Kind::CreateApiToken(any())), Some(Kind::RevokeApiToken(any()))]);
     check(library, 21, [Some(Kind::PlanFade(any()))]);
     let found = log::SetLyrics { name: "lrclib-lyrics".into(), ..any() };
     check(library, 24, [Some(Kind::ChangeLyricsLookup(any())), Some(Kind::SetLyrics(found))]);

@@ -188,6 +188,18 @@ test('an app password works at /rest until it is revoked', async () => {
   await ann.tap('#confirm');
   await ann.lacks('#app-passwords li');
   assert.equal(await ping(), 'failed');
+
+  await ann.tap('#new-api-token');
+  await ann.fill('#name', 'Doorbell\n');
+  const token = await ann.waitFor('the token', () => document.getElementById('api-token')?.value);
+  const post = { method: 'POST', headers: { Authorization: `Bearer ${token}` }, body: '{}' };
+  const listRooms = async () => (await fetch(`${url}/web/rooms`, post)).status;
+  assert.equal(await listRooms(), 200);
+  await ann.tap('#close-dialog');
+  await ann.tap('#api-tokens button', 'Revoke Doorbell');
+  await ann.tap('#confirm');
+  await ann.lacks('#api-tokens li');
+  assert.equal(await listRooms(), 401);
 });
 
 test('a refused scrobbling token is shown, and its plays are sent with the next token', async () => {

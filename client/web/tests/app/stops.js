@@ -175,6 +175,7 @@ export const accountStops = () => ({
   shortcuts: ['/account', '#shortcuts'],
   'offer-login': ['/account', '#offer-login'],
   'app-password': ['/account', '#new-app-password'],
+  'api-token': ['/account', '#new-api-token'],
   listenbrainz: ['/account', '#connect-listenbrainz'],
   'invite-account': ['/account', '#invite-account'],
   'delete-account': ['/account', '#delete-account'],

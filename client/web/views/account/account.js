@@ -17,6 +17,7 @@ import { attempt, toast } from '../../ui/overlays.js';
 import { download, showLink } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
 import { appPasswords } from '../app-passwords/app-passwords.js';
+import { apiTokens } from '../app-passwords/tokens.js';
 import { languageSetting } from '../language-picker.js';
 import { lazy } from '../lazy.js';
 import { showShortcuts } from '../player/shortcuts.js';
@@ -88,6 +89,7 @@ export function accountView() {
     section(t('Privacy'), null, h('div', 'group', later(privacySettings))),
     hasAccount() && section(t('Logged-in devices'), null, later(deviceList), connectDeviceButtons()),
     hasAccount() && appPasswords(),
+    hasAccount() && apiTokens(),
     hasAccount() && scrobbling(),
     hasAccount() &&
       section(t('Invitations'), button(t('Invite a friend'), inviteFriend, { id: 'invite-account' }), accountInvites()),

@@ -25,7 +25,7 @@ export function appPasswords() {
   const list = later(async (reloadList) => {
     reload = reloadList;
     const { passwords } = await manage();
-    const rows = passwords.map((password) => passwordRow(password, reloadList));
+    const rows = passwords.map((password) => credentialRow(password, manage, reloadList));
     return h('ul', { id: 'app-passwords' }, rows);
   });
 
@@ -38,14 +38,16 @@ export function appPasswords() {
 }
 
 /**
- * @param {AppPassword} password
+ * The row of an app password or an API token.
+ * @param {AppPassword} credential
+ * @param {(request: {revoke: string}) => Promise<unknown>} send
  * @param {() => Promise<void>} reload
  */
-function passwordRow({ id, name, created_unix: created }, reload) {
+export function credentialRow({ id, name, created_unix: created }, send, reload) {
   const revoke = async () => {
     if (!(await confirm(t('Revoke {{name}}?', { name }), t('The app that uses it is logged out.'), t('Revoke'))))
       return;
-    await manage({ revoke: id });
+    await send({ revoke: id });
     await reload();
   };
   return h(
@@ -89,7 +91,7 @@ function create(reload) {
  * @param {string} id
  * @param {string} value
  */
-function copyField(label, id, value) {
+export function copyField(label, id, value) {
   const input = h('input', { id, value, readOnly: true });
   const copy = () => {
     input.select();

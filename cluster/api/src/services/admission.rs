@@ -1,6 +1,7 @@
 //! Admission: one layer in front of everything that a node serves. It checks the origin and the
 //! credentials of each request, and applies the rate limit of its connection.
 
+mod api_token;
 mod base_path;
 mod client;
 mod download;
@@ -131,7 +132,8 @@ impl Admission {
             Credential::Shared
         } else {
             let is_local = from_loopback || self.serves == Serves::OPERATORS;
-            match Credential::of(self.people.get(), request, &caller.visit.last_token, is_local) {
+            let last_token = &caller.visit.last_token;
+            match Credential::of(self.people.get(), request, call, last_token, is_local) {
                 // A public call needs no credential, so an invalid one is ignored.
                 Err(_) if call.rights == Rights::Anybody => Credential::Shared,
                 credential => credential?,

@@ -13,10 +13,11 @@ use jam_proto::error_code::METADATA_KEY;
 use jam_proto::ids::TrackId;
 use jam_proto::library::Selection;
 use jam_proto::people::rights::{Need, Principal};
-use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
+use jam_proto::people::secrets::{ADMIN_TOKEN_PREFIX, API_TOKEN_PREFIX};
 use jam_proto::people::{Denial, Kind};
 use jam_proto::speakers::Speakers;
 
+use super::api_token;
 use super::token::{bearer, presented};
 use crate::calls::Call;
 use crate::config::origins::allow_any_origin;
@@ -43,7 +44,7 @@ const LEAVE_CALL: &str = "/jam.v1.Failover/Leave";
 pub(super) enum Credential {
     /// A token that many share, or nothing.
     Shared,
-    /// An access token, or the admin token.
+    /// An access token, an API token, or the admin token.
     Own(Principal),
     /// A signed URL of the requested track.
     SignedUrl { track: TrackId, secs_left: i64 },
@@ -56,6 +57,7 @@ impl Credential {
     pub(super) fn of(
         people: Option<&Arc<Directory>>,
         request: &Request,
+        call: &Call,
         last_token: &LastToken,
         is_local: bool,
     ) -> Result<Self, ApiError> {
@@ -96,6 +98,10 @@ impl Credential {
                     last_token.keep(header, verified);
                 }
                 people.identify(verified).map(Self::Own)
+            }
+            Some(token) if token.starts_with(API_TOKEN_PREFIX.as_bytes()) => {
+                api_token::expect_open(call)?;
+                people?.identify_api_token(token).map(Self::Own)
             }
             Some(token) if token.starts_with(ADMIN_TOKEN_PREFIX.as_bytes()) => {
                 if is_local && people?.is_admin_token(token) {
