@@ -45,6 +45,7 @@ export type Methods = {
   'Library/Remove': { request: Input<RemoveItemsRequest>; reply: RemoveItemsReply };
   'Library/Restore': { request: Input<RestoreSongsRequest>; reply: RestoreSongsReply };
   'Library/ShowRoom': { request: Input<ShowRoomRequest>; reply: RoomLibrary };
+  'Live/Announce': { request: Input<AnnounceNowRequest>; reply: AnnounceNowReply };
   'Live/End': { request: Input<EndLiveRequest>; reply: EndLiveReply };
   'Live/Show': { request: Input<ShowLiveRequest>; reply: ShowLiveReply };
   'Live/Start': { request: Input<StartLiveRequest>; reply: StartLiveReply };
@@ -155,6 +156,8 @@ export type AddWishRequest = { room: string; text: string; request: string; user
 export type AdjustSpeakerRequest = { speaker: string; volume: number | null; muted: boolean | null; stop: boolean; request: string; local_title: string | null; stop_local: boolean; };
 export type Alarm = { room: string; time: number; title: string; due_unix: number; snoozed_until_unix: number; speakers: string[]; };
 export type AlarmReply = { alarm: Alarm; };
+export type AnnounceNowReply = { };
+export type AnnounceNowRequest = { room: string; track: string; title: string; user: string; request: string; };
 export type AnnounceRequest = { room: string; track: string; title: string; every_minutes: number | null; next: boolean; request: string; user: string; };
 export type Announcement = { id: number; track: string; title: string; every_minutes: number; length_ms: number; lost: boolean; };
 export type ApiToken = { id: string; name: string; created_unix: number; };

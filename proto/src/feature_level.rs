@@ -115,6 +115,8 @@ impl FeatureLevel {
     pub const ALBUM_PLACES: Self = Self(23);
     /// A speaker says what it plays outside any room, and can be asked to pause that.
     pub const LOCAL_PLAYBACK: Self = Self(24);
+    /// An announcement can interrupt what a room plays.
+    pub const DOORBELL: Self = Self(24);
     /// Accounts have API tokens.
     pub const API_TOKENS: Self = Self(24);
     /// The start of a radio can be undone, like that of a list.

@@ -9,7 +9,7 @@ use crate::ids::RoomCode;
 use crate::order::Order;
 use crate::shard::Shard;
 use crate::wire::log::v1::log_entry::Op;
-use crate::wire::log::v1::{Caller, change_order, library_change};
+use crate::wire::log::v1::{Caller, change_live, change_order, library_change};
 use crate::wire::v1::Listener;
 
 /// The name of an operation in logs.
@@ -114,6 +114,10 @@ pub fn queued_song(op: &Op) -> Option<(&str, bool)> {
         library_change::Kind::QueueItem(queue) => Some((&queue.room, queue.now)),
         library_change::Kind::ResumeEntry(resume) => Some((&resume.room, true)),
         library_change::Kind::ChangeSchedule(schedule) => schedule.queued_song(),
+        library_change::Kind::ChangeLive(live) => match live.kind.as_ref()? {
+            change_live::Kind::PlayClip(_) => Some((&live.room, true)),
+            _ => None,
+        },
         library_change::Kind::Refill(refill) => Some((&refill.room, false)),
         library_change::Kind::ChangeOrder(order) => match order.kind.as_ref()? {
             change_order::Kind::StartList(start) => Some((&order.room, start.now)),

@@ -20,7 +20,7 @@ use jam_proto::phrase;
 use jam_proto::phrase::Phrased;
 use jam_proto::wire::log::v1::change_live::Kind as Change;
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::log::v1::{Caller, ChangeLive, StartLive, library_change};
+use jam_proto::wire::log::v1::{Caller, ChangeLive, PlayClip, StartLive, library_change};
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::live_server::Live;
 use tonic::{Request, Response, Status};
@@ -56,6 +56,24 @@ impl Live for LiveService {
         let answer = self.changes.commit(live_operation(caller, change)).await?;
         let ended = answer.decode::<Option<EntryId>>().is_some();
         Ok(Response::new(wire::EndLiveReply { ended }))
+    }
+
+    async fn announce(
+        &self,
+        request: Request<wire::AnnounceNowRequest>,
+    ) -> Reply<wire::AnnounceNowReply> {
+        let who = Requester::of(request.extensions());
+        let wire::AnnounceNowRequest { room, track, title, user, request } = request.into_inner();
+        let track = hex::decode(&track)
+            .map_err(|_| ApiError::bad_request("a track is named by 64 hex digits"))?;
+        let clip = PlayClip { track, title: title.trim().to_owned() };
+        let change = ChangeLive { room, kind: Some(Change::PlayClip(clip)), ..Default::default() };
+
+        let caller = caller(&self.changes, "announce", &who, &user, request).await?;
+        let in_force = self.changes.group.read(|state| state.level());
+        ApiError::expect_level(in_force, FeatureLevel::DOORBELL, "announce --now")?;
+        self.changes.commit(live_operation(caller, change)).await?;
+        Ok(Response::new(wire::AnnounceNowReply {}))
     }
 
     async fn show(&self, request: Request<wire::ShowLiveRequest>) -> Reply<wire::ShowLiveReply> {

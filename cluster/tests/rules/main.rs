@@ -45,6 +45,7 @@ mod crossfade;
 mod cut_off;
 mod dates;
 mod declared_calls;
+mod doorbell;
 mod edges;
 mod erasure;
 mod failover;

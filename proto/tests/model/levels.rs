@@ -87,6 +87,9 @@ fn levels_of_library_changes() {
     let found = log::SetLyrics { name: "lrclib-lyrics".into(), ..any() };
     check(library, 24, [Some(Kind::ChangeLyricsLookup(any())), Some(Kind::SetLyrics(found))]);
 
+    let kind = Some(log::change_live::Kind::PlayClip(any()));
+    check(library, 24, [Some(Kind::ChangeLive(log::ChangeLive { kind, ..any() }))]);
+
     let kind = Some(log::change_order::Kind::RemoveRequests(any()));
     check(library, 20, [Some(Kind::ChangeOrder(log::ChangeOrder { kind, ..any() }))]);
 }

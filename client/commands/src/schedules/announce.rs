@@ -10,22 +10,27 @@ use jam_listener::songs::order::Plan;
 use jam_listener::songs::prepare::Preparer;
 use jam_listener::songs::upload::upload;
 use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::live_client::LiveClient;
 use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::{Change, Editor, show, unknown};
+use crate::common::once;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
 
-/// Play a short clip between songs, next or every so many minutes
+/// Play a short clip at once, after this song, or every so many minutes
 #[derive(Args, Debug)]
 #[command(
-    after_help = "Examples:\n  jam announce last-orders.mp3\n  jam announce happy-hour.mp3 --every 30\n  jam announce 4\n\nThe room keeps the clip. `jam schedule` shows its number, and `jam schedule remove` removes it."
+    after_help = "Examples:\n  jam announce last-orders.mp3\n  jam announce doorbell.wav --now\n  jam announce happy-hour.mp3 --every 30\n  jam announce 4\n\nWithout --now, the room keeps the clip. `jam schedule` shows its number, and `jam schedule remove` removes it."
 )]
 pub struct AnnounceArgs {
     /// An audio file of at most two minutes, or the number of a clip that the room has
     #[arg(value_name = "FILE|NUMBER")]
     pub(crate) clip: PathBuf,
+    /// Interrupt the song, the station or the pause, which goes on afterwards
+    #[arg(long)]
+    pub(crate) now: bool,
     /// Do not play it next, but every so many minutes; 0 ends that
     #[arg(long, value_name = "MINUTES", value_parser = clap::value_parser!(u32).range(..=1440))]
     pub(crate) every: Option<u32>,
@@ -36,10 +41,18 @@ pub struct AnnounceArgs {
 
 impl Run for AnnounceArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        if self.now && self.every.is_some() {
+            return Err(Failure::Usage("give either --now or --every".to_owned()));
+        }
+
         let options = &context.logged_in();
         let target = Target::find(options, None).await?;
         let mut editor = Editor::new(options, target)?;
-        editor.announce(&self.clip, self.every, self.title.unwrap_or_default()).await
+        let title = self.title.unwrap_or_default();
+        if self.now {
+            return editor.announce_now(&self.clip, title).await;
+        }
+        editor.announce(&self.clip, self.every, title).await
     }
 
     fn changes_something(&self) -> bool {
@@ -63,12 +76,8 @@ impl Editor<'_> {
         // The schedule is read first, so that somebody who does not own the room is refused before
         // the upload.
         let known = self.read().await?.announcements;
-        let number = clip.to_str().and_then(|word| word.parse::<u64>().ok());
-        let track = match number {
-            Some(number) => {
-                let found = known.into_iter().find(|announcement| announcement.id == number);
-                found.ok_or_else(|| unknown("announcement", number))?.track
-            }
+        let track = match number_of(clip) {
+            Some(number) => find(known, number)?.track,
             None => self.upload(clip).await?,
         };
 
@@ -94,6 +103,38 @@ impl Editor<'_> {
         Ok(())
     }
 
+    /// Plays a clip at once. `clip` is as in [`Self::announce`].
+    async fn announce_now(&mut self, clip: &Path, mut title: String) -> Result<(), Failure> {
+        let track = match number_of(clip) {
+            Some(number) => {
+                let kept = find(self.read().await?.announcements, number)?;
+                if title.is_empty() {
+                    title = kept.title;
+                }
+                kept.track
+            }
+            None => self.upload(clip).await?,
+        };
+
+        // Each run rings again, so its request id is not saved for the next one.
+        let asked = wire::AnnounceNowRequest {
+            room: self.room.clone(),
+            track,
+            title,
+            user: self.user.clone(),
+            request: hex::encode(rand::random::<[u8; 16]>()),
+        };
+        let cluster = &mut self.target.cluster;
+        let sending = once::send(self.options, cluster, "the announcement", async |node| {
+            node.service(LiveClient::new).announce(asked.clone()).await
+        });
+        sending.await?;
+
+        let message = || "The announcement plays now.".to_owned();
+        self.output.show(|| json!({"track": asked.track}), message);
+        Ok(())
+    }
+
     /// Uploads a clip, and returns its track id in hex.
     async fn upload(&mut self, file: &Path) -> Result<String, Failure> {
         let plan = Plan::of(&[file.to_owned()])?;
@@ -106,4 +147,14 @@ impl Editor<'_> {
             upload(&mut self.target.cluster, &song, self.options.deadline, |_| {}).await?;
         Ok(hex::encode(uploaded.track.id))
     }
+}
+
+/// The number of a clip that the room keeps, if the argument is one and not a file.
+fn number_of(clip: &Path) -> Option<u64> {
+    clip.to_str()?.parse().ok()
+}
+
+fn find(kept: Vec<wire::Announcement>, number: u64) -> Result<wire::Announcement, Failure> {
+    let found = kept.into_iter().find(|announcement| announcement.id == number);
+    found.ok_or_else(|| unknown("announcement", number))
 }

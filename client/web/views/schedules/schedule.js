@@ -208,6 +208,10 @@ function announcementRow(editor, announcement) {
     show(await rpc('Schedule/Announce', { room, track, next: true }));
     toast(t('{{title}} is next', { title }));
   };
+  const interrupt = async () => {
+    await rpc('Live/Announce', { room, track, title });
+    toast(t('Announcing {{title}}', { title }));
+  };
   const remove = async () => {
     show(await rpc('Schedule/Remove', { room, id }));
     toast(t('Removed {{title}}', { title }), () =>
@@ -221,6 +225,7 @@ function announcementRow(editor, announcement) {
     'li',
     'row',
     h('button', { type: 'button', className: 'main', id: `edit-${id}`, onclick: edit }, about),
+    iconButton('play', t('Announce now: {{title}}', { title }), () => attempt(interrupt), { id: `announce-now-${id}` }),
     button(t('Play next'), () => attempt(play), {
       id: `announce-${id}`,
       ariaLabel: t('Play next: {{title}}', { title }),

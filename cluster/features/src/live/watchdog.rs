@@ -1,5 +1,5 @@
-//! The leader ends live sound whose sender is gone, and returns a room to its station when the
-//! requests are over.
+//! The leader ends live sound whose sender is gone. It also returns a room to its station when the
+//! requests are over, and to its music after a clip.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -93,6 +93,14 @@ impl live::Context for RoomEditor<'_> {
         self.with_orders(|orders, cx| orders.defer_for_request(cx, first, act))
     }
 
+    fn defer_for_clip(
+        &mut self,
+        clip: &Arc<Song>,
+        act: Act<'_>,
+    ) -> Result<(Vec<Event>, Option<DeferredSong>), Rejection> {
+        self.with_orders(|orders, cx| orders.defer_for_clip(cx, clip, act))
+    }
+
     fn bring_requests_forward(&mut self, first: u64, act: Act<'_>) -> Vec<Event> {
         self.with_orders(|orders, cx| orders.bring_requests_forward(cx, first, act))
     }

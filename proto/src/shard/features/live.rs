@@ -4,6 +4,7 @@
 //! The sound's visible state is part of its [`Room`], which also validates the controls. After each
 //! log entry, `settle` adjusts live sound to whatever else that entry did to its room.
 
+mod clip;
 mod context;
 mod settle;
 
@@ -36,7 +37,8 @@ use crate::shard::answers::{Proposal, Sender};
 use crate::wire::log::v1 as log;
 use log::change_live::Kind as Asked;
 
-/// The rooms that have live sound, or a deferred song or a failure from earlier live sound.
+/// The rooms that have live sound or play a clip at once, or have a deferred song or a failure from
+/// earlier live sound.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct LiveRooms(OrdMap<RoomCode, log::StoredLive>);
 
@@ -146,7 +148,7 @@ impl LiveRooms {
         self.0.get(code)?.failed.as_ref()
     }
 
-    /// Starts or ends live sound. `device` may then push its audio.
+    /// Starts or ends live sound, or plays a clip. `device` may then push the sound's audio.
     pub(in crate::shard) fn change_live(
         &mut self,
         cx: &mut dyn Context,
@@ -156,7 +158,7 @@ impl LiveRooms {
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
         let asked = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;
-        if let Asked::Start(_) | Asked::End(_) = asked {
+        if let Asked::Start(_) | Asked::End(_) | Asked::PlayClip(_) = asked {
             check_user_name(act.by).map_err(Malformed::from)?;
             cx.expect_role(act.code, act.by, Role::FOR_LIVE)?;
         }
@@ -170,6 +172,7 @@ impl LiveRooms {
                 let kind = self.check_start(cx, cx.evenings(), start, sender, act.code)?;
                 return Ok(self.start_live(cx, kind, start, device, act));
             }
+            (Asked::PlayClip(clip), _) => return self.play_clip(cx, clip, act),
             (Asked::EndInterruption(at), _) => return Ok(self.end_interruption(cx, *at, act)),
             (_, None) => return Ok(Vec::new()),
             (Asked::End(_), Some(live)) => append_live(cx, Change::Ended, live, act),
@@ -302,7 +305,8 @@ impl LiveRooms {
             stored.device.clear();
             stored.url.clear();
         }
-        if is_live || stored.deferred.is_some() || stored.failed.is_some() {
+        let is_interrupted = stored.deferred.is_some() || stored.after_clip.is_some();
+        if is_live || is_interrupted || stored.failed.is_some() {
             self.0.insert(code.clone(), stored);
         }
     }
@@ -344,6 +348,7 @@ fn append_live(cx: &mut dyn Rooms, change: Change, live: Live, act: Act<'_>) -> 
 /// The level that a change needs.
 pub(in crate::shard) fn level(change: &log::ChangeLive) -> FeatureLevel {
     match change.kind {
+        Some(Asked::PlayClip(_)) => FeatureLevel::DOORBELL,
         None
         | Some(
             Asked::Start(_)

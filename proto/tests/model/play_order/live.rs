@@ -1,5 +1,7 @@
 //! Live sound: the queue waits and goes on, and requests interrupt only a station.
 
+mod clips;
+
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Repeat;

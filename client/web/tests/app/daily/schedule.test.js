@@ -95,6 +95,14 @@ test('a guest cannot skip an announcement, and the history leaves it out', async
   assert.notEqual(server.jam('history').title, 'Last orders');
 });
 
+test('an announcement interrupts a song, which returns afterwards', async () => {
+  const { title } = server.jam('status');
+  await ann.tap('#announcements button', 'Announce now: Last orders');
+  await wall.says('#title', 'Last orders');
+  server.jam('skip');
+  await wall.says('#title', title);
+});
+
 test('the wall shows the owner’s text as text', async () => {
   await ann.tap('#edit-wall-text');
   await ann.fill('#text', `${OFFER}\n`);

@@ -14,6 +14,7 @@ const OPEN_CALLS: &[&str] = &[
     "/web/songs",
     "/web/api/Library/Queue",
     "/web/api/Library/ShowRoom",
+    "/web/api/Live/Announce",
     "/web/api/Live/End",
     "/web/api/Live/Show",
     "/web/api/Live/Start",

@@ -1,6 +1,9 @@
 //! What live sound may ask of the rest of the shard.
 
-use crate::event::Event;
+use std::sync::Arc;
+
+use crate::command::Rejection;
+use crate::event::{Event, Song};
 use crate::shard::features::{Act, Rooms};
 use crate::wire::log::v1::DeferredSong;
 
@@ -17,6 +20,14 @@ pub(in crate::shard) trait Context: Rooms {
         first: u64,
         act: Act<'_>,
     ) -> Option<(Vec<Event>, Option<DeferredSong>)>;
+
+    /// Makes a clip current, and turns off the repeat of one song. Returns the events, and the song
+    /// that has made way for it.
+    fn defer_for_clip(
+        &mut self,
+        clip: &Arc<Song>,
+        act: Act<'_>,
+    ) -> Result<(Vec<Event>, Option<DeferredSong>), Rejection>;
 
     /// Moves the new requests ahead of all older ones.
     fn bring_requests_forward(&mut self, first: u64, act: Act<'_>) -> Vec<Event>;

@@ -27,9 +27,9 @@ const FETCH_LEAD: Flicks = Flicks::from_secs(1);
 
 /// What a log entry did to a room.
 #[derive(Clone, Copy, Default)]
-struct Happened {
+pub(super) struct Happened {
     /// It chose a song to play now.
-    has_jumped: bool,
+    pub has_jumped: bool,
     /// It started the room, and did nothing else.
     has_only_played: bool,
 }
@@ -71,8 +71,8 @@ impl LiveRooms {
         }
     }
 
-    /// The rooms in which the requests that interrupted a station are over or about to be, each
-    /// with the time at which they end.
+    /// The rooms in which a clip, or the requests that interrupted a station, are over or about to
+    /// be, each with the time at which they end.
     pub fn ending_interruptions(
         &self,
         view: View<'_>,
@@ -83,7 +83,8 @@ impl LiveRooms {
             let room = view.room(code)?;
             let stored = self.0.get(code)?;
             let is_interrupted = room.live().is_some() && room.current_live().is_none();
-            if !is_interrupted && stored.deferred.is_none() {
+            let has_clip = stored.after_clip.is_some();
+            if !is_interrupted && !has_clip && stored.deferred.is_none() {
                 return None;
             }
 
@@ -91,6 +92,7 @@ impl LiveRooms {
                 let has_left_requests =
                     is_interrupted && !order.is_at_request_since(stored.first_request);
                 has_left_requests
+                    || (has_clip && !order.is_at_announcement())
                     || stored.deferred.as_ref().is_some_and(|song| order.is_back_at(song))
             };
 
@@ -137,7 +139,8 @@ impl LiveRooms {
         happened: Happened,
         act: Act<'_>,
     ) -> Vec<Event> {
-        let mut events = match cx.rooms[act.code].live().cloned() {
+        let mut events = self.settle_clip(cx, happened, act);
+        let of_live = match cx.rooms[act.code].live().cloned() {
             None => Vec::new(),
             Some(live) if !may_continue(cx, cx.evenings(), &live, act.code) => {
                 vec![append_live(cx, Change::Ended, live, act)]
@@ -147,6 +150,7 @@ impl LiveRooms {
             }
             Some(live) => Vec::from_iter(keep_queue_waiting(cx, live, happened, act)),
         };
+        events.extend(of_live);
 
         let mut deferred = self.0.get(act.code).and_then(|stored| stored.deferred.clone());
         events.extend(cx.return_to_deferred(&mut deferred, act));

@@ -9,11 +9,48 @@ use crate::command::Rejection;
 use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::{RoomCode, TrackId};
 use crate::level::FeatureLevel;
-use crate::order::Row;
+use crate::limits::REPEATED_SECS_MIN;
+use crate::order::{Order, Row};
 use crate::reject;
 use crate::shard::Times;
 use crate::shard::features::{Act, View};
+use crate::time::Flicks;
 use crate::wire::log::v1::Placement;
+
+/// Guests cannot skip a clip, so it must not be a way to play them whole songs.
+const CLIP_SECS_MAX: i64 = 120;
+
+impl View<'_> {
+    /// The song of a track that the author of `act` may announce in its room.
+    pub(in crate::shard::features) fn clip_song(
+        self,
+        track: TrackId,
+        title: &str,
+        act: Act<'_>,
+    ) -> Result<Arc<Song>, Rejection> {
+        let may_hear = act.by.id().is_none_or(|person| self.may_hear(person, &track));
+        if !may_hear {
+            return Err(Rejection::TrackGone(track));
+        }
+        let song = self.song(&track, title).ok_or(Rejection::TrackGone(track))?;
+        self.expect_available(track, act.by, act.code)?;
+
+        let lengths = Flicks::from_secs(REPEATED_SECS_MIN)..=Flicks::from_secs(CLIP_SECS_MAX);
+        if !lengths.contains(&song.length()) {
+            return Err(reject!(
+                Invalid::clip_length,
+                "an announcement lasts from one second to two minutes; choose another clip"
+            ));
+        }
+        Ok(song)
+    }
+}
+
+impl Order {
+    pub(in crate::shard::features) fn is_at_announcement(&self) -> bool {
+        self.current.as_ref().is_some_and(|row| row.by.is_announcement())
+    }
+}
 
 impl RoomOrders {
     /// Queues a clip to play after the current song, unless it is already waiting or playing.

@@ -1,14 +1,18 @@
-//! Reorders a room's songs for the requests that interrupt a live station. These requests play
-//! ahead of everything that was waiting. The song that was current returns afterwards, at its
-//! former position.
+//! Reorders a room's songs for the requests that interrupt a live station, and for a clip that
+//! plays at once. These play ahead of everything that was waiting. The song that was current
+//! returns afterwards, at its former position.
+
+use std::sync::Arc;
 
 use super::entries::Cause;
-use super::{Context, RoomOrders};
+use super::{Context, RoomOrders, songs};
 use crate::author::Author;
-use crate::event::{Event, EventKind};
+use crate::command::{Command, Rejection};
+use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::TrackId;
 use crate::level::FeatureLevel;
 use crate::order::{Order, Row, RowId};
+use crate::room::Sounding;
 use crate::shard::features::Act;
 use crate::time::Flicks;
 use crate::wire::log::v1::{DeferredSong, Placement};
@@ -22,6 +26,26 @@ impl Order {
     /// Whether a deferred song is current again.
     pub(in crate::shard::features) fn is_back_at(&self, song: &DeferredSong) -> bool {
         !self.is_switching() && RowId::parse(&song.row).is_some_and(|id| self.is_current(id))
+    }
+
+    /// Puts the current song back, behind only the requests from the number `first` on. Returns it
+    /// with the position at which it is `heard`.
+    fn set_current_aside(&mut self, heard: &Sounding, first: u64) -> Option<DeferredSong> {
+        // A song of the list would return behind the older requests, so it joins them.
+        if self.requests.iter().any(|row| !is_new(row, first))
+            && let Some(row) = self.current.take_if(|row| matches!(row.id, RowId::List(_)))
+        {
+            self.current = Some(self.numbered(Row { is_from_list: true, ..row }));
+        }
+
+        let current = self.current.as_ref().zip(heard.entry.as_ref());
+        let deferred = current.map(|(row, entry)| DeferredSong {
+            row: row.id.to_string(),
+            position: heard.position.0,
+            track: entry.track.to_wire(),
+        });
+        self.defer_current();
+        deferred
     }
 }
 
@@ -63,36 +87,80 @@ impl RoomOrders {
 
         let room = &cx.rooms[act.code];
         let waiting = room.at(act.times.effective_in(room));
-        let entry = waiting.entry?;
+        waiting.entry.as_ref()?;
 
-        // A song of the list would return behind the older requests, so it joins them.
-        if order.requests.iter().any(|row| !is_new(row, first))
-            && let Some(row) = order.current.take_if(|row| matches!(row.id, RowId::List(_)))
-        {
-            order.current = Some(order.numbered(Row { is_from_list: true, ..row }));
-        }
-        let deferred = order.current.as_ref().map(|row| DeferredSong {
-            row: row.id.to_string(),
-            position: waiting.position.0,
-            track: entry.track.to_wire(),
-        });
-
-        order.defer_current();
+        let deferred = order.set_current_aside(&waiting, first);
         order.begin(request);
+        Some((self.store_interruption(cx, order, &waiting, act), deferred))
+    }
 
+    /// Makes a clip current, and leaves the room playing or paused as it is. Turns off the repeat
+    /// of one song. Returns the events, and the song that has made way with its position. An
+    /// announcement that is playing does not return.
+    pub(in crate::shard) fn defer_for_clip(
+        &mut self,
+        cx: &mut dyn Context,
+        clip: &Arc<Song>,
+        act: Act<'_>,
+    ) -> Result<(Vec<Event>, Option<DeferredSong>), Rejection> {
+        let announcer = Author::announcer();
+        let row = Row { placement: Placement::Pinned, ..Row::of_song(clip, None, &announcer) };
+        let mut grown = self.order_for(cx.view(), act)?;
+        grown.requests.push(row.clone());
+        self.current.expect_space(act.code, &grown)?;
+        songs::expect_entry_fits(cx, clip, Act { by: &announcer, ..act })?;
+
+        let mut events = Vec::new();
+        if cx.rooms[act.code].repeat() == Repeat::One {
+            let off = Command::Repeat { repeat: Repeat::Off };
+            events = cx.edit(self, act.code, &off, &Author::upkeep(), act.times)?;
+        }
+
+        let mut order = self.order_for(cx.view(), act)?;
+        let room = &cx.rooms[act.code];
+        let heard = room.at(act.times.effective_in(room));
+        if order.is_at_announcement() {
+            order.leave();
+        }
+
+        // A pick would return behind the requests and the list.
+        let is_behind_others = !order.requests.is_empty() || order.list().is_some();
+        if let Some(current) = &mut order.current
+            && current.placement == Placement::Pick
+            && is_behind_others
+        {
+            current.placement = Placement::Pinned;
+        }
+        let deferred = order.set_current_aside(&heard, u64::MAX);
+
+        let id = order.request(vec![row], true);
+        order.begin(id);
+        events.extend(self.store_interruption(cx, order, &heard, act));
+        Ok((events, deferred))
+    }
+
+    /// Stores an order whose current row takes the place of what is `heard`.
+    fn store_interruption(
+        &mut self,
+        cx: &mut dyn Context,
+        order: Order,
+        heard: &Sounding,
+        act: Act<'_>,
+    ) -> Vec<Event> {
         // A song that has been heard is skipped rather than removed. A removed entry leaves the
         // room's history and its set list, and the song may never return.
-        let is_played = cx.level >= FeatureLevel::SCHEDULED
-            && cx.has_sounded(self, act.code, entry.id, act.times);
-        let left = if is_played {
-            EventKind::Skipped { entry: entry.id }
-        } else {
-            EventKind::Removed { entry: entry.id }
-        };
+        let mut cause = Cause::Edit(None);
+        if let Some(entry) = heard.entry.as_ref().map(|entry| entry.id) {
+            let is_played = cx.level >= FeatureLevel::SCHEDULED
+                && cx.has_sounded(self, act.code, entry, act.times);
+            let left =
+                if is_played { EventKind::Skipped { entry } } else { EventKind::Removed { entry } };
+            cause = Cause::Skip(left);
+        }
 
-        let events = self.store_order(cx, order, Cause::Skip(left), act);
+        let events = self.store_order(cx, order, cause, act);
         self.follow_picks(cx, act);
-        Some((events, deferred))
+        events
     }
 
     /// Moves the new requests ahead of any older ones. They have to be pinned for that, and so lose

@@ -7,7 +7,7 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{EntryId, RoomCode, TrackId, check_text};
-use crate::limits::{REPEATED_SECS_MIN, TAG_BYTES_MAX};
+use crate::limits::TAG_BYTES_MAX;
 use crate::live::{Kind, Live};
 use crate::reject;
 use crate::room::Room;
@@ -21,8 +21,6 @@ use crate::wire::log::v1::{SaveClip, StoredClip};
 use crate::wire::v1::HeardSpan;
 
 const CLIPS_MAX: usize = 20;
-/// Guests cannot skip a clip, so it must not be a way to play them whole songs.
-const CLIP_SECS_MAX: i64 = 120;
 const EVERY_MINUTES_MAX: u32 = 24 * 60;
 
 impl Schedules {
@@ -108,20 +106,7 @@ impl Schedules {
         track: TrackId,
         act: Act<'_>,
     ) -> Result<StoredClip, Rejection> {
-        let may_hear = act.by.id().is_none_or(|person| cx.view().may_hear(person, &track));
-        if !may_hear {
-            return Err(Rejection::TrackGone(track));
-        }
-        let song = cx.view().song(&track, "").ok_or(Rejection::TrackGone(track))?;
-        cx.expect_available(track, act.by, act.code)?;
-
-        let lengths = Flicks::from_secs(REPEATED_SECS_MIN)..=Flicks::from_secs(CLIP_SECS_MAX);
-        if !lengths.contains(&song.length()) {
-            return Err(reject!(
-                Invalid::clip_length,
-                "an announcement lasts from one second to two minutes; choose another clip"
-            ));
-        }
+        let song = cx.view().clip_song(track, "", act)?;
         if self.schedule_mut(act.code).clips.len() >= CLIPS_MAX {
             return Err(Denial::Full("announcements in a room", CLIPS_MAX).into());
         }

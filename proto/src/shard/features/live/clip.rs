@@ -1,0 +1,119 @@
+//! An announcement that plays at once, such as a doorbell.
+//!
+//! The clip is an ordinary queue entry, so every player plays it in step and needs no leader for
+//! that. The room remembers what the clip has interrupted, and returns to it in the same way as a
+//! station returns after its requests.
+
+use super::settle::Happened;
+use super::{Context, LiveRooms};
+use crate::author::Author;
+use crate::command::{Command, Rejection};
+use crate::convert::Malformed;
+use crate::event::{Event, EventKind, Repeat};
+use crate::ids::{TrackId, check_text};
+use crate::limits::TAG_BYTES_MAX;
+use crate::live::Kind;
+use crate::reject;
+use crate::shard::features::Act;
+use crate::wire::log::v1::{AfterClip, PlayClip};
+
+impl LiveRooms {
+    /// Interrupts a room with a clip. The caller has checked the role. A station is put on hold
+    /// when the room is settled.
+    pub(super) fn play_clip(
+        &mut self,
+        cx: &mut dyn Context,
+        asked: &PlayClip,
+        act: Act<'_>,
+    ) -> Result<Vec<Event>, Rejection> {
+        let track = TrackId::from_wire(&asked.track).map_err(Malformed::from)?;
+        if !asked.title.is_empty() {
+            check_text("a title", TAG_BYTES_MAX, &asked.title).map_err(Malformed::from)?;
+        }
+        let clip = cx.view().clip_song(track, &asked.title, act)?;
+
+        let room = cx.room(act.code).ok_or_else(|| Rejection::RoomUnknown(act.code.clone()))?;
+        if room.live().is_some_and(|live| live.kind != Kind::Station) {
+            return Err(reject!(
+                Invalid::clip_during_live,
+                "an announcement can't interrupt live sound from a computer; end that first"
+            ));
+        }
+
+        // A clip that replaces another one returns to what the first has interrupted.
+        let earlier = self.after_clip(act).unwrap_or_default();
+        let pauses = earlier.pauses || !room.is_sounding();
+        let repeats_one = earlier.repeats_one || room.repeat() == Repeat::One;
+
+        // The changes are upkeep, so listeners are not told that somebody has skipped or played.
+        let cluster = Author::default();
+        let (mut events, song) = cx.defer_for_clip(&clip, Act { by: &cluster, ..act })?;
+        if !cx.rooms[act.code].is_playing() {
+            events.push(cx.append(act.code, EventKind::Played, &Author::upkeep(), act.times));
+        }
+
+        let after = AfterClip { song: song.or(earlier.song), pauses, repeats_one };
+        self.edit_live(cx, act.code, |stored| stored.after_clip = Some(after));
+        cx.mark_used(act.code, act.times);
+        Ok(events)
+    }
+
+    /// Returns a room to what its clip has interrupted, if the clip is over. A pause ends the clip,
+    /// so that none is left standing in front of the music.
+    pub(super) fn settle_clip(
+        &mut self,
+        cx: &mut dyn Context,
+        happened: Happened,
+        act: Act<'_>,
+    ) -> Vec<Event> {
+        let Some(after) = self.after_clip(act) else { return Vec::new() };
+
+        let mut events = Vec::new();
+        let room = &cx.rooms[act.code];
+        if !room.is_playing()
+            && is_announcing(cx, act)
+            && let Some(clip) = room.at(act.times.effective_in(room)).entry
+        {
+            events.extend(send(cx, &Command::Skip { entry: clip.id }, act));
+        }
+        if cx.rooms[act.code].is_playing() && is_announcing(cx, act) {
+            return events;
+        }
+
+        // The order catches up with the end of the clip, which has come without an event.
+        events.extend(cx.ensure_order(act));
+        if after.repeats_one && cx.rooms[act.code].repeat() == Repeat::Off {
+            events.extend(send(cx, &Command::Repeat { repeat: Repeat::One }, act));
+        }
+
+        // Somebody who has chosen other music meanwhile wants to hear that.
+        let mut song = if happened.has_jumped { None } else { after.song };
+        events.extend(cx.return_to_deferred(&mut song, act));
+        if after.pauses && !happened.has_jumped && cx.rooms[act.code].is_playing() {
+            let paused = EventKind::Paused { nobody_listening: false };
+            events.push(cx.append(act.code, paused, &Author::upkeep(), act.times));
+        }
+
+        // If a request has got ahead of the song, it goes on from its position after that.
+        self.edit_live(cx, act.code, |stored| {
+            stored.after_clip = None;
+            stored.deferred = stored.deferred.take().or(song);
+        });
+        events
+    }
+
+    fn after_clip(&self, act: Act<'_>) -> Option<AfterClip> {
+        self.0.get(act.code)?.after_clip.clone()
+    }
+}
+
+fn is_announcing(cx: &dyn Context, act: Act<'_>) -> bool {
+    let order = cx.orders().order_at(cx.view(), act.code, act.times.audible);
+    order.is_some_and(|order| order.is_at_announcement())
+}
+
+/// Applies a command as upkeep. If the room refuses it, as it refuses repeat after the last song
+/// was called, the room stays as it is.
+fn send(cx: &mut dyn Context, command: &Command, act: Act<'_>) -> Vec<Event> {
+    cx.edit(act.code, command, &Author::upkeep(), act.times).unwrap_or_default()
+}

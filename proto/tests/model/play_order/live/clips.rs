@@ -1,0 +1,180 @@
+//! A clip that plays at once, and what the room returns to.
+
+use jam_proto::command::Command;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::event::Repeat;
+use jam_proto::level::FeatureLevel;
+use jam_proto::live::Hold;
+use jam_proto::time::Flicks;
+use jam_proto::wire::log::v1 as log;
+use jam_proto::wire::v1::Track;
+use jam_reference::{Control, Person, Song};
+use log::change_live::Kind as Change;
+use log::log_entry::Op;
+
+use super::MINUTE;
+use crate::play_order::jam::{ANN, Answer, CAT, Jam, track};
+
+const BELL: Song = 900;
+const SPEECH: Song = 901;
+const PAUSE: Command = Command::Pause { entry: None };
+
+/// Songs 1 to 5 are an album, and so are 6 to 8. The clips last ten seconds.
+fn quiet_room() -> Jam {
+    let mut jam = Jam::at_level(FeatureLevel::DOORBELL, &[5, 3]);
+    for clip in [BELL, SPEECH] {
+        let id = track(clip).to_wire();
+        let track = Some(Track { id, frames: 10, sample_rate: 1, bytes: 10, ..Track::default() });
+        jam.apply(Op::RegisterTrack(log::RegisterTrack { track, holders: Vec::new() }));
+    }
+    jam
+}
+
+/// The first album is a minute into its first song.
+fn party() -> Jam {
+    let mut jam = quiet_room();
+    jam.play_album(0);
+    jam.catch_up();
+    jam.now = jam.now + MINUTE;
+    jam
+}
+
+fn ring(jam: &mut Jam, by: Person, clip: Song) -> Answer {
+    let clip = log::PlayClip { track: track(clip).to_wire(), title: "Door".into() };
+    jam.change_live(by, Change::PlayClip(clip))
+}
+
+/// Checks that song 1 is current, where it was at `before` or a few log entries later.
+#[track_caller]
+fn expect_back(jam: &mut Jam, before: Flicks) {
+    let (song, position) = jam.waiting_at();
+    assert_eq!(song, Some(1));
+    assert!((before..before + Flicks::from_secs(1)).contains(&position), "{position:?}");
+}
+
+#[test]
+fn a_song_goes_on_after_a_clip_in_each_repeat_mode() {
+    for (repeat, next) in [(Repeat::Off, 2), (Repeat::All, 2), (Repeat::One, 1)] {
+        let mut jam = party();
+        assert_eq!(jam.send(ANN, Command::Repeat { repeat }), Ok(()));
+        let (_, before) = jam.waiting_at();
+        let action = jam.room().last_action().cloned();
+
+        assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+        assert_eq!(jam.waiting_at(), (Some(BELL), Flicks::ZERO));
+        assert_eq!(jam.hear_request(), Some(BELL));
+
+        expect_back(&mut jam, before);
+        assert!(jam.room().is_playing());
+        assert_eq!(jam.room().repeat(), repeat);
+        assert_eq!(jam.room().last_action(), action.as_ref());
+        assert_eq!(jam.listen(2), [1, next]);
+    }
+}
+
+#[test]
+fn the_interrupted_song_returns_ahead_of_the_requests() {
+    let mut jam = party();
+    jam.does(CAT, Control::Request(vec![6], false));
+    assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+    assert_eq!(jam.hear_request(), Some(BELL));
+    assert_eq!(jam.listen(3), [1, 6, 2]);
+}
+
+#[test]
+fn a_paused_or_empty_room_plays_only_the_clip() {
+    let mut paused = party();
+    assert_eq!(paused.send(ANN, PAUSE), Ok(()));
+
+    for mut jam in [paused, quiet_room()] {
+        let before = jam.waiting_at();
+        assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+        assert!(jam.room().is_playing());
+        assert_eq!(jam.hear_request(), Some(BELL));
+
+        assert!(!jam.room().is_playing());
+        assert_eq!(jam.waiting_at(), before);
+    }
+}
+
+#[test]
+fn a_station_plays_or_stays_paused_after_a_clip() {
+    for hold in [None, Some(Hold::Paused)] {
+        let mut jam = party();
+        jam.go_live(ANN, "station");
+        if hold.is_some() {
+            assert_eq!(jam.send(ANN, PAUSE), Ok(()));
+        }
+        let before = jam.waiting_at();
+
+        assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+        assert_eq!(jam.live_hold(), Some(Hold::Interrupted));
+        assert_eq!(jam.hear_request(), Some(BELL));
+
+        assert_eq!(jam.live_hold(), hold);
+        assert_eq!(jam.waiting_at(), before);
+    }
+}
+
+#[test]
+fn a_leader_that_comes_after_the_clip_has_ended_restores_the_pause() {
+    let mut jam = party();
+    assert_eq!(jam.send(ANN, PAUSE), Ok(()));
+    let before = jam.waiting_at();
+    assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+
+    jam.now = jam.now + Flicks::from_secs(13);
+    jam.end_interruptions();
+    assert!(!jam.room().is_playing());
+    assert_eq!(jam.waiting_at(), before);
+}
+
+#[test]
+fn a_clip_replaces_the_one_that_plays() {
+    let mut jam = party();
+    let (_, before) = jam.waiting_at();
+    for clip in [BELL, BELL, SPEECH] {
+        assert_eq!(ring(&mut jam, ANN, clip), Ok(()));
+        assert_eq!(jam.waiting_at(), (Some(clip), Flicks::ZERO));
+    }
+    assert_eq!(jam.hear_request(), Some(SPEECH));
+    expect_back(&mut jam, before);
+}
+
+#[test]
+fn a_skip_or_a_pause_ends_a_clip() {
+    for plays_on in [true, false] {
+        let mut jam = party();
+        let (_, before) = jam.waiting_at();
+        assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+
+        let entry = jam.entry().expect("the clip");
+        let command = if plays_on { Command::Skip { entry } } else { PAUSE };
+        assert_eq!(jam.send(ANN, command), Ok(()));
+        expect_back(&mut jam, before);
+        assert_eq!(jam.room().is_playing(), plays_on);
+    }
+}
+
+#[test]
+fn a_song_that_is_chosen_during_a_clip_ends_the_pause() {
+    let mut jam = party();
+    assert_eq!(jam.send(ANN, PAUSE), Ok(()));
+    assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+    jam.catch_up();
+
+    let entry = jam.entry_of(1).expect("the entry of song 2");
+    assert_eq!(jam.send(ANN, Command::Jump { entry }), Ok(()));
+    assert_eq!(jam.heard(), Some(2));
+    assert!(jam.room().is_playing());
+}
+
+#[test]
+fn a_clip_needs_a_dj_and_is_short_and_interrupts_no_pipe() {
+    let mut jam = party();
+    assert_eq!(ring(&mut jam, CAT, BELL), Err(ErrorCode::NotAllowed));
+    assert_eq!(ring(&mut jam, ANN, 1), Err(ErrorCode::Invalid));
+
+    jam.go_live(ANN, "pipe");
+    assert_eq!(ring(&mut jam, ANN, BELL), Err(ErrorCode::Invalid));
+}
