@@ -1,0 +1,45 @@
+"""Downloads the clip of an announcement. Home Assistant then uploads it, so no node fetches from the home network."""
+
+from dataclasses import dataclass
+
+from aiohttp import ClientError, ClientTimeout
+from homeassistant.components import media_source
+from homeassistant.components.media_player import async_process_play_media_url
+from homeassistant.core import HomeAssistant
+from homeassistant.exceptions import HomeAssistantError
+from homeassistant.helpers.aiohttp_client import async_get_clientsession
+
+from .const import DOMAIN
+
+# Two minutes of uncompressed stereo at 48 kHz and 24 bits take 35 MB.
+CLIP_BYTES_MAX = 40_000_000
+# A stream that never ends, or a speech service that hangs, is given up.
+DOWNLOAD_TIMEOUT = ClientTimeout(total=30)
+
+
+@dataclass(frozen=True)
+class Clip:
+    file_name: str
+    audio: bytes
+
+
+def is_clip(media_id: str) -> bool:
+    """Whether an id names a file, rather than something in Jam's catalog."""
+    return media_source.is_media_source_id(media_id) or media_id.startswith(("http://", "https://", "/"))
+
+
+async def download_clip(hass: HomeAssistant, media_id: str, entity_id: str) -> Clip:
+    if media_source.is_media_source_id(media_id):
+        media_id = (await media_source.async_resolve_media(hass, media_id, entity_id)).url
+    url = async_process_play_media_url(hass, media_id)
+
+    audio = bytearray()
+    try:
+        async with async_get_clientsession(hass).get(url, timeout=DOWNLOAD_TIMEOUT, raise_for_status=True) as response:
+            async for chunk in response.content.iter_any():
+                audio += chunk
+                if len(audio) > CLIP_BYTES_MAX:
+                    raise HomeAssistantError(translation_domain=DOMAIN, translation_key="clip_too_large")
+    except (ClientError, TimeoutError) as error:
+        raise HomeAssistantError(translation_domain=DOMAIN, translation_key="clip_unavailable") from error
+    return Clip(response.url.name or "announcement", bytes(audio))

@@ -1,0 +1,209 @@
+"""A room as a media player."""
+
+from typing import Any
+
+from homeassistant.components import media_source
+from homeassistant.components.media_player import (
+    BrowseMedia,
+    MediaPlayerDeviceClass,
+    MediaPlayerEnqueue,
+    MediaPlayerEntity,
+    MediaPlayerEntityFeature,
+    MediaPlayerState,
+    MediaType,
+    RepeatMode,
+    SearchMedia,
+    SearchMediaQuery,
+)
+from homeassistant.core import HomeAssistant, callback
+from homeassistant.exceptions import ServiceValidationError
+from homeassistant.helpers.entity_platform import AddConfigEntryEntitiesCallback
+
+from .announce import download_clip, is_clip
+from .api import JamError
+from .browse import Catalog
+from .const import DOMAIN, LOGGER
+from .coordinator import JamConfigEntry, RoomCoordinator
+from .entity import RoomEntity, translated_errors
+from .playback import Playback
+
+# The client orders the commands itself, and a slow announcement must not delay a pause.
+PARALLEL_UPDATES = 0
+
+COVER_PIXELS = 512
+THUMBNAIL_PIXELS = 256
+QUEUE_POSITIONS = {MediaPlayerEnqueue.ADD: "end", MediaPlayerEnqueue.NEXT: "next"}
+
+
+async def async_setup_entry(
+    hass: HomeAssistant, entry: JamConfigEntry, async_add_entities: AddConfigEntryEntitiesCallback
+) -> None:
+    async_add_entities([RoomPlayer(room) for room in entry.runtime_data])
+
+
+class RoomPlayer(RoomEntity, MediaPlayerEntity):
+    _attr_name = None
+    _attr_device_class = MediaPlayerDeviceClass.SPEAKER
+    _attr_media_content_type = MediaType.MUSIC
+    _attr_supported_features = (
+        MediaPlayerEntityFeature.BROWSE_MEDIA
+        | MediaPlayerEntityFeature.CLEAR_PLAYLIST
+        | MediaPlayerEntityFeature.MEDIA_ANNOUNCE
+        | MediaPlayerEntityFeature.MEDIA_ENQUEUE
+        | MediaPlayerEntityFeature.NEXT_TRACK
+        | MediaPlayerEntityFeature.PAUSE
+        | MediaPlayerEntityFeature.PLAY
+        | MediaPlayerEntityFeature.PLAY_MEDIA
+        | MediaPlayerEntityFeature.PREVIOUS_TRACK
+        | MediaPlayerEntityFeature.REPEAT_SET
+        | MediaPlayerEntityFeature.SEARCH_MEDIA
+        | MediaPlayerEntityFeature.SEEK
+        | MediaPlayerEntityFeature.SHUFFLE_SET
+        | MediaPlayerEntityFeature.VOLUME_MUTE
+        | MediaPlayerEntityFeature.VOLUME_SET
+        | MediaPlayerEntityFeature.VOLUME_STEP
+    )
+
+    def __init__(self, coordinator: RoomCoordinator) -> None:
+        super().__init__(coordinator, "player")
+        self._catalog = Catalog(coordinator.client, coordinator.code, self.get_browse_image_url)
+
+    async def async_added_to_hass(self) -> None:
+        await super().async_added_to_hass()
+        self._handle_coordinator_update()
+
+    @property
+    def available(self) -> bool:
+        return self.coordinator.playback is not None
+
+    @callback
+    def _handle_coordinator_update(self) -> None:
+        if playback := self.coordinator.playback:
+            self._show(playback)
+
+        speakers = self.coordinator.data.sounding
+        self._attr_volume_level = max(speaker["volume"] for speaker in speakers) / 100 if speakers else None
+        self._attr_is_volume_muted = all(speaker["muted"] for speaker in speakers) if speakers else None
+        super()._handle_coordinator_update()
+
+    def _show(self, playback: Playback) -> None:
+        if not playback.entry:
+            self._attr_state = MediaPlayerState.IDLE
+        else:
+            self._attr_state = MediaPlayerState.PLAYING if playback.is_playing else MediaPlayerState.PAUSED
+
+        self._attr_media_title = playback.title
+        self._attr_media_artist = playback.artist
+        self._attr_media_album_name = playback.album
+        self._attr_media_image_hash = playback.covered_track
+        self._attr_media_duration = playback.length_secs
+        self._attr_media_position = playback.position_secs
+        self._attr_media_position_updated_at = playback.position_at
+        self._attr_repeat = RepeatMode(playback.repeat)
+        self._attr_shuffle = playback.is_shuffled
+
+    async def async_media_play(self) -> None:
+        await self._command("play", entry=0)
+
+    async def async_media_pause(self) -> None:
+        await self._command("pause", entry=0)
+
+    async def async_media_next_track(self) -> None:
+        await self._command("skip", entry=self._entry())
+
+    async def async_media_previous_track(self) -> None:
+        await self._command("back", entry=self._entry())
+
+    async def async_media_seek(self, position: float) -> None:
+        await self._command("seek", entry=self._entry(), position_ms=round(position * 1000))
+
+    async def async_clear_playlist(self) -> None:
+        await self._command("clear")
+
+    async def async_set_repeat(self, repeat: RepeatMode) -> None:
+        await self._command("repeat", repeat=repeat)
+
+    async def async_set_shuffle(self, shuffle: bool) -> None:
+        await self._call("Order/Edit", action="shuffle_on" if shuffle else "shuffle_off")
+
+    async def async_set_volume_level(self, volume: float) -> None:
+        await self._adjust_speakers(volume=round(volume * 100))
+
+    async def async_mute_volume(self, mute: bool) -> None:
+        await self._adjust_speakers(muted=mute)
+
+    async def async_play_media(self, media_type: MediaType | str, media_id: str, **kwargs: Any) -> None:
+        if is_clip(media_id):
+            await self._announce(media_id, str(kwargs.get("extra", {}).get("title", "Announcement")))
+            return
+        if kwargs.get("announce"):
+            raise ServiceValidationError(translation_domain=DOMAIN, translation_key="not_a_clip")
+
+        enqueue = kwargs.get("enqueue", MediaPlayerEnqueue.PLAY)
+        await self._call("Library/Queue", id=media_id, when=QUEUE_POSITIONS.get(enqueue, "now"))
+
+    async def async_browse_media(
+        self, media_content_type: MediaType | str | None = None, media_content_id: str | None = None
+    ) -> BrowseMedia:
+        if media_content_id and media_source.is_media_source_id(media_content_id):
+            return await media_source.async_browse_media(self.hass, media_content_id, content_filter=is_audio)
+        with translated_errors():
+            return await self._catalog.browse(media_content_id)
+
+    async def async_search_media(self, query: SearchMediaQuery) -> SearchMedia:
+        with translated_errors():
+            return SearchMedia(result=await self._catalog.search(query))
+
+    async def async_get_media_image(self) -> tuple[bytes | None, str | None]:
+        track = self.media_image_hash
+        return await self._cover(f"track-{track}", COVER_PIXELS) if track else (None, None)
+
+    async def async_get_browse_image(
+        self, media_content_type: str, media_content_id: str, media_image_id: str | None = None
+    ) -> tuple[bytes | None, str | None]:
+        return await self._cover(media_content_id, THUMBNAIL_PIXELS, media_image_id)
+
+    async def _cover(self, row_id: str, pixels: int, cover: str | None = None) -> tuple[bytes | None, str | None]:
+        """The picture of a row of the catalog. Its `cover` is looked up if it is not given."""
+        client = self.coordinator.client
+        try:
+            if cover is None:
+                rows = (await client.call("Catalog/Get", ids=[row_id], room=self.coordinator.code))["rows"]
+                cover = rows[0]["cover"] if rows else None
+            if not cover:
+                return None, None
+            image = await client.cover(cover, pixels)
+        except JamError as error:
+            LOGGER.debug("Could not get the cover of %s: %s", row_id, error)
+            return None, None
+        return image.body, image.content_type
+
+    async def _announce(self, media_id: str, title: str) -> None:
+        clip = await download_clip(self.hass, media_id, self.entity_id)
+        with translated_errors():
+            track = await self.coordinator.client.upload(clip.file_name, clip.audio)
+        await self._call("Live/Announce", track=track, title=title)
+
+    async def _adjust_speakers(self, **change: object) -> None:
+        # The polled list may lack a speaker that has just been switched on.
+        await self.coordinator.async_refresh()
+        speakers = self.coordinator.data.sounding
+        if not speakers:
+            raise ServiceValidationError(translation_domain=DOMAIN, translation_key="no_speaker")
+
+        for speaker in speakers:
+            await self._call("Speakers/Adjust", speaker=speaker["id"], **change)
+        await self.coordinator.async_refresh()
+
+    async def _command(self, kind: str, **fields: object) -> None:
+        with translated_errors():
+            await self.coordinator.client.command(self.coordinator.code, kind, **fields)
+
+    def _entry(self) -> int:
+        """The sound that the user has seen as current, so that two skips at once skip one song."""
+        playback = self.coordinator.playback
+        return playback.entry if playback else 0
+
+
+def is_audio(item: BrowseMedia) -> bool:
+    return item.media_content_type.startswith("audio/")
