@@ -40,6 +40,7 @@ debian_packages() {
     speakers) say ffmpeg gstreamer1.0-alsa gstreamer1.0-plugins-base gstreamer1.0-plugins-good; pip_debs ;;
     maloja) say ffmpeg python3 ;;
     households) say age libfaketime mount python3 ;;
+    home-assistant) say ffmpeg python3 ;;
     esac
 }
 
@@ -74,6 +75,15 @@ need_maloja() {
     "$home/bin/pip" install --quiet --disable-pip-version-check malojaserver==3.2.9 || die "pip could not install Maloja"
 }
 
+# Home Assistant needs Python 3.14. The three packages after it are those of its assistant.
+need_home_assistant() {
+    local home=${target:?}/tools/home-assistant
+    [ -x "$home/bin/pip" ] || micromamba create -qy -p "$home" -c conda-forge python=3.14 pip ||
+        die "could not install Python 3.14 with micromamba"
+    "$home/bin/pip" install --quiet --disable-pip-version-check mypy==2.5.0 homeassistant==2026.12.4 \
+        gazetteer-matcher==1.1.0 hassil==3.13.1 home-assistant-intents==2026.12.1 || die "pip could not install Home Assistant"
+}
+
 # need_tools STAGE: gets what comes from elsewhere or is only unpacked, and sets the variables that lead to it.
 need_tools() {
     case $1 in
@@ -90,6 +100,7 @@ need_tools() {
     ignored) need_tools realtime; unpack_server snapclient; unpack_server snapserver ;;
     speakers) unpack_server gmediarender; unpack_server snapclient; unpack_server snapserver; need_numpy ;;
     maloja) need_maloja ;;
+    home-assistant) need_home_assistant ;;
     esac
 }
 

@@ -222,6 +222,18 @@ stage_maloja() {
         python3 -B -m unittest discover --verbose --start-directory chaos/tests/scrobbling
 }
 
+stage_home_assistant() {
+    local python=$target/tools/home-assistant/bin/python zip=$target/home-assistant.zip
+    scripts/test.d/isolate true 2>/dev/null || { skip "the stage home-assistant" "needs network namespaces"; return; }
+    MYPYPATH=client/home-assistant "$python" -m mypy --strict --explicit-package-bases --follow-imports=silent \
+        --cache-dir "$target/tools/home-assistant/cache" --package custom_components.jam
+
+    . scripts/release.d/home-assistant.sh
+    write_integration "$zip" 0.0.1
+    JAM_BIN=$bin JAM_INTEGRATION=$zip scripts/test.d/isolate \
+        "$python" -B -m unittest discover --verbose --start-directory client/home-assistant/tests
+}
+
 # live_test NAME: runs chaos/tests/live/NAME.py.
 live_test() {
     find_isolation --online

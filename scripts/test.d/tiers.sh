@@ -7,6 +7,7 @@ realtime_tier=(build realtime live crossfade scenarios)
 only_full=(
     signatures seeds ignored daily views speakers live-sources maloja demo all-scenarios households bench monitoring
     package release manifests install bare cross planted fuzz
+    home-assistant
 )
 
 # listed_tests FILE: each line's test executable and test, without comments.

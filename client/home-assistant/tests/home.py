@@ -1,0 +1,111 @@
+"""Three nodes on loopback, with Ann's account, her room and two albums of tones."""
+
+import array
+import contextlib
+import json
+import os
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable
+from itertools import groupby, pairwise
+from pathlib import Path
+from typing import Any
+
+BIN = Path(os.environ.get("JAM_BIN", "target/debug")).resolve()
+NODES = {node: f"127.0.0.1:{7700 + node}" for node in (1, 2, 3)}
+FFMPEG = ["ffmpeg", "-nostdin", "-v", "error"]
+RATE = 16_000
+MUSIC_HZ = 440
+BELL_HZ = 1000
+ALBUMS = {("Ferry", "North"): ["Slow Tide", "Blue Hour"], ("Lantern", "South"): ["Harbour Lights", "Paper Moon"]}
+
+
+def wait(what: str, look: Callable[[], Any]) -> Any:
+    deadline = time.monotonic() + 120
+    while not (found := look()):
+        assert time.monotonic() < deadline, f"timed out waiting for {what}"
+        time.sleep(0.25)
+    return found
+
+
+def write_tone(path: Path, hertz: int, secs: int, **tags: object) -> None:
+    metadata = [word for name, value in tags.items() for word in ("-metadata", f"{name}={value}")]
+    subprocess.run([*FFMPEG, "-f", "lavfi", "-i", f"sine={hertz}:r={RATE}:d={secs}", *metadata, path], check=True)
+
+
+def tones_in(recording: Path) -> list[int]:
+    """The music and the bell in the order in which they sound, each for at least half a second."""
+    command = [*FFMPEG, "-i", recording, "-ac", "1", "-ar", str(RATE), "-f", "s16le", "-"]
+    samples = array.array("h", subprocess.run(command, check=True, capture_output=True).stdout)
+
+    tones = []
+    for start in range(0, len(samples), RATE // 2):
+        hertz = 2 * sum(before < 0 <= after for before, after in pairwise(samples[start : start + RATE // 2]))
+        tones += [tone for tone in (MUSIC_HZ, BELL_HZ) if abs(hertz - tone) <= 4]
+    return [tone for tone, _ in groupby(tones)]
+
+
+class Home(contextlib.ExitStack):
+    def __init__(self) -> None:
+        super().__init__()
+        self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
+        self.nodes: dict[int, subprocess.Popen[bytes]] = {}
+
+    def start(self) -> None:
+        self.write_music()
+        write_tone(self.folder / "bell.wav", BELL_HZ, 15)
+        (self.folder / "peers").write_text("a-token-that-only-nodes-know")
+        (self.folder / "password").write_text("correct horse")
+
+        peers = ",".join(f"{node}={address}" for node, address in NODES.items())
+        for node, address in NODES.items():
+            flags = [f"--id={node}", f"--listen={address}", f"--peers={peers}", f"--data=data{node}"]
+            flags += ["--require-login", "--peer-token-file=peers", "--renditions=none", "--pause-idle-ms=3600000"]
+            self.nodes[node] = self.spawn("jamd", *flags, *(["--music=Music"] if node == 1 else []))
+
+        wait("the setup code", (self.folder / "data1/claim").exists)
+        self.jam("register", "ann", "--invite-file=data1/claim", "--password-file=password")
+        self.jam("library", "scan", "--wait")
+        self.room = self.jam("create", "Kitchen")["room"]
+
+    def write_music(self) -> None:
+        # Songs with the same sound would count as one recording.
+        secs = 300
+        for (artist, album), titles in ALBUMS.items():
+            folder = self.folder / "Music" / album
+            folder.mkdir(parents=True)
+            picture = ["-f", "lavfi", "-i", "testsrc=s=64x64:d=1", "-frames:v", "1", folder / "cover.png"]
+            subprocess.run([*FFMPEG, *picture], check=True)
+            for track, title in enumerate(titles, 1):
+                secs += 10
+                tags = {"title": title, "artist": artist, "album": album, "track": track}
+                write_tone(folder / f"{track}.flac", MUSIC_HZ, secs, **tags)
+
+    def spawn(self, program: str, *words: str) -> subprocess.Popen[bytes]:
+        process = subprocess.Popen(
+            [BIN / program, *words],
+            cwd=self.folder,
+            env={"HOME": str(self.folder)},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+        )
+        self.callback(process.wait)
+        self.callback(process.kill)
+        return process
+
+    def jam(self, *words: str) -> Any:
+        """Runs a command as Ann, and returns its last line."""
+        command = [BIN / "jam", f"--servers={','.join(NODES.values())}", "--deadline=60", "--json", *words]
+        ran = subprocess.run(command, cwd=self.folder, env={"HOME": str(self.folder)}, capture_output=True, text=True)
+        assert ran.returncode == 0, ran
+        return json.loads(ran.stdout.splitlines()[-1])
+
+    def listen(self) -> subprocess.Popen[bytes]:
+        """Starts a house speaker in the room, which records to heard.wav."""
+        servers = f"--servers={','.join(NODES.values())}"
+        return self.spawn("jam", servers, "join", self.room, "--headless", "--output=wav:heard.wav")
+
+    def position_secs(self) -> float:
+        status = self.jam("status")
+        return status["frame"] / status["sample_rate"]

@@ -1,0 +1,227 @@
+"""The integration from its zip, in Home Assistant's real core, against three nodes."""
+
+import asyncio
+import os
+import threading
+import time
+import unittest
+import zipfile
+from collections.abc import Callable
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
+from unittest.mock import patch
+
+from aiohttp import ThreadedResolver
+from home import BELL_HZ, MUSIC_HZ, NODES, Home, tones_in, wait
+from homeassistant import auth, bootstrap, config_entries, core, loader
+from homeassistant.exceptions import HomeAssistantError
+from homeassistant.helpers import entity_registry
+from homeassistant.setup import async_setup_component
+
+FILES_PORT = 8000
+# Nothing listens here.
+CLOSED_URL = "http://127.0.0.1:7799"
+
+
+class LocalResolver(ThreadedResolver):
+    """Home Assistant's own resolver starts mDNS."""
+
+    async def real_close(self) -> None:
+        await self.close()
+
+
+async def until(what: str, look: Callable[[], Any]) -> Any:
+    deadline = time.monotonic() + 120
+    while not (found := look()):
+        assert time.monotonic() < deadline, f"timed out waiting for {what}"
+        await asyncio.sleep(0.1)
+    return found
+
+
+async def start_home_assistant(folder: str) -> core.HomeAssistant:
+    hass = core.HomeAssistant(folder)
+    hass.config.skip_pip = True
+    loader.async_setup(hass)
+    hass.config_entries = config_entries.ConfigEntries(hass, {})
+    await bootstrap.async_load_base_functionality(hass)
+    hass.auth = await auth.auth_manager_from_config(hass, [], [])
+
+    config = {"http": {"server_host": "127.0.0.1", "server_port": 8123}}
+    for name in "homeassistant", "media_player", "media_source", "conversation":
+        assert await async_setup_component(hass, name, config), name
+    await hass.async_start()
+    return hass
+
+
+class Journey(unittest.TestCase):
+    def setUp(self) -> None:
+        # Home Assistant would find its own address by connecting a socket to a public one.
+        self.enterContext(patch("homeassistant.components.network.util.async_get_source_ip", lambda _: "127.0.0.1"))
+        self.enterContext(patch("homeassistant.helpers.aiohttp_client._async_make_resolver", lambda _: LocalResolver()))
+
+        self.home = self.enterContext(Home())
+        self.home.start()
+        with zipfile.ZipFile(os.environ["JAM_INTEGRATION"]) as archive:
+            archive.extractall(self.home.folder / "config")
+
+        handler = partial(SimpleHTTPRequestHandler, directory=self.home.folder)
+        files = self.enterContext(ThreadingHTTPServer(("127.0.0.1", FILES_PORT), handler))
+        threading.Thread(target=files.serve_forever, daemon=True).start()
+        self.addCleanup(files.shutdown)
+
+    def test_a_home_plays_by_voice_and_rings_through_a_failover(self) -> None:
+        asyncio.run(self.journey())
+
+    async def journey(self) -> None:
+        self.hass = await start_home_assistant(str(self.home.folder / "config"))
+        try:
+            await self.set_up_in_the_dialog()
+            await self.browse_and_search()
+            await self.control_the_room()
+            await self.ring_while_the_leader_dies()
+            await self.replace_a_revoked_token()
+        finally:
+            await self.hass.async_stop(force=True)
+
+    async def set_up_in_the_dialog(self) -> None:
+        self.token = (await self.jam("api-token", "create", "first"))["token"]
+        leader = (await self.jam("status"))["leader"]
+        server = {"url": f"http://{NODES[leader]}/", "token": self.token}
+
+        flows = self.hass.config_entries.flow
+        flow = (await flows.async_init("jam", context={"source": "user"}))["flow_id"]
+        for wrong, error in [
+            ({"url": "kitchen"}, "invalid_url"),
+            ({"url": CLOSED_URL}, "cannot_connect"),
+            ({"token": "jam-api-00"}, "invalid_auth"),
+        ]:
+            self.assertEqual((await flows.async_configure(flow, server | wrong))["errors"], {"base": error})
+
+        self.assertEqual((await flows.async_configure(flow, server))["step_id"], "rooms")
+        self.assertEqual((await flows.async_configure(flow, {"rooms": []}))["errors"], {"base": "no_room_chosen"})
+        self.entry = (await flows.async_configure(flow, {"rooms": [self.home.room]}))["result"]
+
+        self.player = await until("the player", lambda: self.entity("media_player"))
+        await self.expect("idle")
+        self.assertEqual((await self.jam("status"))["listeners"], [])
+
+    async def browse_and_search(self) -> None:
+        folders = (await self.ask("browse_media")).children
+        self.assertEqual(folders[0].title, "Albums")
+        albums = (await self.browse(folders[0])).children
+        self.assertEqual([album.title for album in albums], ["North", "South"])
+        self.assertTrue(albums[0].thumbnail)
+        songs = (await self.browse(albums[0])).children
+        self.assertEqual([song.title for song in songs], ["Slow Tide", "Blue Hour"])
+
+        found = (await self.ask("search_media", search_query="paper moon")).result
+        self.assertEqual(found[0].title, "Paper Moon")
+        self.moon = {"media_content_type": "track", "media_content_id": found[0].media_content_id}
+
+    async def control_the_room(self) -> None:
+        await self.say("play Lantern in the kitchen")
+        await self.expect("playing", media_artist="Lantern")
+        await self.say("play the album North on Kitchen")
+        await self.expect("playing", media_title="Slow Tide", media_album_name="North", media_duration=310)
+        entity = self.hass.data["media_player"].get_entity(self.player)
+        image, content_type = await entity.async_get_media_image()
+        self.assertTrue(image and content_type.startswith("image/"))
+
+        await self.jam("pause")
+        await self.expect("paused")
+        await self.call("media_seek", seek_position=60)
+        await self.expect("paused", media_position=60)
+        await self.call("repeat_set", repeat="all")
+        await self.expect("paused", repeat="all")
+        await self.call("repeat_set", repeat="off")
+        await self.call("media_play")
+
+        await self.call("play_media", enqueue="next", **self.moon)
+        await self.call("media_next_track")
+        await self.expect("playing", media_title="Paper Moon")
+        with self.assertRaises(HomeAssistantError):
+            await self.call("play_media", media_content_type="track", media_content_id="song-999")
+
+    async def ring_while_the_leader_dies(self) -> None:
+        terminal = self.home.listen()
+        switch = await until("the speaker's switch", lambda: self.entity("switch"))
+        await until("a speaker that is on", lambda: self.hass.states.is_state(switch, "on"))
+        await self.call("volume_set", volume_level=0.8)
+        await self.expect("playing", volume_level=0.8)
+        await asyncio.to_thread(wait, "sound", lambda: "playing" in self.listener_states())
+        position = await self.play_for(3)
+
+        bell = {"media_content_type": "music", "media_content_id": f"http://127.0.0.1:{FILES_PORT}/bell.wav"}
+        await self.call("play_media", announce=True, **bell)
+        await self.expect("playing", media_title="Announcement")
+        self.home.nodes[(await self.jam("status"))["leader"]].kill()
+
+        await self.expect("playing", media_title="Paper Moon")
+        self.assertGreaterEqual(self.hass.states.get(self.player).attributes["media_position"], int(position))
+        await asyncio.to_thread(wait, "the return", lambda: self.home.jam("status")["title"] == "Paper Moon")
+        await self.play_for(5)
+        terminal.terminate()
+        await asyncio.to_thread(terminal.wait)
+        self.assertEqual(tones_in(self.home.folder / "heard.wav"), [MUSIC_HZ, BELL_HZ, MUSIC_HZ])
+
+        # The integration also starts without the node that it was set up with.
+        self.assertTrue(await self.hass.config_entries.async_reload(self.entry.entry_id))
+        await self.expect("playing")
+        await self.call("media_pause")
+        await self.expect("paused")
+
+    async def replace_a_revoked_token(self) -> None:
+        await self.jam("api-token", "revoke", "first")
+        flows = self.hass.config_entries.flow
+        [flow] = await until("the request for a token", lambda: flows.async_progress_by_handler("jam"))
+        self.assertEqual(flow["step_id"], "reauth_confirm")
+        await self.expect("unavailable")
+
+        refused = await flows.async_configure(flow["flow_id"], {"token": self.token})
+        self.assertEqual(refused["errors"], {"base": "invalid_auth"})
+        token = (await self.jam("api-token", "create", "second"))["token"]
+        done = await flows.async_configure(flow["flow_id"], {"token": token})
+        self.assertEqual(done["reason"], "reauth_successful")
+        await self.expect("paused", media_title="Paper Moon")
+
+    def entity(self, domain: str) -> str | None:
+        registry = entity_registry.async_get(self.hass)
+        entries = entity_registry.async_entries_for_config_entry(registry, self.entry.entry_id)
+        return next((entry.entity_id for entry in entries if entry.domain == domain), None)
+
+    def listener_states(self) -> list[str]:
+        return [listener["state"] for listener in self.home.jam("status")["listeners"]]
+
+    async def play_for(self, secs: int) -> float:
+        """Waits until the song has gone on by this much, and returns a position that it has reached."""
+        end = await asyncio.to_thread(self.home.position_secs) + secs
+        await asyncio.to_thread(wait, "the song", lambda: self.home.position_secs() >= end)
+        return end
+
+    async def expect(self, state: str, **attributes: object) -> None:
+        def is_shown() -> bool:
+            shown = self.hass.states.get(self.player)
+            return bool(shown and shown.state == state and attributes.items() <= shown.attributes.items())
+
+        await until(f"{state} {attributes}", is_shown)
+
+    async def jam(self, *words: str) -> Any:
+        return await asyncio.to_thread(self.home.jam, *words)
+
+    async def call(self, service: str, **data: object) -> None:
+        await self.hass.services.async_call("media_player", service, {"entity_id": self.player, **data}, blocking=True)
+
+    async def ask(self, service: str, **data: object) -> Any:
+        data["entity_id"] = self.player
+        reply = await self.hass.services.async_call("media_player", service, data, blocking=True, return_response=True)
+        return reply[self.player]
+
+    async def browse(self, item: Any) -> Any:
+        names = {"media_content_type": str(item.media_content_type), "media_content_id": item.media_content_id}
+        return await self.ask("browse_media", **names)
+
+    async def say(self, text: str) -> None:
+        call = self.hass.services.async_call
+        reply = await call("conversation", "process", {"text": text}, blocking=True, return_response=True)
+        self.assertEqual(reply["response"]["response_type"], "action_done", reply)
