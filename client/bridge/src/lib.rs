@@ -20,6 +20,7 @@ mod input;
 mod pipe;
 mod protocol;
 mod registry;
+mod renderer;
 mod snapcast;
 mod state;
 mod stream;

@@ -4,8 +4,6 @@
 mod control;
 pub(crate) mod description;
 mod http;
-pub(crate) mod policy;
-mod renderer;
 pub(crate) mod ssdp;
 pub(crate) mod xml;
 
@@ -17,8 +15,12 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
 use crate::config::Config;
+use crate::device::Kind;
 use crate::error::Error;
 use crate::protocol::{Context, Protocol};
+use crate::registry::Live;
+use crate::renderer;
+use control::Soap;
 pub(crate) use http::Location;
 
 const RENDERERS_MAX: usize = 64;
@@ -73,10 +75,26 @@ impl Protocol for Upnp {
                 let neighbours = tasks.keys().filter(|other| other.ip() == location.ip()).count();
                 if tasks.len() < RENDERERS_MAX && neighbours < RENDERERS_PER_ADDRESS_MAX {
                     let expected = untried.remove(&location);
-                    let serve = renderer::serve(context.clone(), location.clone(), expected);
-                    tasks.entry(location).or_insert_with(|| tokio::spawn(serve));
+                    let served = serve(context.clone(), location.clone(), expected);
+                    tasks.entry(location).or_insert_with(|| tokio::spawn(served));
                 }
             }
         }
     }
+}
+
+/// Returns when the renderer is offline. If it is `expected`, its absence is a warning.
+async fn serve(context: Arc<Context>, location: Location, expected: bool) {
+    let control = match Soap::connect(&location).await {
+        Ok(control) => control,
+        Err(error) if expected => {
+            return tracing::warn!("can't use the renderer at {} yet: {error}", location.ip());
+        }
+        Err(error) => return tracing::debug!(ip = %location.ip(), %error, "can't use a renderer"),
+    };
+
+    let id = control.description.id.clone();
+    let mut live = Live::new(Kind::Upnp, &control.description.name);
+    live.renderer.fixed_volume = control.description.rendering.is_none();
+    renderer::serve(&context, &id, live, control).await;
 }

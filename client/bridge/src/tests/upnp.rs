@@ -3,7 +3,7 @@ use super::stream::status;
 use super::*;
 use crate::State;
 use crate::registry::{Request, StreamEnd};
-use crate::upnp::policy::{Facts, Source, Transport, Verdict, decide};
+use crate::renderer::policy::{Facts, Source, Transport, Verdict, decide};
 
 fn rig(renderers: &[&Renderer], configure: impl FnOnce(&mut Config)) -> Rig {
     Rig::new(|config| {

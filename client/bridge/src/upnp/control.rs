@@ -1,6 +1,5 @@
 //! The SOAP actions that a renderer is sent.
 
-use std::io;
 use std::net::IpAddr;
 
 use hyper::StatusCode;
@@ -8,44 +7,23 @@ use quick_xml::escape::escape;
 
 use super::description::{self, Description, Service};
 use super::http::Location;
-use super::policy::Transport;
 use super::xml::Element;
-use crate::config::Format;
-use crate::device::Problem;
+use crate::config::{Config, Format};
+use crate::device::{Kind, Problem};
+use crate::renderer::control::{Control, Failure, Observation, Offer};
+use crate::renderer::policy::Transport;
 use crate::stream::DLNA_FEATURES;
 
 const INSTANCE: (&str, &str) = ("InstanceID", "0");
 const MASTER: (&str, &str) = ("Channel", "Master");
 
-/// Why an action failed. It never quotes the renderer, which might repeat its secret URL.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum Failure {
-    #[error("no usable answer: {0}")]
-    Unreachable(#[from] io::Error),
-    #[error("{}", Problem::Forbidden)]
-    Forbidden,
-    #[error("it refused {0} with error {1}")]
-    Refused(&'static str, u16),
-    #[error("its answer to {0} is invalid")]
-    Invalid(&'static str),
-}
-
-impl From<Failure> for Problem {
-    fn from(failure: Failure) -> Self {
-        match failure {
-            Failure::Forbidden => Self::Forbidden,
-            other => Self::Other(other.to_string()),
-        }
-    }
-}
-
-pub(super) struct Control {
+pub(super) struct Soap {
     pub description: Description,
-    pub own_ip: IpAddr,
+    own_ip: IpAddr,
     volume_max: u32,
 }
 
-impl Control {
+impl Soap {
     pub async fn connect(location: &Location) -> Result<Self, Failure> {
         let response = location.get().await?;
         let description =
@@ -58,17 +36,6 @@ impl Control {
             volume_max = description::volume_max(&schema.body).map_or(volume_max, u32::from);
         }
         Ok(Self { description, own_ip: response.own_ip, volume_max })
-    }
-
-    /// The renderer's transport state and its current URL.
-    pub async fn observe(&self) -> Result<(Transport, String), Failure> {
-        let transport = self.transport().await?;
-        let media = call(&self.description.transport, "GetMediaInfo", &[INSTANCE]).await?;
-        match media.value("CurrentURI").unwrap_or_default() {
-            // If its stream ended between the two calls, it would seem to play another source.
-            "" if transport != Transport::Stopped => Ok((self.transport().await?, String::new())),
-            url => Ok((transport, url.into())),
-        }
     }
 
     async fn transport(&self) -> Result<Transport, Failure> {
@@ -84,25 +51,8 @@ impl Control {
         })
     }
 
-    /// The formats to try, each with the renderer's name for it. Those that it lists come first.
-    pub async fn formats(&self) -> Vec<(Format, &'static str)> {
-        let mut listed = String::new();
-        if let Some(service) = &self.description.connections
-            && let Ok(info) = call(service, "GetProtocolInfo", &[]).await
-        {
-            listed = info.value("Sink").unwrap_or_default().to_lowercase();
-        }
-
-        let name = |format: Format| format.media_types().iter().find(|it| listed.contains(**it));
-        let mut formats = [Format::Flac, Format::Wav, Format::Mp3, Format::Opus];
-        // Older Sonos models fail on endless lossless streams.
-        let preferred = |format| self.description.sonos && format == Format::Mp3;
-        formats.sort_by_key(|format| (!preferred(*format), name(*format).is_none()));
-        formats.map(|format| (format, *name(format).unwrap_or(&format.media_types()[0]))).into()
-    }
-
     /// Gives the renderer a URL to play next.
-    pub async fn load(&self, url: &str, media_type: &str, title: &str) -> Result<(), Failure> {
+    async fn load(&self, url: &str, media_type: &str, title: &str) -> Result<(), Failure> {
         let metadata = format!(
             "<DIDL-Lite xmlns=\"urn:schemas-upnp-org:metadata-1-0/DIDL-Lite/\" \
              xmlns:dc=\"http://purl.org/dc/elements/1.1/\" \
@@ -117,12 +67,61 @@ impl Control {
         let arguments = [INSTANCE, ("CurrentURI", url), ("CurrentURIMetaData", &metadata)];
         call(&self.description.transport, "SetAVTransportURI", &arguments).await.map(drop)
     }
+}
 
-    pub async fn play(&self) -> Result<(), Failure> {
+impl Control for Soap {
+    fn own_ip(&self) -> IpAddr {
+        self.own_ip
+    }
+
+    async fn observe(&mut self) -> Result<Observation, Failure> {
+        let mut transport = self.transport().await?;
+        let media = call(&self.description.transport, "GetMediaInfo", &[INSTANCE]).await?;
+        let url = media.value("CurrentURI").unwrap_or_default().to_owned();
+        // If its stream ended between the two calls, it would seem to play another source.
+        if url.is_empty() && transport != Transport::Stopped {
+            transport = self.transport().await?;
+        }
+
+        let leader = if self.description.sonos { url.strip_prefix("x-rincon:") } else { None };
+        let coordinator = leader.map(|udn| Kind::Upnp.id(udn));
+        Ok(Observation { transport, url, coordinator })
+    }
+
+    /// Those that the renderer lists come first, under its name for them.
+    async fn formats(&mut self, config: &Config) -> Vec<Offer> {
+        let mut listed = String::new();
+        if let Some(service) = &self.description.connections
+            && let Ok(info) = call(service, "GetProtocolInfo", &[]).await
+        {
+            listed = info.value("Sink").unwrap_or_default().to_lowercase();
+        }
+
+        let name = |format: Format| format.media_types().iter().find(|it| listed.contains(**it));
+        let mut formats = vec![Format::Flac, Format::Wav, Format::Mp3, Format::Opus];
+        formats.retain(|format| config.upnp_format.is_none_or(|only| only == *format));
+        // Older Sonos models fail on endless lossless streams.
+        let is_radio = |format| self.description.sonos && format == Format::Mp3;
+        formats.sort_by_key(|format| (!is_radio(*format), name(*format).is_none()));
+
+        let offer = |format: Format| Offer {
+            format,
+            media_type: name(format).copied().unwrap_or(format.media_types()[0]),
+            scheme: if is_radio(format) { "x-rincon-mp3radio" } else { "http" },
+        };
+        formats.into_iter().map(offer).collect()
+    }
+
+    async fn prepare(&mut self) -> Result<(), Failure> {
+        self.stop().await
+    }
+
+    async fn play(&mut self, url: &str, media_type: &str, title: &str) -> Result<(), Failure> {
+        self.load(url, media_type, title).await?;
         call(&self.description.transport, "Play", &[INSTANCE, ("Speed", "1")]).await.map(drop)
     }
 
-    pub async fn stop(&self) -> Result<(), Failure> {
+    async fn stop(&mut self) -> Result<(), Failure> {
         match call(&self.description.transport, "Stop", &[INSTANCE]).await {
             // Some refuse when they have already stopped.
             Ok(_) | Err(Failure::Refused(..)) => Ok(()),
@@ -130,15 +129,14 @@ impl Control {
         }
     }
 
-    /// The volume in percent, if the renderer reports it.
-    pub async fn volume(&self) -> Option<u8> {
+    async fn volume(&mut self) -> Option<u8> {
         let service = self.description.rendering.as_ref()?;
         let answer = call(service, "GetVolume", &[INSTANCE, MASTER]).await.ok()?;
         let steps = answer.value("CurrentVolume")?.parse::<u32>().ok()?.min(self.volume_max);
         Some(((steps * 100 + self.volume_max / 2) / self.volume_max) as u8)
     }
 
-    pub async fn set_volume(&self, percent: u8) -> Result<(), Failure> {
+    async fn set_volume(&mut self, percent: u8) -> Result<(), Failure> {
         let Some(service) = &self.description.rendering else { return Ok(()) };
         let steps = ((u32::from(percent) * self.volume_max + 50) / 100).to_string();
         call(service, "SetVolume", &[INSTANCE, MASTER, ("DesiredVolume", &steps)]).await.map(drop)
@@ -167,7 +165,7 @@ async fn call(
     let answer = Element::parse(&response.body);
     match response.status {
         StatusCode::OK => answer.ok_or(Failure::Invalid(action)),
-        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(Failure::Forbidden),
+        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(Failure::Known(Problem::Forbidden)),
         status => {
             let code = answer.and_then(|fault| fault.value("errorCode")?.parse().ok());
             Err(Failure::Refused(action, code.unwrap_or(status.as_u16())))

@@ -1,19 +1,21 @@
-//! Polls one renderer, and makes it follow its settings.
+//! Polls one renderer, and makes it follow its settings. A renderer is a device that is told to
+//! fetch the HTTP stream.
+
+pub(crate) mod control;
+pub(crate) mod policy;
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::time::{sleep, timeout};
 
-use super::control::{Control, Failure};
-use super::http::Location;
-use super::policy::{Facts, Source, Transport, Verdict, decide};
 use crate::config::Format;
-use crate::device::{Change, Kind, Problem};
+use crate::device::{Change, Problem};
 use crate::protocol::Context;
 use crate::registry::{Live, StreamEnd, Table};
 use crate::state::Power;
+use control::{Control, Failure, Observation, Offer};
+use policy::{Facts, Source, Transport, Verdict, decide};
 
 const POLL_WHILE_ON: Duration = Duration::from_secs(2);
 const POLL_WHILE_OFF: Duration = Duration::from_secs(10);
@@ -28,25 +30,13 @@ const STABLE: Duration = Duration::from_secs(30);
 /// A renderer that stops this soon after it was resumed is started once more.
 const RESUMING: Duration = Duration::from_secs(5);
 
-/// Returns when the renderer is offline. If it is `expected`, its absence is a warning.
-pub(super) async fn serve(context: Arc<Context>, location: Location, expected: bool) {
-    let control = match Control::connect(&location).await {
-        Ok(control) => control,
-        Err(error) if expected => {
-            return tracing::warn!("can't use the renderer at {} yet: {error}", location.ip());
-        }
-        Err(error) => return tracing::debug!(ip = %location.ip(), %error, "can't use a renderer"),
-    };
-    let context = &*context;
-    let id = control.description.id.as_str();
-
+/// Lists the renderer, and controls it until it is offline.
+pub(crate) async fn serve(context: &Context, id: &str, live: Live, control: impl Control) {
     // It answers at two addresses, or another device claims its id.
     if context.registry.table().live.get(id).is_some_and(|live| live.sessions > 0) {
         return;
     }
 
-    let mut live = Live::new(Kind::Upnp, &control.description.name);
-    live.renderer.fixed_volume = control.description.rendering.is_none();
     let _online = context.registry.connect(id, live);
 
     let now = Instant::now();
@@ -58,13 +48,13 @@ pub(super) async fn serve(context: Arc<Context>, location: Location, expected: b
         failures: 0,
         format: 0,
     };
-    Renderer { context, id, control: &control, progress }.run().await;
+    Renderer { context, id, control, progress }.run().await;
 }
 
-struct Renderer<'a> {
+struct Renderer<'a, C> {
     context: &'a Context,
     id: &'a str,
-    control: &'a Control,
+    control: C,
     progress: Progress,
 }
 
@@ -80,7 +70,7 @@ struct Progress {
     format: usize,
 }
 
-impl Renderer<'_> {
+impl<C: Control> Renderer<'_, C> {
     /// Polls the renderer until it has missed `MISSES_MAX` polls in a row.
     async fn run(mut self) {
         let registry = &self.context.registry;
@@ -133,10 +123,7 @@ impl Renderer<'_> {
         // The volume comes first, so that the renderer never starts louder than was asked.
         self.send_volume().await?;
 
-        let (transport, url) = self.control.observe().await?;
-        let coordinator =
-            if self.control.description.sonos { url.strip_prefix("x-rincon:") } else { None };
-        let coordinator = coordinator.map(|udn| Kind::Upnp.id(udn));
+        let Observation { transport, url, coordinator } = self.control.observe().await?;
         registry.report(id, |live| live.renderer.coordinator.clone_from(&coordinator));
         registry.turn_on_if_awaited(id);
 
@@ -191,7 +178,7 @@ impl Renderer<'_> {
         (table.power(self.id), facts)
     }
 
-    async fn send_volume(&self) -> Result<(), Failure> {
+    async fn send_volume(&mut self) -> Result<(), Failure> {
         let registry = &self.context.registry;
         let wanted = registry.table().saved.devices.get(self.id).and_then(|it| it.volume);
         let Some(volume) = wanted else { return Ok(()) };
@@ -247,6 +234,9 @@ impl Renderer<'_> {
                     live.problem = None;
                 });
             }
+            Verdict::Wait if facts.transport == Transport::Busy && facts.source == Source::Ours => {
+                self.control.hurry().await?;
+            }
             Verdict::Wait => {}
             Verdict::Release => self.turn_off(facts, Power::Interrupted, None),
             Verdict::Occupied => self.turn_off(facts, Power::Off, Some(Problem::Occupied)),
@@ -270,23 +260,19 @@ impl Renderer<'_> {
     /// Plays the first format that it accepts.
     async fn start(&mut self) -> Result<(), Failure> {
         let Context { config, audio, registry, .. } = self.context;
-        let mut formats = self.control.formats().await;
-        formats.retain(|(format, _)| {
-            audio.offers(*format) && config.upnp_format.is_none_or(|only| only == *format)
-        });
+        let mut offers = self.control.formats(config).await;
+        offers.retain(|offer| audio.offers(offer.format));
 
-        self.control.stop().await?;
+        self.control.prepare().await?;
         self.restore_volume().await;
         registry.report(self.id, |live| live.renderer.stream = StreamEnd::None);
         self.progress.starting = true;
 
         let mut result = Ok(());
-        for _ in 0..formats.len() {
-            let (format, media_type) = formats[self.progress.format % formats.len()];
-            let mut attempt = self.control.load(&self.url(format), media_type, &config.name).await;
-            if attempt.is_ok() {
-                attempt = self.control.play().await;
-            }
+        for _ in 0..offers.len() {
+            let offer = offers[self.progress.format % offers.len()];
+            let url = self.url(offer);
+            let attempt = self.control.play(&url, offer.media_type, &config.name).await;
 
             if !matches!(attempt, Err(Failure::Refused(..))) {
                 result = attempt;
@@ -306,7 +292,7 @@ impl Renderer<'_> {
 
     /// Lowers the volume to what it was before an outage, because some renderers reboot at full
     /// volume.
-    async fn restore_volume(&self) {
+    async fn restore_volume(&mut self) {
         let before = self.context.registry.table().live[self.id].renderer.clone();
         if let (Some(_), Some(volume)) = (before.lost_at, before.volume)
             && self.control.volume().await > Some(volume)
@@ -318,13 +304,11 @@ impl Renderer<'_> {
 
     fn stream_address(&self) -> SocketAddr {
         let bind = self.context.config.bind;
-        let ip = if bind.is_unspecified() { self.control.own_ip } else { bind };
+        let ip = if bind.is_unspecified() { self.control.own_ip() } else { bind };
         SocketAddr::new(ip, *self.context.stream_port.get().expect("the stream starts first"))
     }
 
-    fn url(&self, format: Format) -> String {
-        let radio = self.control.description.sonos && format == Format::Mp3;
-        let scheme = if radio { "x-rincon-mp3radio" } else { "http" };
+    fn url(&self, Offer { format, scheme, .. }: Offer) -> String {
         let saved = &self.context.registry.table().saved;
         let address = self.stream_address();
         let secret = saved.secret_of(self.id);
