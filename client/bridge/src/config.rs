@@ -8,6 +8,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 use jam_lan::Scope;
 
+use crate::device::Kind;
 use crate::error::Error;
 
 /// A bridge's settings. Every protocol is off until it is named.
@@ -68,6 +69,13 @@ pub struct Config {
     pub pipe: Option<PathBuf>,
     /// The program that encodes MP3; `ffmpeg` by default. If it does not work, MP3 is not offered.
     pub ffmpeg: PathBuf,
+    /// Whether to discover and control Chromecast devices and groups. They are renderers too, and
+    /// get the stream even without [`Self::stream`].
+    pub cast: bool,
+    /// The format for Cast devices. By default it is WAV, and the others are tried if that fails.
+    pub cast_format: Option<Format>,
+    /// Cast devices that multicast does not reach, each as `[NAME=]IP[:PORT]`.
+    pub cast_devices: Vec<String>,
 }
 
 impl Config {
@@ -95,6 +103,23 @@ impl Config {
             renderers: Vec::new(),
             pipe: None,
             ffmpeg: "ffmpeg".into(),
+            cast: false,
+            cast_format: None,
+            cast_devices: Vec::new(),
+        }
+    }
+
+    /// Whether anything fetches the HTTP stream.
+    pub(crate) fn needs_stream(&self) -> bool {
+        self.stream || self.upnp || self.cast
+    }
+
+    /// Whether devices of this kind are told to fetch the stream.
+    pub(crate) fn streams_to(&self, kind: Kind) -> bool {
+        match kind {
+            Kind::Snapcast => false,
+            Kind::Upnp => self.upnp,
+            Kind::Cast => self.cast,
         }
     }
 

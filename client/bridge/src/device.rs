@@ -23,7 +23,7 @@ pub struct Status {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Device {
-    /// `snapcast:…` or `upnp:…`, the same after a restart. At most 100 ASCII characters.
+    /// `snapcast:…`, `upnp:…` or `cast:…`, the same after a restart. At most 100 ASCII characters.
     pub id: String,
     /// What it calls itself, in 1 to 64 characters.
     pub name: String,
@@ -58,6 +58,8 @@ pub enum Problem {
     NoStream(SocketAddr),
     #[error("{0}")]
     Other(String),
+    #[error("it can't start Google's player; check that it can reach the internet")]
+    NoPlayer,
 }
 
 /// A device's protocol.
@@ -69,14 +71,17 @@ pub enum Kind {
     Snapcast,
     /// A UPnP/DLNA renderer, such as a Sonos.
     Upnp,
+    /// A Chromecast device, or a group of them.
+    Cast,
 }
 
 impl Kind {
-    /// `snapcast` or `upnp`.
+    /// `snapcast`, `upnp` or `cast`.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Snapcast => "snapcast",
             Self::Upnp => "upnp",
+            Self::Cast => "cast",
         }
     }
 

@@ -1,6 +1,10 @@
 //! The invariants of each parser, which hold for any input. The property tests and the fuzz targets
 //! share these checks.
 
+use prost::Message;
+
+use crate::cast::message::{self as cast_message, Envelope, Event};
+use crate::cast::target::Target;
 use crate::device::{Kind, NAME_CHARS_MAX};
 use crate::registry::Live;
 use crate::snapcast::message::{self, Incoming};
@@ -44,6 +48,25 @@ pub fn upnp(bytes: &[u8]) {
     for service in [Some(found.transport), found.rendering, found.connections].iter().flatten() {
         assert!(service.schema.iter().chain([&service.control]).all(|it| it.ip() == origin.ip()));
         assert!(!service.urn.contains(['"', '<', '&', '\n']));
+    }
+}
+
+/// A Cast device's message, the JSON inside one, or a device's address.
+pub fn cast(bytes: &[u8]) {
+    let text = String::from_utf8_lossy(bytes);
+    let wrapped = [cast_message::RECEIVER, cast_message::MEDIA].map(|namespace| {
+        let text = Some(text.to_string());
+        Envelope { namespace: namespace.into(), text, ..Envelope::default() }.encode_to_vec()
+    });
+    for frame in wrapped.iter().map(Vec::as_slice).chain([bytes]) {
+        let event = cast_message::Incoming::parse(frame).map(|message| message.event);
+        if let Some(Event::Device(status)) = event {
+            assert!(status.volume <= Some(100));
+        }
+    }
+
+    if let Some(target) = Target::parse(&text) {
+        check_device(Kind::Cast, &target.id, &target.name);
     }
 }
 

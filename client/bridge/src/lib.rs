@@ -1,5 +1,5 @@
-//! Passes a room's sound on to network speakers: Snapcast clients, an HTTP stream, UPnP renderers
-//! and a pipe.
+//! Passes a room's sound on to network speakers: Snapcast clients, an HTTP stream, UPnP renderers,
+//! Chromecast devices and a pipe.
 //!
 //! This crate knows nothing of nodes. Its caller runs a player [`Config::buffer`] ahead of the
 //! room, and gives the player's output to the [`Input`]. The sound is encoded once for each codec
@@ -10,6 +10,7 @@
 
 mod access;
 mod audio;
+mod cast;
 mod config;
 mod device;
 mod error;
@@ -60,6 +61,7 @@ impl Bridge {
         #[cfg(unix)]
         threads.start::<pipe::Pipe>()?;
         threads.start::<upnp::Upnp>()?;
+        threads.start::<cast::Cast>()?;
 
         let input = Input::new(
             context.audio.clone(),

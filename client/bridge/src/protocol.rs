@@ -9,7 +9,7 @@ use jam_world::World;
 use tokio::sync::watch;
 
 use crate::audio::Audio;
-use crate::config::Config;
+use crate::config::{Config, Format};
 use crate::device::{NAME_CHARS_MAX, printable};
 use crate::error::Error;
 use crate::registry::Registry;
@@ -59,7 +59,7 @@ impl Context {
             saved.enter(&config.room, config.is_private);
         })?;
 
-        let ffmpeg = (config.stream || config.upnp).then(|| config.ffmpeg.clone());
+        let ffmpeg = config.needs_stream().then(|| config.ffmpeg.clone());
         let audio = Audio::new(ffmpeg);
         Ok(Self {
             public_audio: Arc::new(audio.sibling()),
@@ -71,6 +71,15 @@ impl Context {
             registry,
             clock,
         })
+    }
+
+    /// Fails if the settings ask for a format that can't be encoded.
+    pub fn check_format(&self, format: Option<Format>) -> Result<(), Error> {
+        if format.is_some_and(|format| !self.audio.offers(format)) {
+            let why = "MP3 needs ffmpeg; install it or use another format";
+            return Err(Error::Invalid(why.into()));
+        }
+        Ok(())
     }
 }
 

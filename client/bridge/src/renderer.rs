@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
 
 use crate::config::Format;
-use crate::device::{Change, Problem};
+use crate::device::{Change, Kind, Problem};
 use crate::protocol::Context;
 use crate::registry::{Live, StreamEnd, Table};
 use crate::state::Power;
@@ -160,7 +160,7 @@ impl<C: Control> Renderer<'_, C> {
         let live = &table.live[self.id];
         let source = match url {
             "" => Source::Empty,
-            _ if url.contains(&table.saved.label()) => Source::Ours,
+            _ if url.contains(&self.label(&table)) => Source::Ours,
             _ => Source::Other,
         };
         let facts = Facts {
@@ -309,10 +309,20 @@ impl<C: Control> Renderer<'_, C> {
     }
 
     fn url(&self, Offer { format, scheme, .. }: Offer) -> String {
-        let saved = &self.context.registry.table().saved;
+        let table = self.context.registry.table();
         let address = self.stream_address();
-        let secret = saved.secret_of(self.id);
-        format!("{scheme}://{address}/{secret}/{}.{}", saved.label(), format.extension())
+        let secret = table.saved.secret_of(self.id);
+        format!("{scheme}://{address}/{secret}/{}.{}", self.label(&table), format.extension())
+    }
+
+    /// The part of its URL that shows that it plays for this bridge, whatever the secret is.
+    fn label(&self, table: &Table) -> String {
+        let label = table.saved.label();
+        if table.live[self.id].kind != Kind::Cast {
+            return label;
+        }
+        // A group's member may report the group's URL. Stopping it would stop the group.
+        format!("{label}-{:.8}", blake3::hash(self.id.as_bytes()).to_hex())
     }
 }
 

@@ -17,7 +17,6 @@ use tokio::time::timeout;
 
 use crate::access::{self, Listener, TIMEOUT};
 use crate::config::{Config, Format, Length};
-use crate::device::Kind;
 use crate::error::Error;
 use crate::protocol::{Context, Protocol};
 use crate::state::{Power, Saved};
@@ -35,7 +34,7 @@ impl Protocol for Stream {
     const THREAD: &str = "jam-stream";
 
     fn is_enabled(config: &Config) -> bool {
-        config.stream || config.upnp
+        config.needs_stream()
     }
 
     fn open(context: &Context) -> Result<Self, Error> {
@@ -82,7 +81,7 @@ fn authorize(config: &Config, saved: &Saved, secret: &str) -> Option<Holder> {
 
     let (id, _) = saved.devices.iter().find(|(id, device)| {
         let approved = matches!(device.power, Power::On | Power::Interrupted);
-        config.upnp && device.kind == Kind::Upnp && approved && matches(&saved.secret_of(id))
+        config.streams_to(device.kind) && approved && matches(&saved.secret_of(id))
     })?;
     Some(Holder { renderer: Some(id.clone()) })
 }

@@ -1,5 +1,6 @@
 //! A bridge on loopback, fed with a signal whose samples spell their frame's number.
 
+mod cast;
 mod parsers;
 #[cfg(unix)]
 mod pipe;

@@ -40,11 +40,7 @@ impl Protocol for Upnp {
     }
 
     fn open(context: &Context) -> Result<Self, Error> {
-        if context.config.upnp_format.is_some_and(|format| !context.audio.offers(format)) {
-            return Err(Error::Invalid(
-                "MP3 needs ffmpeg; install it or use another format".into(),
-            ));
-        }
+        context.check_format(context.config.upnp_format)?;
 
         let locations = context.config.renderers.iter().map(|url| {
             let advice = "give the http:// URL of the renderer's description, with its IP address";

@@ -57,7 +57,8 @@ impl Run for BridgeArgs {
 
         self.flags.validate()?;
         if !self.flags.is_on() {
-            let why = "say what to serve: --snapcast, --stream, --upnp, --to NAME or --pipe PATH";
+            let why =
+                "say what to serve: --snapcast, --stream, --upnp, --cast, --to NAME or --pipe PATH";
             return Err(Failure::Usage(why.into()));
         }
 

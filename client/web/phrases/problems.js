@@ -146,6 +146,7 @@ export const PROBLEMS = {
   device_taken: () => t('It was stopped or given another source; turn it on to play here again.'),
   device_busy: () => t('It was playing something else; turn it on to take it over.'),
   device_refuses: () => t('It refuses control; allow UPnP in its settings or its app.'),
+  device_no_player: () => t("It can't start Google's player; check that it can reach the internet."),
   device_no_stream: ({ address }) =>
     t('It did not play the stream; check that it can reach {{address}} from an allowed network.', { address }),
   backups_busy: ({ count }) =>

@@ -18,5 +18,5 @@ mod scope;
 pub use interfaces::{Address, addresses};
 pub use kernel::check_parsers;
 pub use listener::{is_neighbor, listen_ipv6, with_local_ipv6};
-pub use mdns::{Announcement, NODE_SERVICE, Service, find_nodes};
+pub use mdns::{Announcement, Browser, Found, NODE_SERVICE, Service, find_nodes};
 pub use scope::Scope;

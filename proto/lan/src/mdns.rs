@@ -1,11 +1,11 @@
-//! Announces a port by mDNS, and looks for nodes. Each network gets only the address that it can
-//! reach.
+//! Announces a port by mDNS, and looks for nodes and devices. Each network gets only the address
+//! that it can reach.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::time::Duration;
 
-use mdns_sd::{IfKind, IfPredicate, ServiceDaemon, ServiceEvent, ServiceInfo};
+use mdns_sd::{IfKind, IfPredicate, Receiver, ServiceDaemon, ServiceEvent, ServiceInfo};
 use tokio::time::sleep;
 
 use crate::interfaces::addresses;
@@ -37,7 +37,7 @@ pub struct Service<'a> {
 
 /// Answers queries until it is dropped, and follows address changes.
 pub struct Announcement {
-    daemon: Daemon,
+    _daemon: Daemon,
 }
 
 /// Stops its thread when it is dropped.
@@ -58,12 +58,67 @@ impl Announcement {
         let info =
             ServiceInfo::new(&kind, service.instance, &host, (), service.port, service.text)?;
 
-        let announcement = Self { daemon: Daemon(ServiceDaemon::new()?) };
+        let daemon = Daemon::start(scope)?;
+        daemon.0.register(info.enable_addr_auto())?;
+        Ok(Some(Self { _daemon: daemon }))
+    }
+}
+
+/// Looks for the instances of a service until it is dropped.
+pub struct Browser {
+    events: Receiver<ServiceEvent>,
+    _daemon: Daemon,
+}
+
+/// An instance of a service, as anybody on the network may have described it.
+#[derive(Debug)]
+pub struct Found {
+    /// Its addresses, in no order.
+    pub addresses: Vec<IpAddr>,
+    /// The TCP port.
+    pub port: u16,
+    /// The keys and values of the TXT record.
+    pub text: HashMap<String, String>,
+}
+
+impl Browser {
+    /// Starts to look for a service such as `_http._tcp`. Returns `None` on loopback, where nothing
+    /// is sent.
+    ///
+    /// # Errors
+    /// If the name is invalid, or the system has no socket or thread left.
+    pub fn start(kind: &str, scope: Scope) -> mdns_sd::Result<Option<Self>> {
+        if scope.fixed.is_some_and(|ip| ip.is_loopback()) {
+            return Ok(None);
+        }
+
+        let daemon = Daemon::start(scope)?;
+        let events = daemon.0.browse(&format!("{kind}.local."))?;
+        Ok(Some(Self { events, _daemon: daemon }))
+    }
+
+    /// The instances that have appeared or changed since the last call, oldest first.
+    pub fn news(&self) -> Vec<Found> {
+        let found = self.events.try_iter().filter_map(|event| {
+            let ServiceEvent::ServiceResolved(service) = event else { return None };
+            Some(Found {
+                addresses: service.addresses.iter().map(|it| it.to_ip_addr()).collect(),
+                port: service.port,
+                text: service.txt_properties.into_property_map_str(),
+            })
+        });
+        found.collect()
+    }
+}
+
+impl Daemon {
+    /// A daemon that uses only the interfaces of `scope`.
+    fn start(scope: Scope) -> mdns_sd::Result<Self> {
+        let daemon = Self(ServiceDaemon::new()?);
         // The daemon asks again for each address every few seconds.
         let unused = IfPredicate::new(move |interface| !is_announced(scope, interface.ip()));
-        announcement.daemon.0.disable_interface(IfKind::Predicate(unused))?;
-        announcement.daemon.0.register(info.enable_addr_auto())?;
-        Ok(Some(announcement))
+        daemon.0.disable_interface(IfKind::Predicate(unused))?;
+        Ok(daemon)
     }
 }
 

@@ -3,9 +3,11 @@ use proptest::sample::Index;
 use proptest::test_runner::RngSeed;
 use serde_json::json;
 
+use super::cast::{device_status, media_status, player};
 use super::renderer::{SCHEMA, description};
 use super::snapcast::{HELLO, message};
 use crate::audio::flac::coded_number;
+use crate::cast::message::{Envelope, MEDIA};
 use crate::fuzz;
 use crate::stream::request::Request;
 use crate::upnp::description::Description;
@@ -48,6 +50,18 @@ proptest! {
         fuzz::stream_request(&request);
         upnp.iter().chain([&device]).for_each(|bytes| fuzz::upnp(bytes));
         fuzz::state(&state);
+    }
+
+    #[test]
+    fn damaged_cast_messages_are_ignored_or_usable(
+        device in damaged(device_status(&player()).to_string()),
+        media in damaged(media_status("PLAYING").to_string()),
+        frame in damaged(Envelope::new("*", MEDIA, &media_status("IDLE")).to_frame().split_off(4)),
+        address in damaged("Den=[fd00::9]:8009"),
+    ) {
+        for bytes in [device, media, frame, address] {
+            fuzz::cast(&bytes);
+        }
     }
 
     #[test]

@@ -11,7 +11,7 @@ use jam_listener::error::Failure;
 use jam_listener::options::room_arg::RoomArg;
 use jam_listener::options::value_sources::ValueSources;
 
-/// Play a room on Snapcast and UPnP speakers, or as a radio stream
+/// Play a room on Snapcast, UPnP and Chromecast speakers, or as a radio stream
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam bridge --snapcast --allow-all\n  jam bridge --stream --to \"Living room\"\n  jam bridge --pipe /tmp/snapfifo\n  jam bridge devices on kitchen"
@@ -138,8 +138,11 @@ pub(crate) struct BridgeFlags {
     /// Look for UPnP/DLNA renderers, such as Sonos; they do not play in step
     #[arg(long)]
     upnp: bool,
-    /// Turn on this speaker; may be repeated. Implies --upnp, except with --snapcast and no
-    /// --stream
+    /// Look for Chromecast devices and groups; they do not play in step
+    #[arg(long)]
+    cast: bool,
+    /// Turn on this speaker; may be repeated. Implies --upnp, except with --cast, or with
+    /// --snapcast and no --stream
     #[arg(long, value_name = "NAME")]
     to: Vec<String>,
     /// Let every Snapcast client play without approval
@@ -178,6 +181,12 @@ pub(crate) struct BridgeFlags {
     /// The description URL of a renderer that discovery misses; may be repeated
     #[arg(long, hide_short_help = true, value_name = "URL")]
     renderer: Vec<String>,
+    /// What Chromecast devices receive: wav, flac, opus or mp3 [default: wav, unless that fails]
+    #[arg(long, hide_short_help = true, value_name = "FORMAT")]
+    cast_format: Option<Format>,
+    /// A Chromecast that discovery misses, such as Kitchen=192.168.1.9; may be repeated
+    #[arg(long, hide_short_help = true, value_name = "[NAME=]IP[:PORT]")]
+    cast_device: Vec<String>,
     /// The file for ports, the stream's secret and the speakers' settings [default: bridge.json in
     /// --state-dir]
     #[arg(long, hide_short_help = true, value_name = "FILE")]
@@ -187,7 +196,7 @@ pub(crate) struct BridgeFlags {
 impl BridgeFlags {
     /// Whether the flags enable any protocol.
     pub fn is_on(&self) -> bool {
-        self.snapcast || self.stream || self.has_upnp() || self.pipe.is_some()
+        self.snapcast || self.stream || self.has_upnp() || self.has_cast() || self.pipe.is_some()
     }
 
     pub fn validate(&self) -> Result<(), Failure> {
@@ -224,12 +233,21 @@ impl BridgeFlags {
         config.upnp_format = self.upnp_format;
         config.renderers = self.renderer.clone();
 
+        config.cast = self.has_cast();
+        config.cast_format = self.cast_format;
+        config.cast_devices = self.cast_device.clone();
+
         config.pipe = self.pipe.clone();
         Ok(config)
     }
 
     fn has_upnp(&self) -> bool {
-        let may_name_renderer = !self.to.is_empty() && (self.stream || !self.snapcast);
+        let may_name_renderer =
+            !self.to.is_empty() && !self.has_cast() && (self.stream || !self.snapcast);
         self.upnp || may_name_renderer || !self.renderer.is_empty()
+    }
+
+    fn has_cast(&self) -> bool {
+        self.cast || !self.cast_device.is_empty()
     }
 }

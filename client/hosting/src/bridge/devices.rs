@@ -209,7 +209,8 @@ fn has_urls(bridge: &Bridge) -> bool {
 
 /// Renderers have URLs of their own, also without `--stream`.
 fn has_secret(bridge: &Bridge) -> bool {
-    has_urls(bridge) || bridge.devices.iter().any(|device| device.kind == "upnp")
+    let mut kinds = bridge.devices.iter().map(|device| device.kind.as_str());
+    has_urls(bridge) || kinds.any(|kind| matches!(kind, "upnp" | "cast"))
 }
 
 /// The bridges that have a stream. With `word`, only those that have this name or id.
@@ -255,7 +256,7 @@ fn show_devices(output: Output, list: &BridgeList) {
 
     if rows(list).next().is_none() {
         output.remark(
-            "no speaker was found yet; on the bridge's network, start snapclient (for --snapcast) or a renderer (for --upnp)",
+            "no speaker was found yet; on the bridge's network, start snapclient (for --snapcast), a renderer (for --upnp) or a Chromecast (for --cast)",
         );
     } else if output.is_json() {
         for row in rows(list) {

@@ -177,6 +177,7 @@ fn phrase_of(problem: &Problem) -> Option<Phrase> {
         Problem::Interrupted => Phrase::new("device_taken"),
         Problem::Occupied => Phrase::new("device_busy"),
         Problem::Forbidden => Phrase::new("device_refuses"),
+        Problem::NoPlayer => Phrase::new("device_no_player"),
         Problem::NoStream(address) => Phrase::new("device_no_stream").with("address", address),
         _ => return None,
     })
