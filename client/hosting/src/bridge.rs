@@ -24,9 +24,9 @@ use jam_listener::error::Failure;
 use jam_listener::listener::bridge_link::{BridgeLink, explain};
 use jam_listener::listener::speaker::standby::{Assignment, Standby};
 use jam_listener::listener::{Listener, ListenerConfig, ListenerSnapshot, Relay};
+use jam_listener::options::Options;
 use jam_listener::options::player_args::chosen_cache_mb;
 use jam_listener::options::target::Target;
-use jam_listener::options::{Options, RoomArg};
 use jam_listener::print::output::Output;
 use jam_listener::print::playing::Caption;
 use jam_listener::print::text;
@@ -62,7 +62,17 @@ impl Run for BridgeArgs {
             return Err(Failure::Usage(why.into()));
         }
 
-        let find = async |typed: &Options| find_room(typed, self.room.clone()).await;
+        if self.login_by_code {
+            tokio::select! {
+                Some(()) = OptionFuture::from(self.stay.map(sleep)) => {
+                    let why = "there was no login within the time of --for";
+                    return Err(Failure::refused(ErrorCode::Unauthenticated, why));
+                }
+                logged_in = Box::pin(people::login::wait_for_login(typed)) => logged_in?,
+            }
+        }
+
+        let find = async |typed: &Options| find_room(typed, &self).await;
         let (mut options, target) = typed.wait_for_cluster(self.stay, find).await?;
         // Only the repeated attempts are quiet.
         options.quiet = typed.quiet;
@@ -98,9 +108,13 @@ impl Run for BridgeArgs {
 
 /// Finds the room, which succeeds once a majority answers. Also returns the options with their
 /// login, since following an invite link may have created one.
-async fn find_room(typed: &Options, mut room: RoomArg) -> Result<(Options, Target), Failure> {
+async fn find_room(typed: &Options, args: &BridgeArgs) -> Result<(Options, Target), Failure> {
+    let mut room = args.room.clone();
     let options = people::follow_link(typed, &mut room).await?;
-    let mut target = Target::find(&options, room.word()).await?;
+    let mut target = match room.word() {
+        None if args.login_by_code => Target::find_to_play(&options).await?,
+        word => Target::find(&options, word).await?,
+    };
     View::of(&mut target).await?;
     target.cluster.extend(options.deadline);
     Ok((options, target))

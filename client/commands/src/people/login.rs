@@ -1,6 +1,7 @@
 //! `jam login`
 
 mod code;
+mod unattended;
 
 use clap::Args;
 use jam_listener::error::Failure;
@@ -10,6 +11,8 @@ use jam_proto::wire::v1::Credentials;
 use super::new_login::{LoginMethod, authenticate};
 use super::passwords::{DeviceArgs, Passwords};
 use crate::common::run::{Context, Run};
+
+pub use unattended::wait_for_login;
 
 /// Log in on this device
 #[derive(Args, Debug)]

@@ -27,6 +27,10 @@ pub struct BridgeArgs {
     /// Turn off loudness normalization
     #[arg(long)]
     pub(crate) no_normalize: bool,
+    /// Without a login, show a code to confirm in a browser, and wait. Without a room, play your
+    /// personal one
+    #[arg(long, hide_short_help = true)]
+    pub(crate) login_by_code: bool,
     /// The maximum size of the song cache, in MiB
     #[arg(long, hide_short_help = true, default_value_t = 1024, value_name = "MIB")]
     pub(crate) cache_mb: u64,
