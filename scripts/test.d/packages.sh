@@ -38,6 +38,8 @@ debian_packages() {
     web) say ffmpeg hyperrogue-music; browser_debs ;;
     ignored) debian_packages web; say curl python3; sound_server_debs ;;
     speakers) say ffmpeg gstreamer1.0-alsa gstreamer1.0-plugins-base gstreamer1.0-plugins-good; pip_debs ;;
+    cast) say ffmpeg openssl; pip_debs ;;
+    manifests) say jq ;;
     maloja) say ffmpeg python3 ;;
     households) say age libfaketime mount python3 ;;
     home-assistant) say ffmpeg python3 ;;
@@ -99,6 +101,7 @@ need_tools() {
     web) need_nextest; need_puppeteer ;;
     ignored) need_tools realtime; unpack_server snapclient; unpack_server snapserver ;;
     speakers) unpack_server gmediarender; unpack_server snapclient; unpack_server snapserver; need_numpy ;;
+    cast) python_packages PyChromecast==14.1.1 zeroconf==0.154.1 ;;
     maloja) need_maloja ;;
     home-assistant) need_home_assistant ;;
     esac

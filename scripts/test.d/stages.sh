@@ -216,6 +216,12 @@ stage_speakers() {
     JAM_BIN=$bin PYTHONPATH=scripts/bench.d "${venv:?}/bin/python" -B chaos/tests/speakers/test_speakers.py
 }
 
+stage_cast() {
+    scripts/test.d/isolate true 2>/dev/null || { skip "the stage cast" "needs network namespaces"; return; }
+    JAM_BIN=$bin scripts/test.d/isolate --online \
+        "${venv:?}/bin/python" -B -m unittest discover --verbose --start-directory chaos/tests/cast
+}
+
 stage_maloja() {
     scripts/test.d/isolate true 2>/dev/null || { skip "the stage maloja" "needs network namespaces"; return; }
     JAM_BIN=$bin MALOJA=$target/tools/maloja/bin/maloja scripts/test.d/isolate \
