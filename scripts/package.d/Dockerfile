@@ -27,9 +27,13 @@ RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates
     && install -d -o jam -m 1777 /var/lib/jam
 COPY --from=programs / /usr/
 COPY --chmod=755 scripts/package.d/entrypoint scripts/package.d/healthcheck /usr/local/bin/
+# This fails if the programs are for another architecture, or need a library that is missing.
+RUN jamd --version && jam --version
 USER jam
 VOLUME /var/lib/jam
-ENV JAM_DATA=/var/lib/jam HOME=/var/lib/jam
+# The name under which the image is published, for commands in its messages.
+ARG IMAGE=localhost/jam
+ENV JAM_DATA=/var/lib/jam HOME=/var/lib/jam IMAGE=$IMAGE
 EXPOSE 7701 7801
 HEALTHCHECK --interval=30s --timeout=10s CMD ["healthcheck"]
 ENTRYPOINT ["entrypoint"]

@@ -286,8 +286,9 @@ stage_manifests() {
         die "could not install actionlint and Compose with micromamba"
     "$tools/bin/actionlint" .github/workflows/*.yml
     for file in scripts/package.d/compose*.yml; do
-        JAM_PUBLIC_URL=http://192.0.2.1:7701 "$tools/bin/docker-compose" -f "$file" config --quiet
+        JAM_PUBLIC_URL=http://192.0.2.1:7701 "$tools/bin/docker-compose" -f "$file" --profile '*' config --quiet
     done
+    scripts/test.d/compose "$tools/bin/docker-compose"
 }
 
 stage_monitoring() { JAM_BIN=$bin scripts/monitoring; }
