@@ -193,6 +193,7 @@ export const ERRORS = {
   snooze_length: () => t('A snooze lasts an hour at most.'),
   time_zone: () => t('That is not a known time zone; give a name such as Europe/Berlin or UTC.'),
   clip_length: () => t('An announcement lasts from one second to two minutes; choose another clip.'),
+  clip_too_long: () => t('An announcement lasts at most two minutes; choose a shorter clip.'),
   clip_during_live: () => t('An announcement can’t interrupt live sound from a computer; end that first.'),
   clip_interval: () => t('An announcement repeats at least once in 24 hours; choose a shorter interval.'),
   former_owners_music: () => t("This time plays the former owner's own music; remove it, and set a new one."),

@@ -31,6 +31,7 @@ impl LiveRooms {
             check_text("a title", TAG_BYTES_MAX, &asked.title).map_err(Malformed::from)?;
         }
         let clip = cx.view().clip_song(track, &asked.title, act)?;
+        clip.expect_instant_clip()?;
 
         let room = cx.room(act.code).ok_or_else(|| Rejection::RoomUnknown(act.code.clone()))?;
         if room.live().is_some_and(|live| live.kind != Kind::Station) {
@@ -44,6 +45,7 @@ impl LiveRooms {
         let earlier = self.after_clip(act).unwrap_or_default();
         let pauses = earlier.pauses || !room.is_sounding();
         let repeats_one = earlier.repeats_one || room.repeat() == Repeat::One;
+        let repeated_all = room.repeat() == Repeat::All;
 
         // The changes are upkeep, so listeners are not told that somebody has skipped or played.
         let cluster = Author::default();
@@ -52,7 +54,9 @@ impl LiveRooms {
             events.push(cx.append(act.code, EventKind::Played, &Author::upkeep(), act.times));
         }
 
-        let after = AfterClip { song: song.or(earlier.song), pauses, repeats_one };
+        let has_stopped_repeating = repeated_all && cx.rooms[act.code].repeat() == Repeat::Off;
+        let repeats_all = earlier.repeats_all || has_stopped_repeating;
+        let after = AfterClip { song: song.or(earlier.song), pauses, repeats_one, repeats_all };
         self.edit_live(cx, act.code, |stored| stored.after_clip = Some(after));
         cx.mark_used(act.code, act.times);
         Ok(events)
@@ -82,8 +86,9 @@ impl LiveRooms {
 
         // The order catches up with the end of the clip, which has come without an event.
         events.extend(cx.ensure_order(act));
-        if after.repeats_one && cx.rooms[act.code].repeat() == Repeat::Off {
-            events.extend(send(cx, &Command::Repeat { repeat: Repeat::One }, act));
+        if (after.repeats_one || after.repeats_all) && cx.rooms[act.code].repeat() == Repeat::Off {
+            let repeat = if after.repeats_one { Repeat::One } else { Repeat::All };
+            events.extend(send(cx, &Command::Repeat { repeat }, act));
         }
 
         // Somebody who has chosen other music meanwhile wants to hear that.

@@ -21,8 +21,8 @@ pub(in crate::shard) trait Context: Rooms {
         act: Act<'_>,
     ) -> Option<(Vec<Event>, Option<DeferredSong>)>;
 
-    /// Makes a clip current, and turns off the repeat of one song. Returns the events, and the song
-    /// that has made way for it.
+    /// Makes a clip current, and turns off a repeat mode that it does not suit. Returns the events,
+    /// and the song that has made way for it.
     fn defer_for_clip(
         &mut self,
         clip: &Arc<Song>,

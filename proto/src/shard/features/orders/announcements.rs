@@ -20,6 +20,31 @@ use crate::wire::log::v1::Placement;
 /// Guests cannot skip a clip, so it must not be a way to play them whole songs.
 const CLIP_SECS_MAX: i64 = 120;
 
+impl Song {
+    /// Checks the length of a clip that a room keeps. It must suit a queue that repeats.
+    pub(in crate::shard::features) fn expect_kept_clip(&self) -> Result<(), Rejection> {
+        let lengths = Flicks::from_secs(REPEATED_SECS_MIN)..=Flicks::from_secs(CLIP_SECS_MAX);
+        if !lengths.contains(&self.length()) {
+            return Err(reject!(
+                Invalid::clip_length,
+                "an announcement lasts from one second to two minutes; choose another clip"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Checks the length of a clip that plays at once, which may be a short chime.
+    pub(in crate::shard::features) fn expect_instant_clip(&self) -> Result<(), Rejection> {
+        if self.length() > Flicks::from_secs(CLIP_SECS_MAX) {
+            return Err(reject!(
+                Invalid::clip_too_long,
+                "an announcement lasts at most two minutes; choose a shorter clip"
+            ));
+        }
+        Ok(())
+    }
+}
+
 impl View<'_> {
     /// The song of a track that the author of `act` may announce in its room.
     pub(in crate::shard::features) fn clip_song(
@@ -34,14 +59,6 @@ impl View<'_> {
         }
         let song = self.song(&track, title).ok_or(Rejection::TrackGone(track))?;
         self.expect_available(track, act.by, act.code)?;
-
-        let lengths = Flicks::from_secs(REPEATED_SECS_MIN)..=Flicks::from_secs(CLIP_SECS_MAX);
-        if !lengths.contains(&song.length()) {
-            return Err(reject!(
-                Invalid::clip_length,
-                "an announcement lasts from one second to two minutes; choose another clip"
-            ));
-        }
         Ok(song)
     }
 }

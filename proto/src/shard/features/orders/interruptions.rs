@@ -11,6 +11,7 @@ use crate::command::{Command, Rejection};
 use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::TrackId;
 use crate::level::FeatureLevel;
+use crate::limits::REPEATED_SECS_MIN;
 use crate::order::{Order, Row, RowId};
 use crate::room::Sounding;
 use crate::shard::features::Act;
@@ -94,9 +95,9 @@ impl RoomOrders {
         Some((self.store_interruption(cx, order, &waiting, act), deferred))
     }
 
-    /// Makes a clip current, and leaves the room playing or paused as it is. Turns off the repeat
-    /// of one song. Returns the events, and the song that has made way with its position. An
-    /// announcement that is playing does not return.
+    /// Makes a clip current, and leaves the room playing or paused as it is. Turns off a repeat
+    /// mode that the clip does not suit. Returns the events, and the song that has made way with
+    /// its position. An announcement that is playing does not return.
     pub(in crate::shard) fn defer_for_clip(
         &mut self,
         cx: &mut dyn Context,
@@ -108,10 +109,16 @@ impl RoomOrders {
         let mut grown = self.order_for(cx.view(), act)?;
         grown.requests.push(row.clone());
         self.current.expect_space(act.code, &grown)?;
-        songs::expect_entry_fits(cx, clip, Act { by: &announcer, ..act })?;
+        match songs::expect_entry_fits(cx, clip, Act { by: &announcer, ..act }) {
+            // Repeat is turned off for a clip that is too short for it.
+            Ok(()) | Err(Rejection::TooShort) => {}
+            Err(rejection) => return Err(rejection),
+        }
 
         let mut events = Vec::new();
-        if cx.rooms[act.code].repeat() == Repeat::One {
+        let repeat = cx.rooms[act.code].repeat();
+        let is_too_short = clip.length() < Flicks::from_secs(REPEATED_SECS_MIN);
+        if repeat == Repeat::One || (repeat == Repeat::All && is_too_short) {
             let off = Command::Repeat { repeat: Repeat::Off };
             events = cx.edit(self, act.code, &off, &Author::upkeep(), act.times)?;
         }

@@ -107,6 +107,7 @@ impl Schedules {
         act: Act<'_>,
     ) -> Result<StoredClip, Rejection> {
         let song = cx.view().clip_song(track, "", act)?;
+        song.expect_kept_clip()?;
         if self.schedule_mut(act.code).clips.len() >= CLIPS_MAX {
             return Err(Denial::Full("announcements in a room", CLIPS_MAX).into());
         }

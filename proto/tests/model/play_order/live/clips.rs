@@ -17,14 +17,16 @@ use crate::play_order::jam::{ANN, Answer, CAT, Jam, track};
 
 const BELL: Song = 900;
 const SPEECH: Song = 901;
+const CHIME: Song = 902;
 const PAUSE: Command = Command::Pause { entry: None };
 
-/// Songs 1 to 5 are an album, and so are 6 to 8. The clips last ten seconds.
+/// Songs 1 to 5 are an album, and so are 6 to 8. The chime lasts half a second, and the other
+/// clips ten seconds.
 fn quiet_room() -> Jam {
     let mut jam = Jam::at_level(FeatureLevel::DOORBELL, &[5, 3]);
-    for clip in [BELL, SPEECH] {
+    for (clip, sample_rate) in [(BELL, 1), (SPEECH, 1), (CHIME, 20)] {
         let id = track(clip).to_wire();
-        let track = Some(Track { id, frames: 10, sample_rate: 1, bytes: 10, ..Track::default() });
+        let track = Some(Track { id, frames: 10, sample_rate, bytes: 10, ..Track::default() });
         jam.apply(Op::RegisterTrack(log::RegisterTrack { track, holders: Vec::new() }));
     }
     jam
@@ -68,6 +70,23 @@ fn a_song_goes_on_after_a_clip_in_each_repeat_mode() {
         assert!(jam.room().is_playing());
         assert_eq!(jam.room().repeat(), repeat);
         assert_eq!(jam.room().last_action(), action.as_ref());
+        assert_eq!(jam.listen(2), [1, next]);
+    }
+}
+
+#[test]
+fn a_chime_that_is_too_short_to_repeat_plays_in_each_repeat_mode() {
+    for (repeat, next) in [(Repeat::Off, 2), (Repeat::All, 2), (Repeat::One, 1)] {
+        let mut jam = party();
+        assert_eq!(jam.send(ANN, Command::Repeat { repeat }), Ok(()));
+        let (_, before) = jam.waiting_at();
+
+        assert_eq!(ring(&mut jam, ANN, CHIME), Ok(()));
+        assert_eq!(jam.waiting_at(), (Some(CHIME), Flicks::ZERO));
+        jam.end_interruptions();
+
+        expect_back(&mut jam, before);
+        assert_eq!(jam.room().repeat(), repeat);
         assert_eq!(jam.listen(2), [1, next]);
     }
 }
