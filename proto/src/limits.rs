@@ -24,7 +24,7 @@ pub const ROOMS_BYTES_MAX: u64 = 512 << 20;
 pub const ROOM_MESSAGE_BYTES_MAX: usize = 16 << 20;
 /// Bytes of a snapshot of the whole state. With the default caps, all other limits together stay
 /// below it.
-pub const SNAPSHOT_BYTES_MAX: u64 = 5 << 30;
+pub const SNAPSHOT_BYTES_MAX: u64 = 6 << 30;
 /// Bytes of a snapshot that a node accepts. It allows for raised caps, which the node learns only
 /// from the snapshot.
 pub const SNAPSHOT_BYTES_CEILING: u64 = 32 << 30;
