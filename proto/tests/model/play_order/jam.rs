@@ -272,7 +272,12 @@ impl Jam {
     /// Continues from a snapshot.
     pub fn restart(&mut self) {
         let loaded = Shard::from_wire(&self.shard.to_wire()).expect("a snapshot");
-        assert!(loaded == self.shard, "the snapshot differs at {:?}", self.now);
+        assert!(
+            loaded == self.shard,
+            "the snapshot differs at {:?}:\n{}",
+            self.now,
+            first_difference(&self.shard, &loaded)
+        );
         self.shard = loaded;
     }
 
@@ -354,4 +359,18 @@ impl Jam {
     pub fn songs(&self) -> Vec<Song> {
         self.rows().iter().map(song).collect()
     }
+}
+
+/// The first line in which two states differ, after the lines that lead to it.
+fn first_difference(stored: &Shard, loaded: &Shard) -> String {
+    let (stored, loaded) = (format!("{stored:#?}"), format!("{loaded:#?}"));
+    let mut context = Vec::new();
+    for (stored, loaded) in stored.lines().zip(loaded.lines()) {
+        if stored != loaded {
+            let before = context[context.len().saturating_sub(80)..].join("\n");
+            return format!("{before}\n- {stored}\n+ {loaded}");
+        }
+        context.push(stored);
+    }
+    String::new()
 }
