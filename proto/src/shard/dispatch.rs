@@ -96,11 +96,7 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::RevokeAppPassword(id) => answered(LIBRARY, move |shard, proposal| {
             app_passwords::revoke(&mut shard.core.people, *id, proposal.sender)
         }),
-        Kind::CreateApiToken(message) => {
-            answered(FeatureLevel::API_TOKENS, move |shard, proposal| {
-                shard.core.people.create_api_token(proposal.sender.author.id(), message)
-            })
-        }
+        Kind::CreateApiToken(message) => route_new_api_token(message),
         Kind::RevokeApiToken(id) => answered(FeatureLevel::API_TOKENS, move |shard, proposal| {
             shard.core.people.revoke_api_token(proposal.sender.author.id(), id)
         }),
@@ -132,12 +128,7 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
             shard.core.library.radio.store_mixes(message, proposal.sender)
         }),
         Kind::ChangeParty(message) => route_party(message),
-        Kind::ChangeLyricsLookup(message) => {
-            answered(FeatureLevel::LYRICS_LOOKUP, move |shard, proposal| {
-                let Shard { core, features, .. } = shard;
-                features.lyrics_lookup.apply(core.track_table(), message, proposal)
-            })
-        }
+        Kind::ChangeLyricsLookup(message) => route_lyrics_lookup(message),
 
         Kind::QueueItem(message) => {
             in_rooms(LIBRARY, move |rooms, proposal| cursors::queue_item(rooms, message, proposal))
@@ -189,13 +180,30 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::PlanFade(message) => unanswered(FeatureLevel::CROSSFADE, move |shard, times| {
             crossfade::plan_fade(&mut shard.room_editor(), message, times)
         }),
-        Kind::SetLyrics(message) => unanswered(lyrics::level(message), move |shard, _| {
-            if shard.features.lyrics_lookup.forbids(message) {
-                return None;
-            }
-            lyrics::set_lyrics(shard.track_table(), message).ok()
-        }),
+        Kind::SetLyrics(message) => route_lyrics(message),
     }
+}
+
+fn route_new_api_token(create: &log::StoredApiToken) -> Routed<'_> {
+    answered(FeatureLevel::API_TOKENS, move |shard, proposal| {
+        shard.core.people.create_api_token(proposal.sender.author.id(), create)
+    })
+}
+
+fn route_lyrics(set: &log::SetLyrics) -> Routed<'_> {
+    unanswered(lyrics::level(set), move |shard, _| {
+        if shard.features.lyrics_lookup.forbids(set) {
+            return None;
+        }
+        lyrics::set_lyrics(shard.track_table(), set).ok()
+    })
+}
+
+fn route_lyrics_lookup(change: &log::ChangeLyricsLookup) -> Routed<'_> {
+    answered(FeatureLevel::LYRICS_LOOKUP, move |shard, proposal| {
+        let Shard { core, features, .. } = shard;
+        features.lyrics_lookup.apply(core.track_table(), change, proposal)
+    })
 }
 
 fn route_new_episode(keep: &log::KeepUpload) -> Routed<'_> {
