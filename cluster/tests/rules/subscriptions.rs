@@ -91,7 +91,11 @@ async fn an_hourly_refresh_asks_once_for_all_subscribers_and_writes_only_what_is
     let [ann, bob] = ["ann", "bob"].map(|name| person(&cluster, name));
     ann.done(&subscribe()).await;
     bob.done(&subscribe()).await;
-    sleep(HOUR - Duration::from_secs(300)).await;
+
+    // An hour after the last change, the leader would commit a time mark.
+    sleep(HOUR / 2).await;
+    ann.done("create Home").await;
+    sleep(HOUR / 2 - Duration::from_secs(300)).await;
     site.requests();
     cluster.take_disk_calls(1);
 
