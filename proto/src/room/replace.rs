@@ -16,23 +16,21 @@ impl Room {
         turnover: &mut Turnover,
     ) {
         let is_provisional = |entry: &Entry| entry.track == replacement.provisional;
-        let mut count = |old: &Entry, new: &Entry| {
-            turnover.dropped.push(old.usage());
-            turnover.added.push(new.usage());
-        };
-
-        if let Some(old) = self.current().filter(|entry| is_provisional(entry)).cloned() {
-            let new = replacement.applied_to(&old);
-            if self.timeline.replace_current(&new, at) {
-                count(&old, &new);
-            }
-        }
+        let current = self.current().filter(|entry| is_provisional(entry)).cloned();
+        let current =
+            current.filter(|entry| self.timeline.last_fits(&replacement.applied_to(entry), at));
 
         let mut replace = |entry: &mut Entry| {
             let new = replacement.applied_to(entry);
-            count(entry, &new);
+            turnover.dropped.push(entry.usage());
+            turnover.added.push(new.usage());
+            self.timeline.replace_entry(&new);
             *entry = new;
         };
+
+        if let Some(mut current) = current {
+            replace(&mut current);
+        }
         for played in self.history.iter_mut().filter(|played| is_provisional(&played.entry)) {
             replace(&mut played.entry);
         }

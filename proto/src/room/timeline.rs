@@ -149,29 +149,36 @@ impl Timeline {
         self.past.iter_mut().chain([&mut self.last]).filter_map(|piece| piece.entry.as_mut())
     }
 
-    /// Gives the current entry a song of another length, unless that would be over at `at`. Returns
-    /// whether it did. The entry's earlier pieces get the song too, if it is long enough for them.
-    pub fn replace_current(&mut self, entry: &Entry, at: SharedTime) -> bool {
-        let replace = |piece: &mut Piece, until: SharedTime| {
-            let replaced = Piece { entry: Some(entry.clone()), ..piece.clone() };
-            let fits = piece.entry.as_ref().is_some_and(|own| own.id == entry.id)
-                && replaced.position < entry.length()
-                && replaced.end().is_none_or(|end| end > until);
-            if fits {
-                *piece = replaced;
+    /// Whether the last piece would still be within `entry` at `at`.
+    pub fn last_fits(&self, entry: &Entry, at: SharedTime) -> bool {
+        let replaced = Piece { entry: Some(entry.clone()), ..self.last.clone() };
+        replaced.position < entry.length() && replaced.end().is_none_or(|end| end > at)
+    }
+
+    /// Gives all pieces of an entry a song of another length, because a snapshot holds each entry
+    /// once. What lies past the song's end becomes silence. If the entry is current,
+    /// [`Self::last_fits`] must hold.
+    pub fn replace_entry(&mut self, entry: &Entry) {
+        let mut pieces = Vec::new();
+        for (index, piece) in self.pieces().enumerate() {
+            if piece.entry.as_ref().is_none_or(|own| own.id != entry.id) {
+                pieces.push(piece.clone());
+            } else if piece.position >= entry.length() {
+                pieces.push(Piece::silence(piece.from));
+            } else {
+                let replaced = Piece { entry: Some(entry.clone()), ..piece.clone() };
+                let until = self.piece(index + 1).map(|next| next.from);
+                let early_end = replaced.end().filter(|end| Some(*end) < until);
+                pieces.push(replaced);
+                pieces.extend(early_end.map(Piece::silence));
             }
-            fits
-        };
-        if !replace(&mut self.last, at) {
-            return false;
         }
 
-        let mut until = self.last.from;
-        for piece in self.past.iter_mut().rev() {
-            replace(piece, until);
-            until = piece.from;
+        self.past.clear();
+        self.last = pieces.remove(0);
+        for piece in pieces {
+            self.push(piece);
         }
-        true
     }
 
     /// Appends a piece. It replaces the last piece if both start at the same instant.

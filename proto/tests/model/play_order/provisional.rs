@@ -22,9 +22,13 @@ fn provisional(song: Song) -> TrackId {
 
 impl Jam {
     fn preview(&mut self, song: Song) {
+        self.preview_with_length(song, length_secs(song));
+    }
+
+    fn preview_with_length(&mut self, song: Song, secs: u32) {
         let track = Some(Track {
             id: provisional(song).to_wire(),
-            frames: length_secs(song).into(),
+            frames: secs.into(),
             sample_rate: 1,
             bytes: 10,
             provisional: Some(Provisional { item: song, ..Provisional::default() }),
@@ -86,6 +90,26 @@ fn a_song_that_is_copied_during_an_interruption_returns_to_its_position() {
 
     assert_eq!(jam.hear_request(), Some(4));
     assert_eq!(jam.waiting_at(), before);
+}
+
+#[test]
+fn a_snapshot_loads_after_a_song_has_played_past_the_end_of_its_copy() {
+    for position_secs in [length_secs(3) - 1, length_secs(3) + 30] {
+        let mut jam = Jam::at_level(FeatureLevel::PROVISIONAL, &[2, 1]);
+        jam.preview_with_length(3, length_secs(3) + 60);
+        jam.play_from_file(3);
+        let entry = jam.entry().expect("it plays");
+        let position = Flicks::from_secs(position_secs.into());
+        assert_eq!(jam.send(ANN, Command::Seek { entry, position }), Ok(()));
+        jam.now = jam.now + Flicks::from_secs(3);
+        assert_eq!(jam.send(ANN, Command::Skip { entry }), Ok(()));
+
+        jam.copy(3);
+        jam.settle_provisional(3, CopyFailure::None);
+
+        let played: Vec<TrackId> = jam.room().history().map(|entry| entry.track).collect();
+        assert_eq!(played, [track(3)]);
+    }
 }
 
 #[test]
