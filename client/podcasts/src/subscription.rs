@@ -60,6 +60,16 @@ pub struct Subscription {
     pub listing: String,
 }
 
+/// An episode that the subscriber has in the cluster.
+pub struct Held<'a> {
+    /// As in [`Episode`].
+    pub key: &'a str,
+    /// 0: unknown.
+    pub published_unix: i64,
+    /// Whether they have heard a part of it, but not its end.
+    pub is_started: bool,
+}
+
 impl Subscription {
     /// Stores a new feed whose episodes already have their permanent keys, and notes which of them
     /// were reissued.
@@ -72,6 +82,28 @@ impl Subscription {
         });
         self.reissued = reissued.map(|new| new.key.clone()).collect();
         self.feed = feed;
+    }
+
+    /// The keys of the episodes that a refresh has fetched, and that newer ones have displaced.
+    /// `latest` are the keys of the feed's first entries, and `held` is in the order of arrival.
+    ///
+    /// Older episodes fill the places that the latest leave empty, because the feed is short or a
+    /// download has failed. One that is partly heard always stays.
+    pub fn displaced(
+        &self,
+        keep: usize,
+        latest: &[String],
+        mut held: Vec<Held<'_>>,
+    ) -> Vec<String> {
+        let latest: BTreeSet<_> = latest.iter().take(keep).map(String::as_str).collect();
+        let has_arrived =
+            |key: &str| self.delivered.contains(key) || held.iter().any(|held| held.key == key);
+        let empty_places = keep - latest.iter().filter(|key| has_arrived(key)).count();
+
+        held.retain(|held| self.delivered.contains(held.key) && !latest.contains(held.key));
+        held.sort_by_key(|held| held.published_unix);
+        held.truncate(held.len().saturating_sub(empty_places));
+        held.iter().filter(|held| !held.is_started).map(|held| held.key.to_owned()).collect()
     }
 
     /// Whether [`Self::trimmed`] keeps all that is needed to tell which entries are new.

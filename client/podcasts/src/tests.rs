@@ -4,6 +4,7 @@ mod books;
 mod episodes;
 mod feeds;
 mod fetching;
+mod keeping;
 mod targets;
 mod trimming;
 

@@ -142,12 +142,13 @@ async fn a_failing_feed_says_why_and_recovers_by_itself() {
     restart(&mut cluster).await;
     assert!(text(&ann.done("podcast list").await, "problem").contains("404"));
 
-    // The feed moves for good, and its new episode is an error page.
+    // The feed moves for good, and its new episode is a large file without audio.
     site.publish(&["Moons", "Comets"]);
     let feed = site.state().files.remove("feed").expect("a feed");
     site.state().files.insert("new".into(), feed);
     site.state().moved.insert("feed".into(), "new".into());
-    site.state().files.insert("Comets".into(), format!("<html>{}</html>", url("Comets")).into());
+    let page = format!("<html>{}</html>", url("Comets")).repeat(30_000);
+    site.state().files.insert("Comets".into(), page.into());
     sleep(Duration::from_secs(400)).await;
     assert!(text(&ann.done("podcast list").await, "problem").contains("Comets"));
     assert!(!holds(&cluster.data(1), TOKEN));
@@ -160,6 +161,43 @@ async fn a_failing_feed_says_why_and_recovers_by_itself() {
     site.publish(&["Moons", "Comets"]);
     assert_eq!(ann.done("podcast refresh").await["fetched"], 1);
     assert_eq!(ann.row("podcast list").await["problem"], "");
+}
+
+#[tokio::test(start_paused = true)]
+async fn episodes_that_are_announced_too_early_arrive_by_themselves() {
+    let (cluster, site) = start(&["Moons", "Comets", "Rings"]).await;
+    let ann = person(&cluster, "ann");
+    ann.done(&subscribe()).await;
+
+    let titles = ["Moons", "Comets", "Rings", "Dust", "Nova"];
+    site.publish(&titles);
+    site.state().files.insert("Dust".into(), b"<html>Not yet</html>".to_vec());
+    site.state().partial.insert("Nova".into());
+    ann.typed("podcast refresh --latest 2").await;
+    assert_eq!(fetched(&ann).await, ["Rings", "Comets"]);
+
+    site.publish(&titles);
+    site.state().partial.clear();
+    sleep(Duration::from_secs(120)).await;
+    assert_eq!(fetched(&ann).await, ["Nova", "Dust"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lower_number_to_keep_stops_the_running_downloads() {
+    let (cluster, site) = start(&["Moons", "Comets", "Rings", "Dust", "Nova", "Void"]).await;
+    let [ann, desk] = ["ann", "ann"].map(|name| person(&cluster, name));
+    ann.done(&format!("{} --latest 1", subscribe())).await;
+    site.state().delay = Duration::from_secs(3);
+    site.requests();
+
+    let correction = async {
+        wait("a download", async || site.requests().contains(&"Nova 200".into()).then_some(()))
+            .await;
+        desk.done("podcast refresh --latest 1").await
+    };
+    tokio::join!(ann.done("podcast refresh --latest 1000"), correction);
+    assert_eq!(fetched(&ann).await, ["Void"]);
+    assert!(!site.requests().contains(&"Moons 200".into()));
 }
 
 #[tokio::test(start_paused = true)]

@@ -15,7 +15,7 @@ use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_podcasts::feed::{Episode, Feed};
 use jam_podcasts::opml::{self, Outline};
-use jam_podcasts::subscription::{LATEST_DEFAULT, Subscription};
+use jam_podcasts::subscription::{Held, LATEST_DEFAULT, Subscription};
 use jam_podcasts::{key, target};
 use jam_proto::error_code::ErrorCode;
 
@@ -329,8 +329,8 @@ async fn episodes_in_cluster(
     Ok(episodes.into_iter().map(Listed::of).collect())
 }
 
-/// Uploads the latest episodes of a show. If that works, it removes the older ones. `verb` begins
-/// the summary that it prints.
+/// Uploads the latest episodes of a show, and removes those that they displace. `verb` begins the
+/// summary that it prints.
 async fn deliver(
     service: &mut Service<'_>,
     show: &mut Subscription,
@@ -352,12 +352,8 @@ async fn deliver(
 
     let count = usize::from(show.latest.unwrap_or(LATEST_DEFAULT));
     let latest: Vec<_> = show.feed.episodes.iter().take(count).cloned().collect();
-    let Fetches { fetched, has_failed } =
-        fetch_missing(service, show, &latest, &in_cluster).await?;
-
-    let is_complete = latest.len() == count && !has_failed;
-    let removed =
-        if is_complete { remove_old(service, show, &latest, &in_cluster).await? } else { 0 };
+    let fetched = fetch_missing(service, show, &latest, &in_cluster).await?;
+    let removed = remove_old(service, show, count, &in_cluster).await?;
 
     let title = &show.feed.title;
     let total = show.feed.episodes.len();
@@ -365,21 +361,15 @@ async fn deliver(
     Ok(())
 }
 
-/// The outcome of [`fetch_missing`].
-#[derive(Default)]
-struct Fetches {
-    fetched: usize,
-    has_failed: bool,
-}
-
-/// Uploads those of the `latest` episodes that are new or were published again.
+/// Uploads those of the `latest` episodes that are new or were published again. Returns their
+/// number.
 async fn fetch_missing(
     service: &mut Service<'_>,
     show: &mut Subscription,
     latest: &[Episode],
     in_cluster: &[Listed],
-) -> Result<Fetches, Failure> {
-    let mut fetches = Fetches::default();
+) -> Result<usize, Failure> {
+    let mut fetched = 0;
     for episode in latest {
         let is_in_cluster = in_cluster.iter().any(|listed| listed.episode.key == episode.key);
         let is_current = (is_in_cluster || show.delivered.contains(&episode.key))
@@ -396,37 +386,37 @@ async fn fetch_missing(
                 show.reissued.remove(&episode.key);
                 service.store.write(show)?;
                 service.output.show(|| kept.json(), || text::table(&[kept.cells()]));
-                fetches.fetched += 1;
+                fetched += 1;
             }
             Err(failure) => {
                 if failure.code() == ErrorCode::UnsupportedSong {
                     service.unplayable.insert(episode.key.clone());
                 }
                 service.skip(&format!("{}, {}", show.feed.title, episode.title), failure)?;
-                fetches.has_failed = true;
             }
         }
     }
-    Ok(fetches)
+    Ok(fetched)
 }
 
-/// Removes the episodes that a refresh has uploaded and that are no longer among the `latest`,
-/// unless they are partly heard. Returns their number.
+/// Removes the episodes that the latest `keep` have displaced. Returns their number.
 async fn remove_old(
     service: &mut Service<'_>,
     show: &mut Subscription,
-    latest: &[Episode],
+    keep: usize,
     in_cluster: &[Listed],
 ) -> Result<usize, Failure> {
-    let mut ids = Vec::new();
-    for Listed { row, episode, .. } in in_cluster {
-        let is_old = latest.iter().all(|recent| recent.key != episode.key);
-        if is_old && episode.position_ms == 0 && show.delivered.contains(&episode.key) {
-            show.delivered.remove(&episode.key);
-            ids.push(row.id.clone());
-        }
-    }
+    let latest: Vec<_> = show.feed.episodes.iter().take(keep).map(|it| it.key.clone()).collect();
+    let held = in_cluster.iter().map(|Listed { episode, .. }| Held {
+        key: &episode.key,
+        published_unix: episode.published_unix,
+        is_started: episode.position_ms > 0,
+    });
+    let displaced = show.displaced(keep, &latest, held.collect());
+    show.delivered.retain(|key| !displaced.contains(key));
 
+    let old = in_cluster.iter().filter(|listed| displaced.contains(&listed.episode.key));
+    let ids: Vec<_> = old.map(|listed| listed.row.id.clone()).collect();
     let count = ids.len();
     if count > 0 {
         service.change(None, ids).await?;

@@ -28,7 +28,7 @@ use tokio::time::timeout;
 use tonic::Status;
 
 use super::client::FeedClient;
-use super::feeds::{read_rest, too_large, too_slow};
+use super::feeds::{expect_whole, read_rest, too_large, too_slow};
 use crate::fetching::refusal;
 use crate::library::details::{self, LIMITS, spoken};
 
@@ -56,12 +56,15 @@ struct Audio {
 }
 
 impl Download<'_> {
-    /// Stores the episode's audio, and returns the change that gives it to its owner.
-    pub async fn run(&self) -> Result<KeepUpload, ApiError> {
+    /// Downloads the audio into a temporary file, within the owner's quota and this node's space.
+    pub async fn receive(&self) -> Result<TempFile, ApiError> {
         self.expect_quota(0)?;
-        let receiving = timeout(EPISODE_TIMEOUT, self.receive());
-        let download = Arc::new(receiving.await.map_err(|_| too_slow(EPISODE_TIMEOUT))??);
+        timeout(EPISODE_TIMEOUT, self.transfer()).await.map_err(|_| too_slow(EPISODE_TIMEOUT))?
+    }
 
+    /// Stores the received audio, and returns the change that gives it to its owner.
+    pub async fn keep(&self, download: TempFile) -> Result<KeepUpload, ApiError> {
+        let download = Arc::new(download);
         let world = self.client.changes.world.clone();
         let original = download.clone();
         let mut audio = self.blocking(move || playable(&world, &original)).await?;
@@ -108,8 +111,7 @@ impl Download<'_> {
         }
     }
 
-    /// Downloads the audio into a temporary file, within the owner's quota and this node's space.
-    async fn receive(&self) -> Result<TempFile, ApiError> {
+    async fn transfer(&self) -> Result<TempFile, ApiError> {
         let mut response = self.get(&self.episode.audio_url).await?;
         let stated = response.header("content-length").and_then(|it| str::from_utf8(it).ok());
         let stated = stated.and_then(|digits| digits.parse().ok()).unwrap_or(0);
@@ -208,7 +210,7 @@ impl Download<'_> {
 
     async fn get(&self, url: &str) -> Result<Response, ApiError> {
         let request = Request::get(address::parse(url).map_err(refusal)?);
-        self.client.fetcher.send(request).await.and_then(Response::success).map_err(refusal)
+        self.client.fetcher.send(request).await.and_then(expect_whole).map_err(refusal)
     }
 
     /// Downloads a picture or a chapters file. The episode plays without it, so a failure gives

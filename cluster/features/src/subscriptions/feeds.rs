@@ -8,7 +8,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
 use jam_engine::task::on_runtime::in_own_task;
-use jam_fetch::{Fetcher, Request, Response, Url, address};
+use jam_fetch::{Error, Fetcher, Request, Response, Url, address};
 use jam_podcasts::feed::Feed;
 use jam_podcasts::subscription::{Ask, Read, Subscription, read_feed};
 use jam_proto::error_code::ErrorCode;
@@ -31,6 +31,7 @@ const FEED_TIMEOUT: Duration = Duration::from_secs(60);
 const REMEMBERED: NonZeroUsize = NonZeroUsize::new(8).expect("it is not zero");
 /// Bounds the memory that bodies take.
 const READS_MAX: usize = 6;
+const PARTIAL_CONTENT: u16 = 206;
 const NOT_MODIFIED: u16 = 304;
 /// A longer `ETag` or `Last-Modified` is not stored.
 const VALIDATOR_BYTES_MAX: usize = 256;
@@ -95,7 +96,8 @@ impl Feeds {
     async fn fetch(&self, ask: Ask) -> Result<Read, ApiError> {
         let conditions = ask.conditions();
         let is_conditional = !conditions.is_empty();
-        let mut request = Request::get(address::parse(&ask.url).map_err(refusal)?);
+        let url = address::parse(&ask.url).map_err(refusal)?;
+        let mut request = Request::get(url).header("accept-encoding", "gzip");
         for (name, value) in conditions {
             request = request.header(name, value);
         }
@@ -106,7 +108,7 @@ impl Feeds {
             return Ok(ask.unchanged(home));
         }
 
-        let mut response = response.success().map_err(refusal)?;
+        let mut response = expect_whole(response).map_err(refusal)?;
         let reading = read_rest(&mut response, Vec::new(), FEED_BYTES_MAX);
         let body = timeout(FEED_TIMEOUT, reading).await.map_err(|_| too_slow(FEED_TIMEOUT))??;
 
@@ -120,6 +122,15 @@ impl Feeds {
         };
         self.changes.compute(parse).await?
     }
+}
+
+/// Refuses an error status, and a part of a file, which no request has asked for.
+pub(super) fn expect_whole(response: Response) -> Result<Response, Error> {
+    if response.status() == PARTIAL_CONTENT {
+        let host = response.url().host_str().unwrap_or_default().to_owned();
+        return Err(Error::Status { host, status: PARTIAL_CONTENT, advice: "try again later" });
+    }
+    response.success()
 }
 
 /// Appends the rest of a response's body to its start.

@@ -10,6 +10,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
 use jam_podcasts::feed::Episode;
 use jam_podcasts::fetch::Version;
+use jam_proto::author::User;
 use jam_proto::convert::cut_tag;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::phrase;
@@ -27,6 +28,9 @@ use crate::library::details::spoken::key_text;
 
 /// How many refused episodes a record remembers.
 const UNPLAYABLE_MAX: usize = 20;
+/// A refused download of up to this size is tried again. Hosts often announce an episode before
+/// they have its file, and send an error page or nothing meanwhile.
+const ERROR_PAGE_BYTES_MAX: u64 = 1 << 20;
 
 /// How a refresh has ended, once its last step is committed.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -72,12 +76,26 @@ pub(super) async fn run(
         Ok(false) => {}
         Err(error) => refresh.failure = Some(error.into()),
     }
+    if refresh.is_superseded() {
+        // The newer request is still open, so the next refresh begins at once.
+        return Ok(Ending::Complete);
+    }
     refresh.finish().await
 }
 
 impl Refresh {
     fn is_requested(&self) -> bool {
         self.stored.requested > self.stored.done
+    }
+
+    /// Whether the owner has meanwhile asked for other episodes, which must not wait for a
+    /// thousand downloads.
+    fn is_superseded(&self) -> bool {
+        let Some(owner) = User::parse(&self.stored.owner) else { return false };
+        self.client.changes.group.read(|state| {
+            let current = state.subscriptions().find(&owner, self.stored.key);
+            current.is_ok_and(|it| it.keep != self.stored.keep || it.wanted != self.stored.wanted)
+        })
     }
 
     fn shelf(&self) -> Shelf {
@@ -126,6 +144,10 @@ impl Refresh {
 
         let shelf = self.shelf();
         for episode in &latest {
+            if self.is_superseded() {
+                return Ok(());
+            }
+
             let Memory { show, unplayable, .. } = &self.memory;
             let is_held = shelf.holds(&episode.key);
             let is_current = (is_held || show.delivered.contains(&episode.key))
@@ -154,9 +176,14 @@ impl Refresh {
         let owner = self.shelf().owner;
         let download =
             Download { client: &self.client, owner: &owner, show: &self.memory.show, episode };
-        let keep = match Box::pin(download.run()).await {
+        let file = match Box::pin(download.receive()).await {
+            Ok(file) => file,
+            Err(error) => return self.note_failure(None, &episode.title, error),
+        };
+        let key_if_large = (file.bytes() > ERROR_PAGE_BYTES_MAX).then_some(episode.key.as_str());
+        let keep = match Box::pin(download.keep(file)).await {
             Ok(keep) => keep,
-            Err(error) => return self.note_failure(Some(&episode.key), &episode.title, error),
+            Err(error) => return self.note_failure(key_if_large, &episode.title, error),
         };
 
         let is_requested = self.is_requested();
@@ -227,10 +254,7 @@ impl Refresh {
     /// Removes the episodes that newer ones have displaced, and commits the outcome. A refresh that
     /// nobody has asked for and that has changed nothing writes nothing.
     async fn finish(mut self) -> Result<Ending, ApiError> {
-        let mut items = Vec::new();
-        if self.failure.is_none() && self.memory.latest_keys.len() == self.stored.keep as usize {
-            items = self.displace();
-        }
+        let items = self.displace();
 
         let ending = if self.failure.is_none() { Ending::Complete } else { Ending::Incomplete };
         let problem =
@@ -258,26 +282,20 @@ impl Refresh {
         Ok(ending)
     }
 
-    /// Returns the items that a refresh has fetched and that are no longer among the latest, unless
-    /// they are partly heard. They no longer count as delivered.
+    /// Returns the items that newer episodes have displaced. They no longer count as delivered.
     fn displace(&mut self) -> Vec<u32> {
         let shelf = self.shelf();
-        let Memory { show, latest_keys, unplayable, .. } = &mut self.memory;
-        // If none of the latest can be played, the older ones are all that the owner has.
-        if !latest_keys.is_empty() && latest_keys.iter().all(|key| unplayable.contains_key(key)) {
-            return Vec::new();
+        let Memory { show, latest_keys, .. } = &mut self.memory;
+        let displaced = show.displaced(self.stored.keep as usize, latest_keys, shelf.as_held());
+        show.delivered.retain(|key| !displaced.contains(key));
+        // Those that the owner has removed are forgotten once they can't be fetched again. A feed
+        // may be empty by mistake.
+        if !latest_keys.is_empty() {
+            show.delivered.retain(|key| latest_keys.contains(key) || shelf.holds(key));
         }
 
-        let mut items = Vec::new();
-        show.delivered.retain(|key| {
-            let stored = shelf.held().find(|stored| stored.key == *key);
-            let stays = latest_keys.contains(key) || stored.is_some_and(|it| it.is_started);
-            if !stays {
-                items.extend(stored.map(|stored| stored.item.id.0));
-            }
-            stays
-        });
-        items
+        let old = shelf.held().filter(|stored| displaced.contains(&stored.key));
+        old.map(|stored| stored.item.id.0).collect()
     }
 
     /// Commits a trimmed memory, along with the rest of `update`.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use jam_podcasts::feed::Episode;
+use jam_podcasts::subscription::Held;
 use jam_proto::author::{Author, User};
 use jam_proto::library::{Group, GroupKind, Item};
 use jam_proto::shard::Shard;
@@ -21,7 +22,7 @@ pub(super) struct StoredEpisode {
     pub key: String,
     pub title: String,
     /// Whether the owner has heard a part of it, but not its end.
-    pub is_started: bool,
+    is_started: bool,
     published_unix: i64,
 }
 
@@ -54,6 +55,18 @@ impl Shelf {
 
     pub fn holds(&self, key: &str) -> bool {
         self.held().any(|stored| stored.key == key)
+    }
+
+    /// The episodes that the owner has now, in the order of their arrival.
+    pub fn as_held(&self) -> Vec<Held<'_>> {
+        let mut held = Vec::from_iter(self.held());
+        held.sort_by_key(|stored| stored.item.id);
+        let described = held.into_iter().map(|stored| Held {
+            key: &stored.key,
+            published_unix: stored.published_unix,
+            is_started: stored.is_started,
+        });
+        described.collect()
     }
 
     /// What the entries of a feed are compared with, so that they get the keys of their items.

@@ -1,12 +1,14 @@
 //! A podcast's web server on the simulated network.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use jam_world::Stream;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::task::JoinSet;
+use tokio::time::sleep;
 
 use crate::cluster::Cluster;
 use crate::mp3::write_song;
@@ -21,6 +23,10 @@ pub struct State {
     pub files: BTreeMap<String, Vec<u8>>,
     /// The names that have moved for good, with their new ones.
     pub moved: BTreeMap<String, String>,
+    /// The names of which only the first half is sent, as if it had been asked for.
+    pub partial: BTreeSet<String>,
+    /// How long each answer takes.
+    pub delay: Duration,
     /// Each is a file's name and the status of the answer.
     requests: Vec<String>,
 }
@@ -89,6 +95,9 @@ async fn serve(stream: Stream, state: Arc<Mutex<State>>) -> io::Result<()> {
     let mut stream = BufReader::new(stream);
     let mut head = String::new();
     while stream.read_line(&mut head).await? > "\r\n".len() {}
+    let delay = state.lock().expect("no panic").delay;
+    sleep(delay).await;
+
     let response = respond(&mut state.lock().expect("no panic"), &head);
     stream.write_all(&response).await
 }
@@ -99,6 +108,9 @@ fn respond(state: &mut State, head: &str) -> Vec<u8> {
     let etag = file.map(|bytes| blake3::hash(bytes).to_string()).unwrap_or_default();
     let (status, header, body) = match (state.moved.get(name), file) {
         (Some(new), _) => (301, format!("Location: {}", url(new)), Vec::new()),
+        (_, Some(bytes)) if state.partial.contains(name) => {
+            (206, "Server: test".to_owned(), bytes[..bytes.len() / 2].to_vec())
+        }
         (_, Some(_)) if head.contains(&etag) => (304, format!("ETag: \"{etag}\""), Vec::new()),
         (_, Some(bytes)) => (200, format!("ETag: \"{etag}\""), bytes.clone()),
         (_, None) => (404, "Server: test".to_owned(), Vec::new()),
