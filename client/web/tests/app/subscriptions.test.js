@@ -53,12 +53,13 @@ test('a feed is subscribed to by its address, and keeps as many episodes as its 
   await ann.says('.empty', 'No podcasts');
 });
 
-test('an OPML file is imported although it is malformed and one of its feeds is refused', async () => {
+test('an OPML file is imported although it is malformed, is in UTF-16, and one of its feeds is refused', async () => {
   const outlines = [
     `<outline text="${HOSTILE.replace('<', '&lt;')}" xmlUrl="ftp://radio.example/feed"/>`,
     `<outline text="Field & Notes" xmlUrl="${feed.href}"/>`,
   ];
-  writeFileSync(`${server.dir}/feeds.opml`, `<opml><body>${outlines.join('')}</body></opml>`);
+  const file = `\ufeff<opml><head><title/></head><body>${outlines.join('')}</body></opml>`;
+  writeFileSync(`${server.dir}/feeds.opml`, file, 'utf16le');
   await ann.tap('#add-podcasts');
   await chooseFiles('#opml-file', `${server.dir}/feeds.opml`);
   await ann.says('#adding-status', 'Subscribed to 1 podcast');

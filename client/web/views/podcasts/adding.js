@@ -19,6 +19,11 @@ import { pathOf } from '../library/rows.js';
  */
 
 const OPML_BYTES_MAX = 4 << 20;
+/** By the first byte of the byte order mark. */
+const ENCODINGS_BY_MARK = new Map([
+  [0xff, 'utf-16le'],
+  [0xfe, 'utf-16be'],
+]);
 /** A key has this many hexadecimal digits. */
 const KEY_DIGITS = 16;
 
@@ -88,7 +93,7 @@ function fromFiles(signal) {
  * @param {Report} report
  */
 async function importOpml([file], { signal, say, fail }) {
-  const feeds = file.size > OPML_BYTES_MAX ? [] : feedsIn(await file.text());
+  const feeds = file.size > OPML_BYTES_MAX ? [] : feedsIn(decode(await file.arrayBuffer()));
   if (feeds.length === 0) throw new Error(t('This file lists no feeds. Export your subscriptions as OPML.'));
 
   let count = 0;
@@ -106,14 +111,23 @@ async function importOpml([file], { signal, say, fail }) {
 }
 
 /**
- * The distinct feeds of an OPML file. The parsed document is inert, and only its attributes are read.
+ * The text of an XML file, which apps on Windows write in UTF-16.
+ * @param {ArrayBuffer} bytes
+ */
+function decode(bytes) {
+  const [first] = new Uint8Array(bytes);
+  return new TextDecoder(ENCODINGS_BY_MARK.get(first) ?? 'utf-8').decode(bytes);
+}
+
+/**
+ * The distinct feeds of an OPML file. Many apps write malformed XML, such as bare ampersands, so the tolerant HTML
+ * parser reads it. The parsed document is inert, and only its attributes are read.
  * @param {string} text
  */
 function feedsIn(text) {
-  const parser = new DOMParser();
-  const strict = parser.parseFromString(text, 'application/xml');
-  // Some apps do not escape ampersands, which the HTML parser tolerates.
-  const parsed = strict.querySelector('parsererror') ? parser.parseFromString(text, 'text/html') : strict;
+  // In HTML, an empty `<title/>` would have no end.
+  const html = text.replace(/<title\s*\/>/gi, '');
+  const parsed = new DOMParser().parseFromString(html, 'text/html');
 
   /** @type {Map<string, string>} */
   const titles = new Map();
