@@ -146,6 +146,19 @@ async fn another_album_is_used_but_not_another_length() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_song_with_guests_is_also_sought_under_its_first_artist() {
+    let home = Home::turned_on(1).await;
+    home.music.write("Duet.wav", &song(9, SONG_SECS, "TIT2=Duet|TPE1=Owls feat. Elm|TALB=Hits"));
+    home.jam.done("library scan --wait").await;
+    let record = Record { title: "Duet", album: "Hits", secs: SONG_SECS, line: "two voices" };
+    home.service.state().records.push(record);
+
+    let duet = home.queue("Duet").await;
+    assert_eq!(home.line(&duet).await, "two voices");
+    home.expect_asked(&["Duet", "Duet", "Duet"]).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_songs_own_lyrics_always_win_and_keep_it_from_being_revealed() {
     let home = Home::turned_on(1).await;
     home.music.write("Dawn.lrc", b"my own dawn");

@@ -120,13 +120,14 @@ impl LookUpLyrics {
             }
             leader.group.read(|state| open_query(state, track))
         };
-        let Some(query) = current_query() else { return Ok(()) };
+        let Some(mut query) = current_query() else { return Ok(()) };
         let key = query.key();
 
         let mut found = query.send(&self.fetcher).await?;
-        if found.is_none()
-            && let Some(query) = query.without_album()
-        {
+        while found.is_none() {
+            let Some(broader) = query.broadened() else { break };
+            query = broader;
+
             sleep(INTERVAL).await;
             if current_query().is_none_or(|current| current.key() != key) {
                 return Ok(());

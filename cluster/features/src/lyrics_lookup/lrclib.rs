@@ -9,6 +9,7 @@ use jam_fetch::{Fetcher, Request, address};
 use jam_files::lyrics::{BYTES_MAX, Lyrics};
 use jam_proto::ids::TrackId;
 use jam_proto::shard::Shard;
+use jam_songs::artist_names::names;
 use serde::Deserialize;
 
 use crate::scrobbling::listen_of_track;
@@ -30,6 +31,8 @@ pub(super) struct Query {
     root: String,
     title: String,
     artist: String,
+    /// The first name in `artist`.
+    main_artist: String,
     album: String,
     length_secs: u64,
 }
@@ -71,6 +74,7 @@ impl Query {
         LENGTHS_SECS.contains(&length_secs).then(|| Self {
             root: state.lyrics_lookup().url().to_owned(),
             title: song.title,
+            main_artist: main_artist(state, id, &song.artist),
             artist: song.artist,
             album: song.album,
             length_secs,
@@ -85,9 +89,16 @@ impl Query {
         u64::from_le_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes"))
     }
 
-    /// The service matches albums exactly, so it may know the song only from another release.
-    pub fn without_album(self) -> Option<Self> {
-        if self.album.is_empty() { None } else { Some(Self { album: String::new(), ..self }) }
+    /// What to ask after a miss. The service matches albums and credits exactly, so it may know the
+    /// song only from another release, or without its further artists.
+    pub fn broadened(self) -> Option<Self> {
+        if !self.album.is_empty() {
+            return Some(Self { album: String::new(), ..self });
+        }
+        if self.artist == self.main_artist {
+            return None;
+        }
+        Some(Self { artist: self.main_artist.clone(), ..self })
     }
 
     /// Returns `None` if the service has no such song, and no lines for an instrumental.
@@ -139,6 +150,15 @@ impl Query {
     }
 }
 
+/// The first name in a credit. Only the catalog knows whether a comma separates two.
+fn main_artist(state: &Shard, id: TrackId, credit: &str) -> String {
+    let item = state.library().items_of(id).next();
+    let listed = item.map(|item| item.details().artists).unwrap_or_default();
+    let listed = listed.first().map(|artist| artist.name.as_str());
+    let first = listed.filter(|name| credit.starts_with(name)).unwrap_or(credit);
+    names(first).first().copied().unwrap_or(credit).to_owned()
+}
+
 fn seconds(header: &[u8]) -> Option<Duration> {
     str::from_utf8(header).ok()?.trim().parse().ok().map(Duration::from_secs)
 }
@@ -154,6 +174,7 @@ mod tests {
             root: "http://lyrics.invalid".into(),
             title: "Dusk".into(),
             artist: "Owls".into(),
+            main_artist: "Owls".into(),
             album: "Blue Hour".into(),
             length_secs: 200,
         }
@@ -214,7 +235,7 @@ mod tests {
     #[test]
     fn a_miss_holds_for_all_albums_but_not_for_other_tags_or_servers() {
         let key = query().key();
-        assert_eq!(query().without_album().expect("it has an album").key(), key);
+        assert_eq!(query().broadened().expect("it has an album").key(), key);
         for other in [
             Query { title: "Dawn".into(), ..query() },
             Query { artist: "Elm".into(), ..query() },
