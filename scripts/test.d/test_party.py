@@ -21,26 +21,27 @@ STAND_INS = {
 
 
 class Party(unittest.TestCase):
-    def expect_party(self, variables):
+    def expect_party(self, variables, program="scripts/party", fallback=None):
         with tempfile.TemporaryDirectory() as folder:
             home = Path(folder).resolve()
             clone = home / "my clone"
-            for name in ["party", "lib.sh", "test.d/dependency-cache.sh"]:
-                copy = clone / "scripts" / name
+            for name in ["party", "lib.sh", "test.d/dependency-cache.sh", "../docs/reference/commands.md"]:
+                copy = (clone / "scripts" / name).resolve()
                 copy.parent.mkdir(parents=True, exist_ok=True)
                 shutil.copy(SCRIPTS / name, copy)
 
             (home / "My Music").mkdir()
             (home / "bin").mkdir()
+            (home / "bin" / "linked-party").symlink_to(clone / "scripts" / "party")
             for name, body in STAND_INS.items():
                 (home / "bin" / name).write_text(f"#!/bin/sh\n{body}\n")
                 (home / "bin" / name).chmod(0o755)
 
             env = {"HOME": str(home), "PATH": f"{home}/bin:{os.environ['PATH']}"} | variables
-            command = ["scripts/party", "../My Music"]
+            command = [program, *([fallback] if fallback else []), "../My Music"]
             ran = subprocess.run(command, cwd=clone, env=env, capture_output=True, text=True, check=False)
 
-        fallback = f"--fallback-music=bundled-tunes={clone}/docs/tunes"
+        fallback = fallback or f"--fallback-music=bundled-tunes={clone}/docs/tunes"
         self.assertEqual(ran.stdout.splitlines(), ["host", fallback, "../My Music"], ran.stderr)
         self.assertNotIn("does not exist", ran.stderr)
 
@@ -52,6 +53,12 @@ class Party(unittest.TestCase):
 
     def test_the_target_folder_of_the_environment_is_used(self):
         self.expect_party({"CARGO_TARGET_DIR": "out"})
+
+    def test_it_starts_through_a_symbolic_link(self):
+        self.expect_party({}, program="linked-party")
+
+    def test_the_users_fallback_replaces_the_bundled_tunes(self):
+        self.expect_party({}, fallback="--fallback-music=other")
 
 
 if __name__ == "__main__":
