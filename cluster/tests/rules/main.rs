@@ -52,6 +52,7 @@ mod failover;
 mod first_plays;
 mod folders;
 mod following;
+mod former_members;
 mod founder;
 mod guest_copies;
 mod idle_disk;
