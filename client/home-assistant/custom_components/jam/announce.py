@@ -1,7 +1,5 @@
 """Downloads the clip of an announcement. Home Assistant then uploads it, so no node fetches from the home network."""
 
-from dataclasses import dataclass
-
 from aiohttp import ClientError, ClientTimeout
 from homeassistant.components import media_source
 from homeassistant.components.media_player import async_process_play_media_url
@@ -17,18 +15,12 @@ CLIP_BYTES_MAX = 40_000_000
 DOWNLOAD_TIMEOUT = ClientTimeout(total=30)
 
 
-@dataclass(frozen=True)
-class Clip:
-    file_name: str
-    audio: bytes
-
-
 def is_clip(media_id: str) -> bool:
     """Whether an id names a file, rather than something in Jam's catalog."""
     return media_source.is_media_source_id(media_id) or media_id.startswith(("http://", "https://", "/"))
 
 
-async def download_clip(hass: HomeAssistant, media_id: str, entity_id: str) -> Clip:
+async def download_clip(hass: HomeAssistant, media_id: str, entity_id: str) -> bytes:
     if media_source.is_media_source_id(media_id):
         media_id = (await media_source.async_resolve_media(hass, media_id, entity_id)).url
     url = async_process_play_media_url(hass, media_id)
@@ -42,4 +34,4 @@ async def download_clip(hass: HomeAssistant, media_id: str, entity_id: str) -> C
                     raise HomeAssistantError(translation_domain=DOMAIN, translation_key="clip_too_large")
     except (ClientError, TimeoutError) as error:
         raise HomeAssistantError(translation_domain=DOMAIN, translation_key="clip_unavailable") from error
-    return Clip(response.url.name or "announcement", bytes(audio))
+    return bytes(audio)

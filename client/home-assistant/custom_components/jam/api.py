@@ -131,17 +131,17 @@ class JamClient:
 
         return await self._at_any_node(fetch)
 
-    async def command(self, room: str, kind: str, **fields: object) -> None:
-        """Applies a room command at most once."""
+    async def command(self, room: str, kind: str, **fields: object) -> int:
+        """Applies a room command at most once, and returns the room's revision after it."""
         command = {"kind": kind, **fields}
         async with self._command_lock:
             try:
-                await self._submit(room, command)
+                return await self._submit(room, command)
             except RefusedError as error:
                 if error.code != "session_expired":
                     raise
                 self._session = Session()
-                await self._submit(room, command)
+                return await self._submit(room, command)
 
     async def clock_offset(self, room: str) -> float:
         """The seconds that turn the cluster's shared time into Unix time."""
@@ -171,20 +171,20 @@ class JamClient:
 
         await self._at_any_node(follow)
 
-    async def _submit(self, room: str, command: Json) -> None:
+    async def _submit(self, room: str, command: Json) -> int:
         session = self._session
         session.number += 1
 
-        async def send(url: str) -> None:
+        async def send(url: str) -> int:
             async with self._socket(url, "room", room) as socket:
                 if not session.is_open:
                     await socket.send(type="open", session=session.id)
                     await socket.receive("answer")
                     session.is_open = True
                 await socket.send(type="command", session=session.id, number=session.number, command=command)
-                await socket.receive("answer")
+                return int((await socket.receive("answer"))["revision"])
 
-        await self._at_any_node(send)
+        return await self._at_any_node(send)
 
     async def _post(
         self, path: str, *, headers: dict[str, str] | None = None, retry_secs: float = RETRY_SECS, **body: Any

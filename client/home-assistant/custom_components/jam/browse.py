@@ -1,9 +1,11 @@
 """Jam's catalog, as Home Assistant browses and searches it."""
 
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
 
 from homeassistant.components.media_player import BrowseError, BrowseMedia, MediaClass, MediaType, SearchMediaQuery
+from homeassistant.exceptions import ServiceValidationError
 
 from .api import JamClient, Json
 from .const import DOMAIN
@@ -14,6 +16,7 @@ FOUND_MAX = 30
 # The content type of the top folders.
 FOLDER = "folder"
 MEDIA_SOURCES = "media-source://"
+ID_PATTERN = re.compile(r"library|(song|album|artist|genre|playlist)-[0-9a-f]+")
 
 
 @dataclass(frozen=True)
@@ -61,7 +64,8 @@ class Catalog:
 
     async def search(self, query: SearchMediaQuery) -> list[BrowseMedia]:
         """The best match comes first, and the assistant plays that one."""
-        classes = query.media_filter_classes or [MediaClass.MUSIC]
+        of_type = [kind.media_class for kind in KINDS.values() if kind.media_type == query.media_content_type]
+        classes = query.media_filter_classes or of_type or [MediaClass.MUSIC]
         types = [name for name, kind in KINDS.items() if kind.media_class in classes or MediaClass.MUSIC in classes]
         if not types:
             return []
@@ -70,6 +74,19 @@ class Catalog:
             "Catalog/Search", words=query.search_query, type=types[0], also=types[1:], room=self.room, limit=FOUND_MAX
         )
         return [self._item(row) for row in found["rows"]]
+
+    async def resolve(self, media_type: str, id_or_name: str) -> str:
+        """The id of a row. A name stands for the best match of this type."""
+        if ID_PATTERN.fullmatch(id_or_name):
+            return id_or_name
+
+        found = await self.search(SearchMediaQuery(search_query=id_or_name, media_content_type=media_type))
+        if not found:
+            name = {"name": id_or_name}
+            raise ServiceValidationError(
+                translation_domain=DOMAIN, translation_key="no_match", translation_placeholders=name
+            )
+        return found[0].media_content_id
 
     async def _fill(self, parent: BrowseMedia, row_type: str, within: str) -> BrowseMedia:
         rows: list[Json] = []

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
 
@@ -20,13 +21,16 @@ RECONNECT_SECS = 0.5
 RETRY_SECS = 10.0
 # Shared time drifts against the wall clock, and stands still while the cluster is off.
 CLOCK_AGE_SECS_MAX = 30.0
+PUSH_WAIT_SECS_MAX = 5.0
+# The longest clip, and the delay before it.
+CLIP_SECS_MAX = 125.0
 
 JamConfigEntry = ConfigEntry[list["RoomCoordinator"]]
 
 
 @dataclass(frozen=True)
 class Speakers:
-    # The players of the token's owner that sound in the room.
+    # The players of the token's owner, and the house speakers, that sound in the room.
     sounding: list[Json]
     # The house speakers that the owner may use, by their ids.
     house: dict[str, Json]
@@ -62,6 +66,30 @@ class RoomCoordinator(DataUpdateCoordinator[Speakers]):
                 self._lose_room(error)
                 await asyncio.sleep(RETRY_SECS)
             await asyncio.sleep(RECONNECT_SECS)
+
+    async def wait_for_revision(self, revision: int) -> None:
+        """Returns when a change has been pushed, so that the next step of an automation builds on it."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(PUSH_WAIT_SECS_MAX):
+                while self.playback and self.playback.revision < revision:
+                    await self._next_update()
+
+    async def wait_for_end(self, track: str) -> None:
+        """Returns when a clip is over, or the room is lost."""
+        while self.playback and (end := self.playback.track_ends.get(track)):
+            left_secs = end.timestamp() - time.time()
+            if not 0 < left_secs <= CLIP_SECS_MAX:
+                return
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._next_update(), left_secs)
+
+    async def _next_update(self) -> None:
+        updated = asyncio.Event()
+        stop_listening = self.async_add_listener(updated.set)
+        try:
+            await updated.wait()
+        finally:
+            stop_listening()
 
     async def _on_room(self, room: Json) -> None:
         # After a move to another node, that node may be behind.
@@ -102,7 +130,15 @@ class RoomCoordinator(DataUpdateCoordinator[Speakers]):
 
         devices = [{**device, "bridge": bridge["id"]} for bridge in bridges["bridges"] for device in bridge["devices"]]
         return Speakers(
-            sounding=[speaker for speaker in own["speakers"] if speaker["sounds"] and speaker["room"] == self.code],
+            sounding=sounding_in(self.code, own),
             house={speaker["id"]: speaker for speaker in own["house"]},
             bridged={device["id"]: device for device in devices},
         )
+
+
+def sounding_in(room: str, speakers: Json) -> list[Json]:
+    """Reads the reply of `Speakers/List`. A bridge in its own room is listed only as a house speaker."""
+    players = [player for player in speakers["speakers"] if player["sounds"] and player["room"] == room]
+    listed = {player["house"] for player in speakers["speakers"]}
+    others = [speaker for speaker in speakers["house"] if speaker["room"] == room and speaker["id"] not in listed]
+    return players + [{**speaker, "house": speaker["id"]} for speaker in others]

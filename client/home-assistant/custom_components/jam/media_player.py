@@ -30,6 +30,8 @@ from .playback import Playback
 # The client orders the commands itself, and a slow announcement must not delay a pause.
 PARALLEL_UPDATES = 0
 
+# Also the name of each uploaded clip, so that a search for music does not find one by its file name.
+CLIP_NAME = "Announcement"
 COVER_PIXELS = 512
 THUMBNAIL_PIXELS = 256
 QUEUE_POSITIONS = {MediaPlayerEnqueue.ADD: "end", MediaPlayerEnqueue.NEXT: "next"}
@@ -59,6 +61,7 @@ class RoomPlayer(RoomEntity, MediaPlayerEntity):
         | MediaPlayerEntityFeature.SEARCH_MEDIA
         | MediaPlayerEntityFeature.SEEK
         | MediaPlayerEntityFeature.SHUFFLE_SET
+        | MediaPlayerEntityFeature.STOP
         | MediaPlayerEntityFeature.VOLUME_MUTE
         | MediaPlayerEntityFeature.VOLUME_SET
         | MediaPlayerEntityFeature.VOLUME_STEP
@@ -103,19 +106,23 @@ class RoomPlayer(RoomEntity, MediaPlayerEntity):
         self._attr_shuffle = playback.is_shuffled
 
     async def async_media_play(self) -> None:
-        await self._command("play", entry=0)
+        await self._command("play", entry=self._entry())
 
     async def async_media_pause(self) -> None:
-        await self._command("pause", entry=0)
+        await self._command("pause", entry=self._entry())
+
+    async def async_media_stop(self) -> None:
+        """Pauses, because the queue may hold other people's requests."""
+        await self.async_media_pause()
 
     async def async_media_next_track(self) -> None:
-        await self._command("skip", entry=self._entry())
+        await self._command("skip", entry=self._expect_entry())
 
     async def async_media_previous_track(self) -> None:
         await self._command("back", entry=self._entry())
 
     async def async_media_seek(self, position: float) -> None:
-        await self._command("seek", entry=self._entry(), position_ms=round(position * 1000))
+        await self._command("seek", entry=self._expect_entry(), position_ms=round(position * 1000))
 
     async def async_clear_playlist(self) -> None:
         await self._command("clear")
@@ -134,13 +141,16 @@ class RoomPlayer(RoomEntity, MediaPlayerEntity):
 
     async def async_play_media(self, media_type: MediaType | str, media_id: str, **kwargs: Any) -> None:
         if is_clip(media_id):
-            await self._announce(media_id, str(kwargs.get("extra", {}).get("title", "Announcement")))
+            await self._announce(media_id, str(kwargs.get("extra", {}).get("title", CLIP_NAME)))
             return
         if kwargs.get("announce"):
             raise ServiceValidationError(translation_domain=DOMAIN, translation_key="not_a_clip")
 
+        with translated_errors():
+            row_id = await self._catalog.resolve(media_type, media_id)
         enqueue = kwargs.get("enqueue", MediaPlayerEnqueue.PLAY)
-        await self._call("Library/Queue", id=media_id, when=QUEUE_POSITIONS.get(enqueue, "now"))
+        queued = await self._call("Library/Queue", id=row_id, when=QUEUE_POSITIONS.get(enqueue, "now"))
+        await self.coordinator.wait_for_revision(queued["revision"])
 
     async def async_browse_media(
         self, media_content_type: MediaType | str | None = None, media_content_id: str | None = None
@@ -181,8 +191,13 @@ class RoomPlayer(RoomEntity, MediaPlayerEntity):
     async def _announce(self, media_id: str, title: str) -> None:
         clip = await download_clip(self.hass, media_id, self.entity_id)
         with translated_errors():
-            track = await self.coordinator.client.upload(clip.file_name, clip.audio)
+            track = await self.coordinator.client.upload(CLIP_NAME, clip)
+
+        before = self.coordinator.playback
         await self._call("Live/Announce", track=track, title=title)
+        await self.coordinator.wait_for_revision(before.revision + 1 if before else 0)
+        # The next step of an automation would otherwise cut the clip off.
+        await self.coordinator.wait_for_end(track)
 
     async def _adjust_speakers(self, **change: object) -> None:
         # The polled list may lack a speaker that has just been switched on.
@@ -197,12 +212,18 @@ class RoomPlayer(RoomEntity, MediaPlayerEntity):
 
     async def _command(self, kind: str, **fields: object) -> None:
         with translated_errors():
-            await self.coordinator.client.command(self.coordinator.code, kind, **fields)
+            revision = await self.coordinator.client.command(self.coordinator.code, kind, **fields)
+        await self.coordinator.wait_for_revision(revision)
 
     def _entry(self) -> int:
         """The sound that the user has seen as current, so that two skips at once skip one song."""
         playback = self.coordinator.playback
         return playback.entry if playback else 0
+
+    def _expect_entry(self) -> int:
+        if entry := self._entry():
+            return entry
+        raise ServiceValidationError(translation_domain=DOMAIN, translation_key="nothing_playing")
 
 
 def is_audio(item: BrowseMedia) -> bool:

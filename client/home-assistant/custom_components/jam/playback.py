@@ -12,6 +12,8 @@ class Playback:
     repeat: str
     # None if the room does not play from a list.
     is_shuffled: bool | None
+    # When each track that sounds now or soon will have ended.
+    track_ends: dict[str, datetime]
     # The id by which commands name the current sound, or 0 if there is none.
     entry: int = 0
     is_playing: bool = False
@@ -29,7 +31,12 @@ class Playback:
 def parse_playback(room: Json, clock_offset: float) -> Playback:
     """`clock_offset` is the seconds that turn shared time into Unix time."""
     is_shuffled = room["list"]["shuffle"] if room["list"] else None
-    silence = Playback(revision=room["revision"], repeat=room["repeat"], is_shuffled=is_shuffled)
+    track_ends = {
+        span["song"]["track"]: datetime.fromtimestamp(span["until_ns"] / 1e9 + clock_offset, UTC)
+        for span in room["spans"]
+        if span["song"] and span["playing"] and span["until_ns"]
+    }
+    silence = Playback(revision=room["revision"], repeat=room["repeat"], is_shuffled=is_shuffled, track_ends=track_ends)
     if not room["now_playing"]:
         return silence
 

@@ -4,8 +4,10 @@ from typing import Any
 
 from homeassistant.components.switch import SwitchEntity
 from homeassistant.core import HomeAssistant, callback
+from homeassistant.exceptions import ServiceValidationError
 from homeassistant.helpers.entity_platform import AddConfigEntryEntitiesCallback
 
+from .const import DOMAIN
 from .coordinator import JamConfigEntry, RoomCoordinator
 from .entity import RoomEntity
 
@@ -58,6 +60,8 @@ class HouseSpeaker(RoomEntity, SwitchEntity):
     async def async_turn_off(self, **kwargs: Any) -> None:
         # It may have gone on to play another room, which this switch must not silence.
         await self.coordinator.async_refresh()
+        if any(it["house"] == self._id and it.get("is_bridge") for it in self.coordinator.data.sounding):
+            raise ServiceValidationError(translation_domain=DOMAIN, translation_key="bridge_stays")
         if self.is_on:
             await self._call("Speakers/Adjust", speaker=self._id, stop=True)
             await self.coordinator.async_refresh()
