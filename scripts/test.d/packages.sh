@@ -42,7 +42,7 @@ debian_packages() {
     manifests) say jq ;;
     maloja) say ffmpeg python3 ;;
     households) say age libfaketime mount python3 ;;
-    home-assistant) say ffmpeg python3 ;;
+    home-assistant) say ffmpeg openssl python3 ;;
     esac
 }
 
@@ -77,13 +77,15 @@ need_maloja() {
     "$home/bin/pip" install --quiet --disable-pip-version-check malojaserver==3.2.9 || die "pip could not install Maloja"
 }
 
-# Home Assistant needs Python 3.14. The three packages after it are those of its assistant.
+# Home Assistant needs Python 3.14. The three packages after it are those of its assistant, and the Cast stand-in needs
+# PyChromecast.
 need_home_assistant() {
     local home=${target:?}/tools/home-assistant
     [ -x "$home/bin/pip" ] || micromamba create -qy -p "$home" -c conda-forge python=3.14 pip ||
         die "could not install Python 3.14 with micromamba"
     "$home/bin/pip" install --quiet --disable-pip-version-check mypy==2.5.0 homeassistant==2026.12.4 \
-        gazetteer-matcher==1.1.0 hassil==3.13.1 home-assistant-intents==2026.12.1 || die "pip could not install Home Assistant"
+        gazetteer-matcher==1.1.0 hassil==3.13.1 home-assistant-intents==2026.12.1 PyChromecast==14.1.1 ||
+        die "pip could not install Home Assistant"
 }
 
 # need_tools STAGE: gets what comes from elsewhere or is only unpacked, and sets the variables that lead to it.

@@ -236,7 +236,7 @@ stage_home_assistant() {
 
     . scripts/release.d/home-assistant.sh
     write_integration "$zip" 0.0.1
-    JAM_BIN=$bin JAM_INTEGRATION=$zip scripts/test.d/isolate \
+    JAM_BIN=$bin JAM_INTEGRATION=$zip PYTHONPATH=chaos/tests/cast scripts/test.d/isolate --online \
         "$python" -B -m unittest discover --verbose --start-directory client/home-assistant/tests
 }
 

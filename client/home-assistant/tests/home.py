@@ -12,12 +12,15 @@ from itertools import groupby, pairwise
 from pathlib import Path
 from typing import Any
 
+from stand_in import ADDRESS, StandIn
+
 BIN = Path(os.environ.get("JAM_BIN", "target/debug")).resolve()
 NODES = {node: f"127.0.0.1:{7700 + node}" for node in (1, 2, 3)}
 FFMPEG = ["ffmpeg", "-nostdin", "-v", "error"]
 RATE = 16_000
 MUSIC_HZ = 440
 BELL_HZ = 1000
+SPEECH_HZ = 700
 ALBUMS = {("Ferry", "North"): ["Slow Tide", "Blue Hour"], ("Lantern", "South"): ["Harbour Lights", "Paper Moon"]}
 
 
@@ -34,15 +37,15 @@ def write_tone(path: Path, hertz: int, secs: int, **tags: object) -> None:
     subprocess.run([*FFMPEG, "-f", "lavfi", "-i", f"sine={hertz}:r={RATE}:d={secs}", *metadata, path], check=True)
 
 
-def tones_in(recording: Path) -> list[int]:
-    """The music and the bell in the order in which they sound, each for at least half a second."""
-    command = [*FFMPEG, "-i", recording, "-ac", "1", "-ar", str(RATE), "-f", "s16le", "-"]
-    samples = array.array("h", subprocess.run(command, check=True, capture_output=True).stdout)
+def tones_in(recording: bytes) -> list[int]:
+    """The music and the clips in the order in which they sound, each for at least half a second."""
+    command = [*FFMPEG, "-i", "-", "-ac", "1", "-ar", str(RATE), "-f", "s16le", "-"]
+    samples = array.array("h", subprocess.run(command, input=recording, check=True, capture_output=True).stdout)
 
     tones = []
     for start in range(0, len(samples), RATE // 2):
         hertz = 2 * sum(before < 0 <= after for before, after in pairwise(samples[start : start + RATE // 2]))
-        tones += [tone for tone in (MUSIC_HZ, BELL_HZ) if abs(hertz - tone) <= 4]
+        tones += [tone for tone in (MUSIC_HZ, BELL_HZ, SPEECH_HZ) if abs(hertz - tone) <= 4]
     return [tone for tone, _ in groupby(tones)]
 
 
@@ -55,6 +58,7 @@ class Home(contextlib.ExitStack):
     def start(self) -> None:
         self.write_music()
         write_tone(self.folder / "bell.wav", BELL_HZ, 15)
+        write_tone(self.folder / "speech.mp3", SPEECH_HZ, 3)
         (self.folder / "peers").write_text("a-token-that-only-nodes-know")
         (self.folder / "password").write_text("correct horse")
 
@@ -102,9 +106,15 @@ class Home(contextlib.ExitStack):
         return json.loads(ran.stdout.splitlines()[-1])
 
     def listen(self) -> subprocess.Popen[bytes]:
-        """Starts a house speaker in the room, which records to heard.wav."""
+        """Starts a house speaker that waits to be turned on, and records to heard.wav."""
         servers = f"--servers={','.join(NODES.values())}"
-        return self.spawn("jam", servers, "join", self.room, "--headless", "--output=wav:heard.wav")
+        return self.spawn("jam", servers, "listen", "--headless", "--silent", "--output=wav:heard.wav")
+
+    def bridge_to(self, speaker: StandIn) -> None:
+        """Starts a bridge in the room, which knows of this Chromecast."""
+        flags = [f"--bridge-address={ADDRESS}", "--allow-network=192.0.2.0/24", "--bridge-state=bridge.json"]
+        flags += [f"--cast-device={speaker.name}={ADDRESS}:{speaker.port}"]
+        self.spawn("jam", f"--servers={','.join(NODES.values())}", "bridge", self.room, *flags)
 
     def position_secs(self) -> float:
         status = self.jam("status")

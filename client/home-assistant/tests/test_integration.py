@@ -1,4 +1,4 @@
-"""The integration from its zip, in Home Assistant's real core, against three nodes."""
+"""The integration from its zip, in Home Assistant's real core, against three nodes and a stand-in for a Chromecast."""
 
 import asyncio
 import os
@@ -13,11 +13,12 @@ from typing import Any
 from unittest.mock import patch
 
 from aiohttp import ThreadedResolver
-from home import BELL_HZ, MUSIC_HZ, NODES, Home, tones_in, wait
+from home import BELL_HZ, MUSIC_HZ, NODES, SPEECH_HZ, Home, tones_in, wait
 from homeassistant import auth, bootstrap, config_entries, core, loader
 from homeassistant.exceptions import HomeAssistantError
 from homeassistant.helpers import entity_registry
 from homeassistant.setup import async_setup_component
+from stand_in import StandIn
 
 FILES_PORT = 8000
 # Nothing listens here.
@@ -62,6 +63,7 @@ class Journey(unittest.TestCase):
 
         self.home = self.enterContext(Home())
         self.home.start()
+        self.chromecast = self.enterContext(StandIn("Den"))
         with zipfile.ZipFile(os.environ["JAM_INTEGRATION"]) as archive:
             archive.extractall(self.home.folder / "config")
 
@@ -79,6 +81,7 @@ class Journey(unittest.TestCase):
             await self.set_up_in_the_dialog()
             await self.browse_and_search()
             await self.control_the_room()
+            await self.turn_on_the_speakers()
             await self.ring_while_the_leader_dies()
             await self.replace_a_revoked_token()
         finally:
@@ -120,6 +123,8 @@ class Journey(unittest.TestCase):
         self.moon = {"media_content_type": "track", "media_content_id": found[0].media_content_id}
 
     async def control_the_room(self) -> None:
+        with self.assertRaisesRegex(HomeAssistantError, "Nothing is playing"):
+            await self.call("media_next_track")
         await self.say("play Lantern in the kitchen")
         await self.expect("playing", media_artist="Lantern")
         await self.say("play the album North on Kitchen")
@@ -137,38 +142,61 @@ class Journey(unittest.TestCase):
         await self.call("repeat_set", repeat="off")
         await self.call("media_play")
 
+        await self.call("play_media", media_content_type="track", media_content_id="blue hour")
+        await self.expect("playing", media_title="Blue Hour")
         await self.call("play_media", enqueue="next", **self.moon)
         await self.call("media_next_track")
         await self.expect("playing", media_title="Paper Moon")
-        with self.assertRaises(HomeAssistantError):
-            await self.call("play_media", media_content_type="track", media_content_id="song-999")
+        for unknown in "song-999", "no such thing":
+            with self.assertRaises(HomeAssistantError):
+                await self.call("play_media", media_content_type="track", media_content_id=unknown)
 
-    async def ring_while_the_leader_dies(self) -> None:
-        terminal = self.home.listen()
-        switch = await until("the speaker's switch", lambda: self.entity("switch"))
-        await until("a speaker that is on", lambda: self.hass.states.is_state(switch, "on"))
+    async def turn_on_the_speakers(self) -> None:
+        self.terminal = self.home.listen()
+        await self.turn_on(await until("the terminal's switch", lambda: self.entity("switch")))
         await self.call("volume_set", volume_level=0.8)
         await self.expect("playing", volume_level=0.8)
-        await asyncio.to_thread(wait, "sound", lambda: "playing" in self.listener_states())
+
+        self.home.bridge_to(self.chromecast)
+        await self.turn_on(await until("the Chromecast's switch", lambda: self.entity("switch", self.chromecast.name)))
+        await until("a Chromecast that plays", lambda: self.chromecast.is_playing)
+        await asyncio.to_thread(wait, "sound", lambda: self.listener_states() == ["playing", "playing"])
+
+        # The room's volume is also that of its bridge.
+        await self.call("volume_set", volume_level=0.6)
+        await self.expect("playing", volume_level=0.6)
+        self.assertEqual([speaker["volume"] for speaker in self.entry.runtime_data[0].data.house.values()], [60, 60])
+        self.assertEqual([switch.state for switch in self.hass.states.async_all("switch")], ["on"] * 3)
+
+    async def ring_while_the_leader_dies(self) -> None:
+        await self.say("play the album South in the kitchen")
+        await self.expect("playing", media_title="Harbour Lights")
         position = await self.play_for(3)
 
-        bell = {"media_content_type": "music", "media_content_id": f"http://127.0.0.1:{FILES_PORT}/bell.wav"}
-        await self.call("play_media", announce=True, **bell)
-        await self.expect("playing", media_title="Announcement")
+        # The second clip of an automation waits for the first.
+        await self.announce("speech.mp3")
+        ringing = asyncio.create_task(self.announce("bell.wav"))
+        await self.expect("playing", media_title="bell.wav")
         self.home.nodes[(await self.jam("status"))["leader"]].kill()
+        await ringing
 
-        await self.expect("playing", media_title="Paper Moon")
+        await self.expect("playing", media_title="Harbour Lights")
         self.assertGreaterEqual(self.hass.states.get(self.player).attributes["media_position"], int(position))
-        await asyncio.to_thread(wait, "the return", lambda: self.home.jam("status")["title"] == "Paper Moon")
+        await asyncio.to_thread(wait, "the return", lambda: self.home.jam("status")["title"] == "Harbour Lights")
         await self.play_for(5)
-        terminal.terminate()
-        await asyncio.to_thread(terminal.wait)
-        self.assertEqual(tones_in(self.home.folder / "heard.wav"), [MUSIC_HZ, BELL_HZ, MUSIC_HZ])
+        self.terminal.terminate()
+        await asyncio.to_thread(self.terminal.wait)
+
+        # The music may sound briefly between the two clips.
+        expected = [MUSIC_HZ, SPEECH_HZ, BELL_HZ, MUSIC_HZ], [MUSIC_HZ, SPEECH_HZ, MUSIC_HZ, BELL_HZ, MUSIC_HZ]
+        self.assertIn(tones_in((self.home.folder / "heard.wav").read_bytes()), expected)
+        [stream] = self.chromecast.playbacks
+        self.assertIn(tones_in(bytes(stream.recording)), expected)
 
         # The integration also starts without the node that it was set up with.
         self.assertTrue(await self.hass.config_entries.async_reload(self.entry.entry_id))
         await self.expect("playing")
-        await self.call("media_pause")
+        await self.call("media_stop")
         await self.expect("paused")
 
     async def replace_a_revoked_token(self) -> None:
@@ -183,12 +211,13 @@ class Journey(unittest.TestCase):
         token = (await self.jam("api-token", "create", "second"))["token"]
         done = await flows.async_configure(flow["flow_id"], {"token": token})
         self.assertEqual(done["reason"], "reauth_successful")
-        await self.expect("paused", media_title="Paper Moon")
+        await self.expect("paused", media_title="Harbour Lights")
 
-    def entity(self, domain: str) -> str | None:
+    def entity(self, domain: str, name: str | None = None) -> str | None:
         registry = entity_registry.async_get(self.hass)
         entries = entity_registry.async_entries_for_config_entry(registry, self.entry.entry_id)
-        return next((entry.entity_id for entry in entries if entry.domain == domain), None)
+        found = (entry for entry in entries if entry.domain == domain and name in (None, entry.original_name))
+        return next((entry.entity_id for entry in found), None)
 
     def listener_states(self) -> list[str]:
         return [listener["state"] for listener in self.home.jam("status")["listeners"]]
@@ -211,6 +240,15 @@ class Journey(unittest.TestCase):
 
     async def call(self, service: str, **data: object) -> None:
         await self.hass.services.async_call("media_player", service, {"entity_id": self.player, **data}, blocking=True)
+
+    async def turn_on(self, switch: str) -> None:
+        await until(f"{switch} to be off", lambda: self.hass.states.is_state(switch, "off"))
+        await self.hass.services.async_call("switch", "turn_on", {"entity_id": switch}, blocking=True)
+        await until(f"{switch} to be on", lambda: self.hass.states.is_state(switch, "on"))
+
+    async def announce(self, file: str) -> None:
+        clip = {"media_content_type": "music", "media_content_id": f"http://127.0.0.1:{FILES_PORT}/{file}"}
+        await self.call("play_media", announce=True, extra={"title": file}, **clip)
 
     async def ask(self, service: str, **data: object) -> Any:
         data["entity_id"] = self.player
