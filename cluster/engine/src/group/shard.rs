@@ -1,6 +1,7 @@
 //! One Raft group and its rooms, as the rest of a node sees it. Openraft's own types stay behind
 //! it.
 
+mod clip_lead;
 mod edge_lease;
 pub(crate) mod electorate;
 mod holders;

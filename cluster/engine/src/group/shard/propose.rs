@@ -29,7 +29,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tracing::field::display;
 
-use super::{GroupStatus, ProposeError, Stamper, electorate, holders, not_leader};
+use super::{GroupStatus, ProposeError, Stamper, clip_lead, electorate, holders, not_leader};
 use crate::metrics::labels::OpLabels;
 use crate::raft::handle::PacedHandle;
 use crate::raft::link::MESSAGE_BYTES_MAX;
@@ -369,7 +369,7 @@ impl Proposer {
             // Before its `ClockEpoch`, a leader has no time. `apply` counts up from the last stamp
             // instead.
             Op::RaiseLevel(_) if phase == Phase::Opening => (SharedTime(0), SharedTime(0)),
-            _ => (now, now + self.stamper.lead(room.as_ref(), foreseen)),
+            _ => (now, now + self.stamper.lead(room.as_ref(), foreseen) + clip_lead::added_by(&op)),
         };
         LogEntry {
             proposed_stamp: now.0,
