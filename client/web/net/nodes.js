@@ -16,6 +16,9 @@ import { randomHex } from './random.js';
 const SILENCE_TIMEOUT_MS = 4_000;
 /** A login waits for the leader, and for its turn at hashing. */
 const POST_TIMEOUT_MS = 12_000;
+/** In these calls, the node waits for the publisher of a podcast. */
+const READS_FEED = /Subscriptions\/(Subscribe|Entries)/;
+const FEED_TIMEOUT_MS = 90_000;
 const POST_TRIES = 4;
 const RETRY_MS = 300;
 const RENEW_RETRY_MS = 5_000;
@@ -170,9 +173,10 @@ export class Nodes {
   async post(path, message, origin = this.origin) {
     /** @type {RequestInit} */
     const request = { method: 'POST', body: JSON.stringify(message), credentials: 'include' };
+    const timeoutMs = READS_FEED.test(path) ? FEED_TIMEOUT_MS : POST_TIMEOUT_MS;
     for (let tries = 1; ; tries += 1, origin = this.origin) {
       try {
-        const { bytes } = await this.#ask(origin, path, request, POST_TIMEOUT_MS);
+        const { bytes } = await this.#ask(origin, path, request, timeoutMs);
         const { value, loading } = parseWorded(new TextDecoder().decode(bytes));
         if (loading) await loading;
         return value;

@@ -128,3 +128,16 @@ test('a slow edge is left only for a quicker node, and returned to when it serve
   status = 426;
   assert.equal(await originAfter(5), 'http://home');
 });
+
+test('a call that makes the node read a feed waits longer than others', async (context) => {
+  const nodes = await pageWith(() => Response.json({}));
+  const timers = context.mock.method(globalThis, 'setTimeout');
+  await nodes.post('/web/api/Subscriptions/List', {});
+  const usualMs = timers.mock.calls[0].arguments[1];
+
+  for (const method of ['Subscribe', 'Entries']) {
+    timers.mock.resetCalls();
+    await nodes.post(`/web/api/Subscriptions/${method}`, {});
+    assert.ok(timers.mock.calls[0].arguments[1] > usualMs, method);
+  }
+});

@@ -164,8 +164,19 @@ async function uploadBook(files, { signal, say, fail }) {
       count += 1;
     } catch (failure) {
       if (signal.aborted) return;
-      fail(file.name, failure);
+      fail(file.name, forBook(failure));
     }
   }
   say(plural(count, 'Added {{count}} part', 'Added {{count}} parts'));
+}
+
+/**
+ * The node's refusal of a long file speaks of a song, and gives no advice.
+ * @param {unknown} failure
+ */
+function forBook(failure) {
+  if (/** @type {import('../../api.js').Failure} */ (failure).phrase?.id !== 'long_song') return failure;
+  return new Error(
+    t('A file may last at most six hours. Split it into parts, or add it in a terminal with “jam podcast add”.'),
+  );
 }
