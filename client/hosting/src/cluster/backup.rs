@@ -122,7 +122,11 @@ async fn back_up(
         output.remark(&format!("the node's metrics don't show this backup: {failure}"));
     }
 
-    show(&contents, Some(&path), &format!("{} is written.", path.display()), output);
+    let mut conclusion = format!("{} is written.", path.display());
+    if has_subscriptions(&contents) {
+        conclusion += "\nTo restore the podcast subscriptions, you also need the file `feed-keys` from a node's data folder. Save it once.";
+    }
+    show(&contents, Some(&path), &conclusion, output);
     Ok(())
 }
 
@@ -242,6 +246,9 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
     if contents.state.shard.people().machine_accounts().next().is_some() {
         steps += "\nThe accounts that came with other machines are locked, and are no operators, until those join again.";
     }
+    if has_subscriptions(contents) {
+        steps += "\nCopy the file `feed-keys` from an old node's data folder into this one, or people must subscribe to their podcasts again.";
+    }
     if system::is_root() {
         steps += &format!(
             "\nWarning: these files belong to root. If jamd runs as the user jam, as in the package, run: chown -R jam: {}",
@@ -256,6 +263,10 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
     }
 
     show(contents, None, &steps, output);
+}
+
+fn has_subscriptions(contents: &Contents) -> bool {
+    contents.state.shard.subscriptions().all().next().is_some()
 }
 
 fn show(contents: &Contents, backup: Option<&Path>, conclusion: &str, output: Output) {

@@ -67,7 +67,7 @@ impl Feeds {
         age_max: Duration,
     ) -> Result<Option<Feed>, ApiError> {
         let this = self.clone();
-        // A slow feed outlasts the call that has asked for it, and the retry gets the answer.
+        // Other people wait for the lock and the permit, so a throttled caller must not hold them.
         read_feed(show, move |ask| in_own_task(this.clone().read_at(ask, age_max))).await
     }
 
