@@ -76,7 +76,9 @@ function tapOutput(finder) {
 
   AudioNode.prototype.connect = function (target, ...ports) {
     const { context } = this;
-    if (target === context.destination && context instanceof AudioContext) {
+    // The constant source only keeps the device open, and would count as sound.
+    const carriesMusic = context instanceof AudioContext && !(this instanceof ConstantSourceNode);
+    if (carriesMusic && target === context.destination) {
       const analyser = connect.call(this, new AnalyserNode(context, { fftSize: samples.length }));
       let readSecs = context.currentTime;
       setInterval(() => {

@@ -49,7 +49,8 @@ function recordPage() {
   navigator.mediaSession.setActionHandler = (action, handler) => Object.assign(lockScreen, { [action]: handler });
   const { connect } = AudioNode.prototype;
   AudioNode.prototype.connect = function (next, ...more) {
-    if (next instanceof AudioDestinationNode) {
+    // The constant source only keeps the device open.
+    if (next instanceof AudioDestinationNode && !(this instanceof ConstantSourceNode)) {
       const { context } = this;
       const stereo = new GainNode(context, { channelCount: 2, channelCountMode: 'explicit' });
       const analyser = new AnalyserNode(context, { smoothingTimeConstant: 0 });
