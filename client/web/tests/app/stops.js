@@ -89,6 +89,13 @@ export const borrowerStops = () => ({
   'remove-speaker': ['/speakers', 'More for {{speaker}}', 'Remove from my list'],
 });
 
+/** For the time while an alarm rings. */
+export const alarmStops = () => ({
+  'alarm-ringing': '/',
+  'alarm-player': '/?player=1',
+  'alarm-snoozed': ['/', '#snooze-alarm', '#alarm:not(.ringing) p'],
+});
+
 /** For the time after the last song. */
 export const endingStops = ({ room }) => ({
   'ending-panel': `/j/${room}/people`,

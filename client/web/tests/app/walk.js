@@ -6,6 +6,7 @@ import { ARTISTS, GENRES, name as titleOf, writeCollection, writeSong } from './
 import { Server, until } from './server.js';
 import {
   accountStops,
+  alarmStops,
   borrowerStops,
   endingStops,
   guestStops,
@@ -22,6 +23,9 @@ const STATIONS = ['Night Jazz', 'Deep Dub'];
 const BIOGRAPHY = 'Lorem ipsum dolor amet consectetur adipiscing elit sed eiusmod tempor incididunt';
 const UPLOADS = ['Tin Roof.wav', 'Nobody.mp3', 'Road trip.m3u'];
 const TITLE_COUNT = 19 * 17;
+/** An alarm is set for the first full minute that is at least this far away. */
+const ALARM_LEAD_MS = 5_000;
+const RING_TIMEOUT_MS = 120_000;
 
 /** What the people and the files of the walk have supplied. */
 export const USER_DATA = [
@@ -199,6 +203,7 @@ class Walker {
     await this.visitEach(sam, guestStops(ids));
     await this.visitEach(ann, roomStops(ids));
     await this.visitEach(bea, borrowerStops());
+    await this.visitAlarm();
 
     // Sound would only slow down the next stops.
     for (const child of this.#children) child.kill();
@@ -237,6 +242,22 @@ class Walker {
     await this.visitEach(ann, { 'node-error': '/recap/ZZZZZZ', history: '/history', stats: '/stats' });
     await server.kill();
     await this.visit(ann, 'node-gone', '/stats');
+  }
+
+  async visitAlarm() {
+    const stops = alarmStops();
+    if (!Object.keys(stops).some((name) => name.match(this.pattern))) return;
+    const { ann, ids } = this;
+    const { room } = await ann.rpc('Speakers/PersonalRoom');
+    const minute = Math.ceil((Date.now() + ALARM_LEAD_MS) / 60_000) % (24 * 60);
+    const when = { days: [1, 2, 3, 4, 5, 6, 7], minute, zone: 'UTC', once: true };
+    const what = { action: 'start', list: ids.playlist, speakers: [{ name: 'Kitchen' }] };
+    await ann.rpc('Schedule/SaveTime', { room, time: { ...when, ...what } });
+    await until('the alarm', () => ann.run(() => !!document.getElementById('snooze-alarm')), RING_TIMEOUT_MS);
+
+    await this.visitEach(ann, stops);
+    await this.press(ann, '#stop-alarm');
+    await ann.lacks('#alarm');
   }
 
   async visitImport() {
