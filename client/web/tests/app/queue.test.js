@@ -283,7 +283,7 @@ step('a DJ’s list keeps the requests, and undo restores a clear, at no cost to
   await ann.choose('More', 'Play now', '.hero');
   await sam.says('.now-card', 'from Mara Okonde');
   await ann.tap('#shuffle[aria-pressed=false]');
-  await ann.says('#queue .part', 'shuffled');
+  await ann.scrollTo('#queue .part', 'shuffled', '#panel');
   const state = ({ rows, list }) => [
     list,
     rows.map(({ song, section, by, upvotes }) => [song.id, section, by, upvotes]),

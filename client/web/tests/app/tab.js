@@ -74,17 +74,17 @@ export class Tab {
     return this.waitFor('the sound', () => document.getElementById('step').textContent.includes(' sync'));
   }
 
-  /** Pages through the view, since a long list has elements only for the rows in sight. */
-  scrollTo(selector, text) {
-    const has = (selector, text) => {
+  /** Pages through the view or the queue panel, since a long list has elements only for the rows in sight. */
+  scrollTo(selector, text, scroller = '#view') {
+    const has = (selector, text, scroller) => {
       if ([...document.querySelectorAll(selector)].some((it) => it.innerText.includes(text))) return true;
-      const view = document.getElementById('view');
+      const view = document.querySelector(scroller);
       const before = view.scrollTop;
       view.scrollTop += view.clientHeight / 2;
       if (view.scrollTop === before) view.scrollTop = 0;
       return new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(false))));
     };
-    return this.waitFor(`${selector} "${text}" to scroll into view`, has, selector, text);
+    return this.waitFor(`${selector} "${text}" to scroll into view`, has, selector, text, scroller);
   }
 
   lacks(selector) {
