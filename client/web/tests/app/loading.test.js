@@ -56,7 +56,7 @@ test('a guest loads a few files before the sound, no view of an account, and not
   );
 
   await sam.load(link);
-  await sam.tap('#come-in');
+  await sam.tap('#listen');
   await sam.hears();
   const again = await code(sam);
   assert.ok(again.length >= early.length);
