@@ -38,6 +38,7 @@ export class Server {
   music = `${this.dir}/Music`;
   /** With `jam.example`, browsers treat it as plain HTTP on a network. */
   publicHost = '';
+  #isHost = false;
 
   /** `base` is the path of its public URL, and `more` has further flags; `null` leaves one out. */
   async start(base = '', more = {}) {
@@ -77,6 +78,7 @@ export class Server {
 
   /** Runs `jam host` instead. Resolves with the host's one-time link. */
   async host() {
+    this.#isHost = true;
     const flags = [
       '--json',
       '--headless',
@@ -136,7 +138,8 @@ export class Server {
   }
 
   async remove() {
-    await this.kill();
+    // The node of a killed `jam host` would go on writing to the folder for a moment.
+    await this.kill(this.#isHost ? 'SIGTERM' : 'SIGKILL');
     rmSync(this.dir, { recursive: true, force: true });
   }
 }
