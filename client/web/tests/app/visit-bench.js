@@ -27,15 +27,15 @@ const VISITS = ['first', 'return'];
 function noteSteps() {
   const steps = {};
   window.steps = steps;
-  const selectors = { form: '#come-in', home: '#view .shelf' };
+  const selectors = { button: '#come-in, #listen:not([hidden])', home: '#view .shelf' };
   new MutationObserver(() => {
     for (const [step, selector] of Object.entries(selectors))
       if (!steps[step] && document.querySelector(selector))
         requestAnimationFrame(() => {
           steps[step] ??= performance.now();
         });
-  }).observe(document, { childList: true, subtree: true });
-  addEventListener('submit', ({ timeStamp }) => Object.assign(steps, { tap: timeStamp }), { capture: true });
+  }).observe(document, { childList: true, subtree: true, attributeFilter: ['hidden'] });
+  addEventListener('click', ({ timeStamp }) => Object.assign(steps, { tap: timeStamp }), { capture: true });
 
   const { start } = AudioBufferSourceNode.prototype;
   AudioBufferSourceNode.prototype.start = function (atSecs) {
@@ -83,15 +83,16 @@ async function figures(tab, ms, untilMs) {
   return { ms, requests: requests.length, kB: requests.reduce((sum, it) => sum + it.transferSize, 0) / 1_000 };
 }
 
-/** The time between the form and the tap is the guest's own, and does not count. */
+/** The time between the button and the tap is the guest's own, and does not count. */
 async function guestVisit(context, kind, invite) {
   // The first visit has left the start of the song in the cache.
   server.jam('seek', `${kind === 'first' ? 0 : Math.round(values['song-secs'] / 2)}`);
   const tab = await openTab(context, 'phone', invite);
-  const formMs = await reached(tab, 'form');
-  await tab.tap('#come-in');
+  const buttonMs = await reached(tab, 'button');
+  // A member enters without the form.
+  await tab.tap(kind === 'first' ? '#come-in' : '#listen');
   const soundMs = await reached(tab, 'sound');
-  return figures(tab, formMs + soundMs - (await reached(tab, 'tap')), soundMs);
+  return figures(tab, buttonMs + soundMs - (await reached(tab, 'tap')), soundMs);
 }
 
 async function homeVisit(context) {
