@@ -18,8 +18,9 @@ use tokio::time::Instant;
 
 use super::relay::{Key, Relay};
 
-/// Well within the time by which the end of an interruption is announced ahead.
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The end of even the shortest clip must be committed before a bridge, which plays ahead, gets
+/// there.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const SENDER_TIMEOUT: Duration = Duration::from_secs(15);
 /// A station reconnects meanwhile, and its server may take that long to restart.
 const STATION_TIMEOUT: Duration = Duration::from_secs(60);
