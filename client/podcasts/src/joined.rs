@@ -10,6 +10,9 @@ use jam_media::{Limits, Refusal};
 use crate::Error;
 use crate::split::{demuxer, file_url};
 
+/// ffmpeg ends after this much processor time, so that no episode keeps a node busy for ever.
+const CPU_SECS_MAX: &str = "3600";
+
 /// If `episode` is such a file, writes it to `output` in one format and returns true. Blocks.
 ///
 /// The demuxer is fixed and only files are allowed, so an episode can't make ffmpeg open anything
@@ -24,6 +27,7 @@ pub fn unify(episode: &Path, output: &Path, limits: Limits) -> Result<bool, Erro
     // Not every build of ffmpeg has libopus.
     for encoder in [["libopus", "-f", "ogg"], ["aac", "-f", "mp4"]] {
         let mut command = Command::new("ffmpeg");
+        command.args(["-timelimit", CPU_SECS_MAX]);
         command.args(["-nostdin", "-y", "-protocol_whitelist", "file", "-f", demuxer(episode)?]);
         command.arg("-i").arg(file_url(episode));
         command.args(["-map", "0:a:0", "-ac", "2", "-ar", "48000", "-b:a", "128k", "-c:a"]);
