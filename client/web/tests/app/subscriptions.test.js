@@ -90,4 +90,15 @@ test('files are uploaded as one book, in the order of their names', async () => 
   assert.equal((await ann.rpc('Podcasts/List')).shows.length, 1);
 });
 
+test('a book that is too long for one file is refused before it is sent', async () => {
+  const book = writeSong(`${server.dir}/book/whole.wav`, { title: 'Long Walk', secs: 9 * 3600 });
+  const uploads = [];
+  ann.page.on('request', (request) => request.url().includes('/upload') && uploads.push(request.url()));
+
+  await ann.tap('#add-podcasts');
+  await chooseFiles('#book-files', book);
+  await ann.says('#adding-problems', 'at most six hours');
+  assert.deepEqual(uploads, []);
+});
+
 test('the page had no error', () => assert.deepEqual(ann.problems, []));

@@ -26,6 +26,9 @@ const ENCODINGS_BY_MARK = new Map([
 ]);
 /** A key has this many hexadecimal digits. */
 const KEY_DIGITS = 16;
+/** The node's limit is six hours. A browser only estimates some lengths, so it refuses only what is clearly longer. */
+const PART_SECS_REFUSED = 7 * 3600;
+const METADATA_TIMEOUT_MS = 3000;
 
 export function addPodcasts() {
   const element = dialog(t('Add podcasts and audiobooks'), ({ signal, close }) => {
@@ -155,6 +158,8 @@ async function uploadBook(files, { signal, say, fail }) {
     const step = t('Adding {{number}} of {{total}}. Keep this open.', { number: index + 1, total: parts.length });
     say(step);
     try {
+      if ((await lengthSecs(file)) > PART_SECS_REFUSED) throw tooLong();
+
       const progress = (/** @type {number} */ share) => say(`${step} ${Math.round(100 * share)}%`);
       const { track, title, album } = await upload(nodes, file, progress, signal);
       const key = track.slice(0, KEY_DIGITS);
@@ -171,11 +176,34 @@ async function uploadBook(files, { signal, say, fail }) {
 }
 
 /**
+ * The length of a file by its headers, or 0 if this browser can't tell.
+ * @param {File} file
+ */
+async function lengthSecs(file) {
+  const url = URL.createObjectURL(file);
+  const audio = h('audio', { preload: 'metadata', src: url });
+  await new Promise((resolve) => {
+    audio.onloadedmetadata = resolve;
+    audio.onerror = resolve;
+    setTimeout(resolve, METADATA_TIMEOUT_MS);
+  });
+
+  const secs = Number.isFinite(audio.duration) ? audio.duration : 0;
+  audio.removeAttribute('src');
+  audio.load();
+  URL.revokeObjectURL(url);
+  return secs;
+}
+
+/**
  * The node's refusal of a long file speaks of a song, and gives no advice.
  * @param {unknown} failure
  */
 function forBook(failure) {
-  if (/** @type {import('../../api.js').Failure} */ (failure).phrase?.id !== 'long_song') return failure;
+  return /** @type {import('../../api.js').Failure} */ (failure).phrase?.id === 'long_song' ? tooLong() : failure;
+}
+
+function tooLong() {
   return new Error(
     t('A file may last at most six hours. Split it into parts, or add it in a terminal with “jam podcast add”.'),
   );
