@@ -3,6 +3,7 @@
 A release's signatures.txt begins with the version of rustdoc. Each other line is a path and its facts, between tabs.
 """
 
+import re
 import subprocess
 import sys
 from collections.abc import Iterable
@@ -36,7 +37,7 @@ def changes(released: set[Fact], current: set[Fact]) -> list[str]:
     return [
         f"{path}\n  was {text}\n  is  {'; '.join(new for at, new in added if at == path) or 'missing'}"
         for path, text in sorted(released - current)
-        if not is_listed_with_its_type(text, current)
+        if not is_listed_with_its_type(text, current) and not is_for_internal_type(text, released)
     ]
 
 
@@ -44,6 +45,16 @@ def is_listed_with_its_type(text: str, current: set[Fact]) -> bool:
     """Rustdoc lists `impl From<A> for B` under both types only while they are in one crate."""
     implementation, _, owner = text.rpartition(" for ")
     return any(path.endswith(f"::{owner}") and fact == implementation for path, fact in current)
+
+
+def is_for_internal_type(text: str, released: set[Fact]) -> bool:
+    """Whether this implements a trait for a type that the release neither exports nor mentions anywhere else."""
+    found = re.fullmatch(r"impl .* for ([A-Z]\w+)", text)
+    if not found:
+        return False
+
+    name = re.compile(rf"\b{found[1]}\b")
+    return not any(name.search(f"{path} {fact}") for path, fact in released if fact != text)
 
 
 def check(build: Build, files: list[Path], packages: list[str]) -> None:

@@ -59,6 +59,12 @@ class Signatures(unittest.TestCase):
         }
         self.assertEqual(report_after_move(changes), "")
 
+    def test_a_conversion_counts_only_if_programs_can_reach_its_target(self):
+        conversion = ("jam_proto::Error", "impl std::From (Error) for Page")
+        self.assertEqual(signatures.changes({conversion}, set()), [])
+        for reaching in [("jam_proto::Page", "struct"), ("jam_proto::show", "fn(Page)")]:
+            self.assertEqual(len(signatures.changes({conversion, reaching}, {reaching})), 1)
+
     def test_each_break_is_reported(self):
         breaks = [
             ("frames: u16", "frames: u64", "audio::Ring::new\n"),
