@@ -69,6 +69,11 @@ impl Home {
             .await
     }
 
+    async fn count_copies(&self) -> usize {
+        let songs = self.jam.lines("library songs").await;
+        songs.iter().filter(|song| song["state"] == "copied").count()
+    }
+
     async fn expect_no_silence(&self) {
         self.jam.expect_listeners(1, "playing").await;
         let status = self.jam.done("status").await;
@@ -157,6 +162,27 @@ async fn a_small_song_and_one_that_waits_its_turn_are_copied_first() {
     home.wait_for_track(&small).await;
     sleep(Duration::from_secs(5)).await;
     assert!(!home.listener.stdout().contains("track_replaced"));
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn songs_that_are_skipped_at_once_are_not_copied() {
+    let files = Vec::from_iter((1..=7).map(|sound| large_song(sound, &format!("Wave {sound}"))));
+    let home = Home::start(&files).await;
+    let _older_player = home.add_older_player().await;
+
+    home.jam.done("play --shuffle").await;
+    for _ in 0..4 {
+        let skipped = home.current().await["title"].clone();
+        home.jam.done("skip").await;
+        wait("the next song", async || {
+            let title = &home.current().await["title"];
+            (title.is_string() && *title != skipped).then_some(())
+        })
+        .await;
+    }
+    assert_eq!(home.count_copies().await, 1, "only the song that was asked for");
+
+    wait("this song and the next", async || (home.count_copies().await >= 3).then_some(())).await;
 }
 
 #[tokio::test(start_paused = true, flavor = "local")]

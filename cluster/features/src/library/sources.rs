@@ -64,6 +64,7 @@ use self::folders::Folders;
 pub use self::lyrics::to_wire as lyrics_to_wire;
 pub use self::monitor::MarkSourcesOffline;
 pub use self::provisional::SettleProvisional;
+pub(crate) use self::provisional::has_just_begun;
 pub use self::relay::Sound;
 pub(crate) use self::stamp::has_size_and_times;
 pub use self::status::summarize;

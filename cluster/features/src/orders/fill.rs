@@ -22,6 +22,7 @@ use crate::changes::{NO_CALLER, operation};
 use crate::library::catalog::Sequence;
 use crate::library::members::playlist_revision;
 use crate::library::queueing::{Queueing, is_temporary};
+use crate::library::sources::has_just_begun;
 
 /// This is also how often a running copy is compared with what the room needs by then.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -157,6 +158,8 @@ struct RoomState {
     revision: Option<Revision>,
     /// Whether people are waiting to hear the song that it needs next.
     is_waiting: bool,
+    /// Whether its song has only just begun from its file.
+    has_just_begun: bool,
 }
 
 impl RoomState {
@@ -165,7 +168,11 @@ impl RoomState {
         let order = state.orders().order_at(state.view(), code, now);
         let is_switching = order.is_some_and(|order| order.is_switching());
         let has_run_out = room.is_some_and(|room| room.queue_len_at(now) == 0);
-        Self { revision: room.map(|room| room.revision()), is_waiting: is_switching || has_run_out }
+        Self {
+            revision: room.map(|room| room.revision()),
+            is_waiting: is_switching || has_run_out,
+            has_just_begun: room.is_some_and(|room| has_just_begun(state, room, now)),
+        }
     }
 }
 
@@ -215,6 +222,11 @@ impl Filling {
                 if self.queueing.sources.make_provisional(item).await {
                     continue;
                 }
+            }
+
+            if room.has_just_begun && !room.is_waiting {
+                drop(timeout(POLL_INTERVAL, self.room_change(leader, room.revision)).await);
+                continue;
             }
 
             // A copy that is no longer awaited goes on by itself.

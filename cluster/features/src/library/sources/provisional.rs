@@ -17,7 +17,9 @@ use jam_proto::convert::cut_tag;
 use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, ItemState};
+use jam_proto::room::Room;
 use jam_proto::shard::Shard;
+use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::peer::v1::provisional_request::Part;
 use jam_proto::wire::peer::v1::{ProvisionalRequest, SourceItem};
@@ -45,6 +47,10 @@ const READ_TIMEOUT: Duration = Duration::from_secs(4);
 const HEAD_START_SOUND_MS: u64 = 20_000;
 const BUSY_LINK_BYTES_PER_SEC: u64 = 1_250_000;
 const HEAD_START_MAX: Duration = Duration::from_secs(8);
+/// Somebody who skips through songs hears less than this of each.
+const SKIPPED_WITHIN: Flicks = Flicks::from_secs(2);
+/// The song after a shorter one has no time to lose.
+const UNHURRIED_LENGTH_MIN: Flicks = Flicks::from_secs(30);
 
 impl Sources {
     /// Tries to give an item without a copy a provisional track. Returns whether it has got one
@@ -148,6 +154,18 @@ impl Sources {
             Part::Segment(index) => self.cut_segment(track, index as usize).await,
         }
     }
+}
+
+/// Whether a room has only just begun a song from its file. Copies that nobody has asked for wait
+/// meanwhile, because those of skipped songs would pile up, and delay each next start.
+pub(crate) fn has_just_begun(state: &Shard, room: &Room, now: SharedTime) -> bool {
+    let sounding = room.at(now.max(room.last_effective()));
+    let Some(entry) = sounding.entry else { return false };
+
+    sounding.playing
+        && sounding.position < SKIPPED_WITHIN
+        && entry.length() >= UNHURRIED_LENGTH_MIN
+        && item_of(state, entry.track).is_ok()
 }
 
 /// The track of a cue sheet is no file of its own, and is extracted before it can be played. A

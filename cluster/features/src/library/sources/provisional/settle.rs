@@ -18,6 +18,7 @@ use jam_proto::wire::v1::{CopyFailure, Listener};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::sleep;
 
+use super::has_just_begun;
 use crate::changes::NO_CALLER;
 use crate::library::sources::{Sources, folder_change, is_temporary};
 
@@ -49,7 +50,8 @@ impl SettleProvisional {
         let queue = |room: &Room| room.queue_at(now.max(room.last_effective()));
         let song = state.library().item(item);
         if song.is_none_or(|song| state.copy_of(song).is_none()) {
-            return rooms().any(|room| queue(room).iter().any(|entry| entry.track == track));
+            let mut settled = rooms().filter(|room| !has_just_begun(state, room, now));
+            return settled.any(|room| queue(room).iter().any(|entry| entry.track == track));
         }
 
         // Such a player hears the song from its file to its end, unless the source goes away.
