@@ -70,7 +70,7 @@ impl Home {
     }
 
     async fn count_copies(&self) -> usize {
-        let songs = self.jam.lines("library songs").await;
+        let songs = self.jam.lines("songs").await;
         songs.iter().filter(|song| song["state"] == "copied").count()
     }
 
