@@ -47,8 +47,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(4);
 const HEAD_START_SOUND_MS: u64 = 20_000;
 const BUSY_LINK_BYTES_PER_SEC: u64 = 1_250_000;
 const HEAD_START_MAX: Duration = Duration::from_secs(8);
-/// Somebody who skips through songs hears less than this of each.
-const SKIPPED_WITHIN: Flicks = Flicks::from_secs(2);
+/// Somebody who skips through songs spends less than this on each, even over a busy link.
+const SKIPPED_WITHIN: Flicks = Flicks::from_secs(5);
 /// The song after a shorter one has no time to lose.
 const UNHURRIED_LENGTH_MIN: Flicks = Flicks::from_secs(30);
 
