@@ -146,8 +146,8 @@ test('an invitation to a private jam survives a restart, and lets its recipient 
   await phone.says('#inbox', 'Ann invited you to a party');
   await shoot(phone, 'inbox');
   await phone.tap('#inbox button', 'Accept');
-  await phone.tap('#as-remote');
   await phone.says('#room-name', 'Party with Ann');
+  await phone.says('#step', 'This device is silent');
 });
 
 test('Home shows the plays of those who share them, for as long as they do', async () => {
