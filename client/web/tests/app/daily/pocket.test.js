@@ -206,6 +206,7 @@ test('a book streams at twice the speed and the same pitch, and shares its posit
   await tab.tap('#expand');
   await shoot(tab, 'book');
   await tab.tap('#collapse');
+  await tab.says('#player.docked');
 
   await tab.page.reload();
   await tab.says('#title', 'Part 1');
