@@ -36,6 +36,7 @@ export async function panelView({ signal }) {
   }
 
   const isOpen = () => visit.isJam && isAdmitting();
+  const mayBeFull = () => isOpen() && !isWaiting();
   const sharesLink = () => isOpen() && mayInviteGuests();
   const card = () => sharesLink() && h('div', { id: 'guest-link' }, linkCard(signal));
   const wishes = h('span', 'contents');
@@ -51,7 +52,7 @@ export async function panelView({ signal }) {
     live(signal, sharesLink, card),
     controls,
     live(signal, isWaiting, () => isWaiting() && waitingRow()),
-    live(signal, isOpen, (scope) => isOpen() && doorNotice(scope, { offer: t('Is everybody here?') })),
+    live(signal, mayBeFull, (scope) => mayBeFull() && doorNotice(scope, { offer: t('Is everybody here?') })),
     soundSection(signal),
     await peopleSections(signal),
   );
