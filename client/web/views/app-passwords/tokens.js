@@ -29,7 +29,7 @@ export function apiTokens() {
   return section(
     t('API tokens'),
     button(t('Create a token'), () => create(reload), { id: 'new-api-token' }),
-    h('p', 'quiet', t('A token lets a script or Home Assistant control your rooms and speakers, until you revoke it.')),
+    h('p', 'quiet', t('A token lets a script or Home Assistant control your music and speakers, until you revoke it.')),
     list,
   );
 }
