@@ -1,8 +1,6 @@
 //! The leader fetches a station while a room hears it.
-//!
-//! Its decoder is a real thread, which simulated time may outrun. The node then reconnects, so
-//! connections are not counted exactly.
 
+mod decoders;
 mod hls;
 
 use std::io;
@@ -51,7 +49,7 @@ struct Served {
 
 struct Station {
     served: Arc<watch::Sender<Served>>,
-    _accepting: JoinSet<()>,
+    _tasks: JoinSet<()>,
 }
 
 impl Station {
@@ -59,13 +57,14 @@ impl Station {
         let listener = cluster.listen_as(CLIENT).await;
         let served = Arc::new(watch::Sender::new(Served::default()));
         let shared = served.clone();
-        let mut accepting = JoinSet::new();
-        accepting.spawn(async move {
+        let mut tasks = JoinSet::new();
+        tasks.spawn(decoders::keep_pace());
+        tasks.spawn(async move {
             while let Ok((connection, _)) = listener.accept().await {
                 tokio::spawn(answer(connection, shared.clone()));
             }
         });
-        Self { served, _accepting: accepting }
+        Self { served, _tasks: tasks }
     }
 
     fn served(&self) -> Served {

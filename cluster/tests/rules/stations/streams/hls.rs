@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use super::{ring_alarm, start, start_request, title, url};
+use super::{decoders, ring_alarm, start, start_request, title, url};
 use crate::calls::{Session, create, wait};
 use crate::cluster::Cluster;
 use crate::listeners::{at, listen};
@@ -57,7 +57,7 @@ impl Served {
 
 struct Station {
     served: Arc<watch::Sender<Served>>,
-    _accepting: JoinSet<()>,
+    _tasks: JoinSet<()>,
 }
 
 impl Station {
@@ -75,13 +75,14 @@ impl Station {
         };
         let served = Arc::new(watch::Sender::new(served));
         let shared = served.clone();
-        let mut accepting = JoinSet::new();
-        accepting.spawn(async move {
+        let mut tasks = JoinSet::new();
+        tasks.spawn(decoders::keep_pace());
+        tasks.spawn(async move {
             while let Ok((connection, _)) = listener.accept().await {
                 tokio::spawn(answer(connection, shared.clone()));
             }
         });
-        Self { served, _accepting: accepting }
+        Self { served, _tasks: tasks }
     }
 
     fn newest_requested(&self) -> u128 {
