@@ -258,7 +258,7 @@ export async function restorableGroup(id) {
 export function waitOf({ at, after_ms: afterMs }) {
   const { hold, inMs } = startOf(afterMs, visit);
   if (hold === 'passed-over') return '';
-  if (hold === 'live') return t('after the live sound');
+  if (hold === 'live') return t('after live sound');
   if (hold) return plural(at + 1, 'after {{count}} song', 'after {{count}} songs');
   return t('in about {{time}}', { time: roughly(inMs) });
 }

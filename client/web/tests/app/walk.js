@@ -32,7 +32,7 @@ export const USER_DATA = [
   ...[ARTISTS, GENRES, LINES, WORDS, PLAYLISTS, STATIONS, UPLOADS, BIOGRAPHY.split(' ')].flat(),
   ...Array.from({ length: TITLE_COUNT }, (_, n) => titleOf(n)),
   ...['Ann', 'Bea', 'Sam', 'Friday night', 'Quiet evenings', 'Road trip', 'Tin Roof', 'Nobody', 'Turntable'],
-  ...['radio.example', 'Kitchen', 'Music', 'night', 'zzz', `${hostname()} bridge`, hostname()],
+  ...['radio.example', 'lrclib.net', 'Kitchen', 'Music', 'night', 'zzz', `${hostname()} bridge`, hostname()],
 ];
 
 /**
