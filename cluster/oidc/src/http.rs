@@ -2,18 +2,28 @@
 //! carry a secret elsewhere.
 
 use std::io;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use openidconnect::url::{Host, Url};
 use openidconnect::{AsyncHttpClient, HttpRequest, HttpResponse};
 use reqwest::redirect::Policy;
+use serde_json::{Map, Value};
 
 /// The timeout for one request with its whole response. A page waits 12 s for a login.
 const TIMEOUT: Duration = Duration::from_secs(5);
 const RESPONSE_BYTES_MAX: usize = 256 << 10;
 
+#[derive(Clone)]
 pub(crate) struct Http(reqwest::Client);
+
+/// The client for one request to the token endpoint. It takes the ID token out of the response,
+/// which `openidconnect` would parse too strictly.
+pub(crate) struct TokenHttp {
+    http: Http,
+    pub id_token: OnceLock<String>,
+}
 
 impl Http {
     /// Creates a client that uses no proxy, and only HTTPS unless the issuer itself has plain HTTP.
@@ -36,7 +46,7 @@ impl Http {
 
     /// Sends a request and reads the whole response, up to `RESPONSE_BYTES_MAX`. A URL without
     /// protection is refused.
-    async fn send(&self, request: HttpRequest) -> io::Result<HttpResponse> {
+    pub async fn send(&self, request: HttpRequest) -> io::Result<HttpResponse> {
         let request = reqwest::Request::try_from(request).map_err(io::Error::other)?;
         if !is_protected(request.url()) {
             return Err(io::Error::other(format!("{} does not use HTTPS", request.url())));
@@ -65,6 +75,32 @@ impl Http {
 }
 
 impl<'c> AsyncHttpClient<'c> for Http {
+    type Error = io::Error;
+    type Future = BoxFuture<'c, io::Result<HttpResponse>>;
+
+    fn call(&'c self, request: HttpRequest) -> Self::Future {
+        Box::pin(self.send(request))
+    }
+}
+
+impl TokenHttp {
+    pub fn new(http: &Http) -> Self {
+        Self { http: http.clone(), id_token: OnceLock::new() }
+    }
+
+    async fn send(&self, request: HttpRequest) -> io::Result<HttpResponse> {
+        let mut response = self.http.send(request).await?;
+        if let Ok(mut fields) = serde_json::from_slice::<Map<String, Value>>(response.body())
+            && let Some(Value::String(id_token)) = fields.remove("id_token")
+        {
+            self.id_token.get_or_init(|| id_token);
+            *response.body_mut() = Value::Object(fields).to_string().into_bytes();
+        }
+        Ok(response)
+    }
+}
+
+impl<'c> AsyncHttpClient<'c> for TokenHttp {
     type Error = io::Error;
     type Future = BoxFuture<'c, io::Result<HttpResponse>>;
 

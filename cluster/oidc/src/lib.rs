@@ -6,6 +6,7 @@
 //!
 //! The futures are boxed, so that the generics of `openidconnect` are compiled in this crate only.
 
+mod claims;
 mod http;
 
 use std::fmt;
@@ -13,40 +14,23 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use openidconnect::core::{
-    CoreAuthenticationFlow, CoreClient, CoreClientAuthMethod, CoreIdToken, CoreIdTokenClaims,
-    CoreProviderMetadata, CoreUserInfoClaims,
+    CoreAuthenticationFlow, CoreClient, CoreClientAuthMethod, CoreProviderMetadata,
 };
+use openidconnect::http::{Request, header};
 use openidconnect::{
     AccessToken, AuthType, AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet,
     EndpointNotSet, EndpointSet, IssuerUrl, Nonce, OAuth2TokenResponse, PkceCodeChallenge,
-    PkceCodeVerifier, RedirectUrl, RequestTokenError, Scope, TokenResponse,
+    PkceCodeVerifier, RedirectUrl, RequestTokenError, Scope,
 };
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use self::http::{Http, is_protected};
+use self::claims::{IdToken, Signing, names_in_user_info};
+use self::http::{Http, TokenHttp, is_protected};
 
 /// How long a signing key that the provider has withdrawn is still accepted.
 const METADATA_LIFETIME: Duration = Duration::from_secs(300);
 const ISSUER_BYTES_MAX: usize = 256;
-
-/// An error that a setting of the provider causes. It is recognized by its message, because the
-/// types of `openidconnect` do not distinguish it from other errors.
-struct KnownError {
-    message_part: &'static str,
-    advice: &'static str,
-}
-
-const KNOWN_ERRORS: [KnownError; 2] = [
-    KnownError {
-        message_part: "found 5 parts",
-        advice: "the ID token is encrypted, so remove the encryption key at the provider",
-    },
-    KnownError {
-        message_part: "symmetric signatures are disallowed",
-        advice: "choose a signing key at the provider, or set --oidc-client-secret-file",
-    },
-];
 
 type Client = CoreClient<
     EndpointSet,
@@ -156,7 +140,7 @@ impl Provider {
     /// The URL of the provider's login page.
     pub fn begin(&self, attempt: Attempt) -> BoxFuture<'_, Result<String, Error>> {
         Box::pin(async move {
-            let client = self.client(&attempt, METADATA_LIFETIME).await?;
+            let client = self.client(&attempt, &self.discover(METADATA_LIFETIME).await?);
 
             let state = attempt.derive("state");
             let nonce = attempt.derive("nonce");
@@ -191,66 +175,70 @@ impl Provider {
                 return Err(Error::Rejected("another browser began this login".to_owned()));
             }
 
-            let mut client = self.client(&attempt, METADATA_LIFETIME).await?;
-            let (id_token, access_token) = self.redeem(&client, &attempt, code).await?;
+            let mut metadata = self.discover(METADATA_LIFETIME).await?;
+            let (id_token, access_token) = self.redeem(&metadata, &attempt, code).await?;
 
-            let mut verified = self.verify(&client, &attempt, &id_token);
+            let mut verified = self.verify(&metadata, &attempt, &id_token);
             if verified.is_err() {
                 // The provider may have a new key. Only a valid code gets this far.
-                client = self.client(&attempt, Duration::ZERO).await?;
-                verified = self.verify(&client, &attempt, &id_token);
+                metadata = self.discover(Duration::ZERO).await?;
+                verified = self.verify(&metadata, &attempt, &id_token);
             }
-            let claims = verified?;
+            let subject = verified?;
 
-            let mut names = Vec::new();
-            if let Some(user_name) = claims.preferred_username() {
-                names.push(user_name.as_str().to_owned());
-            }
-            if let Some(full_name) = claims.name().and_then(|localized| localized.get(None)) {
-                names.push(full_name.as_str().to_owned());
-            }
+            let mut names = id_token.names;
             if names.is_empty() {
-                names = self.fetch_names(&client, access_token, &claims).await.unwrap_or_default();
+                let fetched = self.fetch_names(&metadata, &access_token, &subject).await;
+                names = fetched.unwrap_or_default();
             }
-            Ok(Claims { subject: claims.subject().as_str().to_owned(), names })
+            Ok(Claims { subject, names })
         })
     }
 
     /// Exchanges an authorization code for tokens.
     async fn redeem(
         &self,
-        client: &Client,
+        metadata: &CoreProviderMetadata,
         attempt: &Attempt,
         code: String,
-    ) -> Result<(CoreIdToken, AccessToken), Error> {
+    ) -> Result<(IdToken, AccessToken), Error> {
+        let client = self.client(attempt, metadata);
+        let http = TokenHttp::new(&self.http);
         let request = client.exchange_code(AuthorizationCode::new(code)).map_err(unavailable)?;
-        let reply = request.set_pkce_verifier(attempt.verifier()).request_async(&self.http).await;
+        let reply = request.set_pkce_verifier(attempt.verifier()).request_async(&http).await;
         let tokens = reply.map_err(|error| match error {
             RequestTokenError::ServerResponse(refusal) => Error::Rejected(refusal.to_string()),
             other => unavailable(other),
         })?;
 
         let missing = || Error::Rejected("the provider sent no ID token".to_owned());
-        let id_token = tokens.id_token().ok_or_else(missing)?;
-        Ok((id_token.clone(), tokens.access_token().clone()))
+        let id_token = IdToken::parse(http.id_token.get().ok_or_else(missing)?);
+        Ok((id_token.map_err(Error::Unavailable)?, tokens.access_token().clone()))
     }
 
-    /// Verifies an ID token, and that it was issued to this client for this attempt.
+    /// Verifies an ID token, and that it was issued to this client for this attempt. Returns its
+    /// subject.
     fn verify(
         &self,
-        client: &Client,
+        metadata: &CoreProviderMetadata,
         attempt: &Attempt,
-        token: &CoreIdToken,
-    ) -> Result<CoreIdTokenClaims, Error> {
+        token: &IdToken,
+    ) -> Result<String, Error> {
+        let client = self.client(attempt, metadata);
         // Further audiences are accepted only in a token that was issued to this client.
         let verifier = client.id_token_verifier().set_other_audience_verifier_fn(|_| true);
+        let signing = Signing {
+            algorithms: metadata.id_token_signing_alg_values_supported(),
+            client_secret: self.client_secret.as_ref(),
+        };
         let nonce = Nonce::new(attempt.derive("nonce"));
-        let claims =
-            token.claims(&verifier, &nonce).map_err(|error| Error::Rejected(explain(&error)))?;
+        let claims = token.verify(verifier, &signing, &nonce);
+        let claims = claims.map_err(|error| Error::Rejected(describe(&error)))?;
 
+        let subject = claims.subject().as_str().to_owned();
         match claims.authorized_party() {
-            Some(party) if *party == self.client_id => Ok(claims.clone()),
-            None if claims.audiences().len() == 1 => Ok(claims.clone()),
+            Some(party) if *party == self.client_id => Ok(subject),
+            None if claims.audiences().len() == 1 => Ok(subject),
             _ => Err(Error::Rejected("the ID token was issued to another client".to_owned())),
         }
     }
@@ -259,22 +247,21 @@ impl Provider {
     /// give them. Errors are ignored, because a login does not depend on the names.
     async fn fetch_names(
         &self,
-        client: &Client,
-        token: AccessToken,
-        claims: &CoreIdTokenClaims,
+        metadata: &CoreProviderMetadata,
+        token: &AccessToken,
+        subject: &str,
     ) -> Option<Vec<String>> {
-        let request = client.user_info(token, Some(claims.subject().clone())).ok()?;
-        let info: CoreUserInfoClaims = request.request_async(&self.http).await.ok()?;
+        let request = Request::get(metadata.userinfo_endpoint()?.url().as_str())
+            .header(header::ACCEPT, "application/json")
+            .header(header::AUTHORIZATION, format!("Bearer {}", token.secret()));
+        let request = request.body(Vec::new()).ok()?;
 
-        let user_name = info.preferred_username().map(|name| name.as_str().to_owned());
-        let full_name = info.name().and_then(|localized| localized.get(None));
-        let full_name = full_name.map(|name| name.as_str().to_owned());
-        Some(user_name.into_iter().chain(full_name).collect())
+        let response = self.http.send(request).await.ok()?;
+        names_in_user_info(response.body(), subject)
     }
 
-    /// Builds an OAuth client from metadata that is at most `age_max` old.
-    async fn client(&self, attempt: &Attempt, age_max: Duration) -> Result<Client, Error> {
-        let metadata = self.discover(age_max).await?;
+    /// Builds the OAuth client for an attempt.
+    fn client(&self, attempt: &Attempt, metadata: &CoreProviderMetadata) -> Client {
         let accepts_basic = metadata
             .token_endpoint_auth_methods_supported()
             .is_none_or(|methods| methods.contains(&CoreClientAuthMethod::ClientSecretBasic));
@@ -282,9 +269,9 @@ impl Provider {
 
         let id = self.client_id.clone();
         let secret = self.client_secret.clone();
-        Ok(Client::from_provider_metadata(metadata, id, secret)
+        Client::from_provider_metadata(metadata.clone(), id, secret)
             .set_auth_type(auth_type)
-            .set_redirect_uri(attempt.redirect.clone()))
+            .set_redirect_uri(attempt.redirect.clone())
     }
 
     /// Returns the provider's metadata, and fetches it if it is older than `age_max`. One discovery
@@ -314,16 +301,7 @@ impl fmt::Debug for Provider {
 }
 
 fn unavailable(error: impl std::error::Error) -> Error {
-    Error::Unavailable(explain(&error))
-}
-
-/// Describes an error, with advice if a setting of the provider causes it.
-fn explain(error: &dyn std::error::Error) -> String {
-    let why = describe(error);
-    match KNOWN_ERRORS.iter().find(|known| why.contains(known.message_part)) {
-        Some(known) => format!("{why}; {}", known.advice),
-        None => why,
-    }
+    Error::Unavailable(describe(&error))
 }
 
 /// Formats an error with all its sources.

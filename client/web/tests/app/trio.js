@@ -16,7 +16,7 @@ export class Trio {
   #children = [];
   #songs = 0;
 
-  /** Ann becomes the operator. `flags` gets the nodes' addresses. */
+  /** Ann becomes the operator. `flags` gets the nodes' addresses, and the index of the node. */
   async start(flags, env = {}) {
     for (const id of [1, 2, 3]) this.addresses.push(`127.0.0.${id}:${await freePort()}`);
     writeFileSync(`${this.dir}/peers`, 'a-token-that-only-nodes-know');
@@ -26,11 +26,10 @@ export class Trio {
       `--peer-token-file=${this.dir}/peers`,
       '--require-login',
       '--election-ms=400..700',
-      ...flags(this.addresses),
     ];
     this.nodes = this.addresses.map((address, at) => {
       const own = [`--id=${at + 1}`, `--listen=${address}`, `--data=${this.dir}/node${at}`];
-      return this.spawn(`node${at}`, `${programs}/jamd`, [...own, ...shared], env);
+      return this.spawn(`node${at}`, `${programs}/jamd`, [...own, ...shared, ...flags(this.addresses, at)], env);
     });
     const claim = `${this.dir}/node0/claim`;
     await until('the claim', () => this.nodes.every((node) => node.isRunning()) && existsSync(claim));

@@ -11,6 +11,8 @@ import { Trio } from '../trio.js';
 const [trio, provider] = [new Trio(), new Provider()];
 const hex = (bytes) => randomBytes(bytes).toString('hex');
 const anonymous = {};
+/** The index of the only node that makes accounts for unknown identities. */
+const REGISTERS = 2;
 let ann;
 
 /** Posts as a page of the first node. A reply with a login also has the `headers` that present it. */
@@ -41,7 +43,8 @@ before(async () => {
   await provider.reserve();
   const file = `${trio.dir}/secret`;
   writeFileSync(file, CLIENT_SECRET);
-  await trio.start(() => [`--oidc-issuer=${provider.issuer}`], {
+  const issuer = `--oidc-issuer=${provider.issuer}`;
+  await trio.start((_, at) => (at === REGISTERS ? [issuer, '--oidc-registration'] : [issuer]), {
     JAM_OIDC_CLIENT_ID: 'jam',
     JAM_OIDC_CLIENT_SECRET_FILE: file,
   });
@@ -149,30 +152,82 @@ test('a new signing key counts as soon as it is published', async () => {
   assert.equal((await finish(await authorize('ann'))).login.person.name, 'Ann');
 });
 
-test('a provider without a signing key signs with the secret, as Authentik does', async () => {
+/** @param {object} value */
+const sendJson = (value) => (response) =>
+  response.setHeader('content-type', 'application/json').end(JSON.stringify(value));
+
+/**
+ * @param {object} header
+ * @param {object} claims
+ * @param {(text: string) => string} sign
+ */
+function jwt(header, claims, sign) {
+  const text = [header, claims].map((it) => Buffer.from(JSON.stringify(it)).toString('base64url')).join('.');
+  return `${text}.${sign(text)}`;
+}
+
+/** @param {string} key */
+const signWith = (key) => (/** @type {string} */ text) => createHmac('sha256', key).update(text).digest('base64url');
+
+/**
+ * Logs in with an ID token of the test's making, from a provider that has no signing key.
+ * @param {object} claims They replace those of a valid token for Ann.
+ * @param {{alg?: string, key?: string, userInfo?: string, at?: number}} [options]
+ */
+async function logInWith(claims, { alg = 'HS256', key = CLIENT_SECRET, userInfo = '', at = 1 } = {}) {
   const discovery = '/.well-known/openid-configuration';
   const metadata = await (await fetch(provider.issuer + discovery)).json();
-  /** @param {object} value */
-  const send = (value) => (response) =>
-    response.setHeader('content-type', 'application/json').end(JSON.stringify(value));
-  /** @param {string} key The key that signs the ID token. */
-  const logIn = async (key) => {
-    const secret = hex(32);
-    const { url } = await post(0, 'session/oidc', anonymous, { action: 'begin', secret });
-    const { state, nonce } = Object.fromEntries(new URL(url).searchParams);
-    const iat = Math.floor(Date.now() / 1000);
-    const claims = { iss: provider.issuer, sub: 'ann', aud: 'jam', iat, exp: iat + 300, nonce };
-    const text = [{ alg: 'HS256' }, claims]
-      .map((it) => Buffer.from(JSON.stringify(it)).toString('base64url'))
-      .join('.');
-    const signature = createHmac('sha256', key).update(text).digest('base64url');
-    provider.faults = {
-      [discovery]: send({ ...metadata, id_token_signing_alg_values_supported: ['HS256'] }),
-      '/jwks': send({}),
-      '/token': send({ access_token: 'a', token_type: 'bearer', id_token: `${text}.${signature}` }),
-    };
-    return finish({ action: 'finish', secret, state, code: hex(8), attempt: hex(32) });
+  const secret = hex(32);
+  const { url } = await post(0, 'session/oidc', anonymous, { action: 'begin', secret });
+  const { state, nonce } = Object.fromEntries(new URL(url).searchParams);
+
+  const iat = Math.floor(Date.now() / 1000);
+  const valid = { iss: provider.issuer, sub: 'ann', aud: 'jam', iat, exp: iat + 300, nonce };
+  const token = jwt({ alg }, { ...valid, ...claims }, signWith(key));
+  provider.faults = {
+    [discovery]: sendJson({ ...metadata, id_token_signing_alg_values_supported: ['HS256'] }),
+    '/jwks': sendJson({}),
+    '/token': sendJson({ access_token: 'a', token_type: 'bearer', id_token: token }),
+    '/me': (response) =>
+      response
+        .setHeader('content-type', userInfo.startsWith('{') ? 'application/json' : 'application/jwt')
+        .end(userInfo),
   };
-  await assert.rejects(logIn('another secret'), /could not be verified/);
-  assert.equal((await logIn(CLIENT_SECRET)).login.person.name, 'Ann');
+  return post(at, 'session/oidc', anonymous, { action: 'finish', secret, state, code: hex(8), attempt: hex(32) });
+}
+
+test('a provider without a signing key signs with the secret, as Authentik does', async () => {
+  await assert.rejects(logInWith({}, { key: 'another secret' }), /could not be verified/);
+  assert.equal((await logInWith({})).login.person.name, 'Ann');
+});
+
+test('an ID token counts only if it is signed, current, and for this login', async () => {
+  await assert.rejects(logInWith({}, { alg: 'none' }), /could not be verified/);
+  for (const claims of [
+    { iss: 'https://other.example' },
+    { aud: 'other' },
+    { azp: 'other' },
+    { exp: 1 },
+    { nonce: 'a' },
+  ]) {
+    await assert.rejects(logInWith(claims), /could not be verified/, JSON.stringify(claims));
+  }
+});
+
+const ODD_CLAIMS = { email: ['a@example.org', 'b@example.org'], address: 'Quay 1', gender: 0, amr: 'pwd' };
+
+test('claims that Jam does not use may have any type', async () => {
+  assert.equal((await logInWith(ODD_CLAIMS)).login.person.name, 'Ann');
+});
+
+test('a new account gets its name from the UserInfo endpoint, in JSON or signed', async () => {
+  /**
+   * @param {string} sub
+   * @param {string} userInfo
+   */
+  const register = async (sub, userInfo) => (await logInWith({ sub }, { userInfo, at: REGISTERS })).login.person.name;
+  const bea = { ...ODD_CLAIMS, sub: 'b', preferred_username: 'Bea' };
+  assert.equal(await register('b', JSON.stringify(bea)), 'Bea');
+  assert.equal(await register('c', jwt({ alg: 'HS256' }, { sub: 'c', name: 'Cal' }, signWith(CLIENT_SECRET))), 'Cal');
+  assert.equal(await register('d', JSON.stringify(bea)), 'Listener 2', 'that is about somebody else');
 });
