@@ -21,7 +21,7 @@ use jam_proto::ids::{InviteId, TrackId};
 use jam_proto::level::FeatureLevel;
 use jam_proto::people::rights::{Circumstances, LEEWAY_SECS, Need, Principal};
 use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
-use jam_proto::people::{Actor, Change, Denial, Person, Request};
+use jam_proto::people::{Actor, Change, Denial, People, Person, Request};
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -128,14 +128,24 @@ impl Directory {
         })
     }
 
-    /// Returns the person whom an API token belongs to.
+    /// Returns the person whom an API token belongs to, as far as this node knows. A refusal needs
+    /// [`Self::confirm_unknown`].
     pub fn identify_api_token(&self, token: &[u8]) -> Result<Principal, ApiError> {
-        match self.group.read(|shard| shard.people().api_token_claims(token)) {
-            Some(claims) => Ok(Principal::Person(claims)),
-            // This node may have missed its creation, and a program must not give up a good token.
-            None if !self.group.contact().is_live() => Err(Denial::Behind.into()),
-            None => Err(ApiError::WrongToken),
+        let claims = self.group.read(|shard| shard.people().api_token_claims(token));
+        claims.map(Principal::Person).ok_or(ApiError::WrongToken)
+    }
+
+    /// Confirms that a credential which this node does not know is wrong. The node may have missed
+    /// its creation, and a program that is told so gives up its credential for good.
+    ///
+    /// # Errors
+    /// `Behind`, if the node cannot catch up, or knows the credential once it has.
+    pub async fn confirm_unknown(&self, is_known: impl Fn(&People) -> bool) -> Result<(), Denial> {
+        let is_current = self.group.contact().is_live() && self.catch_up().await.is_ok();
+        if !is_current || self.group.read(|shard| is_known(shard.people())) {
+            return Err(Denial::Behind);
         }
+        Ok(())
     }
 
     /// Checks the token of a track's signed URL, and returns for how many more seconds it is valid.

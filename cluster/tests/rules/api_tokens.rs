@@ -6,14 +6,15 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use crate::calls::{json_of, status};
-use crate::cluster::wait;
+use crate::cluster::{Cluster, wait};
+use crate::jam::{Jam, text};
 use crate::site::Site;
 
 const MANAGE: &str = "api/AppPasswords/ManageTokens";
 const SECRET: &str = "00112233445566778899aabbccddeeff";
 
 /// The response to a call below `/web/`.
-async fn post(site: &Site, node: usize, token: &str, path: &str, body: &Value) -> String {
+pub async fn post(site: &Site, node: usize, token: &str, path: &str, body: &Value) -> String {
     let header = format!("Authorization: Bearer {token}\r\n");
     site.cluster.http(node, &format!("POST /web/{path}"), &header, &body.to_string()).await
 }
@@ -27,7 +28,8 @@ async fn manage(site: &Site, asked: Value) -> Value {
     .await
 }
 
-async fn create(site: &Site) -> String {
+/// A new token of the operator.
+pub async fn create(site: &Site) -> String {
     let reply = manage(site, json!({"create": "doorbell", "secret": SECRET})).await;
     assert_eq!(reply["tokens"][0]["id"], reply["id"]);
     reply["token"].as_str().expect("a token").to_owned()
@@ -75,6 +77,62 @@ async fn an_api_token_is_valid_at_every_node_until_it_is_revoked() {
     for node in 1..=3 {
         expect_status(&site, node, &token, "401").await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_has_missed_a_new_credential_does_not_call_it_wrong() {
+    let site = Site::start(3, &[]).await;
+    let passwords = "api/AppPasswords/Manage";
+    expect_status(&site, 3, &create(&site).await, "200").await;
+    post(&site, 3, &site.operator, passwords, &json!({"create": "car"})).await;
+
+    site.cluster.isolate(3);
+    let reply = manage(&site, json!({"create": "lamp", "secret": "ff".repeat(16)})).await;
+    let token = text(&reply, "token");
+    let app = json_of(&post(&site, 1, &site.operator, passwords, &json!({"create": "bike"})).await);
+    let ping = format!("GET /rest/ping?f=json&apiKey={}", text(&app, "password"));
+    let hello = json!({"type": "hello", "version": 1, "room": site.room.as_str(), "token": token});
+    let nothing = json!({});
+
+    let (call, socket, pong) = tokio::join!(
+        post(&site, 3, token, "rooms", &nothing),
+        post(&site, 3, "", "room", &hello),
+        site.cluster.http(3, &ping, "", ""),
+    );
+    assert!(call.contains("jam-error: behind"), "{call}");
+    assert!(socket.contains("behind"), "{socket}");
+    assert_eq!(json_of(&pong)["subsonic-response"]["error"]["code"], 0, "{pong}");
+
+    site.cluster.reconnect(3);
+    expect_status(&site, 3, token, "200").await;
+}
+
+#[tokio::test(flavor = "local", start_paused = true)]
+async fn a_reset_and_a_logout_everywhere_end_api_tokens_but_a_new_name_does_not() {
+    let cluster = Cluster::start(1, &[]).await;
+    cluster.wait_for_level().await;
+    let [ann, bob] = ["ann", "bob"].map(|name| Jam::at(&cluster, &[1]).named(name));
+    ann.claim(&cluster).await;
+    let invite = ann.done("people invite").await;
+    let link = text(&invite, "link");
+    bob.done(&format!("register bob --password-file ~/password --invite {link}")).await;
+    let is_valid = async |created: &Value| {
+        let header = format!("Authorization: Bearer {}\r\n", text(created, "token"));
+        status(&cluster.http(1, "POST /web/rooms", &header, "{}").await) == "200"
+    };
+
+    let first = bob.done("api-token create lamp").await;
+    bob.done("me rename rob").await;
+    assert!(is_valid(&first).await);
+
+    let reset = ann.done("people reset rob").await;
+    assert!(!is_valid(&first).await);
+    bob.done(&format!("passwd --password-file ~/password --reset {}", text(&reset, "link"))).await;
+    assert!(!is_valid(&first).await, "the link of the reset does not bring it back");
+
+    let second = bob.done("api-token create lamp").await;
+    bob.done("logout --everywhere").await;
+    assert!(!is_valid(&second).await);
 }
 
 #[tokio::test(start_paused = true)]

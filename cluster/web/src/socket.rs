@@ -69,7 +69,7 @@ impl Visitor {
             ));
         }
 
-        let admitted = admission.authenticate(&token)?;
+        let admitted = admission.authenticate(&token).await?;
         let room = RoomCode::parse(&room)?;
         if admitted.who.person().is_none() {
             check_user_name(&user)?;

@@ -226,6 +226,20 @@ impl Admission {
         }
     }
 
+    /// Keeps a refusal, unless it is that of an API token which this node may not know yet. This
+    /// asks the leader, so it must come after the rate limit.
+    async fn confirm_refusal(&self, refusal: Response, api_token: Option<Vec<u8>>) -> Response {
+        let Some((people, token)) = self.people.get().zip(api_token) else { return refusal };
+        if refusal.status() != StatusCode::UNAUTHORIZED {
+            return refusal;
+        }
+
+        match api_token::confirm_unknown(people, &token).await {
+            Ok(()) => refusal,
+            Err(behind) => HttpError::from(ApiError::from(behind)).into_response(),
+        }
+    }
+
     /// The web origins of all nodes.
     fn origins(&self) -> Vec<String> {
         let members = self.people.get().map(|people| people.group.status().members);
@@ -394,7 +408,10 @@ async fn admit_and_serve<F: Future<Output = Response>>(
         && matches!(admitted, Ok(Credential::Own(Principal::Person(_))));
 
     let mut response = match admitted {
-        Err(refusal) => refusal,
+        Err(refusal) => {
+            let token = api_token::find(request.headers());
+            admission.confirm_refusal(refusal, token).await
+        }
         Ok(credential) => {
             let extensions = request.extensions_mut();
             extensions.insert(who);

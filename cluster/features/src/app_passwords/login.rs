@@ -89,7 +89,11 @@ impl AppPasswords {
             }
         }
 
-        let device = found.ok_or(Denial::WrongPassword)?;
+        let Some(device) = found else {
+            let is_known = |people: &People| self.identify(people, given).is_some();
+            self.changes.people.confirm_unknown(is_known).await?;
+            return Err(Denial::WrongPassword.into());
+        };
         let person = state.people().of_device(device).ok_or(Denial::WrongPassword)?;
         Ok(Principal::Person(Claims {
             person: person.id,

@@ -3,8 +3,13 @@
 //! A token lies in scripts and in the backups of other programs. So it opens nothing that manages
 //! an account or the cluster, or that makes an invite or a login.
 
+use http::HeaderMap;
 use jam_engine::error::api_error::ApiError;
+use jam_people::Directory;
+use jam_proto::people::Denial;
+use jam_proto::people::secrets::API_TOKEN_PREFIX;
 
+use super::token::{bearer, presented};
 use crate::calls::{Call, Rights};
 
 const OPEN_CALLS: &[&str] = &[
@@ -50,6 +55,18 @@ pub(super) fn expect_open(call: &Call) -> Result<(), ApiError> {
     Err(ApiError::bad_caller(
         "an API token opens only rooms, the catalog and speakers in the web API; log in for this call",
     ))
+}
+
+/// The API token in these headers, if they have one.
+pub(super) fn find(headers: &HeaderMap) -> Option<Vec<u8>> {
+    let token = presented(headers).and_then(bearer)?;
+    token.starts_with(API_TOKEN_PREFIX.as_bytes()).then(|| token.to_vec())
+}
+
+/// Confirms with the leader that an API token is unknown.
+pub(super) async fn confirm_unknown(people: &Directory, token: &[u8]) -> Result<(), Denial> {
+    // Boxed, so that the futures of admitted requests stay small.
+    Box::pin(people.confirm_unknown(|known| known.api_token_claims(token).is_some())).await
 }
 
 #[cfg(test)]

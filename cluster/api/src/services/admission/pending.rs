@@ -9,9 +9,10 @@ use jam_engine::error::api_error::ApiError;
 use jam_people::{Directory, Requester};
 use jam_proto::people::Denial;
 use jam_proto::people::rights::{Need, Principal};
+use jam_proto::people::secrets::API_TOKEN_PREFIX;
 
 use super::client::Credential;
-use super::{Admission, Proxied};
+use super::{Admission, Proxied, api_token};
 use crate::calls::paths::{self, Route};
 use crate::server::{Caller, Full, Who};
 
@@ -40,9 +41,13 @@ pub struct Admitted {
 
 impl PendingAdmission {
     /// Checks a token as if a request had presented it. An empty one stands for none.
-    pub fn authenticate(self, token: &str) -> Result<Admitted, ApiError> {
+    pub async fn authenticate(self, token: &str) -> Result<Admitted, ApiError> {
         let people = self.admission.people.get().ok_or(Denial::Behind)?;
-        self.authorize(people, token).inspect_err(|refusal| people.count(refusal))
+        let admitted = self.authorize(people, token);
+        if matches!(admitted, Err(ApiError::WrongToken)) && token.starts_with(API_TOKEN_PREFIX) {
+            api_token::confirm_unknown(people, token.as_bytes()).await?;
+        }
+        admitted.inspect_err(|refusal| people.count(refusal))
     }
 
     /// Admits the connection of an app that has authenticated at `/rest`. Its password may be in
