@@ -13,9 +13,12 @@ use jam_proto::wire::v1::order_client::OrderClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::speakers_client::SpeakersClient;
 use jam_proto::wire::v1::watch_message::Kind;
+use serde_json::json;
 use tokio::time::sleep;
 use tonic::Request;
 
+use crate::api_tokens;
+use crate::calls::status;
 use crate::cluster::{Cluster, wait};
 use crate::jam::{Jam, text};
 use crate::music::song;
@@ -39,21 +42,44 @@ async fn read_room(site: &Site, token: &str, speaker: Option<&str>) -> Result<()
     watch.await.map(drop)
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_borrowed_speaker_reads_the_room_for_as_long_as_it_is_lent() {
-    let site = Site::start(1, &[]).await;
-    let bob = site.invite("Bob", Purpose::Account).await;
-    let speakers = |token: &str| SpeakersClient::new(site.at(1, token));
+/// Attaches a house speaker of `owner`, shares it with the operator, and returns its id.
+async fn share_speaker(site: &Site, owner: &str) -> String {
+    let speakers = || SpeakersClient::new(site.at(1, owner));
     let attach =
         wire::AttachSpeakerRequest { speaker: RUN.into(), is_house: true, ..Default::default() };
-    let list = settled(async || speakers(&bob).attach(attach.clone()).await).await;
+    let list = settled(async || speakers().attach(attach.clone()).await).await;
     let id = list.expect("it is listed").house[0].id.clone();
+
     let share = wire::ShareSpeakerRequest {
         speaker: id.clone(),
         account: "OLGA".into(),
         ..Default::default()
     };
-    settled(async || speakers(&bob).share(share.clone()).await).await.expect("it is shared");
+    settled(async || speakers().share(share.clone()).await).await.expect("it is shared");
+    id
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_api_token_borrows_a_speaker_while_its_account_has_no_login() {
+    let site = Site::start(1, &[]).await;
+    let token = api_tokens::create(&site).await;
+    let bob = site.invite("Bob", Purpose::Account).await;
+    let id = share_speaker(&site, &bob).await;
+    let logout = api_tokens::post(&site, 1, &site.operator, "logout", &json!({})).await;
+    assert_eq!(status(&logout), "200", "{logout}");
+
+    let send = json!({"speaker": id, "room": site.room.as_str()});
+    let sent = api_tokens::post(&site, 1, &token, "api/Speakers/Send", &send).await;
+    assert_eq!(status(&sent), "200", "{sent}");
+    assert_eq!(read_room(&site, &bob, Some(RUN)).await, Ok(()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_borrowed_speaker_reads_the_room_for_as_long_as_it_is_lent() {
+    let site = Site::start(1, &[]).await;
+    let bob = site.invite("Bob", Purpose::Account).await;
+    let speakers = |token: &str| SpeakersClient::new(site.at(1, token));
+    let id = share_speaker(&site, &bob).await;
     assert_eq!(read_room(&site, &bob, Some(RUN)).await, Err(ErrorCode::NotMember));
 
     let room = site.room.to_string();
@@ -83,16 +109,7 @@ async fn a_borrowed_speaker_learns_nothing_that_admits_to_an_open_room_later() {
     assert_eq!(site.send(&site.operator, &site.room, open).await, Ok(()));
     let bob = site.invite("Bob", Purpose::Account).await;
     let speakers = |token: &str| SpeakersClient::new(site.at(1, token));
-    let attach =
-        wire::AttachSpeakerRequest { speaker: RUN.into(), is_house: true, ..Default::default() };
-    let list = settled(async || speakers(&bob).attach(attach.clone()).await).await;
-    let id = list.expect("it is listed").house[0].id.clone();
-    let share = wire::ShareSpeakerRequest {
-        speaker: id.clone(),
-        account: "OLGA".into(),
-        ..Default::default()
-    };
-    settled(async || speakers(&bob).share(share.clone()).await).await.expect("it is shared");
+    let id = share_speaker(&site, &bob).await;
     let room = site.room.to_string();
     let send = wire::SendSoundRequest { speaker: id.clone(), room, ..Default::default() };
     let sent = settled(async || speakers(&site.operator).send(send.clone()).await);

@@ -176,7 +176,8 @@ impl Speakers {
     }
 
     /// The room and the borrower of a speaker's loan, if that is still valid. A loan ends with its
-    /// borrower's last login or their access to the room, and with the speaker's own login.
+    /// borrower's last login or API token, with their access to the room, and with the speaker's
+    /// own login.
     fn loan_in_force<'a>(
         &self,
         core: &'a Core,
@@ -190,8 +191,11 @@ impl Speakers {
             return None;
         }
 
-        let borrower =
-            core.people.get(loan.borrower()).filter(|person| !person.devices.is_empty())?;
+        let borrower = core.people.get(loan.borrower())?;
+        if borrower.devices.is_empty() && core.people.api_tokens_of(borrower.id).is_empty() {
+            return None;
+        }
+
         let room = core.entered_room(Some(borrower.id), &loan.room).ok()?;
         Some((room, &borrower.author))
     }
