@@ -238,7 +238,7 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
          With fixed peers, give that folder to the node with the lowest id in --peers, and start the others with empty folders.\n  \
          3. Run `jam cluster check` until no node lacks songs. Until then only that folder has them.\n\
          For a party, run `jam host --data {0} DIR` with your music folder instead.\n\
-         Everybody has to log in again, and guests need new links.\n\
+         Everybody has to log in again, guests need new links, and apps need new passwords or API tokens.\n\
          The new cluster will not overwrite a backup of the old one: rename that file, or `state.jam` in a backup folder.",
         data.display()
     );

@@ -52,12 +52,13 @@ impl Logins {
     pub fn cost(self, synced_unix: Option<i64>) -> String {
         match self {
             Self::Keep => format!(
-                "- Logins, links and app passwords are kept. {}\n  - Machines need new tokens.",
+                "- Logins, links, app passwords and API tokens are kept. {}\n  - Machines need new tokens.",
                 risk(synced_unix)
             ),
             Self::End => "- Other devices must log in again. Guests need the new link, apps new passwords, and machines new tokens.\n  \
+                          - Scripts and Home Assistant need new API tokens.\n  \
                           - Guests lose their names in the queue, the history and the recap.\n  \
-                          - With --keep-logins, logins, links, app passwords and guests stay."
+                          - With --keep-logins, logins, links, app passwords, API tokens and guests stay."
                 .to_owned(),
             Self::Ask => "- Machines need new tokens. The next question is whether to keep logins, links and app passwords.".to_owned(),
         }
@@ -70,7 +71,7 @@ impl Logins {
         }
         let question = format!(
             "If you end the logins, other devices must log in again, guests need the new link and lose their names, and apps need \
-             new passwords.\nIf you keep them, they go on working. {}\nKeep logins, links and app passwords?",
+             new passwords or API tokens.\nIf you keep them, they go on working. {}\nKeep logins, links and app passwords?",
             risk(synced_unix)
         );
         prompt::agrees(&question).await
