@@ -65,7 +65,7 @@ async function learnNodes() {
  * All parts of a book.
  * @param {string} id
  */
-async function partsOf(id) {
+export async function partsOf(id) {
   /** @type {Episode['song'][]} */
   const parts = [];
   for (;;) {

@@ -3,12 +3,14 @@
 import { upload } from '../../net/upload.js';
 import { go, reload } from '../../state/address.js';
 import { nodes, rpc } from '../../state/app.js';
+import { partsOf } from '../../state/episodes.js';
 import { explain } from '../../texts.js';
 import { dialog } from '../../ui/dialogs.js';
 import { button, h, write } from '../../ui/dom.js';
 import { field, form } from '../../ui/form.js';
 import { plural, t } from '../../ui/language.js';
 import { pathOf } from '../library/rows.js';
+import { BookSorter } from './books.js';
 
 /**
  * Where a long task reports. It stops before its next feed or file once `signal` aborts.
@@ -24,8 +26,6 @@ const ENCODINGS_BY_MARK = new Map([
   [0xff, 'utf-16le'],
   [0xfe, 'utf-16be'],
 ]);
-/** A key has this many hexadecimal digits. */
-const KEY_DIGITS = 16;
 /** The node's limit is six hours. A browser only estimates some lengths, so it refuses only what is clearly longer. */
 const PART_SECS_REFUSED = 7 * 3600;
 const METADATA_TIMEOUT_MS = 3000;
@@ -143,15 +143,13 @@ function feedsIn(text) {
 }
 
 /**
- * Uploads files as the parts of one book, in the order of their names. Its keys come from the audio, so a second
- * upload replaces the first.
+ * Uploads files as the parts of books.
  * @param {File[]} files
  * @param {Report} report
  */
 async function uploadBook(files, { signal, say, fail }) {
   const parts = files.toSorted((one, other) => one.name.localeCompare(other.name, 'en', { numeric: true }));
-  /** @type {{show_key: string, show: string} | undefined} */
-  let book;
+  const sorter = new BookSorter(parts, await ownBooks());
   let count = 0;
 
   for (const [index, file] of parts.entries()) {
@@ -161,11 +159,10 @@ async function uploadBook(files, { signal, say, fail }) {
       if ((await lengthSecs(file)) > PART_SECS_REFUSED) throw tooLong();
 
       const progress = (/** @type {number} */ share) => say(`${step} ${Math.round(100 * share)}%`);
-      const { track, title, album } = await upload(nodes, file, progress, signal);
-      const key = track.slice(0, KEY_DIGITS);
-      book ??= { show_key: key, show: album || title };
-      const keep = { ...book, track, key, title, book: true, number: index + 1, from_tags: true };
-      await rpc('Podcasts/Change', { keep });
+      const uploaded = await upload(nodes, file, progress, signal);
+      const { track, title } = uploaded;
+      const place = sorter.place(file, uploaded);
+      if (place) await rpc('Podcasts/Change', { keep: { ...place, track, title, book: true, from_tags: true } });
       count += 1;
     } catch (failure) {
       if (signal.aborted) return;
@@ -173,6 +170,18 @@ async function uploadBook(files, { signal, say, fail }) {
     }
   }
   say(plural(count, 'Added {{count}} part', 'Added {{count}} parts'));
+}
+
+/** The books that the user has uploaded. Those of the shared library have no key. */
+async function ownBooks() {
+  const { shows } = await rpc('Podcasts/List', { limit: 1 });
+  /** @type {import('./books.js').KnownBook[]} */
+  const books = [];
+  for (const { id, key, title } of shows.filter((show) => show.book && show.key)) {
+    const parts = await partsOf(id);
+    books.push({ key, title, tracks: new Map(parts.map(({ number = 0, track = '' }) => [number, track])) });
+  }
+  return books;
 }
 
 /**
