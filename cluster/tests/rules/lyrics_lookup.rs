@@ -146,6 +146,24 @@ async fn another_album_is_used_but_not_another_length() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn lyrics_without_times_are_used_only_if_no_other_release_has_timed_ones() {
+    let home = Home::turned_on(1).await;
+    home.service.state().untimed_album = ALBUM;
+    home.service.state().records.extend([
+        Record { title: "Dusk (Spanish)", album: "Hits", secs: SONG_SECS, line: "la luz" },
+        Record { title: "Dusk", album: "Live", secs: SONG_SECS + 9, line: "out of step" },
+        Record { title: "Dusk", album: "Single", secs: SONG_SECS, line: "in step" },
+        Record { title: "Skit", album: ALBUM, secs: SONG_SECS, line: "just words" },
+    ]);
+
+    for (title, line) in [("Dusk", "in step"), ("Skit", "just words")] {
+        let id = home.queue(title).await;
+        assert_eq!(home.line(&id).await, line);
+    }
+    home.expect_asked(&["Dusk", "Dusk", "Skit", "Skit"]).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_song_with_guests_is_also_sought_under_its_first_artist() {
     let home = Home::turned_on(1).await;
     home.music.write("Duet.wav", &song(9, SONG_SECS, "TIT2=Duet|TPE1=Owls feat. Elm|TALB=Hits"));

@@ -122,20 +122,35 @@ impl LookUpLyrics {
         };
         let Some(mut query) = current_query() else { return Ok(()) };
         let key = query.key();
+        let is_open = || current_query().is_some_and(|current| current.key() == key);
 
         let mut found = query.send(&self.fetcher).await?;
         while found.is_none() {
-            let Some(broader) = query.broadened() else { break };
+            let Some(broader) = query.clone().broadened() else { break };
             query = broader;
 
             sleep(INTERVAL).await;
-            if current_query().is_none_or(|current| current.key() != key) {
+            if !is_open() {
                 return Ok(());
             }
             found = query.send(&self.fetcher).await?;
         }
 
-        let lyrics = lyrics_to_wire(found.unwrap_or_default());
+        let mut lyrics = found.unwrap_or_default();
+        if !lyrics.is_synced && !lyrics.lines.is_empty() {
+            sleep(INTERVAL).await;
+            if !is_open() {
+                return Ok(());
+            }
+            match query.search_timed(&self.fetcher).await {
+                Ok(timed) => lyrics = timed.unwrap_or(lyrics),
+                Err(limited @ Failure::Limited(_)) => return Err(limited.into()),
+                // The words alone are better than none, and a mirror may have no search.
+                Err(error) => tracing::debug!(%error, "could not search for timed lyrics"),
+            }
+        }
+
+        let lyrics = lyrics_to_wire(lyrics);
         if lyrics.lines.is_empty() {
             self.changes.propose(change(NO_CALLER, Kind::Miss(key))).await?;
         } else {

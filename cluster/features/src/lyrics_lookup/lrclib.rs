@@ -5,10 +5,11 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use jam_fetch::{Fetcher, Request, address};
+use jam_fetch::{Fetcher, Request, Response, Url, address};
 use jam_files::lyrics::{BYTES_MAX, Lyrics};
 use jam_proto::ids::TrackId;
 use jam_proto::shard::Shard;
+use jam_search::fold;
 use jam_songs::artist_names::names;
 use serde::Deserialize;
 
@@ -51,6 +52,8 @@ pub(super) enum Failure {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Record {
+    track_name: Option<String>,
+    artist_name: Option<String>,
     duration: Option<f64>,
     instrumental: bool,
     plain_lyrics: Option<String>,
@@ -103,23 +106,41 @@ impl Query {
 
     /// Returns `None` if the service has no such song, and no lines for an instrumental.
     pub async fn send(&self, fetcher: &Fetcher) -> Result<Option<Lyrics>, Failure> {
-        let mut url = address::parse(&format!("{}/api/get", self.root))?;
-        url.query_pairs_mut()
-            .append_pair("track_name", &self.title)
-            .append_pair("artist_name", &self.artist)
-            .append_pair("duration", &self.length_secs.to_string());
+        let mut url = self.url("get")?;
+        url.query_pairs_mut().append_pair("duration", &self.length_secs.to_string());
         if !self.album.is_empty() {
             url.query_pairs_mut().append_pair("album_name", &self.album);
         }
 
-        let response = fetcher.send(Request::get(url)).await?;
+        let response = get(fetcher, url).await?;
         let status = response.status();
-        if matches!(status, TOO_MANY_REQUESTS | SERVICE_UNAVAILABLE)
-            && let Some(pause) = response.header("retry-after").and_then(seconds)
-        {
-            return Err(Failure::Limited(pause));
-        }
         self.parse(status, &response.bytes(BODY_BYTES_MAX).await?)
+    }
+
+    /// Searches all releases of the song for lyrics with times.
+    pub async fn search_timed(&self, fetcher: &Fetcher) -> Result<Option<Lyrics>, Failure> {
+        let response = get(fetcher, self.url("search")?).await?;
+        let status = response.status();
+        let body = response.bytes(BODY_BYTES_MAX).await?;
+        let mut records: Vec<Record> =
+            serde_json::from_slice(&body).map_err(|_| Failure::Unexpected(status))?;
+
+        // A search also finds names that merely contain the words.
+        let is_same =
+            |found: &Option<String>, own: &str| found.as_deref().map(fold) == Some(fold(own));
+        records.retain(|record| {
+            is_same(&record.track_name, &self.title) && is_same(&record.artist_name, &self.artist)
+        });
+        let mut versions = records.into_iter().filter_map(|record| self.lyrics_of(record));
+        Ok(versions.find(|lyrics| lyrics.is_synced))
+    }
+
+    fn url(&self, method: &str) -> Result<Url, Failure> {
+        let mut url = address::parse(&format!("{}/api/{method}", self.root))?;
+        url.query_pairs_mut()
+            .append_pair("track_name", &self.title)
+            .append_pair("artist_name", &self.artist);
+        Ok(url)
     }
 
     /// Only the service's own words count as a miss, and not the error page of a proxy.
@@ -134,20 +155,36 @@ impl Query {
         }
 
         let record: Record = serde_json::from_slice(body).map_err(unexpected)?;
+        Ok(self.lyrics_of(record))
+    }
+
+    /// Returns `None` for a version of another length, and no lines for an instrumental.
+    fn lyrics_of(&self, record: Record) -> Option<Lyrics> {
         let fits = |secs: f64| (secs - self.length_secs as f64).abs() <= TOLERANCE_SECS;
         if !record.duration.is_some_and(fits) {
-            return Ok(None);
+            return None;
         }
         if record.instrumental {
-            return Ok(Some(Lyrics::default()));
+            return Some(Lyrics::default());
         }
 
         // Lyrics that can't be parsed count as none.
         let parse = |text: Option<String>| Lyrics::parse(&text.unwrap_or_default()).ok();
         let synced = parse(record.synced_lyrics).unwrap_or_default();
         let lyrics = synced.or(parse(record.plain_lyrics).unwrap_or_default());
-        Ok(Some(lyrics).filter(|lyrics| !lyrics.lines.is_empty()))
+        Some(lyrics).filter(|lyrics| !lyrics.lines.is_empty())
     }
+}
+
+/// Sends a request. It fails if the service asks for a pause.
+async fn get(fetcher: &Fetcher, url: Url) -> Result<Response, Failure> {
+    let response = fetcher.send(Request::get(url)).await?;
+    if matches!(response.status(), TOO_MANY_REQUESTS | SERVICE_UNAVAILABLE)
+        && let Some(pause) = response.header("retry-after").and_then(seconds)
+    {
+        return Err(Failure::Limited(pause));
+    }
+    Ok(response)
 }
 
 /// The first name in a credit. Only the catalog knows whether a comma separates two.

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use jam_world::{Listener, Stream};
 use percent_encoding::percent_decode_str;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -45,6 +45,8 @@ pub struct Asked {
 #[derive(Default)]
 pub struct State {
     pub records: Vec<Record>,
+    /// The records of this album have lyrics without times.
+    pub untimed_album: &'static str,
     pub fault: Fault,
     pub requests: Vec<Asked>,
 }
@@ -104,6 +106,7 @@ impl State {
             Fault::FailsOn(title) if query["track_name"] == title => {
                 Some(error(500, "UnknownError"))
             }
+            _ if head.starts_with("GET /api/search?") => Some(self.search(&query)),
             _ => Some(self.find(&query)),
         };
         self.requests.push(Asked { at: Instant::now(), head, query });
@@ -119,8 +122,19 @@ impl State {
                 && (secs.abs_diff(record.secs) <= 2 || self.fault == Fault::IgnoresLength)
         });
         let Some(record) = found else { return error(404, "TrackNotFound") };
+        http(200, "", &self.describe(record).to_string())
+    }
 
-        let body = json!({
+    /// A search ignores lengths, and also finds longer titles.
+    fn search(&self, query: &BTreeMap<String, String>) -> String {
+        let found = self.records.iter().filter(|it| it.title.contains(&query["track_name"]));
+        let found: Value = found.map(|record| self.describe(record)).collect();
+        http(200, "", &found.to_string())
+    }
+
+    fn describe(&self, record: &Record) -> Value {
+        let is_timed = record.album != self.untimed_album;
+        json!({
             "id": 1,
             "name": record.title,
             "trackName": record.title,
@@ -129,15 +143,15 @@ impl State {
             "duration": f64::from(record.secs),
             "instrumental": false,
             "plainLyrics": record.line,
-            "syncedLyrics": format!("[00:01.50] {}", record.line),
-        });
-        http(200, "", &body.to_string())
+            "syncedLyrics": is_timed.then(|| format!("[00:01.50] {}", record.line)),
+        })
     }
 }
 
-/// Returns `None` for any other request than `GET /api/get`.
+/// Returns `None` for any other request than `GET /api/get` and `GET /api/search`.
 fn query_of(head: &str) -> Option<BTreeMap<String, String>> {
-    let (query, _) = head.strip_prefix("GET /api/get?")?.split_once(' ')?;
+    let rest = head.strip_prefix("GET /api/get?").or(head.strip_prefix("GET /api/search?"))?;
+    let (query, _) = rest.split_once(' ')?;
     let query = query.replace('+', " ");
     let decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
     let pairs = query.split('&').filter_map(|pair| pair.split_once('='));
