@@ -64,6 +64,8 @@ pub struct Subscription {
 pub struct Held<'a> {
     /// As in [`Episode`].
     pub key: &'a str,
+    /// The hash of its audio. Empty if that is lost.
+    pub track: &'a str,
     /// 0: unknown.
     pub published_unix: i64,
     /// Whether they have heard a part of it, but not its end.
@@ -84,11 +86,20 @@ impl Subscription {
         self.feed = feed;
     }
 
+    /// The entries that a refresh keeps. Those that are dated in the future would hold up all new
+    /// ones, so up to `keep` of them follow in addition.
+    pub fn latest_entries(&self, keep: usize, now_unix: i64) -> Vec<Episode> {
+        let is_future = |episode: &&Episode| episode.published_unix > now_unix;
+        let (future, past): (Vec<_>, Vec<_>) = self.feed.episodes.iter().partition(is_future);
+        past.into_iter().take(keep).chain(future.into_iter().take(keep)).cloned().collect()
+    }
+
     /// The keys of the episodes that a refresh has fetched, and that newer ones have displaced.
     /// `latest` are the keys of the feed's first entries, and `held` is in the order of arrival.
     ///
     /// Older episodes fill the places that the latest leave empty, because the feed is short or a
-    /// download has failed. One that is partly heard always stays.
+    /// download has failed. One that is partly heard stays, unless one of the latest has the same
+    /// audio, and so the same position.
     pub fn displaced(
         &self,
         keep: usize,
@@ -100,10 +111,16 @@ impl Subscription {
             |key: &str| self.delivered.contains(key) || held.iter().any(|held| held.key == key);
         let empty_places = keep - latest.iter().filter(|key| has_arrived(key)).count();
 
+        let current = held.iter().filter(|held| latest.contains(held.key));
+        let tracks: BTreeSet<_> = current.map(|held| held.track).collect();
+        let is_repeated = |held: &Held<'_>| !held.track.is_empty() && tracks.contains(held.track);
         held.retain(|held| self.delivered.contains(held.key) && !latest.contains(held.key));
-        held.sort_by_key(|held| held.published_unix);
-        held.truncate(held.len().saturating_sub(empty_places));
-        held.iter().filter(|held| !held.is_started).map(|held| held.key.to_owned()).collect()
+        let (repeated, mut older): (Vec<_>, Vec<_>) = held.into_iter().partition(is_repeated);
+
+        older.sort_by_key(|held| held.published_unix);
+        older.truncate(older.len().saturating_sub(empty_places));
+        older.retain(|held| !held.is_started);
+        older.iter().chain(&repeated).map(|held| held.key.to_owned()).collect()
     }
 
     /// Whether [`Self::trimmed`] keeps all that is needed to tell which entries are new.
@@ -170,6 +187,28 @@ impl Subscription {
     /// Whether this is the feed's address, or was before it moved.
     pub fn has_had(&self, url: &str) -> bool {
         self.url == url || self.former_urls.iter().any(|former| former == url)
+    }
+
+    /// Whether a feed has this show's title and author, and one of its episodes.
+    pub fn is_same_show(&self, feed: &Feed) -> bool {
+        if self.feed.title != feed.title || self.feed.author != feed.author {
+            return false;
+        }
+        let titles: BTreeSet<_> = self.feed.episodes.iter().map(|old| &old.title).collect();
+        feed.episodes.iter().any(|new| titles.contains(&new.title))
+    }
+
+    /// Whether an address is on the same server as the feed.
+    pub fn has_origin_of(&self, url: &str) -> bool {
+        let origin = |url| crate::target::parse(url).ok().map(|url| url.origin());
+        origin(self.url.as_str()) == origin(url)
+    }
+
+    /// Gives up the feed's addresses for those of a `new` subscription to the same show.
+    pub fn take_address_of(&mut self, new: &Self) {
+        self.url.clone_from(&new.url);
+        self.former_urls.clone_from(&new.former_urls);
+        self.version = Version::default();
     }
 }
 

@@ -9,6 +9,7 @@ mod download;
 mod feeds;
 mod job;
 mod memory;
+mod recent;
 mod refresh;
 mod shelf;
 mod subscribe;

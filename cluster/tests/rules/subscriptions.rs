@@ -1,6 +1,8 @@
 //! The cluster keeps podcast subscriptions, and the leader refreshes them.
 
+mod changes;
 mod publisher;
+mod restores;
 
 use std::fs;
 use std::path::Path;
@@ -109,7 +111,7 @@ async fn an_hourly_refresh_asks_once_for_all_subscribers_and_writes_only_what_is
     site.publish(&["Moons", "Comets"]);
     sleep(HOUR).await;
     let requests = site.requests();
-    assert_eq!(requests.iter().filter(|it| it.starts_with("feed")).count(), 1, "{requests:?}");
+    assert_eq!(requests, ["feed 200", "Comets 200"]);
     for subscriber in [ann, bob] {
         assert_eq!(fetched(&subscriber).await, ["Comets", "Moons"]);
     }

@@ -21,7 +21,7 @@ use jam_proto::error_code::ErrorCode;
 
 use super::index::{Index, Listed, unknown};
 use super::moving::{self, Offer};
-use super::reading::read_feed;
+use super::reading::{read_feed, replace_outdated_address};
 use super::service::{Service, Summary, blocking, failure};
 use super::store::Store;
 use super::{elsewhere, remote, transfer};
@@ -132,6 +132,9 @@ async fn subscribe_here(
     // The URL may have redirected to that of an existing subscription.
     if let Some(key) = keys.get(&show.url) {
         return refresh_one(service, key, latest, Chosen::ByName).await;
+    }
+    if let Some(key) = replace_outdated_address(service, &show, &feed).boxed_local().await? {
+        return refresh_one(service, &key, latest, Chosen::ByName).await;
     }
 
     show.key = key(&[&feed.title, &feed.author]);
@@ -351,9 +354,9 @@ async fn deliver(
     }
 
     let count = usize::from(show.latest.unwrap_or(LATEST_DEFAULT));
-    let latest: Vec<_> = show.feed.episodes.iter().take(count).cloned().collect();
+    let latest = show.latest_entries(count, moving::now_unix());
     let fetched = fetch_missing(service, show, &latest, &in_cluster).await?;
-    let removed = remove_old(service, show, count, &in_cluster).await?;
+    let removed = remove_old(service, show, count, &latest, &in_cluster).await?;
 
     let title = &show.feed.title;
     let total = show.feed.episodes.len();
@@ -361,7 +364,7 @@ async fn deliver(
     Ok(())
 }
 
-/// Uploads those of the `latest` episodes that are new or were published again. Returns their
+/// Uploads those of the `latest` episodes that are new, lost or published again. Returns their
 /// number.
 async fn fetch_missing(
     service: &mut Service<'_>,
@@ -371,8 +374,10 @@ async fn fetch_missing(
 ) -> Result<usize, Failure> {
     let mut fetched = 0;
     for episode in latest {
-        let is_in_cluster = in_cluster.iter().any(|listed| listed.episode.key == episode.key);
+        let stored = in_cluster.iter().find(|listed| listed.episode.key == episode.key);
+        let is_in_cluster = stored.is_some();
         let is_current = (is_in_cluster || show.delivered.contains(&episode.key))
+            && stored.is_none_or(|listed| listed.row.state != "missing")
             && !show.reissued.contains(&episode.key);
         if is_current || service.unplayable.contains(&episode.key) {
             continue;
@@ -404,15 +409,17 @@ async fn remove_old(
     service: &mut Service<'_>,
     show: &mut Subscription,
     keep: usize,
+    latest: &[Episode],
     in_cluster: &[Listed],
 ) -> Result<usize, Failure> {
-    let latest: Vec<_> = show.feed.episodes.iter().take(keep).map(|it| it.key.clone()).collect();
-    let held = in_cluster.iter().map(|Listed { episode, .. }| Held {
+    let latest: Vec<_> = latest.iter().map(|it| it.key.clone()).collect();
+    let held = in_cluster.iter().map(|Listed { row, episode, .. }| Held {
         key: &episode.key,
+        track: &row.track,
         published_unix: episode.published_unix,
         is_started: episode.position_ms > 0,
     });
-    let displaced = show.displaced(keep, &latest, held.collect());
+    let displaced = show.displaced(keep.max(latest.len()), &latest, held.collect());
     show.delivered.retain(|key| !displaced.contains(key));
 
     let old = in_cluster.iter().filter(|listed| displaced.contains(&listed.episode.key));

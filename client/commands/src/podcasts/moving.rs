@@ -114,6 +114,7 @@ async fn hand_over(service: &mut Service<'_>, key: &str) -> Result<(), Failure> 
     show.known.learn(&show.feed.episodes);
 
     let mut known = show.trimmed();
+    known.moved_to.clone_from(&show.moved_to);
     // Uploads to another cluster don't count.
     if show.cluster != service.cluster_id() {
         known.delivered.clear();

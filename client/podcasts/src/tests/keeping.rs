@@ -10,6 +10,7 @@ fn displaced(keep: usize, latest: &str, held: &str, started: &str) -> String {
 
     let held = held.iter().map(|key| Held {
         key,
+        track: key,
         published_unix: key.as_bytes()[0].into(),
         is_started: started.contains(key.as_str()),
     });

@@ -12,6 +12,7 @@ use jam_songs::blobs::Blobs;
 
 use super::feeds::Feeds;
 use super::memory::{Memory, Opened};
+use super::recent::RecentDownloads;
 use super::shelf::Shelf;
 use crate::app_passwords::Keys;
 use crate::changes::Changes;
@@ -23,13 +24,15 @@ pub struct FeedClient {
     pub(super) blobs: Arc<Blobs>,
     pub(super) fetcher: Fetcher,
     pub(super) feeds: Arc<Feeds>,
+    pub(super) downloads: Arc<RecentDownloads>,
     keys: Arc<Keys>,
 }
 
 impl FeedClient {
     pub fn new(changes: Changes, blobs: Arc<Blobs>, fetcher: Fetcher, keys: Arc<Keys>) -> Self {
         let feeds = Arc::new(Feeds::new(changes.clone(), fetcher.clone()));
-        Self { changes, blobs, fetcher, feeds, keys }
+        let downloads = Arc::new(RecentDownloads::new());
+        Self { changes, blobs, fetcher, feeds, downloads, keys }
     }
 
     /// Reads a subscription's feed, and takes it in. Returns whether there was a new one.

@@ -1,18 +1,20 @@
 //! Decides when the leader refreshes which subscription: each one when this node begins to lead,
-//! then every hour, and whenever its owner asks.
+//! then every hour, whenever its owner asks, and when audio of it is lost.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::StoredSubscription;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 
 use super::client::FeedClient;
 use super::refresh::{self, Ending};
+use super::shelf::Shelf;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const PERIOD: Duration = Duration::from_secs(3600);
@@ -33,6 +35,10 @@ pub struct RefreshFeeds {
     /// Periods count from here, so that the subscribers of one feed are due together.
     leads_since: Option<Instant>,
     paces: BTreeMap<Id, Pace>,
+    /// How many tracks were lost at the last look.
+    lost_tracks: usize,
+    /// The subscriptions that have lost audio since their last refresh began.
+    damaged: BTreeSet<Id>,
     running: BTreeMap<Id, AbortHandle>,
     tasks: JoinSet<Result<Ending, ApiError>>,
 }
@@ -52,6 +58,8 @@ impl RefreshFeeds {
             client,
             leads_since: None,
             paces: BTreeMap::new(),
+            lost_tracks: 0,
+            damaged: BTreeSet::new(),
             running: BTreeMap::new(),
             tasks: JoinSet::new(),
         }
@@ -73,6 +81,16 @@ impl RefreshFeeds {
         };
         let due = now + pause.min(next_period);
         self.paces.insert(id, Pace { due, failures, holds_requests: ending.is_none() });
+    }
+
+    fn notice_losses(&mut self, state: &Shard) {
+        let lost_tracks = state.lost().count();
+        if lost_tracks > self.lost_tracks {
+            let all = state.subscriptions().all();
+            let damaged = all.filter(|stored| !Shelf::of(state, stored).lost().is_empty());
+            self.damaged = damaged.map(|stored| (stored.owner.clone(), stored.key)).collect();
+        }
+        self.lost_tracks = lost_tracks;
     }
 
     /// The subscribers of one show take turns, so that the later ones find its feed read already.
@@ -124,9 +142,12 @@ impl Job for RefreshFeeds {
             self.client.feeds.forget_all();
         }
 
-        let all = leader.group.read(|state| state.subscriptions().clone());
+        let state = leader.group.read(Shard::clone);
+        self.notice_losses(&state);
+
+        let all = state.subscriptions().all();
         let all: BTreeMap<Id, &Arc<StoredSubscription>> =
-            all.all().map(|stored| ((stored.owner.clone(), stored.key), stored)).collect();
+            all.map(|stored| ((stored.owner.clone(), stored.key), stored)).collect();
         self.paces.retain(|id, _| all.contains_key(id));
         self.running.retain(|id, task| {
             let exists = all.contains_key(id);
@@ -141,13 +162,15 @@ impl Job for RefreshFeeds {
         due.retain(|(id, stored)| {
             let is_due =
                 |pace: &Pace| pace.due <= now || (is_requested(stored) && !pace.holds_requests);
-            self.paces.get(id).is_none_or(is_due) && self.client.can_open(stored)
+            (self.damaged.contains(id) || self.paces.get(id).is_none_or(is_due))
+                && self.client.can_open(stored)
         });
         due.sort_by_key(|(_, stored)| (!is_requested(stored), stored.key));
 
         for (id, stored) in due {
             if self.has_room_for(stored) {
                 let task = self.tasks.spawn(refresh::run(self.client.clone(), stored.clone()));
+                self.damaged.remove(&id);
                 self.running.insert(id, task);
             }
         }

@@ -49,6 +49,13 @@ enum Reason {
     Wanted,
 }
 
+/// Why an episode's audio was not stored.
+struct Unobtained {
+    error: ApiError,
+    /// Whether more than an error page has arrived.
+    is_large: bool,
+}
+
 struct Refresh {
     client: FeedClient,
     /// As it was when the refresh began.
@@ -105,7 +112,9 @@ impl Refresh {
     /// Reads the feed, unless it is unchanged and nothing needs its entries. Returns whether it
     /// has.
     async fn read(&mut self) -> Result<bool, ApiError> {
+        let shelf = self.shelf();
         let mut needs_entries = !self.stored.wanted.is_empty()
+            || !shelf.lost().is_empty()
             || self.memory.show.latest.map(u32::from) != Some(self.stored.keep);
         let mut age_max = SHARED_FOR;
         if self.is_requested() {
@@ -118,16 +127,15 @@ impl Refresh {
             self.memory.show.version = Version::default();
         }
 
-        let shelf = self.shelf();
         self.client.update(&mut self.memory.show, &shelf, age_max).await
     }
 
-    /// Stores the episodes that are wanted, new, published again or renamed.
+    /// Stores the episodes that are wanted, new, published again, lost or renamed.
     async fn deliver(&mut self) -> Result<(), ApiError> {
         let Memory { show, entries, latest_keys, unplayable, .. } = &mut self.memory;
         let version = std::mem::take(&mut show.version);
-        let latest: Vec<_> =
-            show.feed.episodes.iter().take(self.stored.keep as usize).cloned().collect();
+        let now_unix = self.client.changes.people.now_unix();
+        let latest = show.latest_entries(self.stored.keep as usize, now_unix);
         *entries = show.feed.episodes.len() as u32;
         *latest_keys = latest.iter().map(|episode| episode.key.clone()).collect();
         show.latest = u16::try_from(self.stored.keep).ok();
@@ -157,12 +165,26 @@ impl Refresh {
             }
         }
 
+        self.fetch_lost().await?;
         for (title, renamed) in self.renames() {
             let stored = self.commit(self.memory.trimmed(), with_episode(renamed)).await;
             stored.or_else(|error| self.note_failure(None, &title, error))?;
         }
         if self.failure.is_none() {
             self.memory.show.version = version;
+        }
+        Ok(())
+    }
+
+    /// Fetches the episodes whose audio is lost, if the feed still has them and they are to stay.
+    async fn fetch_lost(&mut self) -> Result<(), ApiError> {
+        let shelf = self.shelf();
+        let displaced = self.displaced(&shelf);
+        for key in shelf.lost() {
+            let is_needed = !displaced.contains(&key) && !self.memory.unplayable.contains_key(&key);
+            if is_needed && let Some(episode) = self.entry(&key).cloned() {
+                self.fetch(&episode, Reason::Wanted).await?;
+            }
         }
         Ok(())
     }
@@ -176,14 +198,12 @@ impl Refresh {
         let owner = self.shelf().owner;
         let download =
             Download { client: &self.client, owner: &owner, show: &self.memory.show, episode };
-        let file = match Box::pin(download.receive()).await {
-            Ok(file) => file,
-            Err(error) => return self.note_failure(None, &episode.title, error),
-        };
-        let key_if_large = (file.bytes() > ERROR_PAGE_BYTES_MAX).then_some(episode.key.as_str());
-        let keep = match Box::pin(download.keep(file)).await {
+        let keep = match obtain(&download).await {
             Ok(keep) => keep,
-            Err(error) => return self.note_failure(key_if_large, &episode.title, error),
+            Err(Unobtained { error, is_large }) => {
+                let key_if_large = is_large.then_some(episode.key.as_str());
+                return self.note_failure(key_if_large, &episode.title, error);
+            }
         };
 
         let is_requested = self.is_requested();
@@ -282,16 +302,30 @@ impl Refresh {
         Ok(ending)
     }
 
+    /// The keys of the episodes that newer ones have displaced.
+    fn displaced(&self, shelf: &Shelf) -> Vec<String> {
+        let Memory { show, latest_keys, .. } = &self.memory;
+        let mut places = self.stored.keep as usize;
+        if show.latest.map(u32::from) == Some(self.stored.keep) {
+            places = places.max(latest_keys.len());
+        }
+        show.displaced(places, latest_keys, shelf.as_held())
+    }
+
     /// Returns the items that newer episodes have displaced. They no longer count as delivered.
     fn displace(&mut self) -> Vec<u32> {
         let shelf = self.shelf();
+        let displaced = self.displaced(&shelf);
         let Memory { show, latest_keys, .. } = &mut self.memory;
-        let displaced = show.displaced(self.stored.keep as usize, latest_keys, shelf.as_held());
         show.delivered.retain(|key| !displaced.contains(key));
-        // Those that the owner has removed are forgotten once they can't be fetched again. A feed
-        // may be empty by mistake.
+
+        // Those that the owner has removed are forgotten once newer ones have taken their places. A
+        // feed may be empty or outdated by mistake.
         if !latest_keys.is_empty() {
-            show.delivered.retain(|key| latest_keys.contains(key) || shelf.holds(key));
+            let oldest_unix = latest_keys.iter().filter_map(|key| shelf.published_unix(key)).min();
+            let may_return =
+                |key: &String| latest_keys.contains(key) || shelf.published_unix(key) > oldest_unix;
+            show.delivered.retain(|key| shelf.holds(key) || may_return(key));
         }
 
         let old = shelf.held().filter(|stored| displaced.contains(&stored.key));
@@ -312,6 +346,23 @@ impl Refresh {
         self.committed = memory.to_json();
         Ok(())
     }
+}
+
+/// Brings an episode's audio into the cluster, unless another subscriber has just done so.
+async fn obtain(download: &Download<'_>) -> Result<KeepUpload, Unobtained> {
+    let recent = &download.client.downloads;
+    if let Some(keep) = recent.reuse(download) {
+        return Ok(keep);
+    }
+
+    let received = Box::pin(download.receive()).await;
+    let file = received.map_err(|error| Unobtained { error, is_large: false })?;
+    let is_large = file.bytes() > ERROR_PAGE_BYTES_MAX;
+
+    let kept = Box::pin(download.keep(file)).await;
+    let keep = kept.map_err(|error| Unobtained { error, is_large })?;
+    recent.remember(download, &keep);
+    Ok(keep)
 }
 
 fn with_episode(episode: KeepUpload) -> UpdateSubscription {

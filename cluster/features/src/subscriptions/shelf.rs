@@ -23,6 +23,10 @@ pub(super) struct StoredEpisode {
     pub title: String,
     /// Whether the owner has heard a part of it, but not its end.
     is_started: bool,
+    /// Whether no node has its audio any more.
+    is_lost: bool,
+    /// In hex. Empty without audio.
+    track: String,
     published_unix: i64,
 }
 
@@ -40,6 +44,8 @@ impl Shelf {
                 key: key_text(spoken.key),
                 title: details.title,
                 is_started: position.is_some_and(|at| !at.finished && at.position_ms > 0),
+                is_lost: item.track.is_some_and(|track| state.is_lost(&track)),
+                track: state.copy_of(item).map(|track| track.to_string()).unwrap_or_default(),
                 published_unix: spoken.published_unix,
             })
         };
@@ -57,12 +63,28 @@ impl Shelf {
         self.held().any(|stored| stored.key == key)
     }
 
+    /// The keys of the owner's episodes whose audio is lost, as after a restore without songs.
+    pub fn lost(&self) -> Vec<String> {
+        self.held().filter(|stored| stored.is_lost).map(|stored| stored.key.clone()).collect()
+    }
+
+    /// Whether the owner has had episodes, and has none now.
+    pub fn is_emptied(&self) -> bool {
+        !self.episodes.is_empty() && self.held().next().is_none()
+    }
+
+    /// The date of an episode that the owner has, or has had.
+    pub fn published_unix(&self, key: &str) -> Option<i64> {
+        self.episodes.iter().find(|stored| stored.key == key).map(|stored| stored.published_unix)
+    }
+
     /// The episodes that the owner has now, in the order of their arrival.
     pub fn as_held(&self) -> Vec<Held<'_>> {
         let mut held = Vec::from_iter(self.held());
         held.sort_by_key(|stored| stored.item.id);
         let described = held.into_iter().map(|stored| Held {
             key: &stored.key,
+            track: &stored.track,
             published_unix: stored.published_unix,
             is_started: stored.is_started,
         });

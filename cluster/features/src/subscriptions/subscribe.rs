@@ -1,5 +1,7 @@
 //! Checks a new subscription, and chooses its key.
 
+use std::time::Duration;
+
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
 use jam_fetch::address;
@@ -10,12 +12,15 @@ use jam_podcasts::subscription::{LATEST_DEFAULT, Subscription};
 use jam_proto::author::User;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_subscription::Kind;
-use jam_proto::wire::log::v1::{ChangeSubscription, NewSubscription, SubscriptionRequest};
+use jam_proto::wire::log::v1::{
+    ChangeSubscription, NewSubscription, StoredSubscription, SubscriptionRequest,
+};
 use jam_proto::wire::v1::SubscribeRequest;
 
 use super::client::FeedClient;
 use super::feeds::FRESH_FOR;
 use super::memory::{Memory, Opened};
+use super::shelf::Shelf;
 use crate::fetching::refusal;
 use crate::library::details::spoken::{key_text, parse_key};
 
@@ -33,6 +38,7 @@ pub(super) async fn plan(
     if let Some(change) = refresh_of(&own, &show.url, asked.keep) {
         return Ok(change);
     }
+    expect_not_ended(state, owner, &show)?;
 
     let feed = client.feeds.read(&mut show, FRESH_FOR).await?.unwrap_or_default();
     // The address may have led to that of an existing subscription.
@@ -43,17 +49,16 @@ pub(super) async fn plan(
         expect_reachable_audio(client, &feed).await?;
     }
 
-    if show.key.is_empty() {
+    if !show.key.is_empty() {
+        expect_unused_key(&own, &show.key)?;
+    } else if let Some(mut outdated) = find_outdated(client, &own, &show.url, &feed).await {
+        outdated.take_address_of(&show);
+        show = outdated;
+    } else {
         show.key = choose_key(&own, &feed);
     }
     let key = parse_key(&show.key).ok_or_else(bad_handover)?;
     let replaced = own.iter().find(|known| known.stored.key == key);
-    if replaced.is_some_and(|known| known.memory.is_some()) {
-        return Err(refuse!(
-            Invalid::other_feed_of_show,
-            "the cluster has this podcast already, from another address"
-        ));
-    }
 
     // The leader takes the feed in, so it must not find it unchanged.
     show.version = Version::default();
@@ -77,6 +82,58 @@ fn handed_over(json: &str) -> Result<Subscription, ApiError> {
     // The parser's error is dropped, because its message could quote a URL.
     let show = serde_json::from_str(json).map_err(|_| bad_handover())?;
     Ok(Subscription { version: Version::default(), ..show })
+}
+
+/// Refuses a subscription that `jam` offers again after a restore, if it had ended before the
+/// backup. Ending it has removed all its episodes.
+fn expect_not_ended(state: &Shard, owner: &User, show: &Subscription) -> Result<(), ApiError> {
+    let Some(key) = parse_key(&show.key) else { return Ok(()) };
+    if show.moved_to.is_empty() || state.subscriptions().find(owner, key).is_ok() {
+        return Ok(());
+    }
+
+    let former = StoredSubscription { owner: owner.to_string(), key, ..Default::default() };
+    if Shelf::of(state, &former).is_emptied() {
+        return Err(ApiError::bad_request("this subscription has ended; subscribe again"));
+    }
+    Ok(())
+}
+
+fn expect_unused_key(own: &[Opened], key: &str) -> Result<(), ApiError> {
+    if is_used(own, key) {
+        return Err(refuse!(
+            Invalid::other_feed_of_show,
+            "the cluster has this podcast already, from another address"
+        ));
+    }
+    Ok(())
+}
+
+/// Whether a subscription with a readable address has this key.
+fn is_used(own: &[Opened], key: &str) -> bool {
+    own.iter().any(|known| known.memory.is_some() && key_text(known.stored.key) == key)
+}
+
+/// The subscription to the same show whose address no longer works, as after a new token. One
+/// failure is enough only on the server that has just answered at `url`.
+async fn find_outdated(
+    client: &FeedClient,
+    own: &[Opened],
+    url: &str,
+    feed: &Feed,
+) -> Option<Subscription> {
+    for known in own {
+        let Some(Memory { show, problem, .. }) = &known.memory else { continue };
+        if !show.is_same_show(feed) || (problem.is_none() && !show.has_origin_of(url)) {
+            continue;
+        }
+
+        let mut probe = show.clone();
+        if client.feeds.read(&mut probe, Duration::ZERO).await.is_err() {
+            return Some(show.clone());
+        }
+    }
+    None
 }
 
 fn refresh_of(own: &[Opened], url: &str, keep: Option<u32>) -> Option<ChangeSubscription> {
@@ -108,7 +165,7 @@ fn choose_key(own: &[Opened], feed: &Feed) -> String {
 
     // The free and the paid feed of a show often have the same title.
     let mut chosen = key(&[&feed.title, &feed.author]);
-    while own.iter().any(|known| known.memory.is_some() && key_text(known.stored.key) == chosen) {
+    while is_used(own, &chosen) {
         chosen = key(&[&chosen]);
     }
     chosen

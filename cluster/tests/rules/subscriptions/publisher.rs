@@ -89,6 +89,13 @@ impl Publisher {
         }
         state.files.insert("feed".to_owned(), (feed + "</channel></rss>").into_bytes());
     }
+
+    /// Replaces a text in `feed`.
+    pub fn edit(&self, old: &str, new: &str) {
+        let mut state = self.state();
+        let feed = state.files.get_mut("feed").expect("a feed");
+        *feed = String::from_utf8_lossy(feed).replace(old, new).into_bytes();
+    }
 }
 
 async fn serve(stream: Stream, state: Arc<Mutex<State>>) -> io::Result<()> {

@@ -1,0 +1,73 @@
+//! Subscriptions in a cluster that was restored from a backup.
+
+use std::fs;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use super::publisher::url;
+use super::{fetched, person, start, subscribe};
+use crate::cluster::Cluster;
+use crate::jam::Jam;
+
+/// The leader has marked all lost songs after this time, and no hourly refresh is due yet.
+const SETTLED: Duration = Duration::from_secs(300);
+const LOG_IN: &str = "login Ann --password-file ~/password";
+
+/// Restores the operator's `~/all.jam`, and puts the keys of the subscriptions back.
+async fn restore(cluster: &mut Cluster, operator: &Jam) {
+    let data = cluster.data(1);
+    let keys = fs::read(data.join("feed-keys")).expect("the keys");
+    cluster.erase(1);
+
+    operator.done(&format!("cluster restore ~/all.jam --data '{}'", data.display())).await;
+    fs::write(data.join("feed-keys"), keys).expect("a file");
+    cluster.run(1);
+    cluster.wait_for_level().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn episodes_whose_audio_the_backup_lacks_are_fetched_again() {
+    let (mut cluster, site) = start(&["Moons", "Comets", "Rings"]).await;
+    let ann = person(&cluster, "ann");
+    ann.done(&format!("{} --latest 1", subscribe())).await;
+    ann.all(&["create Home", "podcast play moons", "pause", "seek 60"]).await;
+    ann.done("cluster backup ~/all.jam").await;
+
+    restore(&mut cluster, &ann).await;
+    site.requests();
+    sleep(SETTLED).await;
+    let mut downloads = site.requests();
+    downloads.retain(|request| !request.starts_with("feed"));
+    downloads.sort();
+    assert_eq!(downloads, ["Moons 200", "Rings 200"]);
+
+    let desk = person(&cluster, "ann");
+    assert_eq!(fetched(&desk).await, ["Rings", "Moons"]);
+    assert_eq!(desk.row("podcast show moons").await["position_ms"], 60_000);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_terminal_brings_back_a_newer_subscription_but_not_one_that_had_ended() {
+    let (mut cluster, site) = start(&["Moons"]).await;
+    let [laptop, phone] = ["Ann", "Ann"].map(|name| person(&cluster, name));
+    laptop.claim(&cluster).await;
+    laptop.done(&subscribe()).await;
+
+    // The laptop learns nothing of the end, since it is not used until the restore.
+    phone.done(LOG_IN).await;
+    phone.done("podcast unsubscribe 'Night Sky'").await;
+    phone.done("cluster backup ~/all.jam --songs").await;
+    site.edit("Night Sky", "Deep Sea");
+    let other = site.state().files["feed"].clone();
+    site.state().files.insert("sea".into(), other);
+    phone.done(&format!("podcast subscribe '{}'", url("sea"))).await;
+
+    restore(&mut cluster, &phone).await;
+    laptop.done(LOG_IN).await;
+    laptop.text("podcast refresh").await;
+    assert!(laptop.rows("podcast list").await.is_empty());
+
+    phone.done(LOG_IN).await;
+    assert_eq!(phone.column("title", "podcast list").await, ["Deep Sea"]);
+}
