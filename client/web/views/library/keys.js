@@ -1,5 +1,6 @@
 // Moving through a list and selecting in it with the keyboard.
 
+import { latinKey } from '../../ui/keys.js';
 import { VirtualList } from '../../ui/list.js';
 import { attempt } from '../../ui/overlays.js';
 import { controlsOf, itemOf } from '../../ui/roving.js';
@@ -32,7 +33,9 @@ export function handleKey(event) {
  * @param {KeyboardEvent} event
  * @returns {Action}
  */
-function viewAction({ key, target, ctrlKey, metaKey }) {
+function viewAction(event) {
+  const { target, ctrlKey, metaKey } = event;
+  const key = latinKey(event);
   const element = /** @type {HTMLElement} */ (target);
   const position = positionOf(target);
   if (element.matches(FIELDS)) return ['ArrowDown', 'Enter'].includes(key) ? () => leaveField(element) : null;
@@ -58,7 +61,9 @@ function viewAction({ key, target, ctrlKey, metaKey }) {
  * @param {KeyboardEvent} event
  * @returns {Action}
  */
-function itemAction({ key, target, ctrlKey, metaKey, shiftKey }) {
+function itemAction(event) {
+  const { target, ctrlKey, metaKey, shiftKey } = event;
+  const key = latinKey(event);
   const control = /** @type {HTMLElement} */ (target);
   const item = itemOf(control);
   if (!item || ctrlKey || metaKey || control.matches('input, select, textarea')) return null;

@@ -6,6 +6,7 @@ import { deck } from '../../state/deck.js';
 import { undoesLastEdit } from '../../state/undo.js';
 import { dialog } from '../../ui/dialogs.js';
 import { h } from '../../ui/dom.js';
+import { latinKey } from '../../ui/keys.js';
 import { t, tIn } from '../../ui/language.js';
 import { toast } from '../../ui/overlays.js';
 import { isExpanded, toggleExpanded } from './player.js';
@@ -84,7 +85,7 @@ function handleKey(event) {
 
   if (event.key === 'Escape' && isExpanded()) toggleExpanded();
 
-  const key = { ' ': 'Space', ArrowLeft: '←', ArrowRight: '→' }[event.key] ?? event.key.toUpperCase();
+  const key = { ' ': 'Space', ArrowLeft: '←', ArrowRight: '→' }[event.key] ?? latinKey(event).toUpperCase();
   const shortcut = SHORTCUTS[key];
   // Enter plays a row's song. Space would then start it again.
   const pauses = target.matches('.song-row > .main:not(.selecting *)') && !!deck().song && deck().may('pause');
