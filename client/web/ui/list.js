@@ -48,6 +48,8 @@ export class VirtualList {
   /** Increases with each refresh. A page of an earlier version is outdated. */
   #version = 0;
   #isLoading = false;
+  /** The index of the item at the top of the view, with a fraction. It is 0 until the list has scrolled there. */
+  #topIndex = 0;
   #options;
 
   /** @param {Options<Item>} options */
@@ -93,8 +95,8 @@ export class VirtualList {
   draw() {
     if (!this.element.isConnected || this.#options.signal.aborted) return;
 
-    const { top, width } = this.element.getBoundingClientRect();
-    this.#measure(width);
+    this.#followWidth();
+    const { top } = this.element.getBoundingClientRect();
     const { columns, rowPx } = this;
 
     // The height beyond the limit is skipped gradually, in proportion to how far the list is scrolled.
@@ -113,6 +115,28 @@ export class VirtualList {
     }
 
     this.#loadMissing(first, Math.max(first + 1, end));
+  }
+
+  /** Keeps the same item at the top of the view when the rows change their size, as on a phone that is turned. */
+  #followWidth() {
+    const itemPxBefore = this.rowPx / this.columns;
+    const { top, width } = this.element.getBoundingClientRect();
+    this.#measure(width);
+
+    const scroller = this.element.closest('.scroller');
+    const fullPx = Math.ceil(this.total / this.columns) * this.rowPx;
+    if (!scroller || fullPx > HEIGHT_PX_MAX) return;
+
+    const itemPx = this.rowPx / this.columns;
+    const scrolledPx = scroller.getBoundingClientRect().top - top;
+    if (itemPx === itemPxBefore || this.#topIndex === 0) {
+      this.#topIndex = Math.max(0, scrolledPx / itemPx);
+      return;
+    }
+
+    const scrollTop = scroller.scrollTop - scrolledPx + Math.min(this.#topIndex, this.total) * itemPx;
+    this.element.style.height = `${fullPx}px`;
+    scroller.scrollTop = scrollTop;
   }
 
   /**
