@@ -40,6 +40,9 @@ export function dialog(title, build, className = '') {
     raiseToasts();
   };
 
+  // Back from the full-screen player keeps the view, so the router closes nothing.
+  addEventListener('popstate', close, { signal: controller.signal });
+
   document.body.append(element);
   element.showModal();
   return element;
