@@ -6,6 +6,7 @@ import { resolve } from '../../state/catalog.js';
 import { currentEpisode, currentLyrics } from '../../state/current.js';
 import { deck, queuePath } from '../../state/deck.js';
 import { liveProblem } from '../../state/live.js';
+import { yieldToOtherTabs } from '../../state/other-tabs.js';
 import { upgradeAdvice } from '../../state/upgrade-advice.js';
 import { visit } from '../../state/visit.js';
 import { waveformPeaks } from '../../state/waveform.js';
@@ -33,6 +34,7 @@ export function startExtras() {
   waveforms.peaksOf = waveformPeaks(nodes, changed);
   startCaptions();
   reportSongsCutShort();
+  yieldToOtherTabs();
   live(undefined, () => [deck().song?.id, offline.isOn, isGuest()], actions, slots.extras);
   slots.timing.append(speedButton(), sleepButton());
   followCredits();
