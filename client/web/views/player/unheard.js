@@ -23,7 +23,7 @@ export function startUnheard() {
   });
 
   // Beside a ringing alarm, the banner would seem to contradict it.
-  const isShown = () => isUnheard() && !isRinging() && performance.now() - heardMs > SHOWN_AFTER_MS;
+  const isShown = () => isUnheard() && !isRinging() && !repeatsNotice() && performance.now() - heardMs > SHOWN_AFTER_MS;
   const key = () => isShown() && [visit.code, offeredSpeaker()?.id];
   sounding.append(live(undefined, key, () => isShown() && banner(), h('div', { id: 'unheard', role: 'status' })));
 }
@@ -37,6 +37,9 @@ function isUnheard() {
   const isOneComing = sound.speaker?.list.some((row) => row.asked_room === room.code && row.id !== sound.speaker?.id);
   return isNobodyListening && !isOneComing && sound.state === 'remote' && !sound.elsewhere;
 }
+
+/** Without a speaker to offer, the banner says no more than *Tap to hear the music*. */
+const repeatsNotice = () => !offeredSpeaker() && !!document.querySelector('#listen:not([hidden])');
 
 /** A house speaker that plays nothing else, preferably the host computer. */
 function offeredSpeaker() {
