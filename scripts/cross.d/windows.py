@@ -152,7 +152,8 @@ def host_by_double_click() -> None:
     shutil.rmtree(DATA)
     agree = ("Host a party on this computer?", "\r")
     assert double_click(agree, (r"Play the music in C:\users\ann\Music?", "\r"), ("for keys", "q")) == 0
-    (DATA / "host.json").write_text("{")
+    for name in ("host.json", "host-spare.json"):
+        (DATA / name).write_text("{")
     assert double_click(agree, ("is damaged", ""), ("Press Enter to close", "\r")) == 1
     print("a double click hosts, and an error keeps its window open")
 

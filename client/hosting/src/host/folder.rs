@@ -29,6 +29,8 @@ pub(super) const PASSWORD: &str = "password";
 pub(super) const SONGS: &str = "songs";
 pub(super) const SUBSONIC_PASSWORD: &str = "subsonic-password";
 const PARTY: &str = "node/party";
+/// A copy of the state file. The party can't start without its state, which is in no backup.
+const SPARE_STATE: &str = "host-spare.json";
 /// The files that an unused folder may hold: it may be a mount point, or the first write may have
 /// been interrupted.
 const LEFTOVERS: [&str; 3] = ["lost+found", "host.tmp", system::FOLDER_LOCK];
@@ -239,7 +241,9 @@ impl Folder {
     pub fn update(&self, change: impl FnOnce(&mut State)) -> Result<(), Failure> {
         change(&mut self.state.borrow_mut());
         let text = serde_json::to_string(&self.state());
-        self.write(STATE, &text.map_err(|error| unusable(&self.path, error.into()))?)
+        let text = text.map_err(|error| unusable(&self.path, error.into()))?;
+        self.write(STATE, &text)?;
+        self.write(SPARE_STATE, &text)
     }
 
     /// Replaces a file with one line that only this user can read.
@@ -283,14 +287,27 @@ impl Folder {
 /// Returns `None` if `jam host` has not used this folder.
 pub(super) fn read_state(path: &Path) -> Result<Option<State>, Failure> {
     let file = path.join(STATE);
-    match fs::read(&file) {
-        Ok(bytes) => serde_json::from_slice(&bytes).map(Some).map_err(|error| {
-            let what = format!("{} is damaged; restore it, or use another --data", file.display());
-            Failure::local(what, error.into())
-        }),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(unusable(path, error)),
-    }
+    let bytes = match fs::read(&file) {
+        Ok(bytes) => bytes,
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        Err(error) => return Err(unusable(path, error)),
+    };
+
+    let state = serde_json::from_slice(&bytes).or_else(|error| read_spare(path).ok_or(error));
+    state.map(Some).map_err(|error| {
+        let what = format!(
+            "{} is damaged; rename its folder, and then join again with a new token, or run `jam host --restore` with the \
+             folder `{BACKUPS}` in it",
+            file.display()
+        );
+        Failure::local(what, error.into())
+    })
+}
+
+/// Returns `None` if the copy is missing or damaged too.
+fn read_spare(path: &Path) -> Option<State> {
+    let bytes = fs::read(path.join(SPARE_STATE)).ok()?;
+    serde_json::from_slice(&bytes).ok()
 }
 
 /// The state for a folder that `jam host` has not used. Fails if the folder holds foreign files.

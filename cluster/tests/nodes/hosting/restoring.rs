@@ -225,6 +225,28 @@ async fn a_restore_counts_only_when_typed_and_keeps_the_old_data() {
 }
 
 #[tokio::test]
+async fn a_damaged_state_file_loses_nothing_and_the_advice_for_two_works() {
+    let ann = Home::new("ann");
+    let (mut host, first) = ann.silent(&[]).await;
+    ann.jam(&["playlist", "create", "Road"]);
+    host.end(Signal::TERM);
+
+    fs::write(ann.path("data/host.json"), "").expect("a file");
+    let (mut host, again) = ann.silent(&[]).await;
+    assert_eq!(again["link"], first["link"]);
+    assert!(ann.playlists().contains("Road"));
+    host.end(Signal::TERM);
+
+    for name in ["data/host.json", "data/host-spare.json"] {
+        fs::write(ann.path(name), "").expect("a file");
+    }
+    assert!(ann.refusal(&[]).contains("--restore"));
+    fs::rename(ann.path("data"), ann.path("damaged")).expect("moved");
+    let _host = ann.silent(&["--restore=damaged/backups"]).await;
+    assert!(ann.playlists().contains("Road"));
+}
+
+#[tokio::test]
 async fn the_downloads_of_the_host_outlast_a_restore() {
     let ann = Home::new("ann");
     let (mut host, _) = ann.silent(&["Music"]).await;
