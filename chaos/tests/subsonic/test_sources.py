@@ -175,6 +175,19 @@ class Misbehaving(Case):
         self.node.wait()
         self.assertEqual(self.files_with_password(), {"password"})
 
+    def test_a_scan_waits_for_a_rate_limit(self):
+        refusals = []
+
+        def limit(query):
+            # Each scan is refused at its third page, more often than it repeats a failed request.
+            if query["songOffset"] == "0":
+                refusals[:] = [(429, headers, b"") for headers in ({"Retry-After": 1}, {"Retry-After": 0}, {})]
+            return query["songOffset"] == "6" and refusals and refusals.pop()
+
+        self.server.faults = {"search3": limit}
+        source = self.start()
+        self.assertEqual((source["items"], source["problem"]), (10, ""))
+
     def test_songs_keep_their_ids_and_playlists_follow(self):
         self.server.has_tokens = False
         self.server.faults = {"search3": lambda _: failed(10)}

@@ -20,8 +20,11 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
+use reqwest::header::RETRY_AFTER;
 use reqwest::redirect::{Attempt, Policy};
+use reqwest::{Response, StatusCode};
 use serde_json::Value;
+use tokio::time::sleep;
 
 pub use self::account::Account;
 use self::answer::list;
@@ -40,6 +43,9 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
 const FILE_TIMEOUT: Duration = Duration::from_secs(3600);
 const ANSWER_BYTES_MAX: usize = 32 << 20;
 const REDIRECTS_MAX: usize = 3;
+/// How long a request waits for a server's rate limit in all. Most limits count by the minute.
+const LIMIT_WAIT_MAX: Duration = Duration::from_secs(120);
+const LIMIT_PAUSE_MIN: Duration = Duration::from_secs(1);
 
 /// A client for one account at one server.
 pub struct Client {
@@ -208,6 +214,8 @@ impl Client {
         answer::parse(status, &bytes, &self.account)
     }
 
+    /// Sends a request, and repeats it while the server reports a rate limit. A scan that gave up
+    /// would start again, and reach the limit at the same place.
     async fn send(
         &self,
         sends_password: bool,
@@ -215,11 +223,29 @@ impl Client {
         query: &[(&str, &str)],
         timeout: Duration,
     ) -> Result<Body, Error> {
-        let salt = if sends_password { None } else { Some(self.salt.fetch_add(1, Relaxed)) };
-        let request = self.http.clone()?.get(self.account.url(method, query, salt));
-        let response = request.timeout(timeout).send().await?;
-        Body::open(response).await
+        let mut waited = Duration::ZERO;
+        loop {
+            let salt = if sends_password { None } else { Some(self.salt.fetch_add(1, Relaxed)) };
+            let request = self.http.clone()?.get(self.account.url(method, query, salt));
+            let response = request.timeout(timeout).send().await?;
+
+            // If the server names no time, the wait doubles.
+            let pause = retry_after(&response).unwrap_or(waited).max(LIMIT_PAUSE_MIN);
+            waited = waited.saturating_add(pause);
+            if response.status() != StatusCode::TOO_MANY_REQUESTS || waited > LIMIT_WAIT_MAX {
+                return Body::open(response).await;
+            }
+
+            drop(response);
+            sleep(pause).await;
+        }
     }
+}
+
+/// The header `Retry-After`, if it is a number of seconds.
+fn retry_after(response: &Response) -> Option<Duration> {
+    let secs = response.headers().get(RETRY_AFTER)?.to_str().ok()?;
+    secs.parse().ok().map(Duration::from_secs)
 }
 
 /// Builds a client that uses no proxy, sends no referrer, and follows redirects only within the
