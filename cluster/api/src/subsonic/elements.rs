@@ -7,7 +7,7 @@ use jam_proto::wire::log::v1::{ItemDetails, ReplayGain};
 use jam_proto::wire::v1::{Link, Loudness};
 use jam_subsonic::Element;
 
-use super::index::folders::{folder_id, path_of, split};
+use super::index::folders::{folder_id, path_of, path_text, split};
 use super::index::tags::{
     Album, Credited, NO_ALBUM, NO_ARTIST, album_id, album_key, artist_id, artist_key,
 };
@@ -123,7 +123,7 @@ fn with_file(mut song: Element, view: &View, item: &Item, details: &ItemDetails)
     }
     song.child("replayGain", replay_gain(details, copy.and_then(|track| track.loudness)))
         .text("parent", folder_id(item.source, folder))
-        .text("path", String::from_utf8_lossy(&path))
+        .text("path", path_text(&path))
         .text("suffix", suffix)
         .text("contentType", media_type(suffix))
         .number("size", bytes)

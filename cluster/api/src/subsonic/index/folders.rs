@@ -1,8 +1,10 @@
 //! The tree of folders, from the paths in the catalog. It reads no disk.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use jam_features::library::catalog::sort_key;
+use jam_features::library::catalog::{SortName, sort_key};
+use jam_media::decode_text;
 use jam_proto::library::{Item, ItemId, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
@@ -36,26 +38,25 @@ pub(crate) struct Folder {
 /// A reference to a folder. It sorts by name.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Subfolder {
+    order: SortName,
     /// The folded name.
     pub sorted_as: String,
     pub id: String,
 }
 
-/// A song's position in the tree. The order of the fields is the order in which songs are listed.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct SongPosition {
-    folder_id: String,
-    album_title: String,
+/// A song of a folder, with what it is sorted by.
+struct FolderSong {
+    id: ItemId,
+    album_key: u64,
     disc: u32,
     number: u32,
-    song: ItemId,
-    album_key: u64,
+    file_name: SortName,
 }
 
 /// Builds the tree of the folders that hold these songs.
 pub(crate) fn build(state: &Shard, songs: &[ItemId]) -> Folders {
     let mut folders = Folders::new();
-    let mut positions = Vec::new();
+    let mut by_folder = BTreeMap::<String, Vec<FolderSong>>::new();
     for item in songs.iter().filter_map(|id| state.library().item(*id)) {
         let details = item.details();
         let path = path_of(item, &details);
@@ -67,25 +68,33 @@ pub(crate) fn build(state: &Shard, songs: &[ItemId]) -> Folders {
             folder.cover = Some(item.id);
         }
 
-        let album_key = album_key(&details);
-        positions.push(SongPosition {
-            folder_id,
-            album_title: details.album,
+        by_folder.entry(folder_id).or_default().push(FolderSong {
+            id: item.id,
+            album_key: album_key(&details),
             disc: details.disc.max(1),
             number: details.number,
-            song: item.id,
-            album_key,
+            file_name: SortName::of_file(&path),
         });
     }
 
-    positions.sort_unstable();
-    for SongPosition { folder_id, song, album_key, .. } in positions {
-        let folder = folders.entry(folder_id).or_default();
-        let is_one_album = folder.songs.is_empty() || folder.album == Some(album_key);
-        folder.album = is_one_album.then_some(album_key);
-        folder.songs.push(song);
+    for (id, songs) in by_folder {
+        folders.entry(id).or_default().set_songs(songs);
     }
     folders
+}
+
+impl Folder {
+    /// Lists the songs by file name. If they are one album, their discs and numbers come first.
+    fn set_songs(&mut self, mut songs: Vec<FolderSong>) {
+        let first_album = songs.first().map(|song| song.album_key);
+        self.album = first_album.filter(|key| songs.iter().all(|song| song.album_key == *key));
+
+        songs.sort_by(|one, other| one.file_name.cmp(&other.file_name));
+        if self.album.is_some() {
+            songs.sort_by_key(|song| (song.disc, song.number));
+        }
+        self.songs = songs.iter().map(|song| song.id).collect();
+    }
 }
 
 /// Adds the folder at `path` and those above it, as far as they are not in the tree yet. Returns
@@ -97,9 +106,10 @@ fn add_with_parents(folders: &mut Folders, source: Option<SourceId>, mut path: &
     while !path.is_empty() && folders.get(&id).is_none_or(|known| known.parent.is_empty()) {
         let (parent_path, name) = split(path);
         let parent_id = folder_id(source, parent_path);
-        let name = String::from_utf8_lossy(name).into_owned();
+        let name = path_text(name);
 
-        let subfolder = Subfolder { sorted_as: sort_key(&name, ""), id: id.clone() };
+        let sorted_as = sort_key(&name, "");
+        let subfolder = Subfolder { order: SortName::new(&sorted_as), sorted_as, id: id.clone() };
         folders.entry(parent_id.clone()).or_default().subfolders.insert(subfolder);
         let folder = folders.entry(id).or_default();
         folder.name = name;
@@ -128,6 +138,15 @@ pub(crate) fn split(path: &[u8]) -> (&[u8], &[u8]) {
         Some(at) => (&path[..at], &path[at + 1..]),
         None => (&[], path),
     }
+}
+
+/// A path as text. A component that is not UTF-8 is read in a detected code page.
+pub(crate) fn path_text(path: &[u8]) -> String {
+    let components = path.split(|byte| *byte == b'/').map(|name| match str::from_utf8(name) {
+        Ok(text) => Cow::Borrowed(text),
+        Err(_) => Cow::Owned(decode_text(name)),
+    });
+    components.collect::<Vec<_>>().join("/")
 }
 
 /// A song's path within its source. Apps store downloads under that path, so an upload and each

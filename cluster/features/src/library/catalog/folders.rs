@@ -244,15 +244,15 @@ fn shown(name: &[u8]) -> String {
 /// What a file or a folder is sorted by: its name without case and accents, with numbers and discs
 /// in their order.
 #[derive(PartialEq, Eq)]
-struct SortName(OsString);
+pub struct SortName(OsString);
 
 impl SortName {
-    fn new(name: &str) -> Self {
+    pub fn new(name: &str) -> Self {
         Self(OsString::from(fold(name)))
     }
 
     /// Leaves out the extension, which would put `Song.mp3` after `Song 2.mp3`.
-    fn of_file(path: &[u8]) -> Self {
+    pub fn of_file(path: &[u8]) -> Self {
         let name = shown(split(path).1);
         Self::new(name.rsplit_once('.').map_or(name.as_str(), |(stem, _)| stem))
     }
