@@ -1,11 +1,15 @@
 //! The OpenSubsonic API, as apps use it.
 
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use crate::app_library::{SONGS, list, music, names, text};
 use crate::calls::{json_of, status, wait};
 use crate::cluster::Cluster;
+use crate::music::song;
 use crate::site::Site;
 
 /// An app with an app password.
@@ -61,6 +65,23 @@ impl<'a> App<'a> {
         let songs = list(&self.ok("search3?query=").await["song"]);
         text(&songs.iter().find(|song| song["title"] == title).expect(title)["id"])
     }
+
+    /// Scans the library, until the app can list this many songs.
+    async fn scan_until(&self, count: usize) {
+        self.ok("startScan").await;
+        let is_done = async || {
+            let is_scanning = self.ok("getScanStatus").await["scanning"] == true;
+            let songs = list(&self.ok("search3?query=&songCount=99").await["song"]);
+            (!is_scanning && songs.len() == count).then_some(())
+        };
+        wait("the scan", is_done).await;
+    }
+
+    /// The children of the folder that holds the song with this title.
+    async fn folder_of(&self, title: &str) -> Value {
+        let song = self.ok(&format!("getSong?id={}", self.id(title).await)).await;
+        self.ok(&format!("getMusicDirectory?id={}", text(&song["parent"]))).await["child"].take()
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -101,4 +122,81 @@ async fn the_jukebox_plays_live_sound_in_place_of_the_song_that_waits() {
         assert_eq!(status["playing"], is_playing, "{action}");
         assert_eq!(status["currentIndex"], -1, "{action}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_folder_is_in_the_order_of_its_names_unless_it_is_one_numbered_album() {
+    let music = music();
+    let site = Site::start(1, &[&music.flag()]).await;
+    let olga = App::of_operator(&site).await;
+
+    music.put("Tapes/Side 10.wav", 11, "TIT2=Ten");
+    music.put("Tapes/Vol 10/1.wav", 12, "");
+    music.put("Tapes/Vol 2/1.wav", 13, "");
+    music.put("Tapes/Vol 2/2.wav", 14, "");
+    music.put("Road/1.wav", 15, "TIT2=First|TPE1=Kit|TALB=Zoo|TRCK=9");
+    music.put("Road/2.wav", 16, "TIT2=Second|TPE1=Bo|TALB=Ark|TRCK=1");
+    olga.scan_until(SONGS.len() + 6).await;
+    music.put("Tapes/Side 2.wav", 17, "TIT2=Two");
+    music.put(OsStr::from_bytes(b"Tapes/caf\xe9/1.wav"), 18, "TIT2=Old");
+    olga.scan_until(SONGS.len() + 8).await;
+
+    assert_eq!(names(&olga.folder_of("Ten").await), "café Vol 2 Vol 10 Two Ten");
+    assert_eq!(names(&olga.folder_of("First").await), "First Second");
+    assert_eq!(names(&olga.folder_of("A").await), "A B");
+    assert_eq!(olga.folder_of("Old").await[0]["path"], "Tapes/café/1.wav");
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_an_app_saved_follows_a_replaced_file_and_waits_for_a_missing_one() {
+    let music = music();
+    let site = Site::start(1, &[&music.flag()]).await;
+    let olga = App::of_operator(&site).await;
+    let missing = olga.id("A").await;
+    let replaced = olga.id("C").await;
+    olga.ok(&format!("savePlayQueue?id={missing}&id={replaced}&current={replaced}&position=7"))
+        .await;
+    for id in [&missing, &replaced] {
+        olga.ok(&format!("createBookmark?id={id}&position=9000")).await;
+    }
+
+    music.rename("Zoë/Côte/2.wav", "Zoë/Côte/.2.wav");
+    music.remove("Owls/Night/1.wav");
+    music.write("Owls/Night/new.wav", &song(30, 90, SONGS[2].1));
+    olga.scan_until(SONGS.len() - 1).await;
+    let stand_in = olga.id("C").await;
+    assert_ne!(stand_in, replaced);
+    olga.ok(&format!("star?id={missing}&id={stand_in}")).await;
+
+    let queue = olga.ok("getPlayQueue").await;
+    assert_eq!(names(&queue["entry"]), "C");
+    assert_eq!(json!([queue["current"], queue["position"]]), json!([stand_in, 7]));
+    assert_eq!(queue["entry"][0]["bookmarkPosition"], 9000);
+    assert_eq!(names(&olga.ok("getStarred2").await["song"]), "C");
+
+    olga.ok(&format!("createBookmark?id={stand_in}&position=20000")).await;
+    let bookmarks = list(&olga.ok("getBookmarks").await["bookmark"]);
+    assert_eq!(Vec::from_iter(bookmarks.iter().map(|it| &it["position"])), [20000]);
+    olga.ok(&format!("deleteBookmark?id={stand_in}")).await;
+    assert_eq!(olga.ok("getBookmarks").await["bookmark"], json!([]));
+
+    music.rename("Zoë/Côte/.2.wav", "Zoë/Côte/2.wav");
+    olga.scan_until(SONGS.len()).await;
+    assert_eq!(names(&olga.ok("getPlayQueue").await["entry"]), "A C");
+    assert_eq!(list(&olga.ok("getStarred2").await["song"]).len(), 2);
+    assert_eq!(olga.ok("getBookmarks").await["bookmark"][0]["entry"]["id"], missing);
+}
+
+#[tokio::test(start_paused = true)]
+async fn offline_plays_keep_their_times_under_either_name_of_the_parameter() {
+    let music = music();
+    let site = Site::start(1, &[&music.flag()]).await;
+    let olga = App::of_operator(&site).await;
+    let song = olga.id("A").await;
+
+    let now = site.cluster.date();
+    for (name, secs_ago) in [("time", 9000), ("date", 6000), ("date", 3000), ("date", 1000)] {
+        olga.ok(&format!("scrobble?id={song}&{name}={}", now - secs_ago)).await;
+    }
+    assert_eq!(olga.ok(&format!("getSong?id={song}")).await["playCount"], 4);
 }

@@ -75,6 +75,10 @@ pub(super) fn song(view: &View, item: &Item) -> Element {
         .time("created", Some(item.added_unix));
 
     // These fields are the caller's own.
+    let song = match view.bookmarks().get(&item.id) {
+        Some(saved) => song.number("bookmarkPosition", saved.position_ms),
+        None => song,
+    };
     let song = song
         .number_if_any("userRating", view.ratings().rating(rated))
         .time("starred", liked_unix)

@@ -136,7 +136,7 @@ pub(super) fn starred(view: &View, style: Style) -> Answer {
 
     let likes = view.state.playlists().likes_of(&view.user);
     let entries = likes.into_iter().flat_map(|list| shown_entries(&view.state, &view.viewer, list));
-    let songs: Vec<_> = entries.filter_map(|entry| Some(view.marked(entry.item)?.id)).collect();
+    let songs: Vec<_> = entries.filter_map(|entry| Some(view.present(entry.item)?.id)).collect();
 
     Ok(Element::new()
         .list("artist", elements::artists(view, &keys(GroupKind::Artist), style))

@@ -1,5 +1,7 @@
 //! A person's own data that apps store: stars, ratings, plays, the saved queue and bookmarks.
 
+use std::collections::BTreeSet;
+
 use jam_features::changes::operation;
 use jam_features::downloads;
 use jam_proto::command::Rejection;
@@ -25,7 +27,7 @@ const EARLIEST_PLAY_UNIX: u64 = 1_033_430_400;
 const TIME_IN_SECS_MAX: u64 = 10_000_000_000;
 /// The time of a play that stands for "now".
 const PLAYED_NOW: i64 = 0;
-/// Holds the position of an unknown song in a queue, until [`only_usable`] removes it.
+/// Holds the position of an unknown song in a queue, until [`resolve_songs`] removes it.
 const NO_ITEM: u32 = 0;
 
 /// Stars songs, albums and artists, or removes their stars.
@@ -87,7 +89,9 @@ pub(super) async fn scrobble(call: &Call) -> Reply {
 /// back the other plays that an app collected offline.
 fn reported_plays(view: &View) -> Result<Vec<ReportedPlay>, Failure> {
     let first_id = view.parameters.required("id")?;
-    let times = view.parameters.numbers::<u64>("time")?;
+    // Amperfy 1.2 calls the parameter `date`.
+    let time_name = if view.parameters.get("time").is_some() { "time" } else { "date" };
+    let times = view.parameters.numbers::<u64>(time_name)?;
 
     let mut plays = Vec::new();
     for (index, id) in view.parameters.all("id").into_iter().enumerate() {
@@ -152,32 +156,34 @@ fn queue_to_save(view: &View, is_by_index: bool) -> Result<SavedPlayQueue, Failu
         app: device_label(parameters.get("c").unwrap_or("app")),
         changed_unix: view.now_unix,
     };
-    let queue = only_usable(view, queue);
+    let queue = resolve_songs(queue, &|id| Some(view.usable(id)?.id));
     if queue.items.is_empty() && !ids.is_empty() {
         return Err(Failure::not_found("song"));
     }
     Ok(queue)
 }
 
-/// Removes the songs that the caller may not use. If the current song is among them, the next one
-/// becomes current, from its start.
-fn only_usable(view: &View, mut queue: SavedPlayQueue) -> SavedPlayQueue {
-    let is_usable = |id: &u32| view.usable(ItemId(*id)).is_some();
-    if !queue.items.get(queue.current as usize).is_some_and(is_usable) {
+/// Replaces each song by what `resolve` returns, or removes it. If the current song is removed, the
+/// next one becomes current, from its start.
+fn resolve_songs(
+    mut queue: SavedPlayQueue,
+    resolve: &dyn Fn(ItemId) -> Option<ItemId>,
+) -> SavedPlayQueue {
+    let resolved: Vec<_> = queue.items.iter().map(|id| resolve(ItemId(*id))).collect();
+    if resolved.get(queue.current as usize).is_none_or(Option::is_none) {
         queue.position_ms = 0;
     }
 
-    let before_current = queue.items.iter().copied().take(queue.current as usize);
-    let usable_before = before_current.filter(is_usable).count();
-    queue.items.retain(is_usable);
-    queue.current = usable_before.min(queue.items.len().saturating_sub(1)) as u32;
+    let kept_before = resolved.iter().take(queue.current as usize).flatten().count();
+    queue.items = resolved.iter().flatten().map(|id| id.0).collect();
+    queue.current = kept_before.min(queue.items.len().saturating_sub(1)) as u32;
     queue
 }
 
 /// Describes the saved play queue. `is_by_index` is as for [`save_queue`].
 pub(super) fn queue(view: &View, is_by_index: bool) -> Answer {
     let saved = view.state.playlists().play_queue_of(&view.user).cloned().unwrap_or_default();
-    let saved = only_usable(view, saved);
+    let saved = resolve_songs(saved, &|id| Some(view.present(id)?.id));
     let songs: Vec<_> = saved.items.iter().copied().map(ItemId).collect();
 
     let queue = match songs.get(saved.current as usize).and_then(|id| view.usable(*id)) {
@@ -194,42 +200,52 @@ pub(super) fn queue(view: &View, is_by_index: bool) -> Answer {
         .named(if is_by_index { "playQueueByIndex" } else { "playQueue" }))
 }
 
-/// Saves the caller's position in a song, or deletes it if `clear` is set.
-pub(super) async fn set_bookmark(call: &Call, clear: bool) -> Reply {
+/// Saves the caller's position in a song.
+pub(super) async fn create_bookmark(call: &Call) -> Reply {
     let ItemId(item) = call.item()?;
-    let position_ms = match call.parameters.decimal("position")? {
-        Some(position) => position as u32,
-        None if clear => 0,
-        None => return Err(Error::missing("position").into()),
-    };
-    let comment = if clear {
-        None
-    } else {
-        Some(call.parameters.get("comment").unwrap_or_default().to_owned())
-    };
+    let position =
+        call.parameters.decimal("position")?.ok_or_else(|| Error::missing("position"))?;
+    let comment = Some(call.parameters.get("comment").unwrap_or_default().to_owned());
 
-    let now_unix = call.changes().people.now_unix();
-    let set = SetPosition { item, position_ms, comment, clear, now_unix };
-    let change = operation(Some(call.caller()?), library_change::Kind::SetPosition(set));
-    call.changes().commit(change).await?;
+    let set = SetPosition { item, position_ms: position as u32, comment, ..SetPosition::default() };
+    commit_position(call, set).await?;
     call.done()
 }
 
-/// Lists the caller's saved positions in songs that they have not finished.
-pub(super) fn bookmarks(view: &View) -> Answer {
-    let person = view.author();
-    let unfinished =
-        view.state.library().positions().of(&person).filter(|position| !position.finished);
+/// Deletes the caller's position in a song, and in the files that it stands in for.
+pub(super) async fn delete_bookmark(call: &Call) -> Reply {
+    for ItemId(item) in call.compute(Box::new(bookmarked_files)).await? {
+        commit_position(call, SetPosition { item, clear: true, ..SetPosition::default() }).await?;
+    }
+    call.done()
+}
 
-    let bookmarks = unfinished.filter_map(|position| {
-        let song = elements::song(view, view.marked(ItemId(position.item))?);
+/// The song that the parameter `id` names, and the items whose positions count for it.
+fn bookmarked_files(view: &View) -> Result<BTreeSet<ItemId>, Failure> {
+    let song = view.item(view.parameters.required("id")?)?.id;
+    let saved = view.state.library().positions().of(&view.author());
+    let files = saved.map(|position| ItemId(position.item));
+    let of_song = files.filter(|file| view.marked(*file).is_some_and(|item| item.id == song));
+    Ok(of_song.chain([song]).collect())
+}
+
+async fn commit_position(call: &Call, mut set: SetPosition) -> Result<(), Failure> {
+    set.now_unix = call.changes().people.now_unix();
+    let change = operation(Some(call.caller()?), library_change::Kind::SetPosition(set));
+    call.changes().commit(change).await?;
+    Ok(())
+}
+
+pub(super) fn bookmarks(view: &View) -> Answer {
+    let bookmarks = view.bookmarks().iter().filter_map(|(id, position)| {
+        let song = elements::song(view, view.usable(*id)?);
         let bookmark = Element::new()
             .number("position", position.position_ms)
             .text("username", view.name())
             .text("comment", &position.comment)
             .time("created", Some(position.created_unix))
             .time("changed", Some(position.changed_unix));
-        Some(bookmark.child("entry", song.number("bookmarkPosition", position.position_ms)))
+        Some(bookmark.child("entry", song))
     });
     Ok(Element::new().list("bookmark", bookmarks.collect()).named("bookmarks"))
 }

@@ -167,8 +167,8 @@ fn dispatch<'a>(name: &str, call: &'a Call, head: &'a Parts) -> Option<BoxFuture
         "scrobble" => personal::scrobble(call).boxed(),
         "savePlayQueue" => personal::save_queue(call, false).boxed(),
         "savePlayQueueByIndex" => personal::save_queue(call, true).boxed(),
-        "createBookmark" => personal::set_bookmark(call, false).boxed(),
-        "deleteBookmark" => personal::set_bookmark(call, true).boxed(),
+        "createBookmark" => personal::create_bookmark(call).boxed(),
+        "deleteBookmark" => personal::delete_bookmark(call).boxed(),
         "getScanStatus" | "startScan" => system::scan(call, name == "startScan").boxed(),
         _ => call.show(Box::new(reader(name)?)).boxed(),
     })

@@ -9,10 +9,11 @@ use jam_people::Requester;
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
 use jam_proto::ids::TrackId;
-use jam_proto::library::{Group, GroupKind, Item, ItemId, Selection, SourceId, Viewer};
+use jam_proto::library::{Group, GroupKind, Item, ItemId, ItemState, Selection, SourceId, Viewer};
 use jam_proto::playlists::{Mark, Playlist, Ratings, Subject, User};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::StoredPosition;
 use jam_subsonic::Parameters;
 
 use super::failure::Failure;
@@ -20,8 +21,8 @@ use super::index::folders::{self, FOLDER_ID_PREFIX, Folders, UPLOADS_FOLDER};
 use super::index::tags::{Album, Credited, Tags, artist_id, find_by_name};
 use super::index::{Index, Indexes};
 
-/// A snapshot of the state for one request. Its indexes and the caller's stars, ratings and plays
-/// are computed when they are first needed.
+/// A snapshot of the state for one request. Its indexes and the caller's stars, ratings, plays and
+/// bookmarks are computed when they are first needed.
 pub(super) struct View {
     pub state: Shard,
     pub user: User,
@@ -36,6 +37,7 @@ pub(super) struct View {
     stars: OnceLock<BTreeMap<Group, i64>>,
     ratings: OnceLock<Ratings>,
     plays: OnceLock<BTreeMap<ItemId, Played>>,
+    bookmarks: OnceLock<BTreeMap<ItemId, StoredPosition>>,
 }
 
 /// A source, or the uploads, as the protocol lists them.
@@ -87,6 +89,7 @@ impl View {
             stars: OnceLock::new(),
             ratings: OnceLock::new(),
             plays: OnceLock::new(),
+            bookmarks: OnceLock::new(),
         }
     }
 
@@ -169,6 +172,12 @@ impl View {
         self.state.song_for(&self.viewer, id).ok()
     }
 
+    /// Like [`Self::marked`], but without a song that is missing. The protocol can't say that it
+    /// is, so an app would try to play it.
+    pub fn present(&self, id: ItemId) -> Option<&Arc<Item>> {
+        self.marked(id).filter(|item| self.state.state_of(item) != ItemState::Missing)
+    }
+
     /// Returns a playlist with its songs, which a smart playlist has to compute. That may look at
     /// every item.
     pub fn filled(&self, list: &Arc<Playlist>) -> Arc<Playlist> {
@@ -239,6 +248,24 @@ impl View {
                 _ => None,
             });
             groups.collect()
+        })
+    }
+
+    /// The caller's positions in the songs that they have not finished. A stand-in has the latest
+    /// position of the files that it plays for.
+    pub fn bookmarks(&self) -> &BTreeMap<ItemId, StoredPosition> {
+        self.bookmarks.get_or_init(|| {
+            let mut saved = Vec::from_iter(self.state.library().positions().of(&self.author()));
+            saved.sort_by_key(|position| position.changed);
+
+            let mut by_song = BTreeMap::new();
+            for position in saved {
+                if let Some(item) = self.present(ItemId(position.item)) {
+                    by_song.insert(item.id, position.clone());
+                }
+            }
+            by_song.retain(|_, position| !position.finished);
+            by_song
         })
     }
 
