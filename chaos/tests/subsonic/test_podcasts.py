@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 import subprocess
 import tempfile
 import threading
@@ -9,6 +10,8 @@ import unittest
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from urllib.request import urlopen
+from xml.etree import ElementTree
 
 from libopensonic import AsyncConnection, errors
 from node import Node
@@ -92,3 +95,22 @@ class Podcasts(unittest.IsolatedAsyncioTestCase):
         self.assertNotIn(TOKEN, str(self.node.answers))
         if SPECIFICATION:
             self.assertFalse({text for answer in self.node.answers for text in violations(SPECIFICATION, *answer)})
+
+    async def test_episodes_have_what_apps_read_without_a_check(self):
+        asyncio.get_running_loop().set_debug(False)
+        app = AsyncConnection("http://127.0.0.1", port=self.node.port, username="ann", password=self.node.password)
+        self.addAsyncCleanup(app.cleanup)
+        self.publish(4)
+        feed = self.site / "feed.xml"
+        feed.write_text(re.sub("<pubDate>.*?</pubDate>", "", feed.read_text()).replace("About", "1 &amp;lt; 2 on"))
+        await app.create_podcast_channel(f"{self.origin}/feed.xml")
+        channel = await self.settled(app)
+        await app.create_bookmark(channel.episode[0].stream_id, 2000)
+
+        with urlopen(f"http://{self.node.address}/rest/getPodcasts?apiKey={self.node.password}&id={channel.id}") as xml:
+            episodes = [it.attrib for it in ElementTree.parse(xml).findall(".//{*}episode")]
+        self.assertEqual([it["status"] for it in episodes], ["completed"] * 3 + ["skipped"])
+        for episode in episodes:
+            self.assertLessEqual({"publishDate", "duration", "description"}, set(episode))
+            self.assertEqual(episode["description"], f"1 &lt; 2 on {episode['title']}")
+        self.assertEqual([it.get("bookmarkPosition") for it in episodes], ["2000", None, None, None])

@@ -283,6 +283,11 @@ pub(super) fn cover_id(song: Option<ItemId>) -> String {
     song.map(|id| id.to_string()).unwrap_or_default()
 }
 
+/// Plain text for a field that apps show as HTML.
+pub(super) fn as_html(text: &str) -> String {
+    text.replace('<', "&lt;")
+}
+
 /// The year of a date, or 0 if it is unknown.
 pub(super) fn year(date: &str) -> u32 {
     date.get(..4).and_then(|year| year.parse().ok()).unwrap_or(0)

@@ -1,5 +1,8 @@
 //! Podcasts: the account's subscriptions, and the shows that `jam` uploads for it. A channel's
 //! `url` is only the origin of its feed, because the rest may be a secret.
+//!
+//! Every episode has a `publishDate` and a `duration`, because some apps crash without them. Where
+//! the feed states none they are 0, except that a fetched episode has the date of its arrival.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -12,7 +15,7 @@ use jam_proto::wire::v1::subscriptions_server::Subscriptions;
 use jam_subsonic::Element;
 
 use super::call::{Call, Reply};
-use super::elements::{seconds, song};
+use super::elements::{as_html, seconds, song};
 use super::failure::{Answer, Failure};
 use super::view::View;
 
@@ -162,8 +165,9 @@ async fn not_fetched(call: &Call, subscription: &wire::Subscription) -> Vec<List
             .flag("isDir", false)
             .text("title", entry.title)
             .text("status", "skipped")
-            .number_if_any("duration", seconds(entry.length_ms.into()))
-            .prose_if_any("description", entry.notes);
+            .number("duration", seconds(entry.length_ms.into()))
+            .time("publishDate", Some(entry.published_unix))
+            .text_if_any("description", as_html(&entry.notes));
         Listed::new(subscription.show.clone(), entry.published_unix, element)
     };
     entries.into_iter().filter(|entry| !entry.fetched).map(describe).collect()
@@ -203,10 +207,12 @@ fn own_episodes(view: &View) -> impl Iterator<Item = &Item> {
 
 fn episode(view: &View, item: &Item) -> Listed {
     let spoken = item.details().spoken.unwrap_or_default();
+    let date = if spoken.published_unix > 0 { spoken.published_unix } else { item.added_unix };
     let element = song(view, item)
         .text("streamId", item.id.to_string())
         .text("status", "completed")
-        .prose_if_any("description", spoken.notes);
+        .time("publishDate", Some(date))
+        .text_if_any("description", as_html(&spoken.notes));
     Listed::new(rows::song(&view.state, item).album_id, spoken.published_unix, element)
 }
 
@@ -217,8 +223,7 @@ fn newest_first(mut episodes: Vec<Listed>) -> Vec<Element> {
 
 impl Listed {
     fn new(channel: String, published_unix: i64, element: Element) -> Self {
-        let date = (published_unix > 0).then_some(published_unix);
-        let element = element.text("channelId", &channel).time("publishDate", date);
+        let element = element.text("channelId", &channel);
         Self { channel, published_unix, element }
     }
 }

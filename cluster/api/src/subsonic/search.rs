@@ -93,8 +93,7 @@ pub(super) async fn artist_info(call: &Call, style: Style) -> Reply {
     if let Some(id) = call.compute(Box::new(artist_of)).await? {
         let request = call.request(ArtistRequest { id, ..ArtistRequest::default() });
         match call.services().sources.artist(request).await {
-            // Apps show it as HTML.
-            Ok(profile) => biography = profile.into_inner().biography.replace('<', "&lt;"),
+            Ok(profile) => biography = elements::as_html(&profile.into_inner().biography),
             // The catalog has no artist for songs without one.
             Err(status) if status.code() == tonic::Code::NotFound => {}
             Err(status) => return Err(status.into()),
