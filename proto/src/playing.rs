@@ -10,7 +10,7 @@ mod kind;
 #[cfg(test)]
 mod tests;
 
-pub use self::kind::{Ability, Kind, listed};
+pub use self::kind::{Ability, Kind, listed, played_songs};
 use crate::author::Author;
 use crate::event::Entry;
 use crate::ids::EntryId;

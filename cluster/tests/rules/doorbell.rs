@@ -1,8 +1,10 @@
-//! An announcement that plays at once outlasts the leader that has started it.
+//! An announcement that plays at once, with a failover, a sleep timer, the history and the search.
 
 use std::fs;
+use std::time::Duration;
 
 use serde_json::Value;
+use tokio::time::sleep;
 
 use crate::cluster::{Cluster, wait};
 use crate::jam::Jam;
@@ -42,4 +44,62 @@ async fn the_next_leader_returns_a_room_to_its_pause_after_a_doorbell() {
     assert_ne!(after["leader"], leader);
     assert_eq!(after["playing"], false);
     assert_eq!(after["frame"], paused["frame"]);
+}
+
+/// Ann's room is 20 s into the first of two songs.
+async fn kitchen() -> (Cluster, Jam) {
+    let cluster = Cluster::start(1, &["--pause-idle-ms=3600000", "--renditions=none"]).await;
+    let ann = Jam::at(&cluster, &[1]).named("ann");
+    ann.claim(&cluster).await;
+
+    fs::write(ann.path("1.wav"), sawtooth(["Tide", "", ""], 90, 32)).expect("a song");
+    fs::write(ann.path("2.wav"), sawtooth(["Moon", "", ""], 90, 16)).expect("a song");
+    fs::write(ann.path("bell.wav"), sawtooth(["Bell", "", ""], 15, 8)).expect("a clip");
+    ann.all(&["create Kitchen", "add ~/1.wav ~/2.wav", "play"]).await;
+    sleep(Duration::from_secs(20)).await;
+    (cluster, ann)
+}
+
+async fn ring(jam: &Jam) {
+    jam.done("announce ~/bell.wav --now").await;
+    status_at(jam, "Bell").await;
+}
+
+async fn titles(jam: &Jam, command: &str) -> Vec<String> {
+    let lines = jam.lines(command).await;
+    lines.iter().filter_map(|line| Some(line["title"].as_str()?.to_owned())).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_sleep_timer_waits_for_the_end_of_the_song_that_a_doorbell_interrupts() {
+    let (_cluster, ann) = kitchen().await;
+    ann.done("sleep song").await;
+    ring(&ann).await;
+
+    sleep(Duration::from_secs(120)).await;
+    let status = ann.done("status").await;
+    assert_eq!(status["title"], "Moon");
+    assert_eq!(status["playing"], false);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_interrupted_song_is_once_in_the_history() {
+    let (_cluster, ann) = kitchen().await;
+    ring(&ann).await;
+    status_at(&ann, "Tide").await;
+    assert!(titles(&ann, "history").await.is_empty());
+
+    sleep(Duration::from_secs(70)).await;
+    status_at(&ann, "Moon").await;
+    assert_eq!(titles(&ann, "history").await, ["Tide"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_search_finds_no_clip_among_the_uploads() {
+    let (_cluster, ann) = kitchen().await;
+    fs::write(ann.path("kept.wav"), sawtooth(["Tide warning", "", ""], 15, 4)).expect("a clip");
+    fs::write(ann.path("bell.wav"), sawtooth(["Tide bell", "", ""], 15, 8)).expect("a clip");
+    ann.all(&["announce ~/kept.wav --every 30", "announce ~/bell.wav --now"]).await;
+
+    assert_eq!(titles(&ann, "search tide").await, ["Tide"]);
 }

@@ -5,7 +5,7 @@ use jam_listener::error::Failure;
 use jam_listener::print::fields::EntryField;
 use jam_listener::print::template::Template;
 use jam_listener::print::text;
-use jam_proto::playing::listed;
+use jam_proto::playing::played_songs;
 use jam_proto::wire::v1::OrderPage;
 use jam_screen::commands::JobKind;
 
@@ -46,8 +46,7 @@ impl Run for HistoryArgs {
                 order.map(|order| OrderPage { played: order.played, ..OrderPage::default() });
         }
 
-        let history = listing.view.room.history_at(listing.view.settled());
-        let mut played: Vec<_> = listed(history).collect();
+        let mut played = played_songs(&listing.view.room, listing.view.settled());
         let too_old = played.len().saturating_sub(self.limit.unwrap_or(usize::MAX));
         played.drain(..too_old);
 

@@ -13,6 +13,7 @@ use crate::shard::Core;
 use crate::shard::features::deferred::DeferredTracks;
 use crate::shard::features::evenings::Evenings;
 use crate::shard::features::guest_access::GuestAccess;
+use crate::shard::features::live::LiveRooms;
 use crate::shard::features::schedules::Schedules;
 use crate::shard::features::{Features, View, plays};
 use crate::time::SharedTime;
@@ -27,6 +28,7 @@ struct PlaysContext<'a> {
     playlists: &'a Playlists,
     deferred: &'a DeferredTracks,
     schedules: &'a Schedules,
+    live: &'a LiveRooms,
 }
 
 /// Calls `run` with the plays and their context.
@@ -36,10 +38,26 @@ pub(in crate::shard) fn with_plays<T>(
     run: impl FnOnce(&mut Plays, &mut dyn plays::Context) -> T,
 ) -> T {
     let Features {
-        plays, evenings, scrobbling, guest_access, playlists, deferred, schedules, ..
+        plays,
+        evenings,
+        scrobbling,
+        guest_access,
+        playlists,
+        deferred,
+        schedules,
+        live,
+        ..
     } = features;
-    let mut context =
-        PlaysContext { core, evenings, scrobbling, guest_access, playlists, deferred, schedules };
+    let mut context = PlaysContext {
+        core,
+        evenings,
+        scrobbling,
+        guest_access,
+        playlists,
+        deferred,
+        schedules,
+        live,
+    };
     run(plays, &mut context)
 }
 
@@ -63,6 +81,10 @@ impl plays::Context for PlaysContext<'_> {
 
     fn schedules(&self) -> &Schedules {
         self.schedules
+    }
+
+    fn live(&self) -> &LiveRooms {
+        self.live
     }
 
     fn item_for_track(&mut self, track: TrackId, now_unix: i64) -> Result<ItemId, Rejection> {

@@ -6,6 +6,7 @@
 
 mod clip;
 mod context;
+mod resume;
 mod settle;
 
 use std::sync::Arc;
@@ -37,8 +38,8 @@ use crate::shard::answers::{Proposal, Sender};
 use crate::wire::log::v1 as log;
 use log::change_live::Kind as Asked;
 
-/// The rooms that have live sound or play a clip at once, or have a deferred song or a failure from
-/// earlier live sound.
+/// The rooms that have live sound or play a clip at once, or that remember something of earlier
+/// ones.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct LiveRooms(OrdMap<RoomCode, log::StoredLive>);
 
@@ -306,7 +307,8 @@ impl LiveRooms {
             stored.url.clear();
         }
         let is_interrupted = stored.deferred.is_some() || stored.after_clip.is_some();
-        if is_live || is_interrupted || stored.failed.is_some() {
+        let was_interrupted = !stored.resumed.is_empty() || !stored.announced.is_empty();
+        if is_live || is_interrupted || was_interrupted || stored.failed.is_some() {
             self.0.insert(code.clone(), stored);
         }
     }

@@ -3,6 +3,7 @@
 use std::ops::{Deref, Range};
 
 use super::export::Field;
+use super::live::LiveRooms;
 use super::schedules::Schedules;
 use super::{Feature, Upkeep, View};
 use crate::answer::Count;
@@ -40,6 +41,8 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
     fn view(&self) -> View<'_>;
 
     fn schedules(&self) -> &Schedules;
+
+    fn live(&self) -> &LiveRooms;
 
     /// The item of a track. An upload that has none yet gets one.
     fn item_for_track(&mut self, track: TrackId, now_unix: i64) -> Result<ItemId, Rejection>;
@@ -176,13 +179,14 @@ impl Plays {
         }
 
         for claim in &record.spans {
+            let first_entry = cx.live().first_entry(&code, EntryId(claim.entry));
             for span in sounded(&room, claim, now) {
                 let Some(item) = self.item_heard(cx, &room, &key, claim, record.now_unix) else {
                     break;
                 };
                 let age_secs = (now.as_millis() - span.start) / 1000;
                 let at_unix = record.now_unix.saturating_sub(age_secs);
-                let play = Play::new(claim.entry, item, at_unix.clamp(0, u32::MAX.into()) as u32);
+                let play = Play::new(first_entry.0, item, at_unix.clamp(0, u32::MAX.into()) as u32);
                 let play = with_report_time(cx, play, record.now_unix);
                 self.add_heard_span(cx, &code, &key, play, span);
             }
@@ -204,7 +208,11 @@ impl Plays {
         play: Play,
         span: Range<i64>,
     ) {
-        let left_out = Vec::from_iter(cx.rooms[code].left_out());
+        let mut left_out = Vec::from_iter(cx.rooms[code].left_out());
+        for part in &mut left_out {
+            part.entry = cx.live().first_entry(code, part.entry);
+        }
+
         let mut before_ms = 0;
         let mut after = None;
         self.edit(code, key, |history| {

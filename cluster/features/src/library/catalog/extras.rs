@@ -86,8 +86,11 @@ pub fn known_to<'a>(
         .filter(|room| shard.may_enter(person, room).is_ok())
         .and_then(|room| shard.room(room))
         .map(AsRef::as_ref);
-    let rooms = here.into_iter().chain(shard.rooms_shown_to(person).map(|(_, room)| room));
-    let queued = rooms.flat_map(move |room| {
+    let shown = shard.rooms_shown_to(person).map(|(_, room)| room);
+    let rooms = Vec::from_iter(here.into_iter().chain(shown));
+    let clips: BTreeSet<_> = rooms.iter().flat_map(|room| clips_of(shard, room.code())).collect();
+
+    let queued = rooms.into_iter().flat_map(move |room| {
         let played = room.history().rev();
         let since_arrival = played.filter(move |entry| {
             !shard.guest_access().is_before_arrival(shard.core(), person, room.code(), entry.id)
@@ -99,9 +102,18 @@ pub fn known_to<'a>(
 
     let account = person.and_then(|id| shard.people().get(id));
     let uploads = account.into_iter().flat_map(|account| account.uploads.iter());
+    let uploads = uploads.filter(move |track| !clips.contains(*track));
 
     let mut seen = BTreeSet::new();
     uploads.copied().chain(queued).take(SONGS_SEARCHED_MAX).filter(move |track| seen.insert(*track))
+}
+
+/// The clips that a room keeps, and those that it has lately played at once.
+fn clips_of(shard: &Shard, code: &RoomCode) -> Vec<TrackId> {
+    let kept = shard.schedules().schedule(code).into_iter().flat_map(|schedule| &schedule.clips);
+    let mut tracks = shard.live().announced_tracks(code);
+    tracks.extend(kept.filter_map(|clip| TrackId::from_wire(&clip.track).ok()));
+    tracks
 }
 
 /// The track of a queue entry, unless its kind is left out of lists.

@@ -171,8 +171,17 @@ impl Evenings {
             return;
         }
 
+        let may_resume = core.level >= FeatureLevel::DOORBELL && !is_after_break;
         self.edit_evening(core, code, |evening| {
             if let Some(last) = evening.songs.last_mut() {
+                if let Some(song) = &song
+                    && may_resume
+                    && resumes(span, last)
+                {
+                    last.entry = song.entry;
+                    last.ended = None;
+                    return;
+                }
                 last.ended = last.ended.or(Some(span.from.0));
             }
 
@@ -185,6 +194,13 @@ impl Evenings {
             evening.songs.push(song);
         });
     }
+}
+
+/// Whether a span goes on with a song after an interruption, which has given it a new entry.
+fn resumes(span: &Span, song: &SetListSong) -> bool {
+    let is_same = span.entry.as_ref().is_some_and(|entry| entry.track.to_wire() == song.track);
+    let follows_gap = song.ended.is_some_and(|ended| ended < span.from.0);
+    is_same && follows_gap && span.position > Flicks::ZERO
 }
 
 /// Describes an entry that began at `began`, for a set list.

@@ -4,20 +4,30 @@
 //! that. The room remembers what the clip has interrupted, and returns to it in the same way as a
 //! station returns after its requests.
 
+use super::resume::keep_latest;
 use super::settle::Happened;
 use super::{Context, LiveRooms};
 use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind, Repeat};
-use crate::ids::{TrackId, check_text};
+use crate::ids::{RoomCode, TrackId, check_text};
 use crate::limits::TAG_BYTES_MAX;
 use crate::live::Kind;
 use crate::reject;
 use crate::shard::features::Act;
 use crate::wire::log::v1::{AfterClip, PlayClip};
 
+/// An unused clip is stored for a week. This covers a spoken message every hour of that.
+const ANNOUNCED_MAX: usize = 256;
+
 impl LiveRooms {
+    /// The tracks of the latest clips that a room has played at once.
+    pub fn announced_tracks(&self, code: &RoomCode) -> Vec<TrackId> {
+        let tracks = self.0.get(code).into_iter().flat_map(|stored| &stored.announced);
+        tracks.filter_map(|track| TrackId::from_wire(track).ok()).collect()
+    }
+
     /// Interrupts a room with a clip. The caller has checked the role. A station is put on hold
     /// when the room is settled.
     pub(super) fn play_clip(
@@ -57,7 +67,12 @@ impl LiveRooms {
         let has_stopped_repeating = repeated_all && cx.rooms[act.code].repeat() == Repeat::Off;
         let repeats_all = earlier.repeats_all || has_stopped_repeating;
         let after = AfterClip { song: song.or(earlier.song), pauses, repeats_one, repeats_all };
-        self.edit_live(cx, act.code, |stored| stored.after_clip = Some(after));
+        self.edit_live(cx, act.code, |stored| {
+            stored.after_clip = Some(after);
+            stored.announced.retain(|earlier| *earlier != asked.track);
+            stored.announced.push(asked.track.clone());
+            keep_latest(&mut stored.announced, ANNOUNCED_MAX);
+        });
         cx.mark_used(act.code, act.times);
         Ok(events)
     }
@@ -93,7 +108,7 @@ impl LiveRooms {
 
         // Somebody who has chosen other music meanwhile wants to hear that.
         let mut song = if happened.has_jumped { None } else { after.song };
-        events.extend(cx.return_to_deferred(&mut song, act));
+        events.extend(self.resume_song(cx, &mut song, act));
         if after.pauses && !happened.has_jumped && cx.rooms[act.code].is_playing() {
             let paused = EventKind::Paused { nobody_listening: false };
             events.push(cx.append(act.code, paused, &Author::upkeep(), act.times));

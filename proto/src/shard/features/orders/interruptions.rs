@@ -31,7 +31,12 @@ impl Order {
 
     /// Puts the current song back, behind only the requests from the number `first` on. Returns it
     /// with the position at which it is `heard`.
-    fn set_current_aside(&mut self, heard: &Sounding, first: u64) -> Option<DeferredSong> {
+    fn set_current_aside(
+        &mut self,
+        heard: &Sounding,
+        first: u64,
+        level: FeatureLevel,
+    ) -> Option<DeferredSong> {
         // A song of the list would return behind the older requests, so it joins them.
         if self.requests.iter().any(|row| !is_new(row, first))
             && let Some(row) = self.current.take_if(|row| matches!(row.id, RowId::List(_)))
@@ -44,6 +49,7 @@ impl Order {
             row: row.id.to_string(),
             position: heard.position.0,
             track: entry.track.to_wire(),
+            entry: if level >= FeatureLevel::DOORBELL { entry.id.0 } else { 0 },
         });
         self.defer_current();
         deferred
@@ -90,7 +96,7 @@ impl RoomOrders {
         let waiting = room.at(act.times.effective_in(room));
         waiting.entry.as_ref()?;
 
-        let deferred = order.set_current_aside(&waiting, first);
+        let deferred = order.set_current_aside(&waiting, first, cx.level);
         order.begin(request);
         Some((self.store_interruption(cx, order, &waiting, act), deferred))
     }
@@ -138,7 +144,7 @@ impl RoomOrders {
         {
             current.placement = Placement::Pinned;
         }
-        let deferred = order.set_current_aside(&heard, u64::MAX);
+        let deferred = order.set_current_aside(&heard, u64::MAX, cx.level);
 
         let id = order.request(vec![row], true);
         order.begin(id);

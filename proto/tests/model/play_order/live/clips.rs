@@ -1,5 +1,6 @@
 //! A clip that plays at once, and what the room returns to.
 
+use jam_proto::author::User;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Repeat;
@@ -7,13 +8,13 @@ use jam_proto::level::FeatureLevel;
 use jam_proto::live::Hold;
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1 as log;
-use jam_proto::wire::v1::Track;
+use jam_proto::wire::v1::{HeardSpan, Track};
 use jam_reference::{Control, Person, Song};
 use log::change_live::Kind as Change;
 use log::log_entry::Op;
 
 use super::MINUTE;
-use crate::play_order::jam::{ANN, Answer, CAT, Jam, track};
+use crate::play_order::jam::{ANN, Answer, CAT, Jam, code, track};
 
 const BELL: Song = 900;
 const SPEECH: Song = 901;
@@ -186,6 +187,39 @@ fn a_song_that_is_chosen_during_a_clip_ends_the_pause() {
     assert_eq!(jam.send(ANN, Command::Jump { entry }), Ok(()));
     assert_eq!(jam.heard(), Some(2));
     assert!(jam.room().is_playing());
+}
+
+/// Lets 20 s of the current song pass, and has Ann report them.
+fn hear_a_part(jam: &mut Jam) {
+    let entry = jam.entry().expect("a song").0;
+    let from_ms = jam.now.as_millis();
+    jam.now = jam.now + Flicks::from_secs(20);
+
+    let span = HeardSpan { entry, from_ms, until_ms: jam.now.as_millis(), ..Default::default() };
+    let record = log::RecordPlays { room: code().to_string(), spans: vec![span], now_unix: 1000 };
+    jam.apply(Op::Plays(Box::new(log::PlaysChange {
+        caller: Some(log::Caller { user: ANN.into(), ..Default::default() }),
+        kind: Some(log::plays_change::Kind::Record(record)),
+    })));
+}
+
+#[test]
+fn a_song_that_clips_interrupt_is_one_play_and_once_in_the_recap() {
+    let mut jam = party();
+    hear_a_part(&mut jam);
+    for clip in [BELL, SPEECH] {
+        assert_eq!(ring(&mut jam, ANN, clip), Ok(()));
+        assert_eq!(jam.hear_request(), Some(clip));
+        hear_a_part(&mut jam);
+    }
+
+    let plays = jam.shard.plays_seen_by(None, &code());
+    assert_eq!(Vec::from_iter(plays.iter().map(|play| play.heard_ms)), [60_000]);
+
+    jam.call_last_song(1000);
+    let recap = jam.shard.recap_seen_by(&User::new(None, ANN), &code()).expect("her room");
+    let (_, songs) = recap.expect("a recap");
+    assert_eq!(Vec::from_iter(songs.iter().map(|song| song.item)), [1]);
 }
 
 #[test]
