@@ -56,7 +56,7 @@ function inferred(live, current) {
   }
   if (!current) return null;
   if (isAnnouncement(current)) {
-    return { kind: 'announcement', entry: current.entry, forbids: ['guest_control', 'scrobble', 'list'] };
+    return { kind: 'announcement', entry: current.entry, forbids: ['guest_control', 'like', 'scrobble', 'list'] };
   }
   return { kind: 'song', entry: current.entry, forbids: [] };
 }

@@ -57,7 +57,7 @@ impl Kind {
         match self {
             Self::Song => &[],
             Self::Episode => &[Scrobble],
-            Self::Announcement => &[GuestControl, Scrobble, List],
+            Self::Announcement => &[GuestControl, Like, Scrobble, List],
             Self::Live => &[Seek, GoBack, Like, Lyrics, Scrobble, List],
         }
     }

@@ -60,7 +60,7 @@ function followCredits() {
 
 function actions() {
   const { song } = deck();
-  if (!song) return null;
+  if (!song || deck().forbids?.('like')) return null;
   return [
     !isGuest() && likeButton(song),
     iconButton('more', t('More about this song'), (event) => openMenu(event, song)),

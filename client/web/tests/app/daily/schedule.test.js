@@ -99,8 +99,11 @@ test('an announcement interrupts a song, which returns afterwards', async () => 
   const { title } = server.jam('status');
   await ann.tap('#announcements button', 'Announce now: Last orders');
   await wall.says('#title', 'Last orders');
+  await ann.says('#title', 'Last orders');
+  await ann.lacks('#player .like');
   server.jam('skip');
   await wall.says('#title', title);
+  await ann.waitFor('the heart', () => document.querySelector('#player .like') !== null);
 });
 
 test('the wall shows the owner’s text as text', async () => {
