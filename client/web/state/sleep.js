@@ -2,6 +2,7 @@
 // phone stops the page.
 
 import { local } from '../local/deck.js';
+import { isRinging } from './alarm.js';
 import { changed, events, player } from './app.js';
 import { decks } from './deck.js';
 import { pauseForMe } from './lock-screen.js';
@@ -21,6 +22,7 @@ export const sleep = { until: null };
 let timer = 0;
 /** The entry whose end the timer waits for. */
 let awaitedEntry = 0;
+let wasRinging = false;
 
 /** @param {number | 'song' | null} minutes Null turns it off. */
 export async function setSleep(minutes) {
@@ -73,6 +75,11 @@ function fadeLeftMs(entry) {
 }
 
 function schedule() {
+  // A timer from before an alarm must not end that alarm.
+  const hasAlarmBegun = isRinging() && !wasRinging;
+  wasRinging = isRinging();
+  if (hasAlarmBegun && sleep.until) setPageTimer(null);
+
   const ms = leftMs();
   clearTimeout(timer);
   if (ms !== null) timer = setTimeout(fire, ms);

@@ -89,6 +89,7 @@ impl Shard {
         let edited =
             self.room_editor().edit_at_gain(code, command, album_gain(logged), user, times);
         if let Ok(events) = &edited {
+            self.features.live.follow_command(code, command);
             for event in events {
                 self.follow_closing(code, event);
             }

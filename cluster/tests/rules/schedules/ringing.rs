@@ -109,6 +109,16 @@ async fn turning_off_an_alarm_that_rings_once_cancels_its_snooze() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_alarm_cancels_the_sleep_timer_that_would_silence_it() {
+    let (cluster, ann) = bedroom(1).await;
+    ann.done("sleep 3m").await;
+    let due = set_alarm(&cluster, &ann, "").await;
+
+    sleep_until(&cluster, due + 180).await;
+    assert!(is_playing(&ann).await);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_link_to_a_room_that_admits_nobody_comes_with_a_warning() {
     let (_cluster, ann) = bedroom(1).await;
     ann.all(&["create Party", "room admit off"]).await;

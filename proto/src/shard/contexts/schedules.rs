@@ -8,7 +8,7 @@ use crate::answer::Effect;
 use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::event::{Event, EventKind, Song};
-use crate::ids::{RoomCode, TrackId};
+use crate::ids::{PersonId, RoomCode, TrackId};
 use crate::shard::answers::{Proposal, Sender};
 use crate::shard::features::evenings::{Evenings, Requests};
 use crate::shard::features::guest_access::GuestAccess;
@@ -199,6 +199,14 @@ impl schedules::Context for SchedulesContext<'_> {
         applied: &mut Applied,
     ) -> Result<(), Rejection> {
         self.speakers.send_house_speaker(&mut self.rooms, call, times, applied)
+    }
+
+    fn play_on_after_clip(&mut self, code: &RoomCode) {
+        self.live.follow_command(code, &Command::Play { entry: None });
+    }
+
+    fn cancel_sleep(&mut self, person: PersonId, code: &RoomCode) {
+        self.speakers.cancel_sleep(person, code);
     }
 
     fn create_personal(

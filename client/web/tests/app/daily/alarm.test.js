@@ -44,6 +44,11 @@ before(async () => {
 after(() => Promise.all([browser?.close(), server.remove()]));
 
 test('the form sets an alarm that rings once, with a slider for its volume', async () => {
+  // The alarm is to cancel this timer. The dialog would leave it to the cluster, because the page is a remote.
+  await ann.run(async () => {
+    const { sleep } = await import('/web/app/state/sleep.js');
+    sleep.until = Date.now() + 3_600_000;
+  });
   await ann.go('/speakers');
   await ann.tap('#add-time');
   await ann.tap('#time-repeats');
@@ -67,6 +72,7 @@ test('the form sets an alarm that rings once, with a slider for its volume', asy
 test('it shows in the party’s page, and the lock screen snoozes it', async () => {
   await rings();
   await ann.says('#alarm', 'Alarm on the host computer');
+  await ann.lacks('#sleep[aria-pressed=true]');
   await ann.says('#time-1:not(:checked)');
   await ann.tap('#tab-queue');
   await ann.audit('a ringing alarm');

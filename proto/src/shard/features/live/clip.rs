@@ -77,6 +77,21 @@ impl LiveRooms {
         Ok(events)
     }
 
+    /// Lets a command that a room has accepted during a clip outlast that clip. It may have made no
+    /// event, because a clip plays even in a paused room, and may have turned repeat off.
+    pub(in crate::shard) fn follow_command(&mut self, code: &RoomCode, command: &Command) {
+        let after = self.0.get_mut(code).and_then(|stored| stored.after_clip.as_mut());
+        let Some(after) = after else { return };
+
+        if matches!(command, Command::Play { .. }) {
+            after.pauses = false;
+        }
+        if matches!(command, Command::Repeat { .. }) {
+            after.repeats_one = false;
+            after.repeats_all = false;
+        }
+    }
+
     /// Returns a room to what its clip has interrupted, if the clip is over. A pause ends the clip,
     /// so that none is left standing in front of the music.
     pub(super) fn settle_clip(

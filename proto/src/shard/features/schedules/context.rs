@@ -6,7 +6,7 @@ use crate::answer::Effect;
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::event::{Event, Song};
-use crate::ids::{RoomCode, TrackId};
+use crate::ids::{PersonId, RoomCode, TrackId};
 use crate::shard::answers::{Proposal, Sender};
 use crate::shard::features::evenings::Requests;
 use crate::shard::features::speakers::HouseCall;
@@ -86,6 +86,12 @@ pub(in crate::shard) trait Context: Rooms {
         times: Times,
         applied: &mut Applied,
     ) -> Result<(), Rejection>;
+
+    /// Has a room play on after the clip that interrupts it, even if it was paused before.
+    fn play_on_after_clip(&mut self, code: &RoomCode);
+
+    /// Turns off a person's sleep timer, if it is for this room.
+    fn cancel_sleep(&mut self, person: PersonId, code: &RoomCode);
 
     fn create_personal(
         &mut self,

@@ -237,6 +237,7 @@ impl Schedules {
                 // A start opens the requests that the last song has closed.
                 cx.set_last_song(&party, Requests::Open, by, times, applied)?;
                 problems.extend(self.start_music(cx, time, fire, act, applied)?);
+                cx.play_on_after_clip(code);
             }
         }
         Ok(problems)

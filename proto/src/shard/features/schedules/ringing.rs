@@ -47,13 +47,16 @@ impl Schedules {
         Some(Alarm { due_unix, snoozed_until_unix: due_unix, ..describe(room, stored) })
     }
 
-    /// Records that a start has begun, if it is an alarm.
-    pub(super) fn begin_alarm(&mut self, core: &Core, fire: &FireTime, act: Act<'_>) {
-        if core.level < FeatureLevel::SNOOZE || !core.is_personal(act.code) {
+    /// Records that a start has begun, if it is an alarm. Its owner's sleep timer must not end it.
+    pub(super) fn begin_alarm(&mut self, cx: &mut dyn Context, fire: &FireTime, act: Act<'_>) {
+        if cx.level < FeatureLevel::SNOOZE || !cx.is_personal(act.code) {
             return;
         }
+        if let Some(owner) = act.by.id() {
+            cx.cancel_sleep(owner, act.code);
+        }
 
-        let sounds_from = act.times.effective_in(&core.rooms[act.code]).0;
+        let sounds_from = act.times.effective_in(&cx.rooms[act.code]).0;
         let begun = BegunAlarm { time: fire.id, due_unix: fire.due_unix, sounds_from };
         self.schedule_mut(act.code).begun_alarm = Some(begun);
     }

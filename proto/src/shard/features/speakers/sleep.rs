@@ -77,6 +77,14 @@ impl Speakers {
         Ok(())
     }
 
+    /// Turns off a person's sleep timer, if it is for this room.
+    pub(in crate::shard) fn cancel_sleep(&mut self, person: PersonId, code: &RoomCode) {
+        let mut account = self.speakers_of(person);
+        if account.sleep.take_if(|timer| timer.room == code.as_str()).is_some() {
+            self.put(person, account);
+        }
+    }
+
     /// Ends a person's sleep timer, and pauses its room or mutes their speakers. This does nothing
     /// unless the timer is due, since it may have been changed after the leader looked.
     pub(super) fn end_sleep(

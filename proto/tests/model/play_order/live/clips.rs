@@ -11,10 +11,12 @@ use jam_proto::wire::log::v1 as log;
 use jam_proto::wire::v1::{HeardSpan, Track};
 use jam_reference::{Control, Person, Song};
 use log::change_live::Kind as Change;
+use log::change_schedule::Kind as ScheduleChange;
 use log::log_entry::Op;
 
 use super::MINUTE;
 use crate::play_order::jam::{ANN, Answer, CAT, Jam, code, track};
+use crate::play_order::schedules::{DUE, weekly};
 
 const BELL: Song = 900;
 const SPEECH: Song = 901;
@@ -187,6 +189,37 @@ fn a_song_that_is_chosen_during_a_clip_ends_the_pause() {
     assert_eq!(jam.send(ANN, Command::Jump { entry }), Ok(()));
     assert_eq!(jam.heard(), Some(2));
     assert!(jam.room().is_playing());
+}
+
+#[test]
+fn a_play_or_a_scheduled_start_during_a_clip_ends_the_pause() {
+    let starts: [fn(&mut Jam) -> Answer; 2] =
+        [|jam| jam.send(ANN, Command::Play { entry: jam.entry() }), |jam| jam.fire(0)];
+
+    for start in starts {
+        let mut jam = party();
+        assert_eq!(jam.schedule(ANN, ScheduleChange::SaveTime(weekly("start")), DUE - 60), Ok(()));
+        assert_eq!(jam.send(ANN, PAUSE), Ok(()));
+        let (_, before) = jam.waiting_at();
+
+        assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+        assert_eq!(start(&mut jam), Ok(()));
+        assert_eq!(jam.hear_request(), Some(BELL));
+
+        expect_back(&mut jam, before);
+        assert!(jam.room().is_playing());
+    }
+}
+
+#[test]
+fn repeat_that_is_turned_off_during_a_clip_stays_off() {
+    let mut jam = party();
+    assert_eq!(jam.send(ANN, Command::Repeat { repeat: Repeat::One }), Ok(()));
+    assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+    assert_eq!(jam.send(ANN, Command::Repeat { repeat: Repeat::Off }), Ok(()));
+
+    assert_eq!(jam.hear_request(), Some(BELL));
+    assert_eq!(jam.room().repeat(), Repeat::Off);
 }
 
 /// Lets 20 s of the current song pass, and has Ann report them.
