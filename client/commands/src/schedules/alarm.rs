@@ -65,6 +65,15 @@ enum AlarmVerb {
     },
 }
 
+impl AlarmVerb {
+    fn number(&self) -> Option<u64> {
+        match self {
+            Self::Off { number } | Self::On { number } | Self::Remove { number } => Some(*number),
+            Self::Set(_) | Self::Stop | Self::Snooze { .. } => None,
+        }
+    }
+}
+
 impl Run for AlarmArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
@@ -73,6 +82,7 @@ impl Run for AlarmArgs {
             silence(options, &mut cluster, *number).await?;
         }
 
+        let number = self.verb.as_ref().and_then(AlarmVerb::number);
         let verb = match self.verb {
             None => return list(options, cluster).await,
             Some(AlarmVerb::Stop) => return stop(options, cluster).await,
@@ -82,7 +92,14 @@ impl Run for AlarmArgs {
             Some(AlarmVerb::On { number }) => TimeVerb::On { number },
             Some(AlarmVerb::Remove { number }) => TimeVerb::Remove { number },
         };
-        personal_schedule(options, cluster).await?.run_verb(verb).await
+
+        let mut editor = personal_schedule(options, cluster).await?;
+        let outcome = editor.run_verb(verb).await;
+        let is_unknown = matches!(&outcome, Err(why) if why.code() == ErrorCode::ItemUnknown);
+        if is_unknown && let Some(number) = number {
+            expect_alarm(&mut editor, number).await?;
+        }
+        outcome
     }
 
     fn changes_something(&self) -> bool {
@@ -116,6 +133,16 @@ async fn personal_schedule(
     });
     let room = RoomCode::parse(&asking.await?.room)?;
     Editor::new(options, Target::for_one_command(cluster, room))
+}
+
+/// Refuses a number that no alarm has. The schedule's own refusal leads to `jam schedule`, which
+/// shows the default room instead of the alarms.
+async fn expect_alarm(editor: &mut Editor<'_>, number: u64) -> Result<(), Failure> {
+    if editor.read().await?.times.iter().any(|time| time.id == number) {
+        return Ok(());
+    }
+    let message = format!("you have no alarm {number}; `jam alarm` lists them");
+    Err(Failure::refused(ErrorCode::ItemUnknown, message))
 }
 
 /// The alarm that rings, or else the snoozed one that is due first.

@@ -119,6 +119,15 @@ async fn an_alarm_cancels_the_sleep_timer_that_would_silence_it() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_unknown_number_leads_to_the_list_of_alarms() {
+    let (_cluster, ann) = bedroom(1).await;
+    for verb in ["off", "on", "remove"] {
+        let (_, message) = ann.refusal(&format!("alarm {verb} 77")).await;
+        assert_eq!(message, "you have no alarm 77; `jam alarm` lists them");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_link_to_a_room_that_admits_nobody_comes_with_a_warning() {
     let (_cluster, ann) = bedroom(1).await;
     ann.all(&["create Party", "room admit off"]).await;
