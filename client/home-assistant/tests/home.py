@@ -16,11 +16,13 @@ from stand_in import ADDRESS, StandIn
 
 BIN = Path(os.environ.get("JAM_BIN", "target/debug")).resolve()
 NODES = {node: f"127.0.0.1:{7700 + node}" for node in (1, 2, 3)}
+FILES_PORT = 8000
 FFMPEG = ["ffmpeg", "-nostdin", "-v", "error"]
 RATE = 16_000
 MUSIC_HZ = 440
 BELL_HZ = 1000
 SPEECH_HZ = 700
+SPEECH_SECS = 10
 ALBUMS = {("Ferry", "North"): ["Slow Tide", "Blue Hour"], ("Lantern", "South"): ["Harbour Lights", "Paper Moon"]}
 
 
@@ -38,7 +40,18 @@ def write_tone(path: Path, hertz: int, secs: int, **tags: object) -> None:
 
 
 def tones_in(recording: bytes) -> list[int]:
-    """The music and the clips in the order in which they sound, each for at least half a second."""
+    """The music and the clips in the order in which they sound, each for at least a second."""
+    # A half second in which one tone follows another may count as a third one.
+    lasting = [tone for tone, halves in groupby(half_seconds(recording)) if len(list(halves)) > 1]
+    return [tone for tone, _ in groupby(lasting)]
+
+
+def secs_of(tone: int, recording: bytes) -> float:
+    return half_seconds(recording).count(tone) / 2
+
+
+def half_seconds(recording: bytes) -> list[int]:
+    """The tone of each half second that has one."""
     command = [*FFMPEG, "-i", "-", "-ac", "1", "-ar", str(RATE), "-f", "s16le", "-"]
     samples = array.array("h", subprocess.run(command, input=recording, check=True, capture_output=True).stdout)
 
@@ -46,7 +59,7 @@ def tones_in(recording: bytes) -> list[int]:
     for start in range(0, len(samples), RATE // 2):
         hertz = 2 * sum(before < 0 <= after for before, after in pairwise(samples[start : start + RATE // 2]))
         tones += [tone for tone in (MUSIC_HZ, BELL_HZ, SPEECH_HZ) if abs(hertz - tone) <= 4]
-    return [tone for tone, _ in groupby(tones)]
+    return tones
 
 
 class Home(contextlib.ExitStack):
@@ -58,7 +71,8 @@ class Home(contextlib.ExitStack):
     def start(self) -> None:
         self.write_music()
         write_tone(self.folder / "bell.wav", BELL_HZ, 15)
-        write_tone(self.folder / "speech.mp3", SPEECH_HZ, 3)
+        write_tone(self.folder / "speech.mp3", SPEECH_HZ, SPEECH_SECS)
+        write_tone(self.folder / "radio.mp3", MUSIC_HZ, 300)
         (self.folder / "peers").write_text("a-token-that-only-nodes-know")
         (self.folder / "password").write_text("correct horse")
 
@@ -66,6 +80,7 @@ class Home(contextlib.ExitStack):
         for node, address in NODES.items():
             flags = [f"--id={node}", f"--listen={address}", f"--peers={peers}", f"--data=data{node}"]
             flags += ["--require-login", "--peer-token-file=peers", "--renditions=none", "--pause-idle-ms=3600000"]
+            flags += [f"--allow-fetch=127.0.0.1:{FILES_PORT}"]
             self.nodes[node] = self.spawn("jamd", *flags, *(["--music=Music"] if node == 1 else []))
 
         wait("the setup code", (self.folder / "data1/claim").exists)

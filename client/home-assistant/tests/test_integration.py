@@ -13,14 +13,13 @@ from typing import Any
 from unittest.mock import patch
 
 from aiohttp import ThreadedResolver
-from home import BELL_HZ, MUSIC_HZ, NODES, SPEECH_HZ, Home, tones_in, wait
+from home import BELL_HZ, FILES_PORT, MUSIC_HZ, NODES, SPEECH_HZ, SPEECH_SECS, Home, secs_of, tones_in, wait
 from homeassistant import auth, bootstrap, config_entries, core, loader
 from homeassistant.exceptions import HomeAssistantError
 from homeassistant.helpers import entity_registry
 from homeassistant.setup import async_setup_component
 from stand_in import StandIn
 
-FILES_PORT = 8000
 # Nothing listens here.
 CLOSED_URL = "http://127.0.0.1:7799"
 
@@ -30,6 +29,15 @@ class LocalResolver(ThreadedResolver):
 
     async def real_close(self) -> None:
         await self.close()
+
+
+class Files(SimpleHTTPRequestHandler):
+    """Serves the clips, and one file as a station."""
+
+    def end_headers(self) -> None:
+        if self.path == "/radio.mp3":
+            self.send_header("icy-name", "Harbour FM")
+        super().end_headers()
 
 
 async def until(what: str, look: Callable[[], Any]) -> Any:
@@ -67,7 +75,7 @@ class Journey(unittest.TestCase):
         with zipfile.ZipFile(os.environ["JAM_INTEGRATION"]) as archive:
             archive.extractall(self.home.folder / "config")
 
-        handler = partial(SimpleHTTPRequestHandler, directory=self.home.folder)
+        handler = partial(Files, directory=self.home.folder)
         files = self.enterContext(ThreadingHTTPServer(("127.0.0.1", FILES_PORT), handler))
         threading.Thread(target=files.serve_forever, daemon=True).start()
         self.addCleanup(files.shutdown)
@@ -81,6 +89,8 @@ class Journey(unittest.TestCase):
             await self.set_up_in_the_dialog()
             await self.browse_and_search()
             await self.control_the_room()
+            await self.play_a_station()
+            await self.refuse_a_volume_without_speakers()
             await self.turn_on_the_speakers()
             await self.ring_while_the_leader_dies()
             await self.replace_a_revoked_token()
@@ -125,6 +135,8 @@ class Journey(unittest.TestCase):
     async def control_the_room(self) -> None:
         with self.assertRaisesRegex(HomeAssistantError, "Nothing is playing"):
             await self.call("media_next_track")
+        await self.say("play music in the kitchen")
+        await self.expect("playing", shuffle=True)
         await self.say("play Lantern in the kitchen")
         await self.expect("playing", media_artist="Lantern")
         await self.say("play the album North on Kitchen")
@@ -140,6 +152,9 @@ class Journey(unittest.TestCase):
         await self.call("repeat_set", repeat="all")
         await self.expect("paused", repeat="all")
         await self.call("repeat_set", repeat="off")
+        await self.say("play some music on Kitchen")
+        await self.expect("playing", media_title="Slow Tide")
+        await self.call("media_pause")
         await self.call("media_play")
 
         await self.call("play_media", media_content_type="track", media_content_id="blue hour")
@@ -150,6 +165,21 @@ class Journey(unittest.TestCase):
         for unknown in "song-999", "no such thing":
             with self.assertRaises(HomeAssistantError):
                 await self.call("play_media", media_content_type="track", media_content_id=unknown)
+
+    async def play_a_station(self) -> None:
+        with self.assertRaisesRegex(HomeAssistantError, "is a radio station"):
+            await self.announce("radio.mp3")
+
+        url = f"http://127.0.0.1:{FILES_PORT}/radio.mp3"
+        await self.call("play_media", media_content_type="music", media_content_id=url)
+        await self.expect("playing", media_title="Harbour FM")
+        await self.call("play_media", **self.moon)
+        await self.expect("playing", media_title="Paper Moon")
+
+    async def refuse_a_volume_without_speakers(self) -> None:
+        # The nodes answer later than the assistant does.
+        with patch.object(self.entry.runtime_data[0], "async_refresh", asyncio.Event().wait):
+            await self.say("set the volume of Kitchen to 30 percent", expected="error")
 
     async def turn_on_the_speakers(self) -> None:
         self.terminal = self.home.listen()
@@ -163,9 +193,11 @@ class Journey(unittest.TestCase):
         await asyncio.to_thread(wait, "sound", lambda: self.listener_states() == ["playing", "playing"])
 
         # The room's volume is also that of its bridge.
+        await self.call("volume_down")
+        self.assertEqual(self.volumes(), [70, 90])
         await self.call("volume_set", volume_level=0.6)
         await self.expect("playing", volume_level=0.6)
-        self.assertEqual([speaker["volume"] for speaker in self.entry.runtime_data[0].data.house.values()], [60, 60])
+        self.assertEqual(self.volumes(), [60, 60])
         self.assertEqual([switch.state for switch in self.hass.states.async_all("switch")], ["on"] * 3)
 
     async def ring_while_the_leader_dies(self) -> None:
@@ -173,12 +205,13 @@ class Journey(unittest.TestCase):
         await self.expect("playing", media_title="Harbour Lights")
         position = await self.play_for(3)
 
-        # The second clip of an automation waits for the first.
-        await self.announce("speech.mp3")
+        # The clip of a second automation waits for the first.
+        speaking = asyncio.create_task(self.announce("speech.mp3"))
+        await self.expect("playing", media_title="speech.mp3")
         ringing = asyncio.create_task(self.announce("bell.wav"))
         await self.expect("playing", media_title="bell.wav")
         self.home.nodes[(await self.jam("status"))["leader"]].kill()
-        await ringing
+        await asyncio.gather(speaking, ringing)
 
         await self.expect("playing", media_title="Harbour Lights")
         self.assertGreaterEqual(self.hass.states.get(self.player).attributes["media_position"], int(position))
@@ -189,7 +222,9 @@ class Journey(unittest.TestCase):
 
         # The music may sound briefly between the two clips.
         expected = [MUSIC_HZ, SPEECH_HZ, BELL_HZ, MUSIC_HZ], [MUSIC_HZ, SPEECH_HZ, MUSIC_HZ, BELL_HZ, MUSIC_HZ]
-        self.assertIn(tones_in((self.home.folder / "heard.wav").read_bytes()), expected)
+        heard = (self.home.folder / "heard.wav").read_bytes()
+        self.assertIn(tones_in(heard), expected)
+        self.assertGreater(secs_of(SPEECH_HZ, heard), SPEECH_SECS / 2)
         [stream] = self.chromecast.playbacks
         self.assertIn(tones_in(bytes(stream.recording)), expected)
 
@@ -218,6 +253,9 @@ class Journey(unittest.TestCase):
         entries = entity_registry.async_entries_for_config_entry(registry, self.entry.entry_id)
         found = (entry for entry in entries if entry.domain == domain and name in (None, entry.original_name))
         return next((entry.entity_id for entry in found), None)
+
+    def volumes(self) -> list[int]:
+        return sorted(speaker["volume"] for speaker in self.entry.runtime_data[0].data.house.values())
 
     def listener_states(self) -> list[str]:
         return [listener["state"] for listener in self.home.jam("status")["listeners"]]
@@ -259,7 +297,7 @@ class Journey(unittest.TestCase):
         names = {"media_content_type": str(item.media_content_type), "media_content_id": item.media_content_id}
         return await self.ask("browse_media", **names)
 
-    async def say(self, text: str) -> None:
+    async def say(self, text: str, expected: str = "action_done") -> None:
         call = self.hass.services.async_call
         reply = await call("conversation", "process", {"text": text}, blocking=True, return_response=True)
-        self.assertEqual(reply["response"]["response_type"], "action_done", reply)
+        self.assertEqual(reply["response"]["response_type"], expected, reply)

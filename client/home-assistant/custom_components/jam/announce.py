@@ -1,6 +1,8 @@
 """Downloads the clip of an announcement. Home Assistant then uploads it, so no node fetches from the home network."""
 
-from aiohttp import ClientError, ClientTimeout
+from dataclasses import dataclass
+
+from aiohttp import ClientError, ClientResponse, ClientTimeout
 from homeassistant.components import media_source
 from homeassistant.components.media_player import async_process_play_media_url
 from homeassistant.core import HomeAssistant
@@ -13,6 +15,15 @@ from .const import DOMAIN
 CLIP_BYTES_MAX = 40_000_000
 # A stream that never ends, or a speech service that hangs, is given up.
 DOWNLOAD_TIMEOUT = ClientTimeout(total=30)
+# The content types of M3U, HLS and PLS playlists end like this.
+PLAYLIST_TYPES = ("mpegurl", "scpls")
+
+
+@dataclass(frozen=True)
+class Station:
+    """An address that has turned out to be a radio station. A node fetches it, if its operator allows the address."""
+
+    url: str
 
 
 def is_clip(media_id: str) -> bool:
@@ -20,7 +31,7 @@ def is_clip(media_id: str) -> bool:
     return media_source.is_media_source_id(media_id) or media_id.startswith(("http://", "https://", "/"))
 
 
-async def download_clip(hass: HomeAssistant, media_id: str, entity_id: str) -> bytes:
+async def download_clip(hass: HomeAssistant, media_id: str, entity_id: str) -> bytes | Station:
     if media_source.is_media_source_id(media_id):
         media_id = (await media_source.async_resolve_media(hass, media_id, entity_id)).url
     url = async_process_play_media_url(hass, media_id)
@@ -28,6 +39,8 @@ async def download_clip(hass: HomeAssistant, media_id: str, entity_id: str) -> b
     audio = bytearray()
     try:
         async with async_get_clientsession(hass).get(url, timeout=DOWNLOAD_TIMEOUT, raise_for_status=True) as response:
+            if is_station(response):
+                return Station(media_id)
             async for chunk in response.content.iter_any():
                 audio += chunk
                 if len(audio) > CLIP_BYTES_MAX:
@@ -35,3 +48,9 @@ async def download_clip(hass: HomeAssistant, media_id: str, entity_id: str) -> b
     except (ClientError, TimeoutError) as error:
         raise HomeAssistantError(translation_domain=DOMAIN, translation_key="clip_unavailable") from error
     return bytes(audio)
+
+
+def is_station(response: ClientResponse) -> bool:
+    """A missing length does not tell, because speech is sent while it is being made."""
+    has_icy_header = any(name.lower().startswith(("icy-", "ice-")) for name in response.headers)
+    return has_icy_header or response.content_type.endswith(PLAYLIST_TYPES)

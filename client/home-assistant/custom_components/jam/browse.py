@@ -17,6 +17,9 @@ FOUND_MAX = 30
 FOLDER = "folder"
 MEDIA_SOURCES = "media-source://"
 ID_PATTERN = re.compile(r"library|(song|album|artist|genre|playlist)-[0-9a-f]+")
+# The assistant searches for whatever follows "play". These words name nothing, and find the id `ANY_MUSIC`.
+ANY_MUSIC_WORDS = {"music", "some music", "the music", "my music", "something", "anything"}
+ANY_MUSIC = "any-music"
 
 
 @dataclass(frozen=True)
@@ -73,11 +76,14 @@ class Catalog:
         found = await self.client.call(
             "Catalog/Search", words=query.search_query, type=types[0], also=types[1:], room=self.room, limit=FOUND_MAX
         )
-        return [self._item(row) for row in found["rows"]]
+        items = [self._item(row) for row in found["rows"]]
+        if MediaClass.MUSIC in classes and query.search_query.strip().lower() in ANY_MUSIC_WORDS:
+            items.insert(0, any_music())
+        return items
 
     async def resolve(self, media_type: str, id_or_name: str) -> str:
         """The id of a row. A name stands for the best match of this type."""
-        if ID_PATTERN.fullmatch(id_or_name):
+        if id_or_name == ANY_MUSIC or ID_PATTERN.fullmatch(id_or_name):
             return id_or_name
 
         found = await self.search(SearchMediaQuery(search_query=id_or_name, media_content_type=media_type))
@@ -119,6 +125,17 @@ class Catalog:
             can_expand=kind.contains is not None,
             thumbnail=self.thumbnail(kind.media_type, row["id"], row["cover"]) if row["cover"] else None,
         )
+
+
+def any_music() -> BrowseMedia:
+    return BrowseMedia(
+        media_class=MediaClass.MUSIC,
+        media_content_id=ANY_MUSIC,
+        media_content_type=MediaType.MUSIC,
+        title="Any music",
+        can_play=True,
+        can_expand=False,
+    )
 
 
 def folder(content_id: str, title: str) -> BrowseMedia:

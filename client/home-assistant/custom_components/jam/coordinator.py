@@ -138,7 +138,12 @@ class RoomCoordinator(DataUpdateCoordinator[Speakers]):
 
 def sounding_in(room: str, speakers: Json) -> list[Json]:
     """Reads the reply of `Speakers/List`. A bridge in its own room is listed only as a house speaker."""
-    players = [player for player in speakers["speakers"] if player["sounds"] and player["room"] == room]
+    players = [player for player in speakers["speakers"] if plays(player, room)]
     listed = {player["house"] for player in speakers["speakers"]}
     others = [speaker for speaker in speakers["house"] if speaker["room"] == room and speaker["id"] not in listed]
     return players + [{**speaker, "house": speaker["id"]} for speaker in others]
+
+
+def plays(player: Json, room: str) -> bool:
+    """One that is getting ready counts, so that an automation can turn it on and then set its volume."""
+    return bool(player["asked_room"] == room or (player["sounds"] and player["room"] == room))

@@ -1,5 +1,6 @@
 """A room as a media player."""
 
+import asyncio
 from typing import Any
 
 from homeassistant.components import media_source
@@ -19,9 +20,9 @@ from homeassistant.core import HomeAssistant, callback
 from homeassistant.exceptions import ServiceValidationError
 from homeassistant.helpers.entity_platform import AddConfigEntryEntitiesCallback
 
-from .announce import download_clip, is_clip
-from .api import JamError
-from .browse import Catalog
+from .announce import Station, download_clip, is_clip
+from .api import JamError, Json
+from .browse import ANY_MUSIC, Catalog
 from .const import DOMAIN, LOGGER
 from .coordinator import JamConfigEntry, RoomCoordinator
 from .entity import RoomEntity, translated_errors
@@ -35,6 +36,7 @@ CLIP_NAME = "Announcement"
 COVER_PIXELS = 512
 THUMBNAIL_PIXELS = 256
 QUEUE_POSITIONS = {MediaPlayerEnqueue.ADD: "end", MediaPlayerEnqueue.NEXT: "next"}
+VOLUME_STEP_PERCENT = 10
 
 
 async def async_setup_entry(
@@ -70,6 +72,8 @@ class RoomPlayer(RoomEntity, MediaPlayerEntity):
     def __init__(self, coordinator: RoomCoordinator) -> None:
         super().__init__(coordinator, "player")
         self._catalog = Catalog(coordinator.client, coordinator.code, self.get_browse_image_url)
+        # A clip would replace the one that is playing, so those of several automations take turns.
+        self._clip_lock = asyncio.Lock()
 
     async def async_added_to_hass(self) -> None:
         await super().async_added_to_hass()
@@ -136,18 +140,29 @@ class RoomPlayer(RoomEntity, MediaPlayerEntity):
     async def async_set_volume_level(self, volume: float) -> None:
         await self._adjust_speakers(volume=round(volume * 100))
 
+    async def async_volume_up(self) -> None:
+        await self._step_volume(VOLUME_STEP_PERCENT)
+
+    async def async_volume_down(self) -> None:
+        await self._step_volume(-VOLUME_STEP_PERCENT)
+
     async def async_mute_volume(self, mute: bool) -> None:
         await self._adjust_speakers(muted=mute)
 
     async def async_play_media(self, media_type: MediaType | str, media_id: str, **kwargs: Any) -> None:
         if is_clip(media_id):
-            await self._announce(media_id, str(kwargs.get("extra", {}).get("title", CLIP_NAME)))
+            title = str(kwargs.get("extra", {}).get("title", ""))
+            await self._play_address(media_id, title, must_be_clip=bool(kwargs.get("announce")))
             return
         if kwargs.get("announce"):
             raise ServiceValidationError(translation_domain=DOMAIN, translation_key="not_a_clip")
 
         with translated_errors():
             row_id = await self._catalog.resolve(media_type, media_id)
+        if row_id == ANY_MUSIC:
+            await self._play_any_music()
+            return
+
         enqueue = kwargs.get("enqueue", MediaPlayerEnqueue.PLAY)
         queued = await self._call("Library/Queue", id=row_id, when=QUEUE_POSITIONS.get(enqueue, "now"))
         await self.coordinator.wait_for_revision(queued["revision"])
@@ -188,27 +203,57 @@ class RoomPlayer(RoomEntity, MediaPlayerEntity):
             return None, None
         return image.body, image.content_type
 
-    async def _announce(self, media_id: str, title: str) -> None:
-        clip = await download_clip(self.hass, media_id, self.entity_id)
+    async def _play_any_music(self) -> None:
+        if self._entry():
+            await self.async_media_play()
+            return
+        queued = await self._call("Library/Queue", id="library", when="now", shuffle=True)
+        await self.coordinator.wait_for_revision(queued["revision"])
+
+    async def _play_address(self, media_id: str, title: str, *, must_be_clip: bool) -> None:
+        found = await download_clip(self.hass, media_id, self.entity_id)
+        if not isinstance(found, Station):
+            await self._announce(found, title or CLIP_NAME)
+            return
+
+        if must_be_clip:
+            raise ServiceValidationError(translation_domain=DOMAIN, translation_key="station_announced")
+        await self._go_live("Live/Start", kind="station", url=found.url, name=title)
+
+    async def _announce(self, clip: bytes, title: str) -> None:
         with translated_errors():
             track = await self.coordinator.client.upload(CLIP_NAME, clip)
 
+        async with self._clip_lock:
+            await self._go_live("Live/Announce", track=track, title=title)
+            # The next step of an automation would otherwise cut the clip off.
+            await self.coordinator.wait_for_end(track)
+
+    async def _go_live(self, method: str, **message: object) -> None:
+        """These calls name no revision, so this waits for the next one."""
         before = self.coordinator.playback
-        await self._call("Live/Announce", track=track, title=title)
+        await self._call(method, **message)
         await self.coordinator.wait_for_revision(before.revision + 1 if before else 0)
-        # The next step of an automation would otherwise cut the clip off.
-        await self.coordinator.wait_for_end(track)
 
     async def _adjust_speakers(self, **change: object) -> None:
-        # The polled list may lack a speaker that has just been switched on.
-        await self.coordinator.async_refresh()
-        speakers = self.coordinator.data.sounding
-        if not speakers:
-            raise ServiceValidationError(translation_domain=DOMAIN, translation_key="no_speaker")
-
-        for speaker in speakers:
+        for speaker in await self._sounding_speakers():
             await self._call("Speakers/Adjust", speaker=speaker["id"], **change)
         await self.coordinator.async_refresh()
+
+    async def _step_volume(self, percent: int) -> None:
+        """Each speaker steps from its own volume. Home Assistant would give them all that of the loudest."""
+        for speaker in await self._sounding_speakers():
+            volume = min(max(speaker["volume"] + percent, 0), 100)
+            await self._call("Speakers/Adjust", speaker=speaker["id"], volume=volume)
+        await self.coordinator.async_refresh()
+
+    async def _sounding_speakers(self) -> list[Json]:
+        # The assistant reports success unless an action fails within 0.2 s, so a refusal must not wait for a node.
+        if self.coordinator.data.sounding:
+            await self.coordinator.async_refresh()
+        if not self.coordinator.data.sounding:
+            raise ServiceValidationError(translation_domain=DOMAIN, translation_key="no_speaker")
+        return self.coordinator.data.sounding
 
     async def _command(self, kind: str, **fields: object) -> None:
         with translated_errors():
