@@ -1,5 +1,6 @@
 //! Log operations over few users, rooms and songs, so that enough are valid to reach deep states.
 
+mod home;
 mod library;
 
 use arbitrary::Arbitrary;
@@ -17,6 +18,7 @@ use jam_proto::wire::log::v1::{
 };
 use jam_proto::wire::v1::Track;
 
+use self::home::HomeAction;
 use self::library::LibraryAction;
 
 const SONGS: u8 = 5;
@@ -46,6 +48,8 @@ pub enum Action {
     Raise,
     /// A change of the library, by a user or by a node.
     Library { user: Option<u8>, action: LibraryAction },
+    /// A change of a room's live sound or of its schedule, by a user or by a node.
+    Home { user: Option<u8>, room: u8, action: HomeAction },
 }
 
 /// Which number a command has.
@@ -79,6 +83,8 @@ pub enum CommandKind {
     Member { user: u8, change: u8 },
     Close,
     Crossfade(u8),
+    Admit(bool),
+    GuestsUpload(bool),
 }
 
 /// Turns actions into log entries.
@@ -167,11 +173,12 @@ impl Log {
             }
             Action::Raise => Op::RaiseLevel(RaiseLevel { level: FeatureLevel::CURRENT.0 }),
             Action::Library { user, ref action } => {
-                let caller = user.map(|user| Caller {
-                    user: format!("user {}", user % 4),
-                    ..Default::default()
-                });
-                Op::Library(Box::new(LibraryChange { caller, kind: Some(action.kind()) }))
+                let kind = Some(action.kind());
+                Op::Library(Box::new(LibraryChange { caller: user.map(caller), kind }))
+            }
+            Action::Home { user, room, action } => {
+                let kind = Some(action.kind(&self::room(room), self.now));
+                Op::Library(Box::new(LibraryChange { caller: user.map(caller), kind }))
             }
         };
         let lead = Flicks::from_millis(400).0;
@@ -182,6 +189,10 @@ impl Log {
             op: Some(op),
         })
     }
+}
+
+fn caller(user: u8) -> Caller {
+    Caller { user: format!("user {}", user % 4), ..Default::default() }
 }
 
 fn session(user: u8) -> SessionId {
@@ -248,5 +259,7 @@ fn command(choice: &CommandKind) -> Command {
             let secs = choice % (crossfade::SECS_MAX + 1);
             Command::Configure(Setting::Crossfade((secs > 0).then_some(secs)))
         }
+        CommandKind::Admit(is_on) => Command::Configure(Setting::Admit(is_on)),
+        CommandKind::GuestsUpload(is_on) => Command::Configure(Setting::GuestsUpload(is_on)),
     }
 }

@@ -88,6 +88,12 @@ impl Djs {
         self.send(OWNER, promote).await;
         self.send(OWNER, Command::Configure(Setting::Visitors(Role::Guest))).await;
 
+        // Visitors enter by the room's code and upload nothing, so these change no control.
+        for setting in [Setting::Admit, Setting::GuestsUpload] {
+            let is_on = self.random.below(2) == 0;
+            self.send(OWNER, Command::Configure(setting(is_on))).await;
+        }
+
         let albums = self.library.chunk_by(|a, b| a.album_id == b.album_id);
         let albums: Vec<Vec<Song>> = albums.map(|rows| rows.iter().map(song).collect()).collect();
         let mut opening = [Control::FairTurns(true), self.random.start(&albums)].into_iter();
