@@ -7,6 +7,7 @@ use tokio::time::sleep;
 
 use crate::cluster::Cluster;
 use crate::jam::Jam;
+use crate::mp3::write_song;
 use crate::music::{Music, song};
 
 /// Longer than a node takes to start, to notice a change, or to merge an upload.
@@ -68,6 +69,19 @@ async fn a_scan_leaves_out_jams_files_and_finds_the_music_among_them() {
     }
     sleep(SETTLE).await;
     assert_eq!(scans(), before, "a node that runs there causes no scan");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_that_is_named_like_a_song_is_none() {
+    let music = Music::new();
+    let memo = music.beside("memo.mp3");
+    write_song(&memo, &[("TIT2", "Memo")], 10);
+    music.write("x.mp3", &backup_of(&std::fs::read(memo).expect("a song")));
+    music.put("1.wav", 1, "TIT2=a");
+
+    let cluster = Cluster::start(1, &[&music.flag()]).await;
+    sleep(SETTLE).await;
+    assert_eq!(titles(&Jam::at(&cluster, &[1]), "songs").await, ["a"]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -83,8 +83,10 @@ pub fn archive_type(head: &[u8]) -> Option<&'static str> {
     })
 }
 
-/// Whether a file is UTF-16 text, a PDF, an ELF executable or an old Microsoft Office document.
+/// Whether a file is UTF-16 text, a PDF, an ELF executable, an old Microsoft Office document or a
+/// backup of Jam, which may hold private uploads.
 fn is_document(head: &[u8]) -> bool {
-    let signatures: [&[u8]; 4] = [b"\xff\xfe", b"%PDF-", b"\x7fELF", b"\xd0\xcf\x11\xe0"];
+    let signatures: [&[u8]; 5] =
+        [b"\xff\xfe", b"%PDF-", b"\x7fELF", b"\xd0\xcf\x11\xe0", b"jam backup\n"];
     signatures.iter().any(|signature| head.starts_with(signature))
 }
