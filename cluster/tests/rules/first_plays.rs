@@ -1,5 +1,6 @@
 //! A large song begins from its file, and gets its copy while it plays.
 
+use std::fs;
 use std::time::Duration;
 
 use jam_proto::ids::RoomCode;
@@ -23,7 +24,7 @@ struct Home {
     jam: Jam,
     room: RoomCode,
     listener: Running,
-    _music: Music,
+    music: Music,
 }
 
 impl Home {
@@ -46,7 +47,7 @@ impl Home {
 
         let listener = jam.listen("");
         jam.expect_listeners(1, "paused").await;
-        Self { cluster, jam, room, listener, _music: music }
+        Self { cluster, jam, room, listener, music }
     }
 
     /// A player of the last release, for whose sake a song stays on its provisional track.
@@ -61,6 +62,10 @@ impl Home {
 
     async fn current(&self) -> Value {
         self.jam.lines("queue").await.into_iter().next().unwrap_or_default()
+    }
+
+    async fn wait_for_title(&self, title: &str) {
+        wait(title, async || (self.current().await["title"] == title).then_some(())).await;
     }
 
     async fn wait_for_track(&self, file: &[u8]) -> Value {
@@ -195,4 +200,65 @@ async fn a_song_whose_length_was_wrong_gets_its_copy_although_an_older_player_li
     home.jam.done("play --find Lantern").await;
     home.wait_for_track(&file).await;
     home.listener.wait_for_output("track_replaced").await;
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn a_song_plays_on_from_its_file_and_gets_its_new_title_after_a_retag() {
+    let file = large_song(1, "Ebb");
+    // The longer tag moves all of the audio.
+    let retagged = large_song(1, "Ebb and Flow");
+    let home = Home::start(std::slice::from_ref(&file)).await;
+
+    // These folders hold the copy up, as a slow link would.
+    let uploads = home.cluster.data(1).join("uploads");
+    let part_of = |file: &[u8]| uploads.join(format!("{}.part", blake3::hash(file)));
+    for version in [&file, &retagged] {
+        fs::create_dir_all(part_of(version)).expect("a folder");
+    }
+    let _request = home.jam.spawn("play --find Ebb");
+    home.jam.expect_listeners(1, "playing").await;
+    sleep(Duration::from_secs(10)).await;
+
+    home.music.write("0.wav", &retagged);
+    home.jam.done("library scan --wait").await;
+    sleep(Duration::from_secs(80)).await;
+    assert_eq!(home.count_copies().await, 0);
+    home.expect_no_silence().await;
+    assert_eq!(home.current().await["title"], "Ebb and Flow");
+
+    fs::remove_dir(part_of(&retagged)).expect("removed");
+    assert_eq!(home.wait_for_track(&retagged).await["title"], "Ebb and Flow");
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn a_song_plays_on_while_its_file_is_on_the_way_to_another_folder() {
+    let files = [1, 2].map(|sound| large_song(sound, &format!("Wave {sound}")));
+    let home = Home::start(&files).await;
+    let older_player = home.add_older_player().await;
+    let aside = home.music.beside("aside.wav");
+
+    home.jam.all(&["play --all", "skip"]).await;
+    home.wait_for_title("Wave 2").await;
+    fs::rename(home.music.path("1.wav"), &aside).expect("moved");
+    home.jam.done("library scan --wait").await;
+    sleep(Duration::from_secs(10)).await;
+    assert_eq!(home.current().await["title"], "Wave 2");
+
+    fs::rename(&aside, home.music.path("Tides/2.wav")).expect("moved");
+    home.jam.done("library scan --wait").await;
+    drop(older_player);
+    home.wait_for_track(&files[1]).await;
+    assert!(!home.listener.stdout().contains("cut_short"));
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn a_song_whose_file_is_deleted_before_its_copy_ends_with_the_reason() {
+    let files = [1, 2].map(|sound| large_song(sound, &format!("Wave {sound}")));
+    let home = Home::start(&files).await;
+    let _older_player = home.add_older_player().await;
+
+    home.jam.all(&["play --all", "skip"]).await;
+    home.wait_for_title("Wave 2").await;
+    home.music.remove("1.wav");
+    home.listener.wait_for_output("cut_short").await;
 }

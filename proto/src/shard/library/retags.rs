@@ -26,13 +26,20 @@ impl Catalog<'_> {
             return change(self);
         }
 
+        let mut provisional = BTreeMap::<ItemId, Vec<TrackId>>::new();
+        for (track, item) in &self.core.library.provisional {
+            provisional.entry(*item).or_default().push(*track);
+        }
+
         // Remember the items as they were, and the rooms that have their tracks.
         let mut before = BTreeMap::<TrackId, Vec<Arc<Item>>>::new();
         let mut rooms = BTreeSet::<RoomCode>::new();
         for item in items.filter_map(|id| self.core.library.item(id)) {
-            let Some(track) = item.track else { continue };
-            rooms.extend(self.core.uses.rooms_with(track).cloned());
-            before.entry(track).or_default().push(Arc::clone(item));
+            let uncopied = provisional.remove(&item.id).unwrap_or_default();
+            for track in uncopied.into_iter().chain(item.track) {
+                rooms.extend(self.core.uses.rooms_with(track).cloned());
+                before.entry(track).or_default().push(Arc::clone(item));
+            }
         }
 
         let result = change(self);

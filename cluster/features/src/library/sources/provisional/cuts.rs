@@ -2,7 +2,8 @@
 //!
 //! Listeners would fetch a whole song at once, and so compete with its copy for the disk and the
 //! link. The pace is therefore set by the rooms' positions. A cut can be dropped at any time,
-//! because it is made again from the file.
+//! because it is made again from the file. That may have been retagged or moved since the song
+//! began, which changes no segment.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};
@@ -14,7 +15,7 @@ use jam_engine::task::lock;
 use jam_media::{GradualCut, Refusal, SegmentInfo};
 use jam_proto::ids::TrackId;
 use jam_proto::shard::Shard;
-use jam_world::Cursor;
+use jam_world::{Cursor, File};
 use tokio::time::Instant;
 
 use super::{item_of, no_preview};
@@ -47,6 +48,9 @@ struct Slot {
 type SharedCut = Arc<tokio::sync::Mutex<Option<Cut>>>;
 
 struct Cut {
+    file: Arc<dyn File>,
+    /// The length of the file when it was opened.
+    file_bytes: u64,
     gradual: GradualCut,
     sample_rate: u64,
     /// The latest segments.
@@ -96,9 +100,6 @@ impl Sources {
         let state = self.changes.group.read(Shard::clone);
         let track = state.track(&id).cloned().ok_or_else(no_preview)?;
         let (folder, song) = self.locate_here(&state, item_of(&state, id)?)?;
-        if track.provisional.is_none_or(|it| it.file_version != song.file_version()) {
-            return Err(no_preview());
-        }
         let indexed = song.file.ok_or_else(no_preview)?;
 
         // The lock is taken first, so that waiting requests hold none of the folder's threads.
@@ -106,13 +107,15 @@ impl Sources {
         let done = folder.root.clone().run(Lane::Serve, move |root| {
             let open = || {
                 let file = open_current(root, &indexed).ok()?;
-                let source = jam_media::source(Cursor::new(file.clone()), file.len().ok()?);
+                let file_bytes = file.len().ok()?;
+                let source = jam_media::source(Cursor::new(file.clone()), file_bytes);
                 let gradual = GradualCut::new(source, track.frames, track.sample_rate).ok()?;
-                Some(Cut { gradual, sample_rate: track.sample_rate.into(), held: VecDeque::new() })
+                let sample_rate = track.sample_rate.into();
+                Some(Cut { file, file_bytes, gradual, sample_rate, held: VecDeque::new() })
             };
 
             // After a failure, the next request begins again.
-            let mut cut = slot.take().or_else(open)?;
+            let mut cut = slot.take().filter(Cut::is_in_place).or_else(open)?;
             let done = work(&mut cut).ok()?;
             *slot = Some(cut);
             Some(done)
@@ -154,6 +157,11 @@ impl Cuts {
 }
 
 impl Cut {
+    /// Whether the audio is where it was. A tag that grows or shrinks moves it within the file.
+    fn is_in_place(&self) -> bool {
+        self.file.len().is_ok_and(|bytes| bytes == self.file_bytes)
+    }
+
     /// The frame after the last segment.
     fn end(&self) -> u64 {
         self.gradual.segments().last().map_or(0, SegmentInfo::end)

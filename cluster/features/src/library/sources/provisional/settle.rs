@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_engine::error::api_error::ApiError;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_engine::time::presence::Presence;
 use jam_proto::ids::TrackId;
@@ -16,7 +17,7 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::{self as log, folder_change};
 use jam_proto::wire::v1::{CopyFailure, Listener};
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::has_just_begun;
 use crate::changes::NO_CALLER;
@@ -25,9 +26,9 @@ use crate::library::sources::{Sources, folder_change, is_temporary};
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause before a track is looked at again.
 const BACKOFF: Duration = Duration::from_secs(1);
-/// A source that is back within this time, as after a restart, does not end its song. Listeners
-/// usually have more than this in their caches.
-const OFFLINE_GRACE: Duration = Duration::from_secs(15);
+/// A file that is back within this time, as after a restart or a move, does not end its song.
+/// Listeners usually have more than this in their caches.
+const ABSENCE_GRACE: Duration = Duration::from_secs(15);
 /// A larger error in a song's length is worse than a player's moment of silence.
 const LENGTH_ERROR_MS_MAX: u64 = 1000;
 
@@ -96,31 +97,14 @@ impl Job for SettleProvisional {
 impl Sources {
     /// Takes one step: it copies the song, or replaces its track, or ends it.
     async fn advance_provisional(self: Arc<Self>, track: TrackId, item: ItemId) {
-        let state_now = || {
-            self.changes.group.read(|state| state.library().item(item).map(|it| state.state_of(it)))
-        };
-
-        let failure = if state_now() == Some(ItemState::Copied) {
-            CopyFailure::None
-        } else {
-            match self.copy(item).await {
-                // The next round decides whether the track can be replaced already.
-                Ok(_) => return,
-                Err(error) if !is_temporary(&error) => {
-                    tracing::warn!(song = %item, %error, "ending a song that can't be copied");
-                    CopyFailure::Damaged
-                }
-                // The song plays on for as long as its file can be read.
-                Err(_) if state_now() != Some(ItemState::Offline) => return sleep(BACKOFF).await,
-                Err(_) => {
-                    sleep(OFFLINE_GRACE).await;
-                    if state_now() != Some(ItemState::Offline) {
-                        return;
-                    }
-                    CopyFailure::Offline
-                }
-            }
-        };
+        let mut failure = CopyFailure::None;
+        if self.state_now(item) != Some(ItemState::Copied) {
+            // After a copy, the next round decides whether the track can be replaced already.
+            let Err(error) = self.copy(item).await else { return };
+            let Some(lasting) = self.lasting_failure(item, &error).await else { return };
+            tracing::warn!(song = %item, %error, "ending a song that can't be copied");
+            failure = lasting;
+        }
 
         let settle = log::SettleProvisional { track: track.to_wire(), failure: failure.into() };
         let change = folder_change(NO_CALLER, folder_change::Kind::SettleProvisional(settle));
@@ -128,6 +112,32 @@ impl Sources {
             tracing::debug!(song = %item, %error, "could not settle a provisional track");
         }
         sleep(BACKOFF).await;
+    }
+
+    /// Waits to see whether a failed copy has to end its song, and returns why.
+    async fn lasting_failure(&self, item: ItemId, error: &ApiError) -> Option<CopyFailure> {
+        let absence = || match self.state_now(item)? {
+            ItemState::Offline => Some(CopyFailure::Offline),
+            ItemState::Missing => Some(CopyFailure::Damaged),
+            _ => None,
+        };
+        if absence().is_none() && !is_temporary(error) {
+            return Some(CopyFailure::Damaged);
+        }
+
+        // The song plays on for as long as its file can be read.
+        let deadline = Instant::now() + ABSENCE_GRACE;
+        loop {
+            sleep(BACKOFF).await;
+            let failure = absence()?;
+            if Instant::now() >= deadline {
+                return Some(failure);
+            }
+        }
+    }
+
+    fn state_now(&self, item: ItemId) -> Option<ItemState> {
+        self.changes.group.read(|state| state.library().item(item).map(|it| state.state_of(it)))
     }
 }
 
