@@ -130,6 +130,11 @@ impl FeatureLevel {
     pub const PHRASES: Self = Self(24);
     /// A song of the library can begin as a provisional track, before it is copied.
     pub const PROVISIONAL: Self = Self(24);
+    /// A new file is restricted like a missing one of its recording, and a successor stands in
+    /// whatever its names.
+    pub const LATE_ARRIVALS: Self = Self(24);
+    /// An import can move a like back to an earlier date.
+    pub const LIKE_DATES: Self = Self(24);
     /// The lyrics of queued songs can be looked up at LRCLIB.
     pub const LYRICS_LOOKUP: Self = Self(24);
     /// The cluster keeps podcast subscriptions, and the leader refreshes them.

@@ -39,3 +39,12 @@ fn chunk(id: &str, body: &[u8]) -> Vec<u8> {
     let size = (body.len() as u32).to_le_bytes();
     [id.as_bytes(), &size, body, &[0][..body.len() % 2]].concat()
 }
+
+/// A cue sheet for `Night.wav`, from the title of each track and the second at which it starts.
+pub fn sheet(tracks: &[(&str, u32)]) -> Vec<u8> {
+    let mut text = "PERFORMER Owls\nTITLE Night\nFILE Night.wav WAVE\n".to_owned();
+    for (number, (title, secs)) in (1..).zip(tracks) {
+        text += &format!("TRACK {number} AUDIO\nTITLE {title}\nINDEX 01 00:{secs}:00\n");
+    }
+    text.into_bytes()
+}

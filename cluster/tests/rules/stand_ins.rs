@@ -1,10 +1,14 @@
 //! Marks stay on the files that they were made on, and other files stand in while those are away.
 
 use std::fs;
+use std::time::{Duration, SystemTime};
+
+use tokio::time::sleep;
 
 use crate::cluster::Cluster;
 use crate::jam::Jam;
-use crate::music::Music;
+use crate::music::{Music, song};
+use crate::songs::sheet;
 
 const DUSK: &str = "TIT2=Dusk|TPE1=Owls|TALB=Blue Hour|TRCK=1";
 
@@ -30,11 +34,15 @@ impl Home {
         let music = Music::new();
         music.put("Owls/1.wav", 1, DUSK);
         let home = Self::with(music, &[]).await;
-        let id = home.id("songs", "Dusk").await;
-        for command in ["playlist create Evening", "like", "rate 4"] {
-            home.jam.done(&format!("{command} {id}")).await;
-        }
+        home.mark("Dusk").await;
         home
+    }
+
+    async fn mark(&self, title: &str) {
+        let id = self.id("songs", title).await;
+        for command in ["playlist create Evening", "like", "rate 4"] {
+            self.jam.done(&format!("{command} {id}")).await;
+        }
     }
 
     async fn scan(&self) {
@@ -188,6 +196,71 @@ async fn an_open_copy_is_restricted_only_while_the_restricted_original_is_missin
     fs::rename(home.music.beside("diary.wav"), private.join("diary.wav")).expect("moved");
     home.scan().await;
     assert_eq!(restricted().await, serde_json::json!([]));
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn a_song_stays_restricted_if_two_nodes_scan_both_ends_of_its_move_at_once() {
+    let private = Music::new();
+    private.put("diary.wav", 1, DUSK);
+    private.put("letter.wav", 2, "");
+    let open = Music::new();
+    open.put("sap.wav", 3, "");
+    let mut cluster = Cluster::of_nodes(3, &["--renditions=none"]);
+    cluster.set_flags(1, &[&format!("--music=Private={}", private.root().display())]);
+    cluster.set_flags(2, &[&open.flag()]);
+    cluster.run_all();
+    cluster.wait_for_level().await;
+
+    let jam = Jam::at(&cluster, &[3]);
+    jam.claim(&cluster).await;
+    jam.all(&["library scan --wait", "library source Private --restrict host"]).await;
+    let restricted = async || jam.done("library source Music").await["moved"].clone();
+
+    // The scan of the new file waits for it to be complete, and the original goes meanwhile.
+    let just_now = SystemTime::UNIX_EPOCH + Duration::from_secs(cluster.date().unsigned_abs() + 1);
+    open.put("dusk.wav", 1, DUSK);
+    fs::File::open(open.path("dusk.wav")).and_then(|it| it.set_modified(just_now)).expect("a time");
+    let _scan = jam.spawn("library scan Music");
+    sleep(Duration::from_millis(500)).await;
+    private.remove("diary.wav");
+    jam.all(&["library scan Private --wait", "library scan --wait"]).await;
+    assert_eq!(restricted().await, serde_json::json!([{"source": "Private", "songs": 1}]));
+
+    private.put("diary.wav", 1, DUSK);
+    jam.done("library scan --wait").await;
+    assert_eq!(restricted().await, serde_json::json!([]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_file_whose_volume_was_changed_stands_in_after_its_folder_was_renamed() {
+    let music = Music::new();
+    music.put("Owls/Demos/Vole.wav", 1, "");
+    let home = Home::with(music, &[]).await;
+    home.mark("Vole").await;
+
+    home.music.remove("Owls/Demos/Vole.wav");
+    home.music.write("Elm/Vole.wav", &song(3, 2, ""));
+    home.music.put("Owls (90 dB)/Demos/Vole.wav", 2, "");
+    home.scan().await;
+    let entry = home.jam.row("playlist show Evening").await;
+    assert_eq!(entry["path"], "Owls (90 dB)/Demos/Vole.wav", "{entry}");
+    assert_eq!(entry["liked"], true, "{entry}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cue_track_keeps_its_marks_when_its_number_and_its_start_change() {
+    let music = Music::new();
+    music.write("Night.wav", &song(1, 30, ""));
+    music.write("Night.cue", &sheet(&[("Dusk", 0), ("Moth", 10), ("Dawn", 20)]));
+    let home = Home::with(music, &[]).await;
+    home.mark("Moth").await;
+    let moth = home.id("songs", "Moth").await;
+
+    home.music.write("Night.cue", &sheet(&[("Intro", 0), ("Dusk", 4), ("Moth", 14), ("Dawn", 21)]));
+    home.scan().await;
+    assert_eq!(home.id("songs", "Moth").await, moth);
+    assert_eq!(home.jam.row("likes").await["length_ms"], 7000);
+    assert_eq!(home.jam.done("library status").await["missing"], 0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -118,6 +118,7 @@ impl Catalog<'_> {
             if found.id == ItemId(NEW_ITEM) {
                 let id = self.core.next_item_id();
                 self.core.put_item(Item { id, ..found });
+                self.restrict_like_missing_relatives(id);
             } else if keeps_audio {
                 self.follow_or_succeed(found.id, &found);
             } else if follows_folders {

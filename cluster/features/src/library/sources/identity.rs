@@ -16,7 +16,7 @@ use super::stamp;
 use super::walk::name;
 use crate::library::details::hash;
 
-const RULES: usize = 10;
+const RULES: usize = 12;
 /// The first rules compare so much that their candidates are interchangeable, and are paired in
 /// order.
 const EXACT_RULES: usize = 3;
@@ -28,7 +28,7 @@ const SOUND_RULES: Range<usize> = 2..5;
 /// The rule for a file that was edited, or was indexed while it was still being written.
 const REWRITTEN_RULE: usize = 5;
 /// The rules for other files of the same recording.
-const SUCCESSOR_RULES: Range<usize> = 7..RULES;
+const SUCCESSOR_RULES: Range<usize> = 7..10;
 /// Bounds the comparisons among files that share a key, such as tracks of silence.
 const COMPARED_MAX: usize = 64;
 
@@ -71,6 +71,8 @@ impl Keys {
             release_track,
             names,
             stem,
+            cue_track_key(song, file, &likeness),
+            edited_key(song, file),
         ];
         Self { by_rule, likeness, is_missing: false }
     }
@@ -98,6 +100,31 @@ impl Keys {
 fn restored_keys(sound: Option<u64>, file: &Likeness) -> [u64; 2] {
     let Some(sound) = sound.map(u64::to_le_bytes) else { return [0; 2] };
     [hash(&[b"restored", &sound, &file.place().to_le_bytes()]), hash(&[b"restored", &sound])]
+}
+
+/// The hash for a track of a cue sheet whose number and bounds were corrected.
+fn cue_track_key(song: &ItemDetails, file: &ItemFile, likeness: &Likeness) -> u64 {
+    let is_whole_file = (file.cue_start, file.cue_end) == (0, 0);
+    if is_whole_file || Likeness::has_placeholder_names(song) {
+        return 0;
+    }
+
+    let place = likeness.place().to_le_bytes();
+    hash(&[b"cue track", &place, fold(&song.artist).as_bytes(), fold(&song.title).as_bytes()])
+}
+
+/// The hash for a file with few tags that was edited, as by a change of its volume, and moved. It
+/// leaves out the names that may come from folders. Parts of different books agree in all the rest.
+fn edited_key(song: &ItemDetails, file: &ItemFile) -> u64 {
+    let is_album_track = !song.lacks_artist_tag && song.number != 0;
+    if is_album_track || song.spoken.is_some() || Likeness::has_placeholder_names(song) {
+        return 0;
+    }
+
+    let artist = if song.lacks_artist_tag { "" } else { &song.artist };
+    let file_name = name(stamp::path(&file.path)).as_encoded_bytes();
+    let length = song.length_ms.to_le_bytes();
+    hash(&[b"edited", file_name, artist.as_bytes(), song.title.as_bytes(), &length])
 }
 
 /// Items that may have lost their file.

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId, SourceId};
 use crate::shard::library::Catalog;
 use crate::wire::log::v1::CopyState;
@@ -50,23 +51,49 @@ impl Catalog<'_> {
     pub(super) fn lose_file(&mut self, id: ItemId) {
         let Some(item) = self.item_with_source(id) else { return };
         self.core.edit_item(item.id, |item| item.is_missing = true);
-        let restrictions = self.restrictions_of(&item);
-        if restrictions.is_empty() || item.is_hidden {
+        if self.restrictions_of(&item).is_empty() {
             return;
         }
 
         let library = self.core.library.clone();
         let newer = library.relatives(&item).into_iter().filter(|other| other.id > item.id);
-        for other in newer.filter(|other| other.source.is_some() && !other.is_missing) {
-            let own = self.restrictions_of(other);
-            // Where the two overlap, it would be unclear what to take back.
-            if own.is_disjoint(&restrictions) {
-                self.core.library.recordings.add_loan(item.id, other.id);
-            }
-            let all = other.restricted_by().iter().chain(restrictions.difference(&own));
-            let all: BTreeSet<SourceId> = all.copied().collect();
-            self.core.edit_item(other.id, |other| other.restricted_by = all.into_iter().collect());
+        for other in newer.filter(|other| !other.is_missing) {
+            self.lend_restrictions(&item, other.id);
         }
+    }
+
+    /// Does what [`Self::lose_file`] would have done if this new item had come first. Two nodes may
+    /// scan both ends of a move at once, and neither scan then sees what the other has found.
+    pub(super) fn restrict_like_missing_relatives(&mut self, id: ItemId) {
+        let has_limits = self.core.library.all_sources().any(|(_, source)| source.is_limited());
+        if self.core.level < FeatureLevel::LATE_ARRIVALS || !has_limits {
+            return;
+        }
+
+        let Some(item) = self.item_with_source(id) else { return };
+        let relatives = self.core.library.relatives(&item).into_iter();
+        let missing: Vec<_> = relatives.filter(|other| other.is_missing).cloned().collect();
+        for lender in missing {
+            self.lend_restrictions(&lender, id);
+        }
+    }
+
+    /// Gives an item the restrictions of a missing one, until that one's file returns.
+    fn lend_restrictions(&mut self, lender: &Item, borrower: ItemId) {
+        let Some(borrower) = self.item_with_source(borrower) else { return };
+        let lent = self.restrictions_of(lender);
+        if lent.is_empty() || lender.is_hidden {
+            return;
+        }
+
+        let own = self.restrictions_of(&borrower);
+        // Where the two overlap, it would be unclear what to take back.
+        if own.is_disjoint(&lent) {
+            self.core.library.recordings.add_loan(lender.id, borrower.id);
+        }
+        let all = borrower.restricted_by().iter().chain(lent.difference(&own));
+        let all: BTreeSet<SourceId> = all.copied().collect();
+        self.core.edit_item(borrower.id, |item| item.restricted_by = all.into_iter().collect());
     }
 
     /// Gives an item back the file at a path that it has left. `finder` is the item that has that
@@ -110,8 +137,12 @@ impl Catalog<'_> {
             self.core.library.recordings.add_loan(old.id, successor.id);
         }
 
+        let id = successor.id;
         self.core.put_item(successor);
         self.core.edit_item(old.id, |item| item.is_missing = true);
+        if self.core.level >= FeatureLevel::LATE_ARRIVALS {
+            self.keep_relatives(id, &[old.id]);
+        }
     }
 
     /// Records the path that an item has just left. `old` is the item before that.
