@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 use crate::calls::json_of;
 use crate::jam::Jam;
 use crate::mp3::write_song;
+use crate::music::song;
+use crate::songs::sheet;
 use crate::stage::Stage;
 
 const HARBOUR: &str = "Zoë Ann/Côte/03 Harbour.mp3";
@@ -135,6 +137,64 @@ async fn imported_likes_keep_their_dates_and_no_import_brings_back_an_unliked_so
 
     assert_eq!(ann.column("title", "likes").await, ["Déjà vu", "Sap", "Harbour"]);
     assert_eq!(ann.rows("likes").await[1]["added_unix"], 1_577_836_800);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_second_import_gives_a_like_an_earlier_date_and_never_a_later_one() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    write(&ann, "undated.csv", "Title,Artist\nHarbour,Zoë Ann\nZebra,Kit\nDéjà vu,Zoë Ann\n");
+    write(&ann, "liked.csv", LIKED);
+    write(&ann, "later.csv", &LIKED.replace("2019", "2023"));
+
+    for file in ["undated", "liked", "later", "undated"] {
+        ann.all(&[&format!("playlist import ~/{file}.csv --likes")]).await;
+    }
+    assert_eq!(ann.column("title", "likes").await, ["Déjà vu", "Zebra", "Harbour"]);
+    assert_eq!(ann.rows("likes").await[2]["added_unix"], 1_546_300_800);
+
+    let bob = stage.person("bob");
+    write(&bob, "me.json", &ann.text("me export").await);
+    bob.all(&["like Harbour", "import ~/me.json"]).await;
+    assert_eq!(bob.rows("likes").await, ann.rows("likes").await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_entry_without_a_title_is_found_by_its_artist_and_its_file_name() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    let list = "<playlist><trackList>\
+        <track><creator>Zoë Ann</creator><location>/old/07 Harbour.ogg</location></track>\
+        <track><creator>Elm</creator><location>/old/Zebra.ogg</location></track>\
+        <track><creator>Kit</creator></track>\
+        <track><title>Déjà vu</title></track></trackList></playlist>";
+    write(&ann, "mix.xspf", list);
+
+    ann.all(&["playlist import ~/mix.xspf"]).await;
+    assert_eq!(ann.column("title", "playlist show mix").await, ["Harbour", "Déjà vu"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_list_that_names_a_disc_image_once_for_each_track_has_each_track_once() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    let image = stage.file("The Owls/Night.wav");
+    fs::write(&image, song(1, 30, "")).expect("a song");
+    let tracks = [("Dusk", 0), ("Vole", 10), ("Dawn", 20)];
+    fs::write(stage.file("The Owls/Night.cue"), sheet(&tracks)).expect("a sheet");
+    ann.all(&["library scan --wait"]).await;
+    let lines = |count| format!("{}\n", image.display()).repeat(count);
+    let titles = tracks.map(|(title, _)| title);
+
+    write(&ann, "album.m3u", &lines(3));
+    ann.all(&["create Den", "add ~/album.m3u"]).await;
+    assert_eq!(ann.column("title", "queue").await, titles);
+    ann.all(&["playlist import ~/album.m3u"]).await;
+    assert_eq!(ann.column("title", "playlist show album").await, titles);
+
+    // Nothing says which two tracks these are.
+    write(&ann, "part.m3u", &lines(2));
+    assert_ne!(ann.run("playlist import ~/part.m3u").await.code, 0);
 }
 
 #[tokio::test(start_paused = true)]

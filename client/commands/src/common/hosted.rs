@@ -165,7 +165,8 @@ async fn scan(
 
 /// Rebuilds the plan so that each song that was found has an index of its own. A disc image is
 /// repeated for each of its tracks.
-fn expand(plan: &mut Plan, found: Vec<Vec<IdentifiedSong>>) -> Hosted {
+fn expand(plan: &mut Plan, mut found: Vec<Vec<IdentifiedSong>>) -> Hosted {
+    spread_tracks(plan, &mut found);
     let files = std::mem::take(&mut plan.files);
     let mut titles = std::mem::take(&mut plan.titles);
     let mut tracks = std::mem::take(&mut plan.tracks);
@@ -191,6 +192,22 @@ fn expand(plan: &mut Plan, found: Vec<Vec<IdentifiedSong>>) -> Hosted {
         hosted.extend((first_index..).zip(songs));
     }
     hosted
+}
+
+/// Gives each line one track, where a playlist without titles names an image once for each of them.
+fn spread_tracks(plan: &Plan, found: &mut [Vec<IdentifiedSong>]) {
+    let mut start = 0;
+    for run in plan.files.chunk_by(PartialEq::eq) {
+        let lines = start..start + run.len();
+        let has_titles = plan.titles.range(lines.clone()).next().is_some();
+        if !has_titles && found[start].len() == run.len() {
+            let tracks = std::mem::take(&mut found[start]);
+            for (line, track) in lines.zip(tracks) {
+                found[line] = vec![track];
+            }
+        }
+        start += run.len();
+    }
 }
 
 /// The song whose title ends a playlist's `Artist - Title` text. The longest title wins.

@@ -6,7 +6,8 @@ mod files;
 mod index;
 mod names;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter::repeat_n;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::library::{ItemId, Selection};
@@ -43,7 +44,40 @@ pub(super) fn identify(
             .or_else(|| best_item(reader, index, &Clues::new(song)).map(|id| id.to_string()))
             .unwrap_or_default()
     };
-    Ok(IdentifyReply { ids: asked.songs.iter().map(id).collect() })
+
+    let mut ids = Vec::with_capacity(asked.songs.len());
+    for run in asked.songs.chunk_by(PartialEq::eq) {
+        match image_tracks(reader, index, run) {
+            Some(tracks) => ids.extend(tracks.iter().map(ItemId::to_string)),
+            None => ids.extend(repeat_n(id(&run[0]), run.len())),
+        }
+    }
+    Ok(IdentifyReply { ids })
+}
+
+/// The tracks of a disc image, if these equal rows name only its file, once for each of them.
+fn image_tracks(reader: &Reader, index: &KeyIndex, rows: &[ListedSong]) -> Option<Vec<ItemId>> {
+    let [row, _, ..] = rows else { return None };
+    if !row.title.is_empty() {
+        return None;
+    }
+
+    let clues = Clues::new(row);
+    let keys = clues.keys().into_iter().chain([clues.file_key()]);
+    let candidates: BTreeSet<ItemId> = keys.flat_map(|key| index.items(&key)).collect();
+    let mut tracks = BTreeMap::new();
+    for item in candidates.into_iter().filter_map(|id| reader.usable(id)) {
+        let details = item.details();
+        if item.is_missing || !clues.has_path_of(&details) {
+            continue;
+        }
+
+        // Tracks that start together are in different files, and the rows may mean either.
+        if tracks.insert(details.file?.cue_start, item.id).is_some() {
+            return None;
+        }
+    }
+    (tracks.len() == rows.len()).then(|| tracks.into_values().collect())
 }
 
 /// Returns the usable item that fits the clues best. A tie between different songs gives `None`,

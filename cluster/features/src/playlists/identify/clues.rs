@@ -101,9 +101,16 @@ impl Clues {
         let folders = || Artists::any_of(path.iter().skip(1).take(ARTIST_FOLDERS_MAX).cloned());
         let mut readings: Vec<Reading> = match (song.title.as_str(), song.artist.as_str()) {
             // Without a title, the file's name has to serve.
-            ("", _) => {
-                let names = [stem(&location), without_track_number(stem(&location))].into_iter();
-                names.flat_map(|name| splits(name).chain([Reading::new(folders(), name)])).collect()
+            ("", artist) => {
+                let mut readings = Vec::new();
+                for name in [stem(&location), without_track_number(stem(&location))] {
+                    readings.extend(splits(name));
+                    readings.push(Reading::new(folders(), name));
+                    if !artist.is_empty() {
+                        readings.push(Reading::new(Artists::of(artist), name));
+                    }
+                }
+                readings
             }
             (title, "") if path.len() > 1 => readings(title, Artists::default())
                 .chain([Reading::new(folders(), title)])
@@ -193,6 +200,11 @@ impl Clues {
             has_exact_title: titled.iter().any(|(listed, own)| listed.title == own.title),
             has_exact_spelling: has_artist && self.title == item.title,
         })
+    }
+
+    /// Whether one of the two paths is the end of the other.
+    pub fn has_path_of(&self, item: &ItemDetails) -> bool {
+        self.compare_path(item).is_whole
     }
 
     fn compare_path(&self, item: &ItemDetails) -> ItemPath {

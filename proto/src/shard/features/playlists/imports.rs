@@ -28,6 +28,8 @@ use crate::wire::v1::{ImportRatingsRequest, ImportedRecord};
 struct Stars {
     songs: Vec<Star<Song>>,
     groups: Vec<Star<Group>>,
+    /// When each song was starred, also if it is liked already.
+    dates: BTreeMap<Song, i64>,
 }
 
 /// A record whose subject the sender can see, or has imported before.
@@ -151,6 +153,10 @@ impl Playlists {
                 }
             }
 
+            if is_starred && let Subject::Song(id) = subject {
+                stars.dates.insert(Song::Item(id), record.starred_unix);
+            }
+
             let is_first_in_run = stored.run != run;
             *stored = stored.with(Imported {
                 rating: record.rating,
@@ -194,6 +200,7 @@ impl Playlists {
             let id = self.likes_with_space(stars.songs.len(), edit)?;
             self.insert_by_date(cx, id, stars.songs, edit)?;
         }
+        self.backdate_likes(cx, &stars.dates, edit);
 
         for Star { liked: group, added_unix } in stars.groups {
             let marked = Marked { revision: self.revision, added_unix };

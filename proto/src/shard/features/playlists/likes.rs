@@ -12,6 +12,7 @@ use crate::level::FeatureLevel;
 use crate::library::{ItemId, PlaylistId};
 use crate::playlists::{Entry, MARKS_MAX, Mark, Marked, Playlist, Playlists, Visibility};
 use crate::reject;
+use crate::shard::Core;
 use crate::shard::features::View;
 use crate::wire::log::v1 as log;
 
@@ -101,6 +102,8 @@ impl Playlists {
             }
         }
 
+        self.backdate_likes(cx, &dates, edit);
+
         let marked = Marked { revision: self.revision, added_unix: edit.now_unix };
         for mark in &marks {
             self.mark(user, mark, marked);
@@ -133,6 +136,35 @@ impl Playlists {
         }
         self.list_mut(id).changed_unix = edit.now_unix;
         Ok(())
+    }
+
+    /// Moves the sender's likes back to these dates, where those are earlier. A first import may
+    /// have had no dates.
+    pub(super) fn backdate_likes(&mut self, core: &Core, dates: &BTreeMap<Song, i64>, edit: &Edit) {
+        let Some(id) = self.likes_of(&edit.user).map(|likes| likes.id) else { return };
+        if core.level < FeatureLevel::LIKE_DATES {
+            return;
+        }
+
+        let mut moved = Vec::new();
+        for (song, &added_unix) in dates {
+            let Song::Item(item) = *song else { continue };
+            let liked_unix = self.liked_unix(&edit.user, item).unwrap_or(0);
+            if (1..liked_unix).contains(&added_unix) {
+                let entry = self.list_mut(id).entries.remove(item.0);
+                moved.extend(entry.map(|entry| Entry { added_unix, ..entry }));
+            }
+        }
+
+        let existing = self.lists[&id].entries.clone();
+        let mut older = existing.iter().peekable();
+        moved.sort_by_key(|entry| Reverse(entry.added_unix));
+        for entry in moved {
+            while older.next_if(|other| other.added_unix >= entry.added_unix).is_some() {}
+            let list = self.list_mut(id);
+            list.entries.insert(entry, older.peek().map_or(0, |other| other.id));
+            list.changed_unix = edit.now_unix;
+        }
     }
 
     /// Checks that the sender's list of likes has space for `more` songs, and returns its id. The
