@@ -4,6 +4,7 @@
 //! None of its readers honours the options for limits. A tag may have 256 MiB, and there may be
 //! several.
 
+use std::collections::BTreeSet;
 use std::io::{self, Read, Seek, SeekFrom};
 
 use crate::Source;
@@ -64,11 +65,22 @@ pub(crate) fn fix_byte_order(text: &str) -> String {
     let units: Vec<u16> = text.encode_utf16().map(u16::swap_bytes).collect();
     let Ok(swapped) = String::from_utf16(&units) else { return text.to_owned() };
 
-    // Byte-swapped Latin looks like Han, which is common too. So Latin letters break a tie.
+    // Correct text in a rarer script becomes Han or Hangul when it is swapped. It then loses its
+    // Latin letters, or is scattered over more blocks.
     let latin = |text: &str| text.chars().filter(|c| (' '..='\u{17f}').contains(c)).count();
+    if latin(&swapped) < latin(text) || block_count(&swapped) > block_count(text) {
+        return text.to_owned();
+    }
+
+    // Byte-swapped Latin looks like Han, which is common too. So Latin letters break a tie.
     let common = |text: &str| text.chars().filter(|c| is_common(*c)).count();
     let plausibility = |text: &str| (common(text), latin(text));
     if plausibility(&swapped) > plausibility(text) { swapped } else { text.to_owned() }
+}
+
+/// How many blocks of 256 code units a text uses. An alphabet fits into one or two.
+fn block_count(text: &str) -> usize {
+    text.encode_utf16().map(|unit| unit >> 8).collect::<BTreeSet<_>>().len()
 }
 
 /// Whether a character belongs to a widely used script.
@@ -80,6 +92,7 @@ fn is_common(c: char) -> bool {
             | '\u{590}'..='\u{6ff}' // Hebrew and Arabic
             | '\u{900}'..='\u{97f}' // Devanagari
             | '\u{e00}'..='\u{e7f}' // Thai
+            | '\u{2600}'..='\u{27bf}' // Symbols and dingbats
             | '\u{3040}'..='\u{30ff}' // Kana
             | '\u{4e00}'..='\u{9fff}' // Han
             | '\u{ac00}'..='\u{d7a3}' // Hangul

@@ -158,6 +158,21 @@ fn id3v2_text_is_joined_repaired_and_cleaned() {
 }
 
 #[test]
+fn correct_text_is_not_taken_for_utf16_in_the_wrong_byte_order() {
+    let songs = Songs::new();
+    songs.original("original.wav", 44_100);
+    songs.ffmpeg("original.wav", &["-id3v2_version", "0"], "a.mp3");
+
+    // With their bytes swapped, most of these characters are Han or Hangul.
+    for title in ["Việt", "Vệ", "கனவு", "আকাশ", "სიმღერა", "ﾊﾞﾝﾄﾞ", "love ❤️❤️❤️", "❤️"]
+    {
+        let frame = [b"\x03", title.as_bytes()].concat();
+        songs.put("tagged.mp3", &[id3v2(4, &[("TIT2", &frame)]), songs.bytes("a.mp3")].concat());
+        assert_eq!(shown(&songs.info("tagged.mp3")).0, title);
+    }
+}
+
+#[test]
 fn a_trailing_id3v2_tag_is_read() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
