@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
-use crossterm::terminal;
+use crossterm::{event, execute, terminal};
 use jam_listener::options::player_args::PlayerArgs;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
@@ -290,6 +290,9 @@ pub fn print_above(text: &str) -> io::Result<()> {
 /// Paints lines and blocks until the queue is closed, and reports the lines that were dropped.
 fn paint_all(queued: &Receiver<Paint>, lost: &AtomicUsize) -> io::Result<()> {
     let mut out = io::stdout();
+    // Otherwise pasted text would arrive as keys, and skip songs or quit.
+    execute!(out, event::EnableBracketedPaste)?;
+
     let mut painter = Painter::default();
     while let Ok(paint) = queued.recv() {
         let rows = terminal::size().map_or(usize::MAX, |(_, rows)| usize::from(rows));
@@ -304,5 +307,5 @@ fn paint_all(queued: &Receiver<Paint>, lost: &AtomicUsize) -> io::Result<()> {
     }
 
     Painter::end(&mut out)?;
-    out.flush()
+    execute!(out, event::DisableBracketedPaste)
 }

@@ -112,6 +112,28 @@ async fn a_terminal_session_shows_the_room_and_handles_keys() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn text_that_is_pasted_into_the_live_block_presses_no_keys() {
+    const MARK_PASTES: &str = "\u{1b}[?2004h";
+    const STOP_MARKING: &str = "\u{1b}[?2004l";
+    let node = FakeNode::start().await;
+    let user = User::of(&[&node]);
+    user.room().await;
+    let commands = "stty cols 80 rows 24\n$jam join --plain --output none --for 60s";
+    let mut terminal = Terminal::open(&user, commands, &[]);
+
+    let ended = tokio::task::spawn_blocking(move || {
+        let start = terminal.until("volume 100%");
+        assert!(start.contains(MARK_PASTES), "{start:?}");
+
+        terminal.press("\u{1b}[200~jam queue\u{1b}[201~-");
+        terminal.until("volume 95%");
+        terminal.press("q");
+        terminal.until(STOP_MARKING);
+    });
+    ended.await.expect("all of it was shown");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn colours_are_used_on_terminals_or_on_request() {
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
