@@ -13,6 +13,7 @@ use ratatui::backend::{Backend, CrosstermBackend};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Position;
 use ratatui::style::Modifier;
+use unicode_width::UnicodeWidthStr;
 
 /// The XTWINOPS sequences that save the window's title on the terminal's stack, and restore it.
 const PUSH_TITLE: &str = "\x1b[22;0t";
@@ -55,13 +56,8 @@ pub(super) fn paint_all(frames: &Receiver<Frame>) -> io::Result<()> {
 fn changes(shown: Option<&Frame>, next: &Frame) -> io::Result<Vec<u8>> {
     let shown = shown.filter(|shown| !next.is_fresh && shown.cells.area == next.cells.area);
     let cells = match shown {
-        Some(shown) => shown.cells.diff(&next.cells),
-        None => {
-            // No frame has hidden cells, so each of its cells differs from these.
-            let mut unknown = Cell::EMPTY;
-            unknown.modifier = Modifier::HIDDEN;
-            Buffer::filled(next.cells.area, unknown).diff(&next.cells)
-        }
+        Some(shown) => with_unknown_remains(&shown.cells, &next.cells).diff(&next.cells),
+        None => Buffer::filled(next.cells.area, unknown_cell()).diff(&next.cells),
     };
 
     let mut bytes = Vec::new();
@@ -79,6 +75,28 @@ fn changes(shown: Option<&Frame>, next: &Frame) -> io::Result<Vec<u8>> {
     }
     queue!(bytes, terminal::EndSynchronizedUpdate)?;
     Ok(bytes)
+}
+
+/// The shown cells, with the later columns of each wide symbol that changes marked as unknown. A
+/// terminal may hold a flag or a syllable as several characters, and erase only the first.
+fn with_unknown_remains(shown: &Buffer, next: &Buffer) -> Buffer {
+    let mut marked = shown.clone();
+    for (index, (old, new)) in shown.content.iter().zip(&next.content).enumerate() {
+        if old != new {
+            let covered = marked.content.iter_mut().skip(index).take(old.symbol().width());
+            for cell in covered.skip(1) {
+                *cell = unknown_cell();
+            }
+        }
+    }
+    marked
+}
+
+/// A cell that differs from every cell of a frame, since no frame has hidden ones.
+fn unknown_cell() -> Cell {
+    let mut cell = Cell::EMPTY;
+    cell.modifier = Modifier::HIDDEN;
+    cell
 }
 
 #[cfg(test)]
@@ -99,6 +117,12 @@ mod tests {
         assert_eq!(written(&shown, &frame("at 0:01 ", false)), "");
         let ticked = written(&shown, &frame("at 0:02 ", false));
         assert!(ticked.contains("\x1b[1;7H2") && !ticked.contains("at"), "{ticked:?}");
+    }
+
+    #[test]
+    fn every_column_of_a_wide_symbol_is_overwritten() {
+        let erased = written(&frame("🇯🇵 x", false), &frame("a  x", false));
+        assert!(erased.contains("a "), "{erased:?}");
     }
 
     #[test]
