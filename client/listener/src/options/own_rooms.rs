@@ -39,6 +39,7 @@ pub(super) async fn learn(
     rooms.retain(|room| room.name.to_lowercase().starts_with(&word));
     rooms.sort_by_key(|room| room.name.len());
 
+    let mut is_found = false;
     for candidate in rooms.iter().take(CANDIDATES_MAX) {
         let status = cluster.ask("the room's status", async |node, _| {
             node.rooms().stale_status(wire::StatusRequest { room: candidate.code.clone() }).await
@@ -48,6 +49,7 @@ pub(super) async fn learn(
             continue;
         }
 
+        is_found |= room.name().to_lowercase() == word;
         let is_personal = room.settings().is_on(Switch::Personal) && *room.created_by() == user;
         if means_personal && is_personal {
             known.forget_name(&word);
@@ -56,6 +58,23 @@ pub(super) async fn learn(
         }
         known.learn(room.code(), room.name());
     }
+
+    if means_personal && !is_found {
+        return learn_personal(cluster, known).await;
+    }
+    Some(())
+}
+
+/// Adds the account's personal room, which the cluster creates at its first use.
+async fn learn_personal(cluster: &mut ClusterConnection, known: &mut KnownRooms) -> Option<()> {
+    let asking = cluster.ask("your personal room", async |node, _| {
+        node.speakers().personal_room(wire::PersonalRoomRequest {}).await
+    });
+    let personal = asking.await.ok()?;
+    let code = RoomCode::parse(&personal.room).ok()?;
+
+    known.forget_name(PERSONAL_NAME);
+    known.learn(&code, &personal.name);
     Some(())
 }
 
