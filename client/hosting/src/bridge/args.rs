@@ -31,7 +31,8 @@ pub struct BridgeArgs {
     /// personal one
     #[arg(long, hide_short_help = true)]
     pub(crate) login_by_code: bool,
-    /// The maximum size of the song cache, in MiB
+    /// The maximum size of the song cache, in MiB. Without it, the cache also stays within a
+    /// twentieth of the free space
     #[arg(long, hide_short_help = true, default_value_t = 1024, value_name = "MIB")]
     pub(crate) cache_mb: u64,
     #[command(subcommand)]

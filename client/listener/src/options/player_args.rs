@@ -58,7 +58,8 @@ pub struct PlayerArgs {
     /// Write a playback trace to this file, as JSON lines
     #[arg(long, value_name = "FILE")]
     pub trace: Option<PathBuf>,
-    /// The maximum size of the song cache, in MiB
+    /// The maximum size of the song cache, in MiB. Without it, the cache also stays within a
+    /// twentieth of the free space
     #[arg(long, default_value_t = 1024, value_name = "MIB")]
     pub cache_mb: u64,
     #[arg(skip)]
