@@ -216,8 +216,9 @@ pub(super) async fn end_previous_login(
     person: &Person,
     token: RefreshToken,
 ) -> Result<(), Failure> {
+    options.pass_downloads_to(&person.id, &token);
+
     if options.login.as_ref().is_some_and(|before| before.saved().refresh != token.0) {
-        options.pass_downloads_to(&person.id, &token);
         // Once its file is deleted nobody can use the old login, even if the cluster does not learn
         // of the logout.
         let _ = end_login(options).await;

@@ -99,13 +99,19 @@ impl Options {
         Ok(())
     }
 
-    /// Gives the login's downloads to the login that replaces it, if that is the same person's.
+    /// Gives a new login the downloads of the same person's login that it replaces, or else of one
+    /// at another address, which the cluster may have left.
     #[doc(hidden)]
     pub fn pass_downloads_to(&self, person: &[u8], token: &RefreshToken) {
-        if let Some(saved) = self.login.as_ref().map(|login| login.saved())
-            && saved.person == person
-        {
-            self.move_downloads(&RefreshToken(saved.refresh).device().0, token);
+        let Ok(folder) = self.state_dir().map(|folder| folder.join(FOLDER)) else { return };
+        let replaced = self.login.as_ref().map(|login| login.saved());
+        let replaced = replaced.filter(|saved| saved.person == person);
+        let replaced = replaced.map(|saved| RefreshToken(saved.refresh));
+
+        let tokens = replaced.into_iter().chain(self.tokens_of(person));
+        let mut devices = tokens.map(|token| token.device().0);
+        if let Some(device) = devices.find(|it| Store::exists(&folder.join(hex::encode(it)))) {
+            self.move_downloads(&device, token);
         }
     }
 
