@@ -7,11 +7,13 @@
 //! | `key` | The device key. All other files are encrypted under it |
 //! | `lists` | What was downloaded, and the size limit |
 //! | `ledger` | The lease and the plays |
+//! | `positions` | Where the user stopped in each episode |
 //! | `songs/NAME.audio`, `songs/NAME.info` | A song, or its beginning, and what is known of it |
 
 pub mod fetch;
 pub mod ledger;
 pub mod lists;
+pub mod positions;
 mod sealed;
 pub mod source;
 pub mod store;

@@ -1,6 +1,7 @@
 //! A player without a node. Its room exists only in this process, and its shared time is this
 //! machine's raw clock.
 
+mod episodes;
 pub(crate) mod lines;
 mod plays;
 
@@ -31,6 +32,7 @@ use jam_world::World;
 
 use crate::volume::Volume;
 
+use episodes::Episodes;
 use plays::PlayCounter;
 
 /// Maps the raw clock to an equal shared time.
@@ -49,6 +51,7 @@ pub(crate) struct OfflinePlayer {
     inputs: PlayerInputs,
     /// `None` without an output.
     plays: Option<PlayCounter>,
+    episodes: Episodes,
     has_started: bool,
     /// Whether the output was missing at the last step.
     lacked_output: bool,
@@ -77,6 +80,7 @@ impl OfflinePlayer {
         };
         let has_output = config.output != OutputSpec::None;
         let plays = if has_output { Some(PlayCounter::new(&downloaded.store)?) } else { None };
+        let episodes = Episodes::new(&downloaded.store);
         let player = Player::start_or_wait(&world, config, inputs.clone())
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
 
@@ -89,6 +93,7 @@ impl OfflinePlayer {
             room,
             inputs,
             plays,
+            episodes,
             has_started: false,
             lacked_output: false,
         };
@@ -173,6 +178,11 @@ impl OfflinePlayer {
         if let Err(problem) = self.skip_damaged() {
             problems.push(problem);
         }
+        if self.has_started
+            && let Err(problem) = self.follow_episode()
+        {
+            problems.push(problem);
+        }
         if let Some(plays) = &mut self.plays {
             let entry = status.entry.and_then(|entry| self.room.entry(entry));
             let song = entry.and_then(|entry| self.downloaded.songs.get(&entry.track));
@@ -185,9 +195,27 @@ impl OfflinePlayer {
         Ok(problems)
     }
 
-    /// Saves the last play, and stops.
+    /// Saves the last play and the last position, and stops.
     pub fn stop(mut self) -> Result<(), Failure> {
-        self.plays.as_mut().map_or(Ok(()), PlayCounter::close)
+        let position_saved = self.episodes.close();
+        let play_saved = self.plays.as_mut().map_or(Ok(()), PlayCounter::close);
+        position_saved.and(play_saved)
+    }
+
+    /// Saves the position in the current episode, or resumes one that has just become current.
+    fn follow_episode(&mut self) -> Result<(), Failure> {
+        let sounding = self.room.at(self.effective_at());
+        let Some(entry) = sounding.entry else { return self.episodes.close() };
+        if self.episodes.is_current(entry.id) {
+            return self.episodes.advance(sounding.position);
+        }
+
+        let closed = self.episodes.close();
+        let song = self.downloaded.songs.get(&entry.track);
+        if let Some(position) = song.and_then(|song| self.episodes.open(&entry, &song.id)) {
+            self.apply(&Command::Seek { entry: entry.id, position })?;
+        }
+        closed
     }
 
     /// Removes the current song if it cannot be read, and returns that as an error.

@@ -3,6 +3,7 @@
 import { recall } from '../kept.js';
 import { randomHex } from '../net/random.js';
 import { notePlay } from '../offline/plays.js';
+import { notePosition } from '../offline/positions.js';
 import { events, nodes, rpc, userName } from '../state/app.js';
 import { positionsSaved, saveWhileClosing, setPosition } from '../state/bookmarks.js';
 import { loadEpisode } from '../state/current.js';
@@ -67,8 +68,11 @@ export class Hearing {
     this.#isUnsaved = false;
     this.#savedAtMs = performance.now();
 
+    const { id } = this.#item.song;
+    notePosition(id, { hereMs: positionMs });
     try {
-      await setPosition(this.#item.song.id, { position_ms: positionMs });
+      await setPosition(id, { position_ms: positionMs });
+      notePosition(id, { knownMs: positionMs });
       this.#knownMs = positionMs;
     } catch {
       // The next save tries again.
@@ -98,7 +102,12 @@ export class Hearing {
 
   /** Like `end`, for a page that is closing and cannot wait for an answer. */
   endWithPage() {
-    if (this.#item.isEpisode && this.#isUnsaved) saveWhileClosing(this.#item.song.id, Math.round(this.positionMs));
+    if (this.#item.isEpisode && this.#isUnsaved) {
+      const positionMs = Math.round(this.positionMs);
+      notePosition(this.#item.song.id, { hereMs: positionMs });
+      saveWhileClosing(this.#item.song.id, positionMs);
+    }
+
     const batch = this.#takeBatch();
     if (batch) nodes.postOnExit('/web/api/Offline/Record', { ...batch, user: nodes.person ? '' : userName() });
   }

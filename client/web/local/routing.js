@@ -3,6 +3,7 @@
 import { keepInTab, recallInTab } from '../kept.js';
 import { rowsWithin } from '../offline/catalog.js';
 import { readList } from '../offline/lists.js';
+import { firstUnfinished } from '../offline/positions.js';
 import { downloadOf, offlineLists, stored } from '../offline/store.js';
 import { changed, events, hooks, nodes, offline, rpc } from '../state/app.js';
 import { seek } from '../state/commands.js';
@@ -67,7 +68,7 @@ export const playListHere = (row, placement = {}) =>
     const { among, shuffle } = placement;
     const songs = await songsOf(row, placement);
     const first = among ? row.id : placement.first;
-    const start = shuffle ? Math.floor(Math.random() * songs.length) : 0;
+    const start = shuffle ? Math.floor(Math.random() * songs.length) : firstUnfinished(songs);
     const index = first ? indexOf(songs, first, placement) : start;
     if (index < 0) throw new Error(t('This song is not downloaded.'));
 

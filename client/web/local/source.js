@@ -1,6 +1,7 @@
 // Finds the URL from which the media element gets a song: its download, or a stream from a node.
 
 import { failureOf, UNANSWERED } from '../net/failure.js';
+import { learnPositions, resumeMs } from '../offline/positions.js';
 import { downloadOf, urlOf } from '../offline/store.js';
 import { playsOpus } from '../sound/media-formats.js';
 import { nodes } from '../state/app.js';
@@ -24,16 +25,28 @@ const SAVER_KBPS = 24;
  */
 export async function openSource({ song, isEpisode = false }, isConverted = false) {
   const file = downloadOf(song.id);
+  if (file) return { ...(await aboutDownload(song, isEpisode)), url: await urlOf(file), origin: '', file: file.name };
+
   // An item may not know yet that it is an episode, so the node is asked about every stream.
-  // A download must also play without a node, so it does not depend on this lookup.
-  const episode = file ? isEpisode && (await loadEpisode(song.id).catch(() => null)) : await loadEpisode(song.id);
+  const episode = await loadEpisode(song.id);
   const about = { isEpisode: isEpisode || !!episode, startMs: episode && !episode.finished ? episode.position_ms : 0 };
-  if (file) return { ...about, url: await urlOf(file), origin: '', file: file.name };
 
   const { ticket } = await nodes.post('/web/ticket', { song: song.id });
   const query = new URLSearchParams({ ...(ticket && { ticket }), ...(isConverted && { format: 'opus' }) });
   if (sound.savesData && playsOpus()) query.set('kbps', `${SAVER_KBPS}`);
   return { ...about, url: `${nodes.origin}/web/sound/${song.id}?${query}`, origin: nodes.origin };
+}
+
+/**
+ * Whether a download is an episode, and where it starts. A node may know a newer position, but none has to answer.
+ * @param {import('../types.js').Row} song
+ * @param {boolean} isKnownEpisode
+ */
+async function aboutDownload(song, isKnownEpisode) {
+  const isEpisode = isKnownEpisode || resumeMs(song) !== undefined;
+  const episode = isEpisode && (await loadEpisode(song.id).catch(() => null));
+  if (episode) learnPositions([{ song, progress: episode }]);
+  return { isEpisode, startMs: resumeMs(song) ?? 0 };
 }
 
 /** @param {Source | null | undefined} source */

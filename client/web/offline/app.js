@@ -12,6 +12,7 @@ import { t, tIn } from '../ui/language.js';
 import { retryForever, stayOfflineUntil, watchConnection } from './connection.js';
 import { add, exclusively, progress, update } from './downloads.js';
 import { sendPlays } from './plays.js';
+import { forgetPositions, sendPositions } from './positions.js';
 import { removeShell, saveShell } from './shell-copy.js';
 import { load, transact } from './store.js';
 import { downloadsView } from './view.js';
@@ -86,7 +87,7 @@ function startCheckIns() {
   return checkIn();
 }
 
-/** Reports plays and resumes an update, or removes the downloads if their login has ended. */
+/** Reports plays and positions and resumes an update, or removes the downloads if their login has ended. */
 async function checkIn() {
   const owner = recall('downloads');
   // A guest's lapsed login becomes valid again if the server's date was wrong.
@@ -97,6 +98,7 @@ async function checkIn() {
   try {
     await rpc('Offline/Lease');
     await sendPlays();
+    await sendPositions();
     if (progress.isInterrupted) update();
   } catch (failure) {
     // After any other failure, the next check-in tries again.
@@ -147,6 +149,7 @@ async function forgetDownloads() {
       for (const table of Object.values(tables)) table.clear();
     }),
   );
+  forgetPositions();
   await removeShell();
   keep('downloads', '');
   keep('downloads-name', '');

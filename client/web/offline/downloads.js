@@ -7,6 +7,7 @@ import { t } from '../ui/language.js';
 import { isPlaylist } from './catalog.js';
 import { pruneCovers, saveCover } from './covers.js';
 import { readList } from './lists.js';
+import { learnPositions } from './positions.js';
 import { load, playable, prune, removeFiles, stored, transact, usedBytes } from './store.js';
 import { FULL, fetchSong } from './transfer.js';
 
@@ -117,17 +118,21 @@ async function refresh(id, kbps) {
     read.songs.filter(({ song }) => song.cover && song.album_id).map(({ song }) => [song.album_id, song.cover]),
   );
 
-  const songs = read.songs.map(({ song, version }) => ({
+  const songs = read.songs.map(({ song, version, other_ids: otherIds = [] }) => ({
     ...song,
     cover: covers.get(song.album_id) ?? song.cover,
     file: `${song.id} ${version} ${kbps}`,
-    previous: before.get(song.id),
+    previous: [song.id, ...otherIds].map((id) => before.get(id)).find(Boolean),
   }));
 
   /** @type {List} */
-  const list = { id, title: read.title, kbps, songs };
+  const list = { id: read.new_id || id, title: read.title, kbps, songs };
   if (isPlaylist(id)) list.playlist = (await rpc('Playlists/Show', { playlist: id, limit: 1 })).playlist;
-  await transact(({ lists }) => lists.put(list));
+  await transact(({ lists }) => {
+    lists.delete(id);
+    lists.put(list);
+  });
+  learnPositions(read.songs);
 }
 
 /**

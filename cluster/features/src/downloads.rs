@@ -52,12 +52,14 @@ impl Offline for OfflineService {
         let state = self.changes.current().await?;
         expect_member(&who)?;
 
-        let user = User::of(&author(&who, &asked.user)?);
+        let person = author(&who, &asked.user)?;
         let viewer = viewer(&state, &who, "")?;
         let smart = self.smart.clone();
         let make_page = move || match Selection::parse(&asked.id) {
-            Some(Selection::Track(id)) => Ok(track_page(&state, &viewer, &who, id, asked.offset)?),
-            _ => page(&smart, &state, &viewer, &user, &asked),
+            Some(Selection::Track(id)) => {
+                Ok(track_page(&state, &viewer, &who, &person, id, asked.offset)?)
+            }
+            _ => page(&smart, &state, &viewer, &person, &asked),
         };
         let page = self.changes.compute(make_page).await??;
         Ok(Response::new(page))
@@ -138,16 +140,16 @@ fn page(
     smart: &SmartLists,
     state: &Shard,
     viewer: &Viewer,
-    user: &User,
+    person: &Author,
     asked: &wire::DownloadRequest,
 ) -> Result<wire::DownloadPage, ApiError> {
     check_text("an id", TEXT_BYTES_MAX, &asked.id)?;
-    let Contents { title, items } = contents(smart, state, viewer, user, &asked.id)?;
+    let user = User::of(person);
+    let Contents { title, items } = contents(smart, state, viewer, &user, &asked.id)?;
 
     let ids: Vec<u8> = items.iter().flat_map(|item| item.id.0.to_le_bytes()).collect();
-    let songs = items.iter().skip(asked.offset as usize).take(PAGE_SONGS).map(|item| {
-        wire::DownloadSong { song: Some(rows::song(state, item)), version: version(item) }
-    });
+    let songs = items.iter().skip(asked.offset as usize).take(PAGE_SONGS);
+    let songs = songs.map(|item| download_song(state, viewer, person, item));
     let revision = format!("{:016x}", short_hash(&ids));
     let title_kind = rows::kind_of_title(state, &asked.id).to_owned();
     let total = items.len() as u32;
@@ -159,7 +161,15 @@ fn page(
         songs: songs.collect(),
         total,
         revision,
+        new_id: new_id(state, &asked.id).unwrap_or_default(),
     })
+}
+
+/// The id that an album, an artist or a genre has now, if a retag has changed it.
+fn new_id(state: &Shard, id: &str) -> Option<String> {
+    let Selection::Group(group) = Selection::parse(id)? else { return None };
+    let current = state.library().resolve(group);
+    (current != group).then(|| current.to_string())
 }
 
 /// The page of one song that is named by the hash of its file, as a search names an upload that is
@@ -168,6 +178,7 @@ fn track_page(
     state: &Shard,
     viewer: &Viewer,
     who: &Requester,
+    person: &Author,
     id: TrackId,
     offset: u32,
 ) -> Result<wire::DownloadPage, Rejection> {
@@ -178,20 +189,43 @@ fn track_page(
         Some(track) if is_upload && who.may_hear(id) => Some(track),
         _ => None,
     };
-    let (song, version) = match (items().find(|item| state.may_use(viewer, item)), upload) {
-        (Some(item), _) => (rows::song(state, item), version(item)),
-        (None, Some(track)) => (rows::track(id, track), id.to_string()),
+    let listed = match (items().find(|item| state.may_use(viewer, item)), upload) {
+        (Some(item), _) => download_song(state, viewer, person, item),
+        (None, Some(track)) => wire::DownloadSong {
+            song: Some(rows::track(id, track)),
+            version: id.to_string(),
+            ..Default::default()
+        },
         (None, None) => return Err(Rejection::item_unknown(&"such song")),
     };
 
-    let title = song.title.clone();
-    let revision = song.id.clone();
-    let songs = if offset == 0 {
-        vec![wire::DownloadSong { song: Some(song), version }]
-    } else {
-        Vec::new()
-    };
+    let wire::Row { title, id: revision, .. } = listed.song.clone().unwrap_or_default();
+    let songs = if offset == 0 { vec![listed] } else { Vec::new() };
     Ok(wire::DownloadPage { title, songs, total: 1, revision, ..Default::default() })
+}
+
+/// What a device needs to keep a song up to date, and to resume it if it is an episode.
+fn download_song(
+    state: &Shard,
+    viewer: &Viewer,
+    person: &Author,
+    item: &Item,
+) -> wire::DownloadSong {
+    let library = state.library();
+    let others = library.relatives(item).into_iter().filter(|other| viewer.sees(other));
+
+    let saved = library.positions().position_in(state.core(), person, item);
+    let progress = saved.map(|saved| wire::EpisodeProgress {
+        position_ms: if saved.finished { 0 } else { saved.position_ms },
+        finished: saved.finished,
+    });
+
+    wire::DownloadSong {
+        song: Some(rows::song(state, item)),
+        version: version(item),
+        other_ids: others.map(|other| other.id.to_string()).collect(),
+        progress: library.is_spoken(item.id).then(|| progress.unwrap_or_default()),
+    }
 }
 
 /// Resolves the id of a download: the caller's likes, a playlist, a song, an album, an artist or a

@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
+use std::process::Command;
 
 use anyhow::{Context, Result};
 use jam_chaos::coded_noise::{position_coded, wav};
@@ -91,6 +92,133 @@ fn a_deleted_playlist_keeps_its_downloads_and_says_how_to_remove_them() -> Resul
     assert_eq!(audio_files(&site, "ann")?.len(), 1);
     site.jam("ann", text.split('`').nth(1).context("a command")?.trim_start_matches("jam "))?;
     assert_eq!(audio_files(&site, "ann")?.len(), 0);
+    Ok(())
+}
+
+#[test]
+fn a_download_stays_until_the_file_that_replaces_it_has_come() -> Result<()> {
+    let site = Collection::start(1)?;
+    let put = |name: &str, rate: u32| {
+        fs::write(site.path(name), wav(&position_coded(1, rate, 3.0), 1, rate))?;
+        site.jam("ann", "library scan --wait")
+    };
+    fs::create_dir_all(site.path("Music/Owls/Blue Hour"))?;
+    put("Music/Owls/Blue Hour/01 Dusk.wav", 8_000)?;
+    site.jam("ann", "like dusk")?;
+    site.jam("ann", "download likes --max-size 100kB")?;
+    let old = audio_files(&site, "ann")?;
+
+    fs::remove_file(site.path("Music/Owls/Blue Hour/01 Dusk.wav"))?;
+    put("Music/Owls/Blue Hour/01 - Dusk.wav", 48_000)?;
+    for _ in 0..2 {
+        assert_eq!(site.refusal("ann", "download")?, "limit");
+        assert_eq!(summary(&site, "downloads")?["downloaded"], 1);
+    }
+
+    assert_eq!(summary(&site, "download --max-size 1MB")?["fetched"], 1);
+    let new = audio_files(&site, "ann")?;
+    assert!(new.len() == 1 && new != old, "{new:?}");
+    Ok(())
+}
+
+#[test]
+fn a_renamed_album_stays_one_download() -> Result<()> {
+    let site = Collection::start(1)?;
+    site.jam("ann", "download crossing")?;
+    site.write("Music/a/1.mp3", ["Harbour Lights", "Søren", "Passage", "1", "2001"])?;
+    site.write("Music/a/2.mp3", ["Anchor", "Søren", "Passage", "2", "2001"])?;
+    site.jam("ann", "library scan --wait")?;
+
+    assert_eq!(summary(&site, "download")?["downloaded"], 2);
+    site.jam("ann", "download passage")?;
+    assert_eq!(site.titles("ann", "downloads")?, ["Passage"]);
+    Ok(())
+}
+
+#[test]
+fn downloads_follow_their_owner_to_a_new_address_of_the_cluster() -> Result<()> {
+    let site = Collection::start(1)?;
+    let claim = wait_until("a claim", || Ok(fs::read_to_string(site.path("node1/claim")).ok()))?;
+    site.jam("ann", &format!("register --invite {claim}"))?;
+    site.jam("ann", "download crossing")?;
+
+    let old = site.cluster.command("ann");
+    let at_new_address = |line: &str| -> Result<String> {
+        let flags = old.get_args().map(|it| it.to_string_lossy().replace("127.0.0.1", "localhost"));
+        let mut jam = Command::new(old.get_program());
+        jam.args(flags).args(line.split(' ')).stdin(File::open(site.path("password"))?);
+        let output = jam.output()?;
+        assert!(output.status.success(), "{line}: {output:?}");
+        Ok(String::from_utf8(output.stdout)?)
+    };
+    assert_eq!(at_new_address("downloads")?, "");
+    at_new_address("login ann")?;
+    assert!(at_new_address("downloads")?.contains("Crossing: 2 of 2 songs"));
+    Ok(())
+}
+
+#[test]
+fn a_removal_frees_space_before_it_writes_anything() -> Result<()> {
+    let site = Collection::start(1)?;
+    site.jam("ann", "download crossing")?;
+
+    // Like a full disk, this folder keeps the lists from being written.
+    fs::create_dir(folder(&site, "ann")?.join("lists.tmp"))?;
+    site.refusal("ann", "downloads remove crossing")?;
+    assert_eq!(audio_files(&site, "ann")?.len(), 0);
+    Ok(())
+}
+
+#[test]
+fn a_download_stops_before_the_disk_is_full() -> Result<()> {
+    const SCRIPT: &str = r#"mount -t tmpfs -o size=1m none "$0" && echo mounted && exec "$@""#;
+    let site = Collection::start(1)?;
+    let downloads = site.path("ann/state/downloads");
+    fs::create_dir_all(&downloads)?;
+
+    let jam = site.cluster.command("ann");
+    let mut small_disk = Command::new("unshare");
+    small_disk.args(["--map-root-user", "--mount", "sh", "-c", SCRIPT]).arg(downloads);
+    small_disk.arg(jam.get_program()).args(jam.get_args()).args(["download", "crossing"]);
+    let output = small_disk.output()?;
+    if !output.stdout.starts_with(b"mounted") {
+        jam_testkit::not_run("a small disk", "user namespaces");
+        return Ok(());
+    }
+
+    assert!(String::from_utf8(output.stderr)?.contains("does not fit on the disk"));
+    Ok(())
+}
+
+#[test]
+fn a_book_resumes_offline_and_its_position_reaches_the_cluster() -> Result<()> {
+    let mut site = Collection::start(1)?;
+    fs::create_dir(site.path("Emma"))?;
+    for (part, secs) in [("One", 5), ("Two", 600)] {
+        let silence = wav(&vec![0.0; 8_000 * secs], 1, 8_000);
+        fs::write(site.path(&format!("Emma/{part}.wav")), silence)?;
+    }
+    site.jam("ann", "podcast add Emma")?;
+    site.jam("ann", "podcast mark played one")?;
+    site.jam("ann", "download emma")?;
+    site.cluster.kill(1)?;
+
+    // Each visit skips two minutes, and a slow machine may play on for one more.
+    let ahead = "\x1b[C".repeat(12);
+    for minutes in [["2:", "3:"], ["4:", "5:"]] {
+        let mut ann = Terminal::open(site.cluster.command("ann").args(LISTEN.split(' ')), 100, 24)?;
+        ann.wait_for("the second part", |text| text.contains('▶') && text.contains("10:00"))?;
+        ann.press(&format!(" {ahead}"))?;
+        ann.wait_for("the position", |text| minutes.iter().any(|it| text.contains(it)))?;
+        ann.press("q")?;
+        ann.shows("ended with 0")?;
+    }
+
+    restart(&mut site)?;
+    wait_until("the position", || {
+        let parts = site.jam("ann", "podcast show emma")?;
+        Ok(parts.into_iter().find(|part| part["position_ms"].as_u64() >= Some(240_000)))
+    })?;
     Ok(())
 }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 use jam_listener::error::Failure;
 use jam_listener::offline::ledger::Ledger;
 use jam_listener::offline::lists::{ListedSong, Lists};
+use jam_listener::offline::positions::{FINISHED_MS, Positions};
 use jam_listener::offline::source::Downloaded;
 use jam_listener::offline::store::Store;
 use jam_listener::options::Options;
@@ -42,8 +43,12 @@ pub(crate) async fn listen(
     require_valid_lease(options, &store).await?;
 
     let downloaded = Downloaded::new(store, &lists);
-    let chosen = choose(&lists, word).into_iter();
-    let mut queue: Vec<_> = chosen.filter_map(|song| downloaded.track(song)).collect();
+    let mut chosen = choose(&lists, word);
+    chosen.retain(|song| downloaded.track(song).is_some());
+    // Unreadable positions must not keep the music from playing.
+    drop_finished(&mut chosen, &Positions::read(&downloaded.store).unwrap_or_default());
+
+    let mut queue: Vec<_> = chosen.into_iter().filter_map(|song| downloaded.track(song)).collect();
     if queue.is_empty() {
         let word = text::clean(word.ok_or_else(no_downloads)?);
         let why =
@@ -102,6 +107,14 @@ async fn look_for_cluster(options: &Options) -> Infallible {
     loop {
         try_contact(options).await;
         sleep(CONTACT_INTERVAL).await;
+    }
+}
+
+/// Leaves out the episodes that were heard to their end, unless there is nothing else.
+fn drop_finished(songs: &mut Vec<&ListedSong>, positions: &Positions) {
+    let is_open = |song: &&ListedSong| positions.ms_of(&song.id) != Some(FINISHED_MS);
+    if songs.iter().any(is_open) {
+        songs.retain(is_open);
     }
 }
 

@@ -11,6 +11,7 @@ use jam_listener::error::Failure;
 use jam_listener::net::connection::ClusterConnection;
 use jam_listener::offline::fetch::Fetch;
 use jam_listener::offline::lists::{List, ListedSong, Lists};
+use jam_listener::offline::positions::Positions;
 use jam_listener::offline::store::Store;
 use jam_listener::options::Options;
 use jam_listener::print::output::{Capture, error_json};
@@ -100,14 +101,21 @@ async fn download(options: &Options, args: &DownloadArgs) -> Result<(), Failure>
         options.output().remark(NO_DOWNLOADS);
     }
 
-    // Read the current songs of each list. When all downloads are updated, a list that can't be
-    // read does not stop the others.
     let mut update = Update { options, cluster, store, used_bytes: 0, failed: 0 };
     let mut gone = Vec::new();
+    let mut new_ids = Vec::new();
+
+    // Read the current songs of each list. When all downloads are updated, a list that can't be
+    // read does not stop the others.
     for id in &ids {
         let previous_kbps = lists.get(id).map_or(0, |list| list.kbps);
         let kbps = args.quality.map_or(previous_kbps, |quality| quality.best().to_wire());
         match update.read_list(id, kbps).await {
+            Ok(list) if list.id != *id => {
+                lists.rename(id, &list.id);
+                new_ids.push(list.id.clone());
+                lists.put(&update.store, list);
+            }
             Ok(list) => lists.put(&update.store, list),
             Err(failure) if args.words.is_empty() && failure.code() == ErrorCode::ItemUnknown => {
                 let why = format!(
@@ -121,7 +129,10 @@ async fn download(options: &Options, args: &DownloadArgs) -> Result<(), Failure>
             Err(failure) => return Err(failure),
         }
     }
+
+    ids.append(&mut new_ids);
     lists.save(&update.store)?;
+    Positions::learn(&update.store, &lists)?;
 
     update.used_bytes = update.store.used_bytes();
     for list in lists.all.iter().filter(|list| ids.contains(&list.id) && !gone.contains(&list.id)) {
@@ -203,7 +214,8 @@ impl Update<'_> {
             let is_empty = page.songs.is_empty();
             songs.extend(page.songs.into_iter().map(|song| ListedSong::new(song, kbps)));
             if is_empty || songs.len() >= page.total as usize {
-                return Ok(List { id: id.to_owned(), title: page.title, kbps, songs });
+                let id = if page.new_id.is_empty() { id.to_owned() } else { page.new_id };
+                return Ok(List { id, title: page.title, kbps, songs });
             }
         }
     }

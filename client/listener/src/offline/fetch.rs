@@ -97,6 +97,7 @@ impl Fetch<'_> {
         if stored_bytes(info.bytes) > self.bytes_max {
             return Ok(None);
         }
+        store.require_space(&song.file, stored_bytes(info.bytes))?;
 
         let mut writer = store.writer(&song.file, from).map_err(|error| store.failure(error))?;
         store.set_info(&song.file, &info)?;

@@ -12,6 +12,7 @@ use jam_proto::wire::v1::{LeaseRequest, PlayBatch, ReportedPlay};
 use serde::{Deserialize, Serialize};
 use tonic::Status;
 
+use super::positions::Positions;
 use super::store::Store;
 use crate::error::Failure;
 use crate::error::call_error::CallError;
@@ -151,7 +152,7 @@ pub struct Contact {
 }
 
 impl Contact {
-    /// Renews the lease, and reports all plays. Cancel safe.
+    /// Renews the lease, and reports all plays and positions. Cancel safe.
     pub(crate) async fn check_in(&self, store: &Store) -> Result<(), Failure> {
         let mut client = self.node.service(OfflineClient::new);
         let lease = client.lease(LeaseRequest::default()).await.map_err(failure)?;
@@ -170,7 +171,8 @@ impl Contact {
             });
             batch = next?.batch;
         }
-        Ok(())
+
+        Box::pin(Positions::report(store, self)).await
     }
 }
 
@@ -178,7 +180,7 @@ pub fn now_unix() -> i64 {
     surroundings::world().clock.unix_secs()
 }
 
-fn failure(status: Status) -> Failure {
+pub(super) fn failure(status: Status) -> Failure {
     CallError::of(&status).into()
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jam_proto::wire::v1::{DownloadSong, Row};
+use jam_proto::wire::v1::{DownloadSong, EpisodeProgress, Row};
 use serde::{Deserialize, Serialize};
 
 use super::store::Store;
@@ -38,8 +38,14 @@ pub struct ListedSong {
     /// Its state when the library last listed it.
     pub state: String,
     pub file: String,
-    /// An earlier version or quality, which plays until `file` is complete.
+    /// An earlier version, quality or file of the song, which plays until `file` is complete.
     pub previous: Option<String>,
+    /// The ids of the other files of its recording. Only a list that was just read has them.
+    #[serde(skip)]
+    other_ids: Vec<String>,
+    /// The cluster's position in an episode. Only a list that was just read has it.
+    #[serde(skip)]
+    pub(super) progress: Option<EpisodeProgress>,
 }
 
 impl Default for Lists {
@@ -53,11 +59,9 @@ impl Lists {
         store.read(FILE)
     }
 
-    /// Writes the lists, and deletes the files that no list needs. The caller holds the lock for
-    /// downloading.
+    /// Deletes the files that no list needs, and then writes the lists, for which a full disk had
+    /// no space before. The caller holds the lock for downloading.
     pub fn save(&self, store: &Store) -> Result<(), Failure> {
-        store.write(FILE, self)?;
-
         let replaced = self.songs().filter(|song| song.previous.is_some());
         let mut needed: BTreeSet<&str> =
             replaced.filter_map(|song| song.file_to_keep(store)).collect();
@@ -67,7 +71,8 @@ impl Lists {
                 store.remove_song(&name)?;
             }
         }
-        Ok(())
+
+        store.write(FILE, self)
     }
 
     pub fn get(&self, id: &str) -> Option<&List> {
@@ -76,6 +81,15 @@ impl Lists {
 
     pub fn songs(&self) -> impl Iterator<Item = &ListedSong> {
         self.all.iter().flat_map(|list| &list.songs)
+    }
+
+    /// Gives a list a new id, or drops it if another list has that already.
+    pub fn rename(&mut self, old_id: &str, new_id: &str) {
+        if self.get(new_id).is_some() {
+            self.all.retain(|list| list.id != old_id);
+        } else if let Some(list) = self.all.iter_mut().find(|list| list.id == old_id) {
+            new_id.clone_into(&mut list.id);
+        }
     }
 
     /// Adds a list, or replaces its earlier state.
@@ -91,7 +105,8 @@ impl Lists {
             .filter_map(|song| Some((song.id.as_str(), song.file_to_keep(store)?)))
             .collect();
         for song in &mut list.songs {
-            let file = files.get(song.id.as_str()).copied().map(str::to_owned);
+            let mut ids = std::iter::once(&song.id).chain(&song.other_ids);
+            let file = ids.find_map(|id| files.get(id.as_str())).copied().map(str::to_owned);
             song.previous = file.filter(|file| *file != song.file);
         }
         self.all[index] = list;
@@ -107,11 +122,12 @@ impl List {
 
 impl ListedSong {
     pub fn new(listed: DownloadSong, kbps: u32) -> Self {
-        let Row { id, title, artist, album, album_artist, state, .. } =
-            listed.song.unwrap_or_default();
-        let hash = blake3::hash(format!("{id} {} {kbps}", listed.version).as_bytes());
+        let DownloadSong { song, version, other_ids, progress } = listed;
+        let Row { id, title, artist, album, album_artist, state, .. } = song.unwrap_or_default();
+        let hash = blake3::hash(format!("{id} {version} {kbps}").as_bytes());
         let file = hex::encode(&hash.as_bytes()[..16]);
-        Self { id, title, artist, album, album_artist, state, file, previous: None }
+        let previous = None;
+        Self { id, title, artist, album, album_artist, state, file, previous, other_ids, progress }
     }
 
     /// The file to play, if one is complete.

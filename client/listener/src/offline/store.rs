@@ -15,6 +15,8 @@ use crate::error::{Failure, is_damage};
 
 const KEY: &str = "key";
 const SONGS: &str = "songs";
+/// What songs leave free on the disk. Without any space, plays and renewed logins can't be saved.
+const RESERVE_BYTES: u64 = 16 << 20;
 
 #[derive(Clone)]
 pub struct Store {
@@ -98,6 +100,19 @@ impl Store {
     /// The bytes that one song takes on the disk.
     pub fn size(&self, name: &str) -> u64 {
         fs::metadata(self.audio(name)).map_or(0, |metadata| metadata.len())
+    }
+
+    /// Fails if a song's file can't grow to this size without filling the disk.
+    pub(super) fn require_space(&self, name: &str, bytes: u64) -> Result<(), Failure> {
+        // If the free space is unknown, a write reports the full disk.
+        let free_bytes = World::real().disk.free_bytes(&self.folder).unwrap_or(u64::MAX);
+        let needed_bytes = bytes.saturating_sub(self.size(name)) + RESERVE_BYTES;
+        if needed_bytes <= free_bytes {
+            return Ok(());
+        }
+
+        let why = "the next song does not fit on the disk; choose a lower --quality, or free space with `jam downloads remove`";
+        Err(Failure::local(why.to_owned(), io::ErrorKind::StorageFull.into()))
     }
 
     /// Whether a song is complete, and its file has not been touched since.

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { statSync } from 'node:fs';
+import { rmSync, statSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
 import { copyCollection } from './collection.js';
@@ -145,6 +145,61 @@ test('the app starts and plays without its node, and the play counts once when t
   await tab.waitFor('the repeated batch', () => window.batches[0] > 0 && window.batches[1] === 0);
   assert.equal(server.jam('stats').plays, 1);
   assert.equal(server.jam('recent').title, 'Velvet Gardens');
+});
+
+/** Writes a tone into the music folder, as the only song of an album, and scans. */
+function addAlbum(file, secs, title, ...flags) {
+  const tone = ['-v', 'error', '-f', 'lavfi', '-i', `sine=d=${secs}:r=8000`, ...flags];
+  const tags = [`title=${title}`, `album=${title}`, 'artist=Owls', 'track=1'].flatMap((tag) => ['-metadata', tag]);
+  execFileSync('ffmpeg', [...tone, ...tags, `${server.music}/${file}`]);
+  server.jam('library', 'scan', '--wait');
+}
+
+async function downloadAlbum(title) {
+  const { id } = server.jam('search', title, '--type', 'album', '--limit', '1');
+  await tab.load(`${server.url}/album/${id}`);
+  await download('0');
+  await tab.says(`#download-${id}`, '1 of 1 song');
+  return id;
+}
+
+test('a download stays until the file that replaces it has come', async () => {
+  addAlbum('Dusk.mp3', 5, 'Dusk');
+  const id = await downloadAlbum('Dusk');
+  await tab.run(() => localStorage.setItem('jam.download-limit', 1));
+
+  rmSync(`${server.music}/Dusk.mp3`);
+  addAlbum('Dusk.flac', 5, 'Dusk');
+  await tab.tap('#update-downloads', 'Update');
+  await tab.says('#view', 'does not fit');
+  await tab.says(`#download-${id}`, '1 of 1 song');
+  await tab.run(() => localStorage.removeItem('jam.download-limit'));
+});
+
+test('a book resumes without a node, and its position reaches the cluster later', async () => {
+  addAlbum('Emma.mp3', 900, 'Emma', '-metadata', 'genre=Audiobook');
+  const episode = async () => (await tab.rpc('Podcasts/List', {})).episodes.find(({ song }) => song.title === 'Emma');
+  await tab.rpc('Podcasts/SetPosition', { id: (await episode()).song.id, position_ms: 300_000 });
+  await downloadAlbum('Emma');
+  await tab.load('about:blank');
+  await server.kill();
+
+  const resumes = async (secs) => {
+    await tab.load(`${server.url}/downloads`);
+    await tab.tap('#view button', 'Play Emma');
+    await hears(secs);
+  };
+  await resumes(300);
+  await tab.run(() => {
+    window.audio.currentTime = 600;
+  });
+  await hears(600.5);
+  await tab.tap('#toggle', 'Pause');
+  await resumes(600);
+  await tab.tap('#toggle', 'Pause');
+
+  await server.start(process.env.BASE_PATH);
+  await until('the position', async () => (await episode().catch(() => null))?.position_ms >= 600_000);
 });
 
 test('a device that learns of its logout removes its downloads', async () => {
