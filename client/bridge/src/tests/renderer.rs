@@ -30,9 +30,28 @@ pub(super) fn description(udn: &str, name: &str) -> String {
     )
 }
 
+/// How a renderer gets from one state to the next.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) enum Pace {
+    #[default]
+    Instant,
+    /// It refuses `Play` while it loads a URL.
+    LoadsSlowly,
+    /// It plays a URL unasked, and then refuses `Play`.
+    StartsByItself,
+    /// It plays on after `Stop`, and ignores a URL meanwhile.
+    StopsSlowly,
+}
+
+/// How many actions a slow transition lasts.
+const TRANSITION_ACTIONS: usize = 3;
+
 #[derive(Default)]
 pub(super) struct Model {
-    description: String,
+    pub description: String,
+    pub pace: Pace,
+    /// The actions that remain of a slow transition.
+    transition_left: usize,
     pub uri: String,
     pub title: String,
     pub volume: u8,
@@ -121,8 +140,10 @@ impl Model {
             None if head.contains("/schema") => Some(SCHEMA.into()),
             None => Some(self.description.clone()),
         };
-        let fault = "HTTP/1.0 500 Fault\r\n\r\n<s:E><errorCode>714</errorCode></s:E>";
-        answer.map_or(fault.into(), |xml| format!("HTTP/1.0 200 OK\r\n\r\n{xml}"))
+        // An illegal media type, or a transition that is not available.
+        let code = if head.contains("#SetAVTransportURI") { 714 } else { 701 };
+        let fault = format!("HTTP/1.0 500 Fault\r\n\r\n<s:E><errorCode>{code}</errorCode></s:E>");
+        answer.map_or(fault, |xml| format!("HTTP/1.0 200 OK\r\n\r\n{xml}"))
     }
 
     fn act(
@@ -132,6 +153,15 @@ impl Model {
         shared: &watch::Sender<Self>,
     ) -> Option<String> {
         let tag = |name: &str, text: &str| Some(format!("<{name}>{text}</{name}>"));
+        if self.transition_left > 0 {
+            self.transition_left -= 1;
+            return match (action, self.pace) {
+                ("GetTransportInfo", _) => tag("CurrentTransportState", "TRANSITIONING"),
+                ("Play", Pace::LoadsSlowly) => None,
+                _ => Some(String::new()),
+            };
+        }
+
         match action {
             "GetTransportInfo" if self.playing => return tag("CurrentTransportState", "PLAYING"),
             "GetTransportInfo" => return tag("CurrentTransportState", "STOPPED"),
@@ -147,8 +177,17 @@ impl Model {
                 self.uri = call.value("CurrentURI").filter(|uri| uri.contains(needed))?.into();
                 self.title =
                     Element::parse(call.value("CurrentURIMetaData")?)?.value("title")?.into();
+                match self.pace {
+                    Pace::LoadsSlowly => self.transition_left = TRANSITION_ACTIONS,
+                    Pace::StartsByItself => self.play(shared),
+                    Pace::Instant | Pace::StopsSlowly => {}
+                }
             }
-            "Play" => self.play(shared),
+            "Play" if !self.playing => self.play(shared),
+            "Stop" if self.playing && self.pace == Pace::StopsSlowly => {
+                self.stop();
+                self.transition_left = TRANSITION_ACTIONS;
+            }
             "Stop" if self.playing => self.stop(),
             _ => return None,
         }

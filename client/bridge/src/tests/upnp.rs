@@ -1,4 +1,4 @@
-use super::renderer::{Model, Renderer};
+use super::renderer::{Model, Pace, Renderer};
 use super::stream::status;
 use super::*;
 use crate::State;
@@ -116,6 +116,26 @@ async fn another_source_is_displaced_only_on_request() {
     polled(&rig, &den).await;
     let model = den.model.borrow();
     assert!(model.playing && model.uri == "tv:2");
+}
+
+#[tokio::test]
+async fn a_renderer_is_started_at_its_own_pace() {
+    for pace in [Pace::LoadsSlowly, Pace::StartsByItself, Pace::StopsSlowly] {
+        let den = Renderer::start("1", "Den").await;
+        den.model.send_modify(|model| {
+            model.pace = pace;
+            model.switch_to("tv:1");
+        });
+        let rig = rig(&[&den], |config| config.to.clear());
+        rig.device("Den", |_| true).await;
+
+        rig.change("Den", Change::On(true));
+        rig.device("Den", |device| device.state == State::Playing || !device.on).await;
+        polled(&rig, &den).await;
+        let device = rig.device("Den", |_| true).await;
+        assert_eq!((device.state, device.problem), (State::Playing, None), "{pace:?}");
+        assert_eq!(den.model.borrow().plays, 1, "{pace:?}");
+    }
 }
 
 #[tokio::test]

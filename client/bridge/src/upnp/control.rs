@@ -1,9 +1,11 @@
 //! The SOAP actions that a renderer is sent.
 
 use std::net::IpAddr;
+use std::time::Duration;
 
 use hyper::StatusCode;
 use quick_xml::escape::escape;
+use tokio::time::sleep;
 
 use super::description::{self, Description, Service};
 use super::http::Location;
@@ -16,6 +18,11 @@ use crate::stream::DLNA_FEATURES;
 
 const INSTANCE: (&str, &str) = ("InstanceID", "0");
 const MASTER: (&str, &str) = ("Channel", "Master");
+/// The UPnP error for an action that does not suit the transport's present state.
+const TRANSITION_NOT_AVAILABLE: u16 = 701;
+/// A renderer answers an action before it has carried it out. It gets five seconds for that.
+const TRANSITION_POLLS: usize = 20;
+const TRANSITION_POLL_GAP: Duration = Duration::from_millis(250);
 
 pub(super) struct Soap {
     pub description: Description,
@@ -112,13 +119,39 @@ impl Control for Soap {
         formats.into_iter().map(offer).collect()
     }
 
+    /// Waits until it has stopped, because some refuse or ignore a URL until then.
     async fn prepare(&mut self) -> Result<(), Failure> {
-        self.stop().await
+        match call(&self.description.transport, "Stop", &[INSTANCE]).await {
+            // It has already stopped, or its source can only be replaced.
+            Err(Failure::Refused(..)) => return Ok(()),
+            result => result?,
+        };
+
+        for _ in 0..TRANSITION_POLLS {
+            if !matches!(self.transport().await?, Transport::Playing | Transport::Busy) {
+                break;
+            }
+            sleep(TRANSITION_POLL_GAP).await;
+        }
+        Ok(())
     }
 
     async fn play(&mut self, url: &str, media_type: &str, title: &str) -> Result<(), Failure> {
         self.load(url, media_type, title).await?;
-        call(&self.description.transport, "Play", &[INSTANCE, ("Speed", "1")]).await.map(drop)
+
+        // Some refuse `Play` while they load the URL, and others because they have begun unasked.
+        for _ in 0..TRANSITION_POLLS {
+            match call(&self.description.transport, "Play", &[INSTANCE, ("Speed", "1")]).await {
+                Err(Failure::Refused(_, TRANSITION_NOT_AVAILABLE)) => {}
+                result => return result.map(drop),
+            }
+            match self.transport().await? {
+                Transport::Playing => return Ok(()),
+                Transport::Failed => break,
+                _ => sleep(TRANSITION_POLL_GAP).await,
+            }
+        }
+        Err(Failure::Refused("Play", TRANSITION_NOT_AVAILABLE))
     }
 
     async fn stop(&mut self) -> Result<(), Failure> {
