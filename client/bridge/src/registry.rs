@@ -1,6 +1,7 @@
 //! Combines the owner's changes with the protocols' reports. Protocols watch the [`Table`] and make
 //! their devices follow it.
 
+mod shared_ids;
 mod table;
 
 use std::sync::{Arc, Mutex, PoisonError};
@@ -140,10 +141,17 @@ impl Registry {
     /// is playing.
     pub fn apply(&self, device: &Device, change: Change, request: Request) -> Result<(), Error> {
         let Device { id, kind, name, .. } = target(&self.table(), device, change)?;
+        let is_id_shared = self.table().live.get(&id).is_some_and(|live| live.is_id_shared);
 
         let edit = |saved: &mut Saved| {
-            let power = Power::Undecided;
-            let new = Settings { kind, name: String::new(), power, volume: None, delay_ms: 0 };
+            let new = Settings {
+                kind,
+                name: String::new(),
+                power: Power::Undecided,
+                volume: None,
+                delay_ms: 0,
+                is_id_shared,
+            };
             let settings = saved.devices.entry(id.clone()).or_insert(new);
             settings.name.clone_from(&name);
             match change {
@@ -186,6 +194,7 @@ impl Registry {
             let live = table.live.entry(id.into()).or_insert_with(|| new.clone());
             live.name = new.name;
             live.renderer.fixed_volume = new.renderer.fixed_volume;
+            live.renderer.location = new.renderer.location;
             live.sessions += 1;
         });
         Online { registry: self, id }

@@ -32,7 +32,7 @@ const RESUMING: Duration = Duration::from_secs(5);
 
 /// Lists the renderer, and controls it until it is offline.
 pub(crate) async fn serve(context: &Context, id: &str, live: Live, control: impl Control) {
-    // It answers at two addresses, or another device claims its id.
+    // It answers at two addresses, or another device claims its id and its name.
     if context.registry.table().live.get(id).is_some_and(|live| live.sessions > 0) {
         return;
     }

@@ -43,6 +43,9 @@ pub(crate) struct Settings {
     /// A renderer keeps its own volume, so its volume is stored here only until it has been sent.
     pub volume: Option<u8>,
     pub delay_ms: i32,
+    /// Whether another device has claimed this id, so that another name is no renaming.
+    #[serde(default)]
+    pub is_id_shared: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]

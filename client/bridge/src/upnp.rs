@@ -21,6 +21,7 @@ use crate::protocol::{Context, Protocol};
 use crate::registry::Live;
 use crate::renderer;
 use control::Soap;
+use description::Description;
 pub(crate) use http::Location;
 
 const RENDERERS_MAX: usize = 64;
@@ -89,8 +90,24 @@ async fn serve(context: Arc<Context>, location: Location, expected: bool) {
         Err(error) => return tracing::debug!(ip = %location.ip(), %error, "can't use a renderer"),
     };
 
-    let id = control.description.id.clone();
-    let mut live = Live::new(Kind::Upnp, &control.description.name);
-    live.renderer.fixed_volume = control.description.rendering.is_none();
+    let description = &control.description;
+    if is_second_address(&context, description).await {
+        return;
+    }
+
+    let mut live = Live::new(Kind::Upnp, &description.name);
+    live.renderer.fixed_volume = description.rendering.is_none();
+    live.renderer.location = Some(location);
+    let id = context.registry.identify(&description.id, &live);
     renderer::serve(&context, &id, live, control).await;
+}
+
+/// Whether this may be a renderer that is already online. That one is asked for its name again,
+/// because it would pass for two devices after a renaming.
+async fn is_second_address(context: &Context, found: &Description) -> bool {
+    let online = context.registry.table().live.get(&found.id).filter(|it| it.sessions > 0).cloned();
+    let Some(location) = online.and_then(|live| live.renderer.location) else { return false };
+
+    let Ok(response) = location.get().await else { return true };
+    Description::parse(&response.body, &location).is_none_or(|known| known.name == found.name)
 }

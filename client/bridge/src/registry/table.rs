@@ -8,6 +8,7 @@ use crate::config::Config;
 use crate::device::{Device, Kind, NAME_CHARS_MAX, Problem, State, Status, printable};
 use crate::error::Error;
 use crate::state::{Power, Saved};
+use crate::upnp::Location;
 
 /// How much of the buffer a delay must leave for the network and the client's sound card.
 const BUFFER_LEFT_MS: i32 = 200;
@@ -37,6 +38,8 @@ pub(crate) struct Live {
     /// Connections that carry sound.
     pub streams: usize,
     pub problem: Option<Problem>,
+    /// Whether another device has claimed its id.
+    pub is_id_shared: bool,
     pub renderer: RendererState,
 }
 
@@ -50,6 +53,8 @@ pub(crate) struct RendererState {
     pub fixed_volume: bool,
     /// The id of the Sonos that leads its group, if that is another.
     pub coordinator: Option<String>,
+    /// Where a UPnP renderer's description is.
+    pub location: Option<Location>,
 }
 
 /// The owner's request to start a renderer, which is kept until it has been sent.
@@ -76,7 +81,7 @@ impl Live {
         let name = single_spaced(&printable(name, NAME_CHARS_MAX));
         let name = if name.is_empty() { "Speaker".into() } else { name };
         let renderer = RendererState::default();
-        Self { kind, name, sessions: 0, streams: 0, problem: None, renderer }
+        Self { kind, name, sessions: 0, streams: 0, problem: None, is_id_shared: false, renderer }
     }
 }
 

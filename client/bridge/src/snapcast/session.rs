@@ -51,7 +51,9 @@ pub(super) async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::R
         return Err(io::Error::other("a Snapcast client did not begin with Hello"));
     };
 
-    let _online = context.registry.connect(&id, Live::new(Kind::Snapcast, &name));
+    let live = Live::new(Kind::Snapcast, &name);
+    let id = context.registry.identify(&id, &live);
+    let _online = context.registry.connect(&id, live);
     let shared = context.clone();
     let device = id.clone();
     // A client that `Config::to` names is turned on now. That writes to the disk, so it runs beside

@@ -156,6 +156,44 @@ async fn a_client_is_silent_until_approved_and_keeps_its_settings_across_a_resta
 }
 
 #[tokio::test]
+async fn clients_with_one_id_are_approved_separately_in_any_order() {
+    let join = async |rig: &Rig, host: &str| {
+        let mut client = Client::connect(rig).await;
+        client.send(HELLO, json!({"ID": "02:42:ac:11:00:02", "HostName": host})).await;
+        client
+    };
+
+    let rig = Rig::new(|config| config.snapcast = true);
+    let mut kitchen = join(&rig, "kitchen").await;
+    kitchen.settings().await;
+    let mut nursery = join(&rig, "nursery").await;
+    nursery.settings().await;
+    rig.change("kitchen", Change::On(true));
+    assert!(!rig.device("nursery", |_| true).await.on);
+
+    let rig = rig.restart().await;
+    let mut nursery = join(&rig, "nursery").await;
+    assert_eq!(nursery.settings().await["muted"], true);
+    let mut kitchen = join(&rig, "kitchen").await;
+    assert_eq!(kitchen.settings().await["muted"], false);
+}
+
+#[tokio::test]
+async fn a_renamed_client_keeps_its_approval() {
+    let hello = |host: &str| json!({"ID": "02:42:ac:11:00:02", "HostName": host});
+    let rig = Rig::new(|config| config.snapcast = true);
+    let mut client = Client::connect(&rig).await;
+    client.send(HELLO, hello("pi")).await;
+    client.settings().await;
+    rig.change("pi", Change::On(true));
+
+    let rig = rig.restart().await;
+    let mut client = Client::connect(&rig).await;
+    client.send(HELLO, hello("kitchen")).await;
+    assert_eq!(client.settings().await["muted"], false);
+}
+
+#[tokio::test]
 async fn a_named_client_is_turned_on_once() {
     let rig = Rig::new(|config| (config.snapcast, config.to) = (true, vec!["Den".into()]));
     Client::join(&rig, "den").await.next(CHUNK).await;

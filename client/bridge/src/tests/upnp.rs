@@ -139,6 +139,39 @@ async fn a_renderer_is_started_at_its_own_pace() {
 }
 
 #[tokio::test]
+async fn renderers_with_one_id_are_told_apart_by_name() {
+    let den = Renderer::start("1", "Den").await;
+    let office = Renderer::start("1", "Office").await;
+    let rig = rig(&[&den, &office], |_| ());
+    playing(&rig, &den, 1).await;
+    assert!(!rig.device("Office", |_| true).await.on);
+
+    rig.change("Office", Change::On(true));
+    rig.change("Den", Change::On(false));
+    den.until(|model| !model.playing).await;
+    rig.device("Office", |device| device.state == State::Playing).await;
+}
+
+#[tokio::test]
+async fn a_renamed_renderer_with_two_addresses_is_listed_once() {
+    let den = Renderer::start("1", "Den").await;
+    let second_address = Renderer::start("1", "Study").await;
+    second_address.model.send_modify(|model| model.fault = Some(("", "booting".into())));
+    let rig = rig(&[&den, &second_address], |_| ());
+    playing(&rig, &den, 1).await;
+
+    let renamed = second_address.model.borrow().description.clone();
+    den.model.send_modify(|model| model.description = renamed);
+    second_address.model.send_modify(|model| {
+        model.fault = None;
+        model.requests = 0;
+    });
+    // An attempt takes two requests, so the first one is over.
+    second_address.until(|model| model.requests > 2).await;
+    assert_eq!(rig.until(|_| true).await.devices.len(), 1);
+}
+
+#[tokio::test]
 async fn a_sonos_group_gets_mp3_radio_through_its_coordinator() {
     let hall = Renderer::start("RINCON_1_MR", "Hall").await;
     let twin = Renderer::start("RINCON_2_MR", "Hall").await;
