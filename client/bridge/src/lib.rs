@@ -87,6 +87,15 @@ impl Bridge {
         self.context.registry.change(device, change)
     }
 
+    /// Starts the renderers that are on in Jam, but were stopped or switched off at the device. One
+    /// that plays another source is left alone. Blocks briefly.
+    ///
+    /// Repeat the call while an alarm rings, for renderers that come online late. Each is started
+    /// only once for the same `due_unix`, so that its stop button works.
+    pub fn wake(&self, due_unix: i64) {
+        self.context.registry.wake(due_unix);
+    }
+
     /// The names in [`Config::to`] that have turned no device on yet.
     pub fn awaited(&self) -> Vec<String> {
         self.context.registry.table().awaited.clone()

@@ -188,6 +188,30 @@ impl Registry {
         }
     }
 
+    /// Starts the interrupted renderers that are online, unless they have already played for this
+    /// alarm.
+    pub fn wake(&self, due_unix: i64) {
+        let devices = self.table().status().devices;
+        for device in devices {
+            let is_interrupted =
+                device.state == State::Available && device.cause == Some(Problem::Interrupted);
+            if !is_interrupted && device.state != State::Playing {
+                continue;
+            }
+
+            let mut last_due_unix = None;
+            self.report(&device.id, |live| {
+                last_due_unix = live.renderer.alarm_due_unix.replace(due_unix);
+            });
+            if is_interrupted
+                && last_due_unix != Some(due_unix)
+                && let Err(error) = self.apply(&device, Change::On(true), Request::Wake)
+            {
+                tracing::warn!(%error, "can't start a renderer for an alarm");
+            }
+        }
+    }
+
     /// Lists a device as online while the result lives.
     pub fn connect<'a>(&'a self, id: &'a str, new: Live) -> Online<'a> {
         self.update(|table| {

@@ -206,7 +206,10 @@ async fn serve_room(
         Relay { ahead_ns, audience: if is_heard { audience(&status) } else { None } }
     };
 
-    let ended = house.run(own, start, relay, stop).await;
+    let ended = tokio::select! {
+        ended = house.run(own, start, relay, stop) => ended,
+        never = house.wake_for_alarms(&bridge) => match never {},
+    };
     let ended = ended.map_err(|failure| expelled::explain(failure, listener.room().as_deref()));
 
     // Without an answer, the leader drops the bridge within seconds.

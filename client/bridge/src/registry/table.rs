@@ -55,6 +55,8 @@ pub(crate) struct RendererState {
     pub coordinator: Option<String>,
     /// Where a UPnP renderer's description is.
     pub location: Option<Location>,
+    /// The due time of the last alarm for which it has played or was started.
+    pub alarm_due_unix: Option<i64>,
 }
 
 /// The owner's request to start a renderer, which is kept until it has been sent.
@@ -63,6 +65,8 @@ pub(crate) enum Request {
     Now,
     /// Made without seeing the device, so it does not displace another source.
     IfIdle,
+    /// Made by an alarm. If another source plays, the renderer waits for the next alarm.
+    Wake,
 }
 
 /// How a renderer's last stream ended.

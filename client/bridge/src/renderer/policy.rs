@@ -72,6 +72,7 @@ pub(crate) fn decide(facts: Facts) -> Verdict {
     let is_within_timeout = facts.waited < START_TIMEOUT;
     match facts.request {
         Some(Request::IfIdle) if occupied => return Verdict::Occupied,
+        Some(Request::Wake) if occupied => return Verdict::Release,
         Some(_) => return Verdict::Start,
         None => {}
     }

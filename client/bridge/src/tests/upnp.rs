@@ -172,6 +172,38 @@ async fn a_renamed_renderer_with_two_addresses_is_listed_once() {
 }
 
 #[tokio::test]
+async fn an_alarm_starts_a_stopped_renderer_once_and_displaces_no_other_source() {
+    let den = Renderer::start("1", "Den").await;
+    let rig = rig(&[&den], |_| ());
+    let is_interrupted = |device: &Device| device.cause == Some(crate::Problem::Interrupted);
+    playing(&rig, &den, 1).await;
+
+    // It is stopped while the first alarm rings.
+    rig.bridge.wake(1);
+    den.model.send_modify(Model::stop);
+    rig.device("Den", is_interrupted).await;
+    rig.bridge.wake(1);
+    polled(&rig, &den).await;
+    assert_eq!(den.model.borrow().plays, 1);
+
+    rig.bridge.wake(2);
+    playing(&rig, &den, 2).await;
+
+    den.model.send_modify(|model| model.switch_to("tv:1"));
+    rig.device("Den", is_interrupted).await;
+    rig.bridge.wake(3);
+    polled(&rig, &den).await;
+    rig.device("Den", is_interrupted).await;
+    assert_eq!(den.model.borrow().uri, "tv:1");
+
+    den.model.send_modify(Model::stop);
+    rig.change("Den", Change::On(false));
+    rig.bridge.wake(4);
+    polled(&rig, &den).await;
+    assert_eq!(den.model.borrow().plays, 2);
+}
+
+#[tokio::test]
 async fn a_sonos_group_gets_mp3_radio_through_its_coordinator() {
     let hall = Renderer::start("RINCON_1_MR", "Hall").await;
     let twin = Renderer::start("RINCON_2_MR", "Hall").await;

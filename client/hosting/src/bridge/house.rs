@@ -2,13 +2,14 @@
 //! ("away"), a second listener feeds its input.
 
 use std::cell::Cell;
+use std::convert::Infallible;
 use std::future::pending;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
 use jam_audio::Sink;
-use jam_bridge::Input;
+use jam_bridge::{Bridge, Input};
 use jam_listener::error::Failure;
 use jam_listener::listener::speaker::Level;
 use jam_listener::listener::speaker::away::Away;
@@ -26,6 +27,8 @@ const DEFAULT_LEVEL: Level = Level { volume: FULL_VOLUME, is_muted: false };
 /// The cluster refuses house speakers until its upgrade is complete.
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 const DETACH_TIMEOUT: Duration = Duration::from_secs(1);
+/// An alarm can begin without a change of the list's revision, so it is polled.
+const ALARM_POLL: Duration = Duration::from_secs(3);
 
 pub(super) struct HouseBridge {
     /// `None` without an account.
@@ -89,6 +92,22 @@ impl HouseBridge {
             let Level { volume, is_muted } = level;
             listener.player().set_volume(f32::from(volume) / f32::from(FULL_VOLUME));
             listener.player().set_muted(is_muted);
+        }
+    }
+
+    /// Starts the renderers that were stopped or switched off, whenever an alarm rings on the
+    /// bridge. The alarm would otherwise be silent after a night in standby.
+    pub async fn wake_for_alarms(&self, bridge: &Arc<Bridge>) -> Infallible {
+        let Some(standby) = &self.standby else { return pending().await };
+        loop {
+            sleep(ALARM_POLL).await;
+            let has_renderers =
+                bridge.status().borrow().devices.iter().any(|it| !it.kind.in_step());
+            // After a refusal, the next poll asks again.
+            if has_renderers && let Ok(Some(alarm)) = standby.ringing_alarm().await {
+                let bridge = bridge.clone();
+                drop(tokio::task::spawn_blocking(move || bridge.wake(alarm.due_unix)));
+            }
         }
     }
 

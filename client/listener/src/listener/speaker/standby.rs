@@ -65,6 +65,22 @@ impl Standby {
         }
     }
 
+    /// The alarm of the speaker's own account, if it rings in the room that the speaker plays.
+    pub async fn ringing_alarm(&self) -> Result<Option<wire::Alarm>, Failure> {
+        let nodes = self.nodes.clone();
+        let answer = nodes
+            .call(|node| async move { node.speakers().list(wire::ListSpeakersRequest {}).await });
+        let list = answer.await?;
+
+        let own_row = list.speakers.iter().find(|row| row.id == self.own.speaker);
+        let Some(row) = own_row else { return Ok(None) };
+        let room = match Assignment::of(row, &list) {
+            Some(assignment) => assignment.room.to_string(),
+            None => self.own.bridged_room.clone(),
+        };
+        Ok(list.alarm.filter(|alarm| alarm.room == room && alarm.snoozed_until_unix == 0))
+    }
+
     /// Removes the speaker from the list. It retries for as long as it is awaited.
     pub async fn detach(&self) {
         let request = &wire::DetachSpeakerRequest { speaker: self.own.speaker.clone() };
