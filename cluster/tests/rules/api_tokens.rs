@@ -152,6 +152,17 @@ async fn an_operators_api_token_manages_neither_the_account_nor_the_cluster() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_api_token_uploads_in_pieces() {
+    let site = Site::start(1, &[]).await;
+    let token = create(&site).await;
+
+    let first_piece = json!("RIFF");
+    let response = post(&site, 1, &token, "uploads/clip/2000000/0", &first_piece).await;
+    assert_eq!(status(&response), "200", "{response}");
+    assert_eq!(json_of(&response)["held"], first_piece.to_string().len());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_bad_request_for_an_api_token_is_refused() {
     let site = Site::start(1, &[]).await;
     create(&site).await;

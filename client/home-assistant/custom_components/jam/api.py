@@ -34,6 +34,8 @@ SILENCE_SECS = 5.0
 REQUEST_TIMEOUT = ClientTimeout(total=30, sock_connect=3)
 # Closing the socket of a node that hangs must not delay the move to the next one.
 SOCKET_TIMEOUT = ClientWSTimeout(ws_close=1)
+# Below nginx's default limit of 1 MiB for a request.
+PIECE_BYTES = 1_000_000
 RETRYABLE_STATUSES = {429, 503, 504}
 TOKEN_ERRORS = {"unauthenticated", "logged_out"}
 
@@ -120,8 +122,23 @@ class JamClient:
 
     async def upload(self, file_name: str, audio: bytes) -> str:
         """Returns the track of an audio file, once a majority of the nodes has it."""
-        reply = await self._post("songs", headers={"Jam-File-Name": quote(file_name)}, data=audio)
-        return str(reply["track"])
+        path = f"web/uploads/{secrets.token_hex(16)}/{len(audio)}"
+        headers = {"Jam-File-Name": quote(file_name)}
+
+        # Only one node has the earlier pieces, so the next one gets the whole file.
+        async def send(url: str) -> str:
+            offset = 0
+            while True:
+                piece = audio[offset : offset + PIECE_BYTES]
+                async with self._request("POST", f"{url}/{path}/{offset}", headers, data=piece) as response:
+                    reply: Json = await response.json()
+                if "track" in reply:
+                    return str(reply["track"])
+                if reply["held"] <= offset:
+                    raise UnavailableError("the node has lost a part of the upload")
+                offset = reply["held"]
+
+        return await self._at_any_node(send)
 
     async def cover(self, cover: str, pixels: int) -> Image:
         async def fetch(url: str) -> Image:
@@ -186,11 +203,9 @@ class JamClient:
 
         return await self._at_any_node(send)
 
-    async def _post(
-        self, path: str, *, headers: dict[str, str] | None = None, retry_secs: float = RETRY_SECS, **body: Any
-    ) -> Json:
+    async def _post(self, path: str, *, retry_secs: float = RETRY_SECS, **body: Any) -> Json:
         async def post(url: str) -> Json:
-            async with self._request("POST", f"{url}/web/{path}", headers or {}, **body) as response:
+            async with self._request("POST", f"{url}/web/{path}", {}, **body) as response:
                 reply: Json = await response.json()
                 return reply
 

@@ -17,6 +17,7 @@ const OPEN_CALLS: &[&str] = &[
     "/web/rooms",
     "/web/queue",
     "/web/songs",
+    "/web/uploads",
     "/web/api/Library/Queue",
     "/web/api/Library/ShowRoom",
     "/web/api/Live/Announce",
