@@ -73,7 +73,9 @@ async function transfer({ song, kbps, bytesMax }, isConverted, attempt) {
   if (info && info.stored === info.bytes) return info;
 
   const query = isConverted ? `kbps=${kbps || CONVERTED_KBPS}&format=opus` : `kbps=${kbps}`;
-  const headers = { ...nodes.headers(), ...(info && { range: `bytes=${info.stored}-`, 'if-range': info.etag }) };
+  // With a range, browsers ask for no compression, so a proxy leaves the length in the answer.
+  const range = `bytes=${info?.stored ?? 0}-`;
+  const headers = { ...nodes.headers(), range, ...(info && { 'if-range': info.etag }) };
   const asked = fetch(`${nodes.origin}/web/sound/${song.id}?${query}`, { headers, signal: attempt.signal });
   const answer = await within(TIMEOUT_MS.answer, attempt, asked);
   if (!answer) throw UNANSWERED;

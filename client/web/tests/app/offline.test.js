@@ -29,7 +29,10 @@ before(async () => {
 });
 after(() => Promise.all([browser?.close(), server.remove()]));
 
-/** Notes each transfer. A page's first one breaks off, and the answer to its first batch of plays is lost. */
+/**
+ * Notes where each transfer starts. A page's first one breaks off, and the answer to its first batch of plays is lost.
+ * A proxy compresses what is asked for without a range, and so removes its length.
+ */
 function unreliableNetwork() {
   const real = window.fetch;
   Object.assign(window, { transfers: [], batches: [] });
@@ -38,7 +41,11 @@ function unreliableNetwork() {
     if (url.endsWith('Offline/Record') && window.batches.push((await answer.clone().json()).recorded) === 1) {
       throw new TypeError('lost');
     }
-    if (!url.includes('/web/sound/') || window.transfers.push(answer.status) > 1) return answer;
+    if (!url.includes('/web/sound/')) return answer;
+    if (!request.headers.range) return new Response(answer.body);
+
+    const start = Number(answer.headers.get('content-range').match(/\d+/)[0]);
+    if (window.transfers.push(start) > 1) return answer;
     return new Response((await answer.blob()).slice(0, 5_000), answer);
   };
 }
@@ -74,7 +81,7 @@ test('a download resumes, and stops at the size limit until that is raised', asy
   await tab.says('#view', '1 of 3 songs');
   await tab.page.select('#download-limit', `${1e9}`);
   await tab.says('#view', '3 of 3 songs');
-  assert.deepEqual(await tab.run(() => window.transfers), [200, 206, 200, 200, 200]);
+  assert.deepEqual(await tab.run(() => window.transfers), [0, 5_000, 0, 0, 0]);
   await tab.audit('downloads');
 });
 
