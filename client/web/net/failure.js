@@ -7,11 +7,11 @@ import { t } from '../ui/language.js';
 /** A request that may have arrived, and got no answer. @type {Failure} */
 export const UNANSWERED = { code: 'unreachable', message: 'no node answers', outcome: 'unknown', wait_ms: null };
 
-/** A proxy's basic authentication needs the header that carries the access token. @type {Failure} */
+/** A proxy's own login has expired, or its basic authentication needs the access token's header. @type {Failure} */
 export const PROXY_LOGIN = {
   code: 'proxy_login',
   message: t(
-    'A proxy in front of the server asks for its own password, which blocks the music. Ask the host to turn its basic authentication off.',
+    'A proxy asks for a login. Reload the page. If that does not help, ask the host to turn its basic authentication off.',
   ),
   outcome: 'later',
   wait_ms: null,

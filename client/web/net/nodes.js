@@ -259,7 +259,7 @@ async function receive(url, { onProgress, ...request }, timeoutMs) {
   let timer = setTimeout(() => abort.abort(), timeoutMs);
   request.signal?.addEventListener('abort', () => abort.abort());
   try {
-    const { status, headers, body } = await fetch(url, { ...request, signal: abort.signal });
+    const { type, status, headers, body } = await fetch(url, { ...request, redirect: 'manual', signal: abort.signal });
     const reader = body?.getReader();
     /** @type {Uint8Array[]} */
     const chunks = [];
@@ -277,7 +277,8 @@ async function receive(url, { onProgress, ...request }, timeoutMs) {
       bytes.set(chunk, at);
       at += chunk.length;
     }
-    return { status, headers, bytes: bytes.buffer };
+    // A node never redirects, so this is a proxy that leads to its login.
+    return { status: type === 'opaqueredirect' ? 401 : status, headers, bytes: bytes.buffer };
   } finally {
     clearTimeout(timer);
   }

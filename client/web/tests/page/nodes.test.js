@@ -86,6 +86,18 @@ test('basic authentication and blocked sockets are named while they last', async
   assert.equal(nodes.proxyProblem, '');
 });
 
+test("a proxy's redirect to its own login asks for a reload", async () => {
+  const nodes = await pageWith(() => {});
+  // A browser can't follow it to another origin, and reports a network error.
+  globalThis.fetch = async (_, { redirect }) => {
+    if (redirect !== 'manual') throw new TypeError('blocked');
+    return { type: 'opaqueredirect', status: 0, headers: new Headers(), body: null };
+  };
+
+  await assert.rejects(nodes.post('/web/rooms', {}), { code: 'proxy_login' });
+  assert.match(nodes.proxyProblem, /Reload the page/);
+});
+
 test('pages spread over the nodes of their own kind, and keep their order', () => {
   for (const [edges, expected] of [
     [['http://home', 'e1', 'e2'], 'e1,e2'],
