@@ -419,6 +419,7 @@ impl Listener {
             played_since_ns: None,
             level: FeatureLevel::CURRENT.0,
             is_page: false,
+            ahead_ms: 0,
         }
     }
 

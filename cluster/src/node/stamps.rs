@@ -27,6 +27,10 @@ impl Stamper for LeaderStamps {
         self.presence.lead(room, foreseen, self.metrics.recent_commit_ns(), Instant::now())
     }
 
+    fn furthest_ahead(&self, room: &RoomCode) -> Flicks {
+        self.presence.furthest_ahead(room)
+    }
+
     fn opens_running_clock(&self) -> bool {
         self.clock.has_run_on()
     }

@@ -28,10 +28,20 @@ pub fn listen(node: &Signed, room: &RoomCode, count: usize) -> JoinSet<()> {
 
 /// Like [`listen`], for players that know this feature level.
 pub fn listen_at_level(node: &Signed, room: &RoomCode, count: usize, level: u32) -> JoinSet<()> {
+    listen_as(node, room, count, &ListenerReport { level, ..Default::default() })
+}
+
+/// Like [`listen`], with the other fields of each report.
+pub fn listen_as(
+    node: &Signed,
+    room: &RoomCode,
+    count: usize,
+    fields: &ListenerReport,
+) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
     for nth in 0..count {
         let (room, user, state) = (room.to_string(), format!("user {nth}"), "playing".to_owned());
-        let report = Some(ListenerReport { room, user, state, level, ..Default::default() });
+        let report = Some(ListenerReport { room, user, state, ..fields.clone() });
         let (probe, mut node) =
             (TimeProbe { report, ..Default::default() }, TimeClient::new(node.clone()));
         tasks.spawn(async move {

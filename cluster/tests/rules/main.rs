@@ -40,6 +40,7 @@ mod testbed;
 // The tests.
 mod api_tokens;
 mod backups;
+mod clip_lead;
 mod clock_files;
 mod crossfade;
 mod cut_off;

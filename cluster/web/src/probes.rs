@@ -128,6 +128,7 @@ impl Report {
             played_since_ns: self.played_since_ns,
             level: self.level,
             is_page: true,
+            ahead_ms: 0,
         }
     }
 }

@@ -15,7 +15,8 @@ pub struct Relay {
 impl Relay {
     pub(super) fn adapt(&self, report: wire::ListenerReport) -> Option<wire::ListenerReport> {
         let need_ns = report.need_ns.map(|ns| (ns - self.ahead_ns).max(0));
-        Some(wire::ListenerReport { device: self.audience.clone()?, need_ns, ..report })
+        let ahead_ms = u32::try_from(self.ahead_ns / 1_000_000).unwrap_or(0);
+        Some(wire::ListenerReport { device: self.audience.clone()?, need_ns, ahead_ms, ..report })
     }
 }
 

@@ -69,6 +69,10 @@ pub trait Stamper: Send + Sync {
     /// Returns the lead time of a command for `room`. `foreseen` says whether listeners already
     /// have the audio that it plays.
     fn lead(&self, room: Option<&RoomCode>, foreseen: bool) -> Flicks;
+    /// Returns how far the bridge with the largest buffer plays ahead of `room`.
+    fn furthest_ahead(&self, _room: &RoomCode) -> Flicks {
+        Flicks::ZERO
+    }
     /// Whether the clock epoch that this node is opening starts from a clock that never stopped.
     fn opens_running_clock(&self) -> bool {
         false

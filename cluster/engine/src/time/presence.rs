@@ -133,6 +133,7 @@ impl Presence {
             played_since_ns: report.played_since_ns,
             level: report.level,
             is_page: report.is_page,
+            ahead_ms: report.ahead_ms,
         };
         if let Some(returns) = &mut inner.returns {
             returns.note_stream(stream, room, &listener);
@@ -279,6 +280,14 @@ impl Presence {
         let inner = self.lock();
         let in_room = inner.rooms.get(room);
         in_room.is_some_and(|in_room| in_room.named().any(|(_, listener)| matches(listener)))
+    }
+
+    /// How far the bridge with the largest buffer plays ahead of `room`.
+    pub fn furthest_ahead(&self, room: &RoomCode) -> Flicks {
+        let inner = self.lock();
+        let named = inner.rooms.get(room).into_iter().flat_map(|in_room| in_room.named());
+        let ahead_ms = named.map(|(_, listener)| listener.ahead_ms).max().unwrap_or(0);
+        Flicks::from_millis(ahead_ms.into())
     }
 
     /// How many devices report that they play `room` on an audio output now.

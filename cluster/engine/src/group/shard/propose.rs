@@ -369,7 +369,11 @@ impl Proposer {
             // Before its `ClockEpoch`, a leader has no time. `apply` counts up from the last stamp
             // instead.
             Op::RaiseLevel(_) if phase == Phase::Opening => (SharedTime(0), SharedTime(0)),
-            _ => (now, now + self.stamper.lead(room.as_ref(), foreseen) + clip_lead::added_by(&op)),
+            _ => {
+                let lead = self.stamper.lead(room.as_ref(), foreseen);
+                let for_clip = clip_lead::added_by(&op, room.as_ref(), &*self.stamper);
+                (now, now + lead + for_clip)
+            }
         };
         LogEntry {
             proposed_stamp: now.0,
