@@ -20,6 +20,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::limits::CHUNK_BYTES_MAX;
 use jam_proto::phrase::Phrased;
+use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{ItemDetails, KeepUpload};
 use jam_proto::wire::v1::{self as wire, NewEpisode, Track};
 use jam_songs::blobs::{Received, SongError};
@@ -29,6 +30,7 @@ use tonic::Status;
 
 use super::client::FeedClient;
 use super::feeds::{expect_whole, read_rest, too_large, too_slow};
+use super::recent::Origin;
 use crate::fetching::refusal;
 use crate::library::details::{self, LIMITS, spoken};
 
@@ -83,6 +85,33 @@ impl Download<'_> {
         let id = audio.id;
         let tags = self.blocking(move || Ok(details::of_upload(audio.file, &track, ""))).await?;
         Ok(self.describe(id, tags, chapters))
+    }
+
+    /// Lets the feed's other subscribers reuse what `keep` has stored.
+    pub fn share(&self, keep: &KeepUpload) {
+        self.client.downloads.remember(self.origin(), self.owner, keep);
+    }
+
+    /// The change that gives the owner what another subscriber has just downloaded.
+    pub fn reuse(&self) -> Option<KeepUpload> {
+        let theirs = self.client.downloads.of_another(&self.origin(), self.owner)?;
+        let track = TrackId::from_wire(&theirs.track).ok()?;
+        let is_stored = |state: &Shard| state.track(&track).is_some() && !state.is_lost(&track);
+        if !self.client.changes.group.read(is_stored) {
+            return None;
+        }
+
+        let mut file = theirs.details?;
+        let chapters = file.spoken.take()?.chapters;
+        Some(self.describe(track, file, chapters))
+    }
+
+    fn origin(&self) -> Origin {
+        Origin {
+            feed_url: self.show.url.clone(),
+            audio_url: self.episode.audio_url.clone(),
+            published_unix: self.episode.published_unix,
+        }
     }
 
     /// The change that stores a track as the episode. `file` is the catalog entry of that track.

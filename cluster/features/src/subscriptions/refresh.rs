@@ -350,8 +350,7 @@ impl Refresh {
 
 /// Brings an episode's audio into the cluster, unless another subscriber has just done so.
 async fn obtain(download: &Download<'_>) -> Result<KeepUpload, Unobtained> {
-    let recent = &download.client.downloads;
-    if let Some(keep) = recent.reuse(download) {
+    if let Some(keep) = download.reuse() {
         return Ok(keep);
     }
 
@@ -361,7 +360,7 @@ async fn obtain(download: &Download<'_>) -> Result<KeepUpload, Unobtained> {
 
     let kept = Box::pin(download.keep(file)).await;
     let keep = kept.map_err(|error| Unobtained { error, is_large })?;
-    recent.remember(download, &keep);
+    download.share(&keep);
     Ok(keep)
 }
 
