@@ -134,7 +134,7 @@ test('in a jam, the headset and the sleep timer mute only this device', async ()
   await switchTo('Friday night');
   await tab.says('#step', 'This device is silent');
   await tab.expectGuests();
-  await tab.tap('#play-unheard');
+  await tab.tap('#listen');
   await tab.says('#step', ' sync');
   await press(false);
   await isMuted(true);
