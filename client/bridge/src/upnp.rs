@@ -97,7 +97,7 @@ async fn serve(context: Arc<Context>, location: Location, expected: bool) {
 
     let mut live = Live::new(Kind::Upnp, &description.name);
     live.renderer.fixed_volume = description.rendering.is_none();
-    live.renderer.location = Some(location);
+    live.renderer.location = Some(location.as_str().to_owned());
     let id = context.registry.identify(&description.id, &live);
     renderer::serve(&context, &id, live, control).await;
 }
@@ -106,7 +106,8 @@ async fn serve(context: Arc<Context>, location: Location, expected: bool) {
 /// because it would pass for two devices after a renaming.
 async fn is_second_address(context: &Context, found: &Description) -> bool {
     let online = context.registry.table().live.get(&found.id).filter(|it| it.sessions > 0).cloned();
-    let Some(location) = online.and_then(|live| live.renderer.location) else { return false };
+    let url = online.and_then(|live| live.renderer.location);
+    let Some(location) = url.as_deref().and_then(Location::parse) else { return false };
 
     let Ok(response) = location.get().await else { return true };
     Description::parse(&response.body, &location).is_none_or(|known| known.name == found.name)

@@ -8,7 +8,6 @@ use crate::config::Config;
 use crate::device::{Device, Kind, NAME_CHARS_MAX, Problem, State, Status, printable};
 use crate::error::Error;
 use crate::state::{Power, Saved};
-use crate::upnp::Location;
 
 /// How much of the buffer a delay must leave for the network and the client's sound card.
 const BUFFER_LEFT_MS: i32 = 200;
@@ -53,8 +52,8 @@ pub(crate) struct RendererState {
     pub fixed_volume: bool,
     /// The id of the Sonos that leads its group, if that is another.
     pub coordinator: Option<String>,
-    /// Where a UPnP renderer's description is.
-    pub location: Option<Location>,
+    /// The URL of a UPnP renderer's description.
+    pub location: Option<String>,
     /// The due time of the last alarm for which it has played or was started.
     pub alarm_due_unix: Option<i64>,
 }

@@ -46,6 +46,10 @@ impl Location {
         Some(Self { url, ip })
     }
 
+    pub fn as_str(&self) -> &str {
+        self.url.as_str()
+    }
+
     pub fn ip(&self) -> IpAddr {
         self.ip
     }
