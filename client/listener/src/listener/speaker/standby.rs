@@ -67,10 +67,8 @@ impl Standby {
 
     /// The alarm of the speaker's own account, if it rings in the room that the speaker plays.
     pub async fn ringing_alarm(&self) -> Result<Option<wire::Alarm>, Failure> {
-        let nodes = self.nodes.clone();
-        let answer = nodes
-            .call(|node| async move { node.speakers().list(wire::ListSpeakersRequest {}).await });
-        let list = answer.await?;
+        // Only its own watch lists a bridge that plays its own room. Revision 0 answers at once.
+        let list = self.watch(0).await?;
 
         let own_row = list.speakers.iter().find(|row| row.id == self.own.speaker);
         let Some(row) = own_row else { return Ok(None) };
