@@ -65,7 +65,7 @@ test('at a party they work too, also after the system has stopped the sound', as
   server.jam('play', room);
   await tab.load(`${server.url}/j/${room}`);
   await tab.expectGuests();
-  await tab.tap('#play-unheard');
+  await tab.tap('#listen');
   await expectSound(true);
   await tab.waitFor('the buttons', () => ios.hasButtons());
   await pauseAndPlay();
