@@ -132,6 +132,8 @@ test('new songs of a followed artist are one item, and moved or copied files are
 });
 
 test('an invitation to a private jam survives a restart, and lets its recipient in', async () => {
+  // An open inbox would mark the invitation as read.
+  await bea.tap('#tab-home');
   await ann.go(`/j/${(await ann.rpc('Speakers/PersonalRoom')).room}`);
   await ann.tap('#open-invite');
   await ann.tap('#confirm');
