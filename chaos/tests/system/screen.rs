@@ -57,6 +57,18 @@ fn an_evening_with_a_killed_leader() -> Result<()> {
 }
 
 #[test]
+fn half_width_katakana_with_voicing_marks_is_shown_whole() -> Result<()> {
+    const TITLE: &str = "ｶﾞｰﾙｽﾞ ﾊﾟｰﾃｨｰ (ﾟoﾟ) ﾀﾞﾌﾞ";
+    let party = Party::start(1)?;
+    party.add(&[TITLE])?;
+
+    let mut ann = party.join("ann", &[])?;
+    ann.shows(TITLE)?;
+    ann.press("2")?;
+    ann.wait_for("the queue", |text| in_order(text, &["1 song", TITLE])).map(drop)
+}
+
+#[test]
 fn without_a_majority_an_edit_is_shown_and_taken_back() -> Result<()> {
     let mut party = Party::start(3)?;
     party.add(&["One", "Two", "Three"])?;

@@ -1,12 +1,13 @@
 //! The cells of one frame, and the helpers with which views write text and divide areas.
 
 use std::borrow::Cow;
+use std::num::NonZeroU16;
 
 use jam_listener::print::text;
-use ratatui::buffer::Buffer;
+use ratatui::buffer::{Buffer, CellDiffOption};
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
-use ratatui::text::Span;
+use ratatui::text::{Line, Span};
 use ratatui::widgets::Widget;
 use unicode_width::UnicodeWidthStr;
 
@@ -17,6 +18,9 @@ use crate::tui::theme::Theme;
 
 /// The emoji that take joiners begin at this character, after the alphabets that also take them.
 const FIRST_SYMBOL: char = '←';
+/// The voicing marks of half-width katakana. Each takes one column, but ratatui counts two: it adds
+/// one to what `unicode-width` says, which was 0 before version 0.2.3.
+const VOICING_MARKS: [char; 2] = ['\u{ff9e}', '\u{ff9f}'];
 const MINUTE_NS: i64 = 60_000_000_000;
 
 /// A frame that is being drawn. Areas may be empty, and nothing is drawn outside of one.
@@ -34,15 +38,47 @@ impl<'a> Canvas<'a> {
     }
 
     pub fn finish(self) -> Drawn {
+        for cell in &mut self.cells.content {
+            if cell.symbol().contains(VOICING_MARKS)
+                && let Some(width) = NonZeroU16::new(columns(cell.symbol()))
+            {
+                cell.set_diff_option(CellDiffOption::ForcedWidth(width));
+            }
+        }
         Drawn { cursor: self.cursor, targets: self.targets }
     }
 
     /// Writes into the first row, with an ellipsis where the text is cut.
-    pub fn text(&mut self, area: Rect, text: &str, style: Style) {
-        if !area.is_empty() {
-            let width = usize::from(area.width);
-            let fitted = text::fit(&simplify_emoji(text), width);
-            self.cells.set_stringn(area.x, area.y, fitted, width, style);
+    pub fn text(&mut self, mut area: Rect, text: &str, style: Style) {
+        let fitted = text::fit(&simplify_emoji(text), usize::from(area.width));
+        self.write(&mut area, &fitted, style);
+    }
+
+    /// Writes as much of a line as fits into the first row.
+    pub fn spans(&mut self, mut area: Rect, line: &Line) {
+        for span in &line.spans {
+            self.write(&mut area, &simplify_emoji(&span.content), line.style.patch(span.style));
+        }
+    }
+
+    /// Writes as much as fits at the left edge, and takes those columns off the area. Ratatui's own
+    /// methods would leave a gap after each of the [`VOICING_MARKS`].
+    fn write(&mut self, area: &mut Rect, text: &str, style: Style) {
+        for grapheme in Span::raw(text).styled_graphemes(Style::new()) {
+            let width = u16::try_from(grapheme.symbol.width()).unwrap_or(u16::MAX);
+            let taken = take_left(area, width);
+            if area.height == 0 || taken.width < width {
+                return;
+            }
+
+            for x in taken.left()..taken.right() {
+                let Some(cell) = self.cells.cell_mut((x, taken.y)) else { return };
+                if x == taken.x {
+                    cell.set_symbol(grapheme.symbol).set_style(style);
+                } else {
+                    cell.reset();
+                }
+            }
         }
     }
 

@@ -66,7 +66,7 @@ fn scrolled(
     for lines in lists {
         let shown = lines.into_iter().skip(overlay.top.get());
         for (line, row) in shown.zip(take_left(&mut area, width).rows()) {
-            canvas.widget(row, line);
+            canvas.spans(row, &line);
         }
     }
     hidden > 0
