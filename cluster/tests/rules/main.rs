@@ -42,6 +42,7 @@ mod api_tokens;
 mod backups;
 mod clip_lead;
 mod clock_files;
+mod covers;
 mod crossfade;
 mod cut_off;
 mod dates;

@@ -1,20 +1,26 @@
-//! A network share on which folders can hang, and files can fail.
+//! A network share on which folders can hang or be slow, and files can fail.
 //!
 //! A read that hangs needs a real thread. So that no result depends on that thread's speed, the
 //! test's own thread waits until every other one has ended or hangs.
 
 use std::io;
+use std::mem;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::thread;
+use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use jam_world::{Apart, Pacer, Turn, Work};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
+use tokio::time::sleep;
 
 use crate::machine::Inline;
+
+/// How long work takes that reads from a slow folder.
+const SLOW_READ: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
 pub struct Share {
@@ -26,6 +32,9 @@ pub struct Share {
 struct State {
     /// Everything in and below it hangs.
     hung_folder: Option<PathBuf>,
+    slow_folder: Option<PathBuf>,
+    /// Whether the work that is running has read from the slow folder.
+    is_work_slow: bool,
     unreadable_file: Option<PathBuf>,
     threads: usize,
     hung_threads: usize,
@@ -43,6 +52,10 @@ impl Share {
         drop(self.changed.wait_while(state, |state| state.threads > 0));
     }
 
+    pub fn slow_down(&self, folder: PathBuf) {
+        self.state().slow_folder = Some(folder);
+    }
+
     pub fn set_unreadable(&self, file: Option<PathBuf>) {
         self.state().unreadable_file = file;
     }
@@ -55,6 +68,9 @@ impl Share {
         let hangs =
             |state: &mut State| state.hung_folder.as_ref().is_some_and(|top| path.starts_with(top));
         let mut state = self.state();
+        if state.slow_folder.as_ref().is_some_and(|top| path.starts_with(top)) {
+            state.is_work_slow = true;
+        }
         if hangs(&mut state) {
             state.hung_threads += 1;
             self.changed.notify_all();
@@ -97,7 +113,15 @@ struct Threads(Arc<Share>);
 impl Work for Threads {
     fn blocking(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
         let share = self.0.clone();
-        tokio::spawn(async move { share.run(work).await }).map(drop).boxed()
+        let task = tokio::spawn(async move {
+            let ended = share.clone().run(work);
+            let is_slow = mem::take(&mut share.state().is_work_slow);
+            if is_slow {
+                sleep(SLOW_READ).await;
+            }
+            ended.await
+        });
+        task.map(drop).boxed()
     }
 
     fn may_wait(&self) -> bool {

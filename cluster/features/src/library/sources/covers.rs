@@ -1,6 +1,8 @@
 //! Covers and their thumbnails. They stay out of the log: they come from the source on demand, or
 //! from a song's copy.
 
+use std::pin::pin;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -15,7 +17,7 @@ use jam_proto::wire::peer::v1::SourceItem;
 use jam_proto::wire::v1::CoverReply;
 use jam_songs::blobs::Blobs;
 use lru::LruCache;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
 use super::copy::{Location, locate};
@@ -32,17 +34,32 @@ const SIDES: [u32; 9] = [64, 96, 128, 192, 256, 384, 512, 768, 1024];
 const CACHE_BYTES: usize = 16 << 20;
 /// Decoding the largest picture takes 100 MB.
 const MADE_AT_ONCE: usize = 2;
+/// The limit for making one cover, and for waiting in a queue that does not move.
 const TIMEOUT: Duration = Duration::from_secs(15);
+/// The limit for waiting in a queue that moves. An app asks for a screen of covers at once.
+const WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// The hash of a picture's origin, and the side of the thumbnail.
 type Key = (u64, u32);
 
 pub(super) struct Thumbnails {
     cache: Mutex<Cache>,
-    from_folders: Arc<Semaphore>,
+    from_folders: Queue,
     /// Separate, so that a hung folder blocks no cover of a copy.
-    from_copies: Arc<Semaphore>,
+    from_copies: Queue,
+    /// Those requests wait in a queue of the other node.
+    from_peers: Progress,
 }
+
+/// The requests that wait to decode a picture.
+struct Queue {
+    turns: Arc<Semaphore>,
+    progress: Progress,
+}
+
+/// Counts the covers that a queue has delivered, which tells a busy queue from a hung one.
+#[derive(Default)]
+struct Progress(AtomicU64);
 
 struct Cache {
     covers: LruCache<Key, CoverReply>,
@@ -54,15 +71,65 @@ impl Default for Thumbnails {
     fn default() -> Self {
         Self {
             cache: Mutex::new(Cache { covers: LruCache::unbounded(), bytes: 0 }),
-            from_folders: Arc::new(Semaphore::new(MADE_AT_ONCE)),
-            from_copies: Arc::new(Semaphore::new(MADE_AT_ONCE)),
+            from_folders: Queue::new(),
+            from_copies: Queue::new(),
+            from_peers: Progress::default(),
         }
     }
 }
 
+impl Queue {
+    fn new() -> Self {
+        Self { turns: Arc::new(Semaphore::new(MADE_AT_ONCE)), progress: Progress::default() }
+    }
+
+    async fn turn(&self) -> OwnedSemaphorePermit {
+        self.turns.clone().acquire_owned().await.expect("the semaphore is never closed")
+    }
+}
+
+impl Progress {
+    /// Waits for a cover, as long as others arrive from the same queue.
+    async fn wait_for(
+        &self,
+        cover: impl Future<Output = Result<CoverReply, ApiError>>,
+    ) -> Result<CoverReply, ApiError> {
+        let mut cover = pin!(cover);
+        for _ in 0..WAIT_MAX.as_secs() / TIMEOUT.as_secs() {
+            let delivered = self.0.load(Ordering::Relaxed);
+            if let Ok(outcome) = timeout(TIMEOUT, &mut cover).await {
+                let cover = outcome?;
+                self.0.fetch_add(1, Ordering::Relaxed);
+                return Ok(cover);
+            }
+            if self.0.load(Ordering::Relaxed) == delivered {
+                return Err(not_responding());
+            }
+        }
+        Err(ApiError::Unavailable("too many covers are being scaled; try again".to_owned()))
+    }
+}
+
 impl Thumbnails {
-    /// Returns the cached cover, or runs `make` with a timeout and caches its result. The least
-    /// recently used covers are dropped beyond `CACHE_BYTES`.
+    /// Returns the cached cover, or runs `make` when it is this request's turn. A thread that may
+    /// outlive the request keeps the turn that `make` is given.
+    async fn queued<Making: Future<Output = Result<CoverReply, ApiError>>>(
+        &self,
+        queue: &Queue,
+        key: Key,
+        make: impl FnOnce(Arc<OwnedSemaphorePermit>) -> Making,
+    ) -> Result<CoverReply, ApiError> {
+        let in_turn = async {
+            let turn = Arc::new(queue.turn().await);
+            let making = timeout(TIMEOUT, make(turn.clone()));
+            // The songs of an album share a picture, so another request may have made it meanwhile.
+            self.cached(key, async { making.await.map_err(|_| not_responding())? }).await
+        };
+        self.cached(key, queue.progress.wait_for(in_turn)).await
+    }
+
+    /// Returns the cached cover, or runs `make` and caches its result. The least recently used
+    /// covers are dropped beyond `CACHE_BYTES`.
     async fn cached(
         &self,
         key: Key,
@@ -71,7 +138,7 @@ impl Thumbnails {
         if let Some(cover) = lock(&self.cache).covers.get(&key) {
             return Ok(cover.clone());
         }
-        let cover = timeout(TIMEOUT, make).await.map_err(|_| not_responding())??;
+        let cover = make.await?;
 
         let Cache { covers, bytes } = &mut *lock(&self.cache);
         *bytes += cover.data.len();
@@ -125,18 +192,17 @@ impl Sources {
 
         let not_here =
             || ApiError::Unavailable("this node does not have the cover yet; try again".to_owned());
-        let make = async {
-            let permit = self.thumbnails.from_copies.clone().acquire_owned().await;
+        let make = move |turn: Arc<OwnedSemaphorePermit>| async move {
             let file = self.blobs.file(&blob).await.ok_or_else(not_here)?;
             let read = self.changes.compute(move || {
-                let _permit = permit;
+                let _turn = turn;
                 let mut picture = vec![0; file.len().map_err(|_| not_here())? as usize];
                 file.read_exact_at(&mut picture, 0).map_err(|_| not_here())?;
                 scaled(picture.into(), side).ok_or_else(no_cover)
             });
             read.await?
         };
-        self.thumbnails.cached(key, make).await
+        self.thumbnails.queued(&self.thumbnails.from_copies, key, make).await
     }
 
     /// Gets an item's cover from the node that reads its source, which may be this one.
@@ -153,9 +219,10 @@ impl Sources {
 
         let fetch = async {
             let (mut client, request) = self.call(node, SourceItem { item: item.0, size: side })?;
-            answer(node, TIMEOUT, client.read_cover(request)).await
+            answer(node, WAIT_MAX, client.read_cover(request)).await
         };
-        self.thumbnails.cached(key(source, &song.file.unwrap_or_default(), side), fetch).await
+        let key = key(source, &song.file.unwrap_or_default(), side);
+        self.thumbnails.cached(key, self.thumbnails.from_peers.wait_for(fetch)).await
     }
 
     pub(super) async fn cover_here(&self, item: ItemId, side: u32) -> Result<CoverReply, ApiError> {
@@ -175,13 +242,9 @@ impl Sources {
         let side = side(size);
         let key = key(source, &file, side);
 
-        let make = async {
-            let _permit = self.thumbnails.from_folders.acquire().await;
-            let read = self.read_scaled(folder, file, side);
-            // The songs of an album share a picture, so another request may have made it meanwhile.
-            self.thumbnails.cached(key, async { read.await?.ok_or_else(no_cover) }).await
-        };
-        self.thumbnails.cached(key, make).await
+        let read = Box::pin(self.read_scaled(folder, file, side));
+        let make = async { read.await?.ok_or_else(no_cover) };
+        self.thumbnails.queued(&self.thumbnails.from_folders, key, |_| make).await
     }
 
     /// Reads a cover from the folder or its server, and scales it. Returns `None` if there is none
