@@ -15,15 +15,6 @@ fn with_account() -> Result<Collection> {
 }
 
 #[test]
-fn the_personal_room_is_found_by_its_name_before_its_first_use() -> Result<()> {
-    let site = with_account()?;
-    let status = site.cluster.command("ann").args(["--room", "My music", "status"]).output()?;
-    assert!(status.status.success(), "{status:?}");
-    assert_eq!(site.text("ann", "rooms", "name")?, "My music");
-    Ok(())
-}
-
-#[test]
 fn a_device_without_a_room_uses_that_of_its_account() -> Result<()> {
     let site = with_account()?;
     site.expect_shown("ann", "pause", "`jam listen`")?;

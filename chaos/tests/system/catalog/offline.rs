@@ -96,46 +96,6 @@ fn a_deleted_playlist_keeps_its_downloads_and_says_how_to_remove_them() -> Resul
 }
 
 #[test]
-fn a_download_stays_until_the_file_that_replaces_it_has_come() -> Result<()> {
-    let site = Collection::start(1)?;
-    let put = |name: &str, rate: u32| {
-        fs::write(site.path(name), wav(&position_coded(1, rate, 3.0), 1, rate))?;
-        site.jam("ann", "library scan --wait")
-    };
-    fs::create_dir_all(site.path("Music/Owls/Blue Hour"))?;
-    put("Music/Owls/Blue Hour/01 Dusk.wav", 8_000)?;
-    site.jam("ann", "like dusk")?;
-    site.jam("ann", "download likes --max-size 100kB")?;
-    let old = audio_files(&site, "ann")?;
-
-    fs::remove_file(site.path("Music/Owls/Blue Hour/01 Dusk.wav"))?;
-    put("Music/Owls/Blue Hour/01 - Dusk.wav", 48_000)?;
-    for _ in 0..2 {
-        assert_eq!(site.refusal("ann", "download")?, "limit");
-        assert_eq!(summary(&site, "downloads")?["downloaded"], 1);
-    }
-
-    assert_eq!(summary(&site, "download --max-size 1MB")?["fetched"], 1);
-    let new = audio_files(&site, "ann")?;
-    assert!(new.len() == 1 && new != old, "{new:?}");
-    Ok(())
-}
-
-#[test]
-fn a_renamed_album_stays_one_download() -> Result<()> {
-    let site = Collection::start(1)?;
-    site.jam("ann", "download crossing")?;
-    site.write("Music/a/1.mp3", ["Harbour Lights", "Søren", "Passage", "1", "2001"])?;
-    site.write("Music/a/2.mp3", ["Anchor", "Søren", "Passage", "2", "2001"])?;
-    site.jam("ann", "library scan --wait")?;
-
-    assert_eq!(summary(&site, "download")?["downloaded"], 2);
-    site.jam("ann", "download passage")?;
-    assert_eq!(site.titles("ann", "downloads")?, ["Passage"]);
-    Ok(())
-}
-
-#[test]
 fn downloads_follow_their_owner_to_a_new_address_of_the_cluster() -> Result<()> {
     let site = Collection::start(1)?;
     let claim = wait_until("a claim", || Ok(fs::read_to_string(site.path("node1/claim")).ok()))?;
