@@ -68,6 +68,21 @@ async fn stations_are_saved_found_and_edited_and_outlast_their_node() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_addresses_of_an_entry_without_a_title_are_one_station_with_the_list_s_name() {
+    let site = Site::start(1, &[]).await;
+    let xspf = "<playlist><title>Jazz</title><trackList><track>\
+        <location>http://a.example/</location><location>http://b.example/</location>\
+        </track></trackList></playlist>";
+    let asx = "<asx><title>Dub</title><entry>\
+        <ref href='http://c.example/'/><ref href='http://d.example/'/></entry></asx>";
+
+    for list in [xspf, asx] {
+        call(&site, &site.operator, "Import", file(list)).await;
+    }
+    assert_eq!(names(&site, &site.operator, "").await, ["Dub", "Jazz"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn nobody_else_reaches_an_account_s_stations_and_guests_have_none() {
     let site = Site::start(1, &[]).await;
     let bob = site.invite("Bob", Purpose::Account).await;

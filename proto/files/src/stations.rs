@@ -167,9 +167,9 @@ enum Mirrors {
     Element(usize),
 }
 
-/// Groups entries into stations. Entries of the same name are mirrors if they are numbered, if they
-/// are in the same one of `elements`, or if the file `is_one_station`. Otherwise they stay
-/// separate, because a collection can have several stations of one name.
+/// Groups entries into stations. Entries are mirrors if they are in the same one of `elements`. So
+/// are entries of the same name, if they are numbered or the file `is_one_station`. Otherwise they
+/// stay separate, because a collection can have several stations of one name.
 fn group(
     entries: &[Entry],
     elements: &BTreeMap<usize, usize>,
@@ -194,8 +194,6 @@ fn group(
         let name = unnumbered.unwrap_or_else(|| entry.title.clone());
         let mirrors = if is_numbered || (is_one_station && !name.is_empty()) {
             Some(Mirrors::Name(name.clone()))
-        } else if name.is_empty() {
-            None
         } else {
             elements.get(&index).copied().map(Mirrors::Element)
         };
