@@ -148,6 +148,25 @@ async fn a_folder_is_in_the_order_of_its_names_unless_it_is_one_numbered_album()
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_album_without_numbers_has_the_same_order_as_in_the_catalog() {
+    let music = music();
+    let site = Site::start(1, &[&music.flag()]).await;
+    let olga = App::of_operator(&site).await;
+
+    music.put("Tape/Side 10.wav", 11, "TIT2=Ten|TPE1=Kit|TALB=Tape");
+    music.put("Tape/Side 2.wav", 12, "TIT2=Two|TPE1=Kit|TALB=Tape");
+    olga.scan_until(SONGS.len() + 2).await;
+    music.put("Tape/Side 1.wav", 13, "TIT2=Late|TPE1=Kit|TALB=Tape");
+    olga.scan_until(SONGS.len() + 3).await;
+
+    let song = olga.ok(&format!("getSong?id={}", olga.id("Late").await)).await;
+    let album = text(&song["albumId"]);
+    assert_eq!(names(&olga.ok(&format!("getAlbum?id={album}")).await["song"]), "Two Ten Late");
+    let shown = olga.native("Catalog/List", json!({"type": "song", "within": album})).await;
+    assert_eq!(names(&shown["rows"]), "Two Ten Late", "{shown}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn what_an_app_saved_follows_a_replaced_file_and_waits_for_a_missing_one() {
     let music = music();
     let site = Site::start(1, &[&music.flag()]).await;
