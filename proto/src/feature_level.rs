@@ -139,6 +139,8 @@ impl FeatureLevel {
     pub const LYRICS_LOOKUP: Self = Self(24);
     /// The cluster keeps podcast subscriptions, and the leader refreshes them.
     pub const SUBSCRIPTIONS: Self = Self(24);
+    /// A deleted account's unused uploads and episodes are deleted with it.
+    pub const ERASED_UPLOADS: Self = Self(24);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(24);
 }

@@ -3,6 +3,7 @@
 mod access;
 mod albums;
 mod copies;
+mod erasure;
 mod limits;
 mod provisional;
 mod retags;

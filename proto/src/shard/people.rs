@@ -1,5 +1,8 @@
 //! Applies changes of people, and their effects on rooms, sessions and tracks.
 
+use imbl::OrdSet;
+
+use super::library::Catalog;
 use super::sessions::Admission;
 use super::{Applied, Outcome, Shard, Times, VACANT, weight};
 use crate::author::Author;
@@ -7,7 +10,7 @@ use crate::command::{Rejection, RoomCommand};
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::event::{Event, EventKind};
-use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode};
+use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode, TrackId};
 use crate::level::FeatureLevel;
 use crate::people::{
     Change, Context, IdentityRequest, Kind, NameChange, NewMember, People, Person, Purpose, Request,
@@ -147,9 +150,14 @@ impl Shard {
         let idle_guests = change.idle_guests.iter().map(|id| PersonId::from_wire(id));
         let idle_guests = idle_guests.collect::<Result<Vec<_>, _>>()?;
         let mut events = self.evict_for(&request, &idle_guests, times);
+        let uploads = self.uploads_erased_by(&request);
         let mut applied = self.apply_request(request.clone(), change.expires_unix, times);
 
         if applied.outcome == Outcome::People(Ok(())) {
+            if let Some(uploads) = uploads {
+                let mut catalog = Catalog::new(&mut self.core, &mut self.features);
+                applied.gone = catalog.erase_leftovers(&uploads);
+            }
             if let (Some(hosting), Change::Invite { id, .. }) = (hosting, &request.change) {
                 // Without a valid id of a host, only the machine is recorded.
                 let host = PersonId::from_wire(&hosting.host).ok();
@@ -176,6 +184,13 @@ impl Shard {
 
         events.append(&mut applied.events);
         Ok(Applied { events, ..applied })
+    }
+
+    /// The uploads of the account that a request would delete. Those of a guest expire as usual.
+    fn uploads_erased_by(&self, request: &Request) -> Option<OrdSet<TrackId>> {
+        let Change::Forget(id) = &request.change else { return None };
+        let account = self.core.people.get(*id).filter(|person| person.kind != Kind::Guest)?;
+        (self.core.level >= FeatureLevel::ERASED_UPLOADS).then(|| account.uploads.clone())
     }
 
     /// Checks whether a request about an identity would succeed if it were applied now. Changes

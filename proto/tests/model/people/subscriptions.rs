@@ -119,3 +119,19 @@ fn subscriptions_need_an_account_outlast_a_restore_and_are_erased_with_it() {
     assert!(catalog.0.shard.subscriptions().of(&OWNER).is_empty());
     assert_eq!(catalog.0.shard.subscriptions().all().count(), 1);
 }
+
+#[test]
+fn a_deleted_account_takes_its_episodes_and_their_audio_with_it() {
+    let mut catalog = subscribed();
+    let tracks_before = catalog.0.shard.tracks().count();
+    for number in 1..=2 {
+        let step = fetched(&mut catalog, number, number.into(), u64::from(number) + 1);
+        assert_eq!(catalog.ask(NODE, step), Ok(0));
+    }
+
+    catalog.0.grant(by(BOB), people_change::Kind::Forget(id(BOB)));
+
+    let state = &catalog.0.shard;
+    assert_eq!(state.library().spoken().count(), 0);
+    assert_eq!(state.tracks().count(), tracks_before);
+}

@@ -197,7 +197,7 @@ impl Catalog<'_> {
 
     /// The items that were played or rated, have a saved position, or are held by playlists or
     /// likes.
-    fn referenced_items(&self) -> BTreeSet<ItemId> {
+    pub(in crate::shard::library) fn referenced_items(&self) -> BTreeSet<ItemId> {
         let histories = self.plays.rooms().flat_map(|(_, room)| room.histories());
         let played = histories.flat_map(|history| history.iter().map(|play| play.item));
         let rated = self.playlists.collections.values().flat_map(|own| own.ratings.subjects());
