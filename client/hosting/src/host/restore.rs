@@ -99,6 +99,14 @@ async fn stage(
         BackupPlace::Store(..) => Subscriptions::default(),
     };
     feed_keys::carry_over(&folder.node(), &new, &subscriptions.feed_keys)?;
+    if state.shard.subscriptions().all().next().is_some() && feed_keys::read(&new)?.is_empty() {
+        let text = format!(
+            "The backup lacks the key to the podcast subscriptions. Once the party runs, copy the file `feed-keys` from an old \
+             node's data folder into {}, or people must subscribe again.",
+            text::path(&folder.node())
+        );
+        banner::notice(typed, "backup_incomplete", &text).await;
+    }
 
     let day = backups::day(state.head.taken_unix);
     let what = format!("the backup of {day} ({})", backup::summary(&state));
