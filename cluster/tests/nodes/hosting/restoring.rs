@@ -71,6 +71,27 @@ async fn an_automatic_backup_brings_the_party_to_a_new_computer() {
 }
 
 #[tokio::test]
+async fn a_backup_has_the_clips_and_books_whose_files_are_also_in_a_music_folder() {
+    let [ann, new] = ["ann", "ann"].map(Home::new);
+    let [clip, book] = ["Music/slow-tide.opus", "Music/lantern-street.mp3"];
+    let (mut host, _) = ann.silent(&["Music"]).await;
+    ann.notice("library").await;
+    for words in ["slow tide", "lantern"] {
+        assert!(ann.jam(&["add", "--find", words])["error"].is_null());
+    }
+    assert!(ann.jam(&["announce", clip, "--every=30"])["error"].is_null());
+    assert!(ann.jam(&["podcast", "add", book])["error"].is_null());
+    host.end(Signal::TERM);
+
+    let _restored =
+        new.silent(&["--restore", &ann.path("data/backups").display().to_string()]).await;
+    for file in [clip, book] {
+        let id = blake3::hash(&fs::read(ann.path(file)).expect("a song")).to_hex();
+        assert!(new.path(&format!("data/node/songs/{}/{id}", &id[..2])).exists(), "{file}");
+    }
+}
+
+#[tokio::test]
 async fn a_restore_from_a_shared_folder_has_the_subscriptions_of_every_machine() {
     let [ann, bob, new] = ["ann", "bob", "ann"].map(Home::new);
     fs::create_dir(ann.path("disk")).expect("a folder");

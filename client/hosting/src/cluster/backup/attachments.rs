@@ -56,8 +56,18 @@ pub(crate) fn read(file: &Path, keys: &SecretKeys) -> io::Result<Vec<u8>> {
 /// The songs that the backup's node cannot copy again, with their covers and lyrics, which may have
 /// come from other files.
 pub(crate) fn irreplaceable(state: &State) -> Vec<ContentHash> {
-    let tracks = state.shard.tracks().filter(|(id, _)| !has_original(state, **id));
-    tracks.flat_map(|(id, track)| files_of(*id, track)).collect()
+    irreplaceable_tracks(state).flat_map(|(id, track)| files_of(*id, track)).collect()
+}
+
+/// Clips and episodes count even if a music folder has the same file, because they are meant to
+/// outlast that.
+fn irreplaceable_tracks(state: &State) -> impl Iterator<Item = (&TrackId, &Track)> {
+    let clips = state.shard.schedules().iter().flat_map(|(_, schedule)| &schedule.clips);
+    let clips = clips.filter_map(|clip| TrackId::from_wire(&clip.track).ok());
+    let episodes = state.shard.library().spoken().filter(|item| item.source.is_none());
+    let kept: BTreeSet<TrackId> = clips.chain(episodes.filter_map(|item| item.track)).collect();
+
+    state.shard.tracks().filter(move |(id, _)| kept.contains(*id) || !has_original(state, **id))
 }
 
 /// How many of the `lacking` files are required to finish a backup. It does not need files that its
@@ -84,8 +94,7 @@ fn files_of(id: TrackId, track: &Track) -> impl Iterator<Item = ContentHash> {
 /// How many irreplaceable songs the restored data folder `data` lacks.
 pub(crate) fn count_missing(state: &State, data: &Path) -> usize {
     let needed = state.songs();
-    let tracks = state.shard.tracks().filter(|(id, _)| !has_original(state, **id));
-    let files = tracks.map(|(id, _)| ContentHash::from(*id));
+    let files = irreplaceable_tracks(state).map(|(id, _)| ContentHash::from(*id));
     files.filter(|id| needed.contains_key(id) && !song_path(data, id).exists()).count()
 }
 
