@@ -289,19 +289,26 @@ pub(super) fn read_state(path: &Path) -> Result<Option<State>, Failure> {
     let file = path.join(STATE);
     let bytes = match fs::read(&file) {
         Ok(bytes) => bytes,
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(read_spare(path)),
         Err(error) => return Err(unusable(path, error)),
     };
 
     let state = serde_json::from_slice(&bytes).or_else(|error| read_spare(path).ok_or(error));
     state.map(Some).map_err(|error| {
-        let what = format!(
-            "{} is damaged; rename its folder, and then join again with a new token, or run `jam host --restore` with the \
-             folder `{BACKUPS}` in it",
-            file.display()
-        );
-        Failure::local(what, error.into())
+        Failure::local(
+            format!("{} is damaged; {}", file.display(), repair_steps(path)),
+            error.into(),
+        )
     })
+}
+
+/// What to do about a data folder that can no longer start its party.
+pub(super) fn repair_steps(path: &Path) -> String {
+    format!(
+        "rename the folder {}. If the party has other machines, remove this one there, and join with a token from \
+         `jam cluster invite --account NAME`. Otherwise, run `jam host --restore` with the folder `{BACKUPS}` in the renamed one",
+        path.display()
+    )
 }
 
 /// Returns `None` if the copy is missing or damaged too.
@@ -322,10 +329,14 @@ fn first_state(path: &Path) -> Result<State, Failure> {
     };
     let known = || LEFTOVERS.iter().chain(restored).chain(&[BACKUPS]);
     if entries.any(|entry| known().all(|name| entry.file_name() != *name)) {
-        let why = format!(
-            "{} holds files that `jam host` did not create; give --data a new or empty folder",
-            path.display()
-        );
+        let why = if path.join(PARTY).exists() {
+            format!("{} is missing; {}", path.join(STATE).display(), repair_steps(path))
+        } else {
+            format!(
+                "{} holds files that `jam host` did not create; give --data a new or empty folder",
+                path.display()
+            )
+        };
         return Err(Failure::refused(ErrorCode::Local, why));
     }
 

@@ -20,7 +20,7 @@ use jam_world::{World, system};
 use tokio::time::{sleep, timeout};
 
 use super::args::HostArgs;
-use super::folder::{Folder, unusable};
+use super::folder::{Folder, repair_steps, unusable};
 use super::sources::Sources;
 
 pub(super) const LOG: &str = "jamd.log";
@@ -36,6 +36,10 @@ const SUGGESTED_PORT_STEP: u16 = 10;
 const TUNING: &str = "BACKUP_EVERY BACKUP_KEEP BACKUP_STORE EAGER_RENDITIONS ELECTION_MS FORGET_AFTER HEARTBEAT_MS HOT_MB LOG \
                       PACKS_MB RENDITIONS SCRUB_MB_PER_S WORKERS";
 
+/// In the error of a node whose data is damaged, this begins the steps for people who run `jamd`
+/// directly.
+const JAMD_REPAIR_STEPS: &str = ". Move the ";
+
 /// Begins the line that adds music folders to the node, and the line with its answer.
 const ADD_MUSIC: &str = "add-music ";
 
@@ -45,6 +49,8 @@ pub(super) struct Node {
     input: Option<Arc<ChildStdin>>,
     pub listen: SocketAddr,
     log: PathBuf,
+    /// The data folder of `jam host`.
+    folder: PathBuf,
 }
 
 impl Node {
@@ -77,7 +83,7 @@ impl Node {
             Failure::local(what, error)
         })?;
         let input = child.stdin.take().map(Arc::new);
-        Ok(Self { child, input, listen, log })
+        Ok(Self { child, input, listen, log, folder: folder.path.clone() })
     }
 
     /// Drop the result before [`Self::stop`], since it holds the node's standard input open.
@@ -115,7 +121,7 @@ impl Node {
         // Without a readable log, the exit status is reported instead.
         let log = fs::read_to_string(&self.log).unwrap_or_default();
         let why = match log.lines().rev().find_map(|line| line.strip_prefix("jamd: ")) {
-            Some(sentence) => text::clean(sentence),
+            Some(sentence) => text::clean(&self.with_own_steps(sentence)),
             None => format!(
                 "the node stopped ({status}); see {}, and run the same command to resume",
                 self.log.display()
@@ -125,6 +131,14 @@ impl Node {
             Failure::Usage(why)
         } else {
             Failure::refused(ErrorCode::Local, why)
+        }
+    }
+
+    /// Replaces the steps in an error about damaged data with those that work for `jam host`.
+    fn with_own_steps(&self, error: &str) -> String {
+        match error.split_once(JAMD_REPAIR_STEPS) {
+            Some((cause, _)) => format!("{cause}; {}", repair_steps(&self.folder)),
+            None => error.to_owned(),
         }
     }
 

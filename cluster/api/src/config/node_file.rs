@@ -43,6 +43,13 @@ pub struct NodeFile {
     pub peers: BTreeMap<u64, String>,
 }
 
+/// Adds the steps to take to the error about a file that the node can't start without.
+pub(crate) fn with_repair_steps(error: impl std::fmt::Display) -> String {
+    format!(
+        "{error}: the disk has lost data. Move the data folder away, and then join with a new token, or restore a backup"
+    )
+}
+
 /// Reads a JSON file, if it exists. Blocks.
 pub fn load<T: DeserializeOwned>(disk: &dyn Disk, path: &Path) -> io::Result<Option<T>> {
     match disk.read(path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
@@ -52,6 +59,19 @@ pub fn load<T: DeserializeOwned>(disk: &dyn Disk, path: &Path) -> io::Result<Opt
             Err(io::Error::new(error.kind(), format!("can't read {}: {error}", path.display())))
         }
     }
+}
+
+/// Like [`load`], for a file that the node can't start without once it exists.
+pub(crate) fn load_essential<T: DeserializeOwned>(
+    disk: &dyn Disk,
+    path: &Path,
+) -> io::Result<Option<T>> {
+    load(disk, path).map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => {
+            io::Error::new(error.kind(), with_repair_steps(error))
+        }
+        _ => error,
+    })
 }
 
 /// Reads a text file, if it exists. Blocks.

@@ -246,7 +246,7 @@ async fn a_restore_counts_only_when_typed_and_keeps_the_old_data() {
 }
 
 #[tokio::test]
-async fn a_damaged_state_file_loses_nothing_and_the_advice_for_two_works() {
+async fn a_lost_state_file_loses_nothing_and_the_advice_for_worse_damage_works() {
     let ann = Home::new("ann");
     let (mut host, first) = ann.silent(&[]).await;
     ann.jam(&["playlist", "create", "Road"]);
@@ -258,8 +258,26 @@ async fn a_damaged_state_file_loses_nothing_and_the_advice_for_two_works() {
     assert!(ann.playlists().contains("Road"));
     host.end(Signal::TERM);
 
-    for name in ["data/host.json", "data/host-spare.json"] {
-        fs::write(ann.path(name), "").expect("a file");
+    fs::remove_file(ann.path("data/host.json")).expect("removed");
+    let (mut host, again) = ann.silent(&[]).await;
+    assert_eq!(again["link"], first["link"]);
+    host.end(Signal::TERM);
+
+    // Each of these files is read before the one that was damaged before it.
+    for name in ["raft/vote", "cluster/ca.pem", "cluster/node.json"] {
+        fs::write(ann.path("data/node").join(name), "").expect("a file");
+        let refusal = ann.refusal(&[]);
+        assert!(refusal.contains(name), "{refusal}");
+        assert!(refusal.contains("--restore") && !refusal.contains("start jamd"), "{refusal}");
+    }
+
+    let state_files = ["data/host.json", "data/host-spare.json"].map(|name| ann.path(name));
+    for file in &state_files {
+        fs::write(file, "").expect("a file");
+    }
+    assert!(ann.refusal(&[]).contains("--restore"));
+    for file in &state_files {
+        fs::remove_file(file).expect("removed");
     }
     assert!(ann.refusal(&[]).contains("--restore"));
     fs::rename(ann.path("data"), ann.path("damaged")).expect("moved");

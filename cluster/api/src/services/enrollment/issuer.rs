@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use anyhow::Context;
 use arc_swap::ArcSwapOption;
 use jam_certs::{Fingerprint, Pair, certificates};
 use jam_engine::error::api_error::ApiError;
@@ -19,7 +18,9 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
 
 use super::maker::Maker;
-use crate::config::node_file::{CA, CA_KEY, ROSTER, load, load_text, save, save_json};
+use crate::config::node_file::{
+    CA, CA_KEY, ROSTER, load, load_essential, load_text, save, save_json, with_repair_steps,
+};
 
 /// A connection to the peer port with this ALPN protocol needs no certificate, and reaches only
 /// `Enrollment`. It carries HTTP/2.
@@ -78,15 +79,16 @@ impl Issuer {
     /// Reads the authority and the roster of a data folder. Blocks.
     pub fn open(world: &World, data: &Path) -> anyhow::Result<Self> {
         let disk = world.disk.as_ref();
-        let unusable = || format!("can't use {}", data.join(CA).display());
-        let chain_pem = load_text(disk, &data.join(CA))?.with_context(unusable)?;
-        let chain = certificates(chain_pem.as_bytes()).with_context(unusable)?;
-        let founder = chain.last().with_context(unusable)?;
+        let path = data.join(CA);
+        let chain_pem = load_text(disk, &path)?.ok_or_else(|| damaged(&path, "it is missing"))?;
+        let chain = certificates(chain_pem.as_bytes()).map_err(|error| damaged(&path, error))?;
+        let founder = chain.last().ok_or_else(|| damaged(&path, "it is empty"))?;
 
         let key_path = data.join(CA_KEY);
         let authority = match load_text(disk, &key_path)? {
-            Some(key) => Authority::load(&chain_pem, &key)
-                .with_context(|| format!("can't use {}", key_path.display()))?,
+            Some(key) => {
+                Authority::load(&chain_pem, &key).map_err(|error| damaged(&key_path, error))?
+            }
             None => None,
         };
 
@@ -102,7 +104,7 @@ impl Issuer {
             authority: ArcSwapOption::from_pointee(authority),
             cluster: Fingerprint::of(founder),
             trust: Arc::new(Trust::new(founder, roster.unwrap_or_default())?),
-            ledger: Mutex::new(load(disk, &data.join(LEDGER))?.unwrap_or_default()),
+            ledger: Mutex::new(load_essential(disk, &data.join(LEDGER))?.unwrap_or_default()),
         })
     }
 
@@ -168,4 +170,9 @@ impl Issuer {
         *ledger = saved.await.map_err(|error| ApiError::Unavailable(error.to_string()))?;
         Ok(())
     }
+}
+
+/// The error for a file of this machine's authority that is missing or invalid.
+fn damaged(path: &Path, why: impl std::fmt::Display) -> anyhow::Error {
+    anyhow::Error::msg(with_repair_steps(format!("can't use {}: {why:#}", path.display())))
 }
