@@ -10,7 +10,7 @@ mod kind;
 #[cfg(test)]
 mod tests;
 
-pub use self::kind::{Ability, Kind, listed, played_songs};
+pub use self::kind::{Ability, Kind, listed};
 use crate::author::Author;
 use crate::event::Entry;
 use crate::ids::EntryId;

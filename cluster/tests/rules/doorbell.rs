@@ -3,6 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
+use jam_proto::limits::HISTORY_ENTRIES_MAX;
 use serde_json::Value;
 use tokio::time::sleep;
 
@@ -92,6 +93,40 @@ async fn an_interrupted_song_is_once_in_the_history() {
     sleep(Duration::from_secs(70)).await;
     status_at(&ann, "Moon").await;
     assert_eq!(titles(&ann, "history").await, ["Tide"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_song_that_plays_before_and_after_an_announcement_is_twice_in_the_history() {
+    let (_cluster, ann) = kitchen().await;
+    ann.all(&["add ~/1.wav --next", "announce ~/bell.wav"]).await;
+    assert_eq!(titles(&ann, "queue").await, ["Tide", "Bell", "Tide", "Moon"]);
+
+    sleep(Duration::from_secs(180)).await;
+    status_at(&ann, "Moon").await;
+    assert_eq!(titles(&ann, "history").await, ["Tide", "Tide"]);
+
+    ann.done("playlist save Tonight --evening").await;
+    assert_eq!(titles(&ann, "playlist show Tonight").await, ["Tide", "Tide", "Moon"]);
+}
+
+#[tokio::test(flavor = "local", start_paused = true)]
+async fn a_saved_evening_has_the_songs_that_doorbells_have_pushed_out_of_the_history() {
+    let (_cluster, ann) = kitchen().await;
+    assert_eq!(ann.listen("--for 35").wait().await, 0);
+    ann.done("skip").await;
+    sleep(Duration::from_secs(5)).await;
+    ann.done("pause").await;
+
+    // Each ring adds at least the clip to the history.
+    fs::write(ann.path("chime.wav"), sawtooth(["Chime", "", ""], 1, 8)).expect("a clip");
+    for _ in 0..HISTORY_ENTRIES_MAX {
+        ann.done("announce ~/chime.wav --now").await;
+        sleep(Duration::from_secs(3)).await;
+    }
+    assert!(!titles(&ann, "history").await.contains(&"Tide".to_owned()));
+
+    ann.done("playlist save Tonight --evening").await;
+    assert_eq!(titles(&ann, "playlist show Tonight").await, ["Tide", "Moon"]);
 }
 
 #[tokio::test(start_paused = true)]

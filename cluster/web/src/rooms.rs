@@ -13,7 +13,7 @@ use jam_people::Requester;
 use jam_proto::event::Entry;
 use jam_proto::ids::RoomCode;
 use jam_proto::phrase::Phrase;
-use jam_proto::playing::played_songs;
+use jam_proto::playing::listed;
 use jam_proto::room::Room;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::command::Kind;
@@ -98,7 +98,9 @@ pub async fn queue(
     read(&web, &extensions, &room, move |shard, room| {
         let at = now.max(room.last_effective());
         let all = if history {
-            played_songs(room, at).into_iter().rev().collect()
+            let continued = shard.live().continued_entries(room, at);
+            let songs = listed(room.history_at(at).into_iter().rev());
+            songs.filter(|entry| !continued.contains(&entry.id)).collect()
         } else {
             room.queue_at(at)
         };

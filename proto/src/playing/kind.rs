@@ -2,8 +2,6 @@
 
 use crate::author::Author;
 use crate::event::Entry;
-use crate::room::Room;
-use crate::time::SharedTime;
 
 /// The kind of a sound.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,36 +91,7 @@ impl Ability {
     }
 }
 
-/// Filters a room's entries, oldest first, down to those that belong in a list of its songs.
-///
-/// A song that an announcement has interrupted has an entry on each side of it. The later one
-/// stays.
+/// Filters a room's entries down to those that belong in a list of its songs.
 pub fn listed(entries: impl IntoIterator<Item = Entry>) -> impl Iterator<Item = Entry> {
-    let mut songs: Vec<Entry> = Vec::new();
-    let mut follows_announcement = false;
-    for entry in entries {
-        if !Kind::of(&entry).allows(Ability::List) {
-            follows_announcement = true;
-            continue;
-        }
-
-        if follows_announcement {
-            songs.pop_if(|song| song.track == entry.track && song.added_by == entry.added_by);
-        }
-        follows_announcement = false;
-        songs.push(entry);
-    }
-    songs.into_iter()
-}
-
-/// The songs that a room has played before its current one, oldest first.
-pub fn played_songs(room: &Room, time: SharedTime) -> Vec<Entry> {
-    let current = room.at(time).entry.filter(|entry| Kind::of(entry).allows(Ability::List));
-    let has_current = current.is_some();
-
-    let mut songs = Vec::from_iter(listed(room.history_at(time).into_iter().chain(current)));
-    if has_current {
-        songs.pop();
-    }
-    songs
+    entries.into_iter().filter(|entry| Kind::of(entry).allows(Ability::List))
 }

@@ -5,7 +5,7 @@ use jam_listener::error::Failure;
 use jam_listener::print::fields::EntryField;
 use jam_listener::print::template::Template;
 use jam_listener::print::text;
-use jam_proto::playing::played_songs;
+use jam_proto::playing::listed;
 use jam_proto::wire::v1::OrderPage;
 use jam_screen::commands::JobKind;
 
@@ -39,14 +39,15 @@ impl Run for HistoryArgs {
         let output = context.output();
 
         let mut listing = Listing::open(options, &self.look, self.format.as_ref(), output).await?;
-        if self.format.is_none() {
-            // Without its origins, the history is still worth showing.
-            let order = read::with_played(options, &mut listing.target).await.unwrap_or_default();
-            listing.order =
-                order.map(|order| OrderPage { played: order.played, ..OrderPage::default() });
-        }
+        // Without the order's details, the history is still worth showing.
+        let order = read::with_played(options, &mut listing.target).await.unwrap_or_default();
+        listing.order =
+            order.map(|order| OrderPage { played: order.played, ..OrderPage::default() });
 
-        let mut played = played_songs(&listing.view.room, listing.view.settled());
+        let details = listing.order.iter().flat_map(|order| &order.played);
+        let continued = Vec::from_iter(details.filter(|it| it.is_continued).map(|it| it.entry));
+        let songs = listed(listing.view.room.history_at(listing.view.settled()));
+        let mut played = Vec::from_iter(songs.filter(|entry| !continued.contains(&entry.id.0)));
         let too_old = played.len().saturating_sub(self.limit.unwrap_or(usize::MAX));
         played.drain(..too_old);
 

@@ -146,8 +146,13 @@ impl View {
             return Vec::new();
         };
 
-        let history = room.history_at(self.now.max(room.last_effective()));
-        history.iter().map(|entry| self.origin(entry)).collect()
+        let now = self.now.max(room.last_effective());
+        let continued = self.state.live().continued_entries(&room, now);
+        let played = |entry: &Entry| PlayedEntry {
+            is_continued: continued.contains(&entry.id),
+            ..self.origin(entry)
+        };
+        room.history_at(now).iter().map(played).collect()
     }
 
     /// The origin of the current song if it has outlasted its list, because its row then looks like
@@ -171,7 +176,8 @@ impl View {
         let state = &self.state;
         let origin =
             state.evenings().origin_of(state.core(), state.orders(), self.room.code(), entry);
-        PlayedEntry { entry: entry.id.0, requested: !origin.by.is_empty(), list: origin.list }
+        let requested = !origin.by.is_empty();
+        PlayedEntry { entry: entry.id.0, requested, list: origin.list, is_continued: false }
     }
 
     fn may_schedule(&self) -> bool {

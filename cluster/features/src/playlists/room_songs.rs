@@ -63,9 +63,19 @@ pub(super) fn of(
         let current = room.at(now);
         let has_begun = current.playing || current.position > Flicks::ZERO;
         let begun = if has_begun { current.entry } else { None };
-        songs.entries = song_ids(room.history_at(now).into_iter().chain(begun));
+        let history = Vec::from_iter(room.history_at(now).into_iter().chain(begun));
 
-        let older = fit_to_evening(&mut songs.entries, room_plays(reader, &code));
+        // Announcements and the parts of interrupted songs also fill the history. A play names the
+        // first of those parts.
+        let live = reader.state.live();
+        let first_of = |entry: &Entry| live.first_entry(&code, entry.id).0;
+        let mut evening = Vec::from_iter(history.iter().map(first_of));
+        let older = fit_to_evening(&mut evening, room_plays(reader, &code));
+
+        let continued = live.continued_entries(&room, now);
+        let is_wanted =
+            |entry: &Entry| evening.contains(&first_of(entry)) && !continued.contains(&entry.id);
+        songs.entries = song_ids(history.into_iter().filter(is_wanted));
         songs.items =
             older.into_iter().filter_map(|id| reader.usable(id)).map(|item| item.id.0).collect();
     } else if let Some(rows) = ordered_rows(reader, &code, now) {

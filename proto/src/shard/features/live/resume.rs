@@ -3,21 +3,35 @@
 //! The song goes on as a new entry. The room remembers which entry that continues, so that both
 //! parts count as one play.
 
+use std::collections::BTreeSet;
+
 use super::{Context, LiveRooms};
 use crate::event::{Event, EventKind};
 use crate::ids::{EntryId, RoomCode};
+use crate::limits::HISTORY_ENTRIES_MAX;
+use crate::room::Room;
 use crate::shard::features::Act;
+use crate::time::SharedTime;
 use crate::wire::log::v1::{DeferredSong, ResumedEntry};
 
-/// Connected players report their plays within minutes, so only the latest ones are needed.
-const RESUMED_MAX: usize = 32;
+/// This covers the room's history. Connected players report their plays long before that is over.
+const RESUMED_MAX: usize = HISTORY_ENTRIES_MAX;
 
 impl LiveRooms {
     /// The entry with which a song began, before any interruption.
-    pub(in crate::shard) fn first_entry(&self, code: &RoomCode, entry: EntryId) -> EntryId {
+    pub fn first_entry(&self, code: &RoomCode, entry: EntryId) -> EntryId {
         let mut resumed = self.0.get(code).into_iter().flat_map(|stored| &stored.resumed);
         let found = resumed.find(|resumed| resumed.entry == entry.0);
         found.map_or(entry, |resumed| EntryId(resumed.first_entry))
+    }
+
+    /// The entries of a room's history whose song went on in a later entry, or does so at `time`.
+    /// A list of the played songs leaves them out.
+    pub fn continued_entries(&self, room: &Room, time: SharedTime) -> BTreeSet<EntryId> {
+        let entries = room.history_at(time).into_iter().chain(room.at(time).entry);
+        let mut later_songs = BTreeSet::new();
+        let latest_first = entries.rev().map(|entry| entry.id);
+        latest_first.filter(|id| !later_songs.insert(self.first_entry(room.code(), *id))).collect()
     }
 
     /// Seeks to the position of a deferred song once it is current again, and then clears
