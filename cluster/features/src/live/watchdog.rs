@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
-use jam_proto::ids::EntryId;
+use jam_engine::time::presence::Presence;
+use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::live::Kind;
 use jam_proto::phrase;
 use jam_proto::phrase::Phrased;
@@ -33,14 +34,15 @@ const RECONNECTING: &str = "; reconnecting";
 
 pub struct Watchdog {
     relay: Arc<Relay>,
+    presence: Arc<Presence>,
     /// Since when this leader has expected the sender of each stream.
     expected: BTreeMap<Key, Instant>,
     last_round: Instant,
 }
 
 impl Watchdog {
-    pub fn new(relay: Arc<Relay>) -> Self {
-        Self { relay, expected: BTreeMap::new(), last_round: Instant::now() }
+    pub fn new(relay: Arc<Relay>, presence: Arc<Presence>) -> Self {
+        Self { relay, presence, expected: BTreeMap::new(), last_round: Instant::now() }
     }
 
     /// The changes that end the streams whose sender has been silent for too long.
@@ -108,8 +110,9 @@ impl Job for Watchdog {
     async fn run(&mut self, leader: &Leader) {
         let state = leader.group.read(Shard::clone);
         let mut changes = self.overdue(&state);
-        let ending =
-            state.live().ending_interruptions(state.view(), state.orders(), leader.clock.now());
+        let now = leader.clock.now();
+        let ahead = |room: &RoomCode| self.presence.furthest_ahead(room);
+        let ending = state.live().ending_interruptions(state.view(), state.orders(), now, ahead);
         for (room, at) in ending {
             changes.push(Key { room, stream: EntryId(0) }.change(Change::EndInterruption(at.0)));
         }

@@ -25,7 +25,8 @@ impl Parts {
         tasks: &mut JoinSet<()>,
     ) -> Arc<Relay> {
         let relay = Arc::new(Relay::new(changes.clone()));
-        tasks.spawn(self.leader(&changes.group).repeat(Watchdog::new(relay.clone())));
+        let watchdog = Watchdog::new(relay.clone(), self.presence.clone());
+        tasks.spawn(self.leader(&changes.group).repeat(watchdog));
 
         let fetcher = self.fetcher.clone();
         let service =

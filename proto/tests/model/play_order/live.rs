@@ -72,19 +72,14 @@ impl Jam {
 
     /// Does what the leader does about the end of an interruption.
     fn end_interruptions(&mut self) {
-        for (_, at) in
-            self.shard.live().ending_interruptions(self.shard.view(), self.shard.orders(), self.now)
-        {
+        let ending = |jam: &Self| {
+            let (view, orders) = (jam.shard.view(), jam.shard.orders());
+            jam.shard.live().ending_interruptions(view, orders, jam.now, |_| Flicks::ZERO)
+        };
+        for (_, at) in ending(self) {
             assert_eq!(self.change_live(NODE, Change::EndInterruption(at.0)), Ok(()));
         }
-        assert_eq!(
-            self.shard.live().ending_interruptions(
-                self.shard.view(),
-                self.shard.orders(),
-                self.now
-            ),
-            []
-        );
+        assert_eq!(ending(self), []);
     }
 
     /// Plays the current song to its end, with a leader that looks a second before that.

@@ -10,6 +10,7 @@ use crate::author::Author;
 use crate::convert::within_range;
 use crate::event::{Event, EventKind};
 use crate::ids::RoomCode;
+use crate::level::FeatureLevel;
 use crate::live::{Change, Hold, Kind, Live};
 use crate::order::Order;
 use crate::rules::Role;
@@ -22,6 +23,8 @@ use crate::wire::log::v1::DeferredSong;
 
 /// Songs end without an event, so the leader announces the end of an interruption this far ahead.
 const ANNOUNCED_AHEAD: Flicks = Flicks::from_secs(2);
+/// A bridge plays up to 2 s ahead of its room, and must learn of the end this long before that.
+const BRIDGE_MARGIN: Flicks = Flicks::from_secs(1);
 /// Listeners have not fetched a request that interrupts a station, so it begins this much later.
 const FETCH_LEAD: Flicks = Flicks::from_secs(1);
 
@@ -72,12 +75,14 @@ impl LiveRooms {
     }
 
     /// The rooms in which a clip, or the requests that interrupted a station, are over or about to
-    /// be, each with the time at which they end.
+    /// be, each with the time at which they end. `played_ahead` says how far a room's bridges play
+    /// ahead of it.
     pub fn ending_interruptions(
         &self,
         view: View<'_>,
         orders: &RoomOrders,
         now: SharedTime,
+        played_ahead: impl Fn(&RoomCode) -> Flicks,
     ) -> Vec<(RoomCode, SharedTime)> {
         let ending = |code: &RoomCode| {
             let room = view.room(code)?;
@@ -98,7 +103,9 @@ impl LiveRooms {
 
             // They may be over already, or when the current song ends.
             let present = now.max(room.last_effective());
-            let song_end = room.at(present).until.filter(|end| *end <= now + ANNOUNCED_AHEAD);
+            let ahead = played_ahead(code) + BRIDGE_MARGIN;
+            let ahead = ahead.clamp(ANNOUNCED_AHEAD, announced_ahead_max(view.level));
+            let song_end = room.at(present).until.filter(|end| *end <= now + ahead);
             let mut times = [present].into_iter().chain(song_end);
             let end = times.find(|at| orders.order_at(view, code, *at).is_some_and(is_over))?;
             Some((code.clone(), end))
@@ -124,7 +131,7 @@ impl LiveRooms {
         }
 
         let at = within_range(at);
-        let latest = act.times.stamp + ANNOUNCED_AHEAD;
+        let latest = act.times.stamp + announced_ahead_max(cx.level);
         let audible = if at > act.times.stamp { at.min(latest) } else { act.times.audible };
         let act = Act { times: Times { audible, ..act.times }, ..act };
         self.settle_room(cx, Happened::default(), act)
@@ -229,6 +236,10 @@ impl LiveRooms {
         events.extend(interrupt(cx, live, first, act));
         events
     }
+}
+
+fn announced_ahead_max(level: FeatureLevel) -> Flicks {
+    if level >= FeatureLevel::DOORBELL { ANNOUNCED_AHEAD + BRIDGE_MARGIN } else { ANNOUNCED_AHEAD }
 }
 
 /// Whether live sound may go on. It ends with its starter's right to it.
