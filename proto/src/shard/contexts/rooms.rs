@@ -105,6 +105,10 @@ impl live::Context for RoomEditor<'_> {
         self.with_orders(|orders, cx| orders.bring_requests_forward(cx, first, act))
     }
 
+    fn withdraw_clip(&mut self, row: &str, act: Act<'_>) -> Vec<Event> {
+        self.with_orders(|orders, cx| orders.withdraw_clip(cx, row, act))
+    }
+
     fn return_to_deferred(
         &mut self,
         deferred: &mut Option<DeferredSong>,

@@ -66,7 +66,10 @@ impl LiveRooms {
 
         let has_stopped_repeating = repeated_all && cx.rooms[act.code].repeat() == Repeat::Off;
         let repeats_all = earlier.repeats_all || has_stopped_repeating;
-        let after = AfterClip { song: song.or(earlier.song), pauses, repeats_one, repeats_all };
+        let current = cx.orders().stored_order(act.code).and_then(|order| order.current.clone());
+        let row = current.map(|row| row.id.to_string()).unwrap_or_default();
+        let song = song.or(earlier.song);
+        let after = AfterClip { song, pauses, repeats_one, repeats_all, row };
         self.edit_live(cx, act.code, |stored| {
             stored.after_clip = Some(after);
             stored.announced.retain(|earlier| *earlier != asked.track);
@@ -116,6 +119,8 @@ impl LiveRooms {
 
         // The order catches up with the end of the clip, which has come without an event.
         events.extend(cx.ensure_order(act));
+        // *Previous* and a scheduled start put it back, but a doorbell must not ring again later.
+        events.extend(cx.withdraw_clip(&after.row, act));
         if (after.repeats_one || after.repeats_all) && cx.rooms[act.code].repeat() == Repeat::Off {
             let repeat = if after.repeats_one { Repeat::One } else { Repeat::All };
             events.extend(send(cx, &Command::Repeat { repeat }, act));

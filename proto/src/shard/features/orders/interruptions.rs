@@ -152,6 +152,24 @@ impl RoomOrders {
         Ok((events, deferred))
     }
 
+    /// Takes a clip's row out of the order, if it is waiting.
+    pub(in crate::shard) fn withdraw_clip(
+        &mut self,
+        cx: &mut dyn Context,
+        row: &str,
+        act: Act<'_>,
+    ) -> Vec<Event> {
+        let id = RowId::parse(row);
+        let is_clip = |row: &Row| Some(row.id) == id && row.by.is_announcement();
+        let Ok(mut order) = self.order_for(cx.view(), act) else { return Vec::new() };
+        if !order.requests.iter().any(is_clip) {
+            return Vec::new();
+        }
+
+        order.requests.retain(|row| !is_clip(row));
+        self.store_order(cx, order, Cause::Edit(None), act)
+    }
+
     /// Stores an order whose current row takes the place of what is `heard`.
     fn store_interruption(
         &mut self,

@@ -8,7 +8,7 @@ use jam_proto::level::FeatureLevel;
 use jam_proto::live::Hold;
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1 as log;
-use jam_proto::wire::v1::{HeardSpan, Track};
+use jam_proto::wire::v1::{HeardSpan, Track, WeeklyTime};
 use jam_reference::{Control, Person, Song};
 use log::change_live::Kind as Change;
 use log::change_schedule::Kind as ScheduleChange;
@@ -176,6 +176,29 @@ fn a_skip_or_a_pause_ends_a_clip() {
         expect_back(&mut jam, before);
         assert_eq!(jam.room().is_playing(), plays_on);
     }
+}
+
+#[test]
+fn a_clip_does_not_return_after_the_previous_song() {
+    let mut jam = party();
+    assert_eq!(jam.listen(1), [1]);
+    assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+
+    let entry = jam.entry();
+    assert_eq!(jam.send(ANN, Command::Back { entry }), Ok(()));
+    assert_eq!(jam.listen(3), [1, 2, 3]);
+}
+
+#[test]
+fn a_clip_does_not_return_after_a_scheduled_list() {
+    let mut jam = party();
+    let time = WeeklyTime { list: "library".into(), list_title: "All".into(), ..weekly("start") };
+    assert_eq!(jam.schedule(ANN, ScheduleChange::SaveTime(time), DUE - 60), Ok(()));
+    jam.copy(3);
+    assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+
+    assert_eq!(jam.fire_library(3), Ok(()));
+    assert_eq!(jam.listen(2), [3, 4]);
 }
 
 #[test]
