@@ -1,4 +1,5 @@
-// Small and turned screens, Back, keyboards without Latin letters, and two tabs of one browser.
+// Small and turned screens, Back, keyboards without Latin letters, the seek bar, a page's sleep timer, and two tabs of
+// one browser.
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -19,6 +20,7 @@ let room;
 before(async () => {
   writeCollection(server.music, 80, 1, { covers: 0 });
   writeSong(`${server.music}/Mass/1.wav`, { title: 'Kyrie', album: 'Mass', artist: CREDITS, secs: 3_600 });
+  writeSong(`${server.music}/Requiem/1.wav`, { title: 'Requiem', secs: 3_600 });
   await start();
   room = await party('Kyrie');
 });
@@ -113,6 +115,44 @@ test('in the full player, a toast leaves the banner free', async () => {
     });
     assert.ok(gapPx >= 0, `${gapPx} px at a width of ${size.width} px`);
   }
+});
+
+/** Presses on Ann's seek bar at the first share of its width, and moves on to the others. */
+async function dragSlider(...shares) {
+  await ann.point('#seek');
+  const { left, top, width, height } = await boxOf(ann, '#seek');
+  for (const [index, share] of shares.entries()) {
+    await ann.page.mouse.move(left + share * width, top + height / 2);
+    if (index === 0) await ann.page.mouse.down();
+  }
+}
+
+const showsTime = (time) =>
+  ann.waitFor(time, (time) => document.querySelector('.timeline span').textContent === time, time);
+
+test('the seek bar moves on after a drag that ends where it began', async () => {
+  server.jam('pause', room);
+  server.jam('seek', room, '0:00');
+  await showsTime('0:00');
+  await dragSlider(0.005, 0.5, -0.02);
+  await ann.page.mouse.up();
+  // An answer on the same socket comes after that of any seek.
+  await ann.run(async () => (await import('/web/app/state/commands.js')).control('pause'));
+
+  server.jam('seek', room, '0:30');
+  await showsTime('0:30');
+});
+
+test('a drag that outlasts its song does not seek in the next one', async () => {
+  server.jam('add', room, '--find', 'Requiem');
+  await dragSlider(0.3, 0.5);
+  server.jam('skip', room);
+  await ann.says('#title', 'Requiem');
+  await ann.page.mouse.up();
+  await ann.run(async () => (await import('/web/app/state/commands.js')).control('pause'));
+
+  await showsTime('0:00');
+  assert.equal(server.jam('status', room).frame, 0);
 });
 
 test('a guest’s second tab takes the sound from the first, and only one notice asks for a tap', async () => {

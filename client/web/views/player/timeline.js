@@ -27,17 +27,30 @@ export function timeline(signal) {
 
   // While the user seeks, the timeline shows the slider's position instead of the song's.
   let isSeeking = false;
-  const setSeeking = (/** @type {boolean} */ value) => {
-    isSeeking = value;
+  /** The key of the song in which the slider was grabbed, until it is released. That song may end meanwhile. */
+  let heldKey = '';
+  const stopSeeking = () => {
+    heldKey = '';
+    isSeeking = false;
     changed();
   };
-  slider.oninput = () => setSeeking(true);
-  slider.onchange = async () => {
-    await deck().seek(slider.valueAsNumber);
-    setSeeking(false);
+  const release = async () => {
+    if (!heldKey) return;
+    const isSameSong = heldKey === deck().key;
+    heldKey = '';
+    if (isSameSong) await deck().seek(slider.valueAsNumber);
+    if (!heldKey) stopSeeking();
   };
-  slider.onpointercancel = () => setSeeking(false);
-  slider.onblur = () => setSeeking(false);
+  slider.oninput = () => {
+    heldKey ||= deck().key;
+    isSeeking = true;
+    changed();
+  };
+  slider.onchange = release;
+  // A drag that ends where it began fires no `change`.
+  slider.onpointerup = release;
+  slider.onpointercancel = stopSeeking;
+  slider.onblur = stopSeeking;
   slider.onkeydown = (event) => {
     const sign = { ArrowLeft: -1, ArrowDown: -1, ArrowRight: 1, ArrowUp: 1 }[event.key];
     if (!sign) return;
@@ -47,6 +60,7 @@ export function timeline(signal) {
 
   watch(signal, () => {
     const { track = '', length_ms: lengthMs = 0 } = deck().song ?? {};
+    if (heldKey && heldKey !== deck().key) isSeeking = false;
     const positionMs = isSeeking ? slider.valueAsNumber : deck().positionMs;
     const isLive = !!deck().live;
     position.hidden = isLive;
