@@ -4,7 +4,7 @@
 import { local } from '../local/deck.js';
 import { isRinging } from './alarm.js';
 import { changed, events, player } from './app.js';
-import { decks } from './deck.js';
+import { deck, decks } from './deck.js';
 import { pauseForMe } from './lock-screen.js';
 import { remoteAction } from './remote.js';
 import { sound } from './sound.js';
@@ -13,6 +13,8 @@ import { visit } from './visit.js';
 
 /** A room's pause takes a moment, and has to arrive before the next song. */
 const BEFORE_END_MS = 500;
+/** A timer waits this long for its song to play on, like the cluster's. After that it would stop the next day's music. */
+const GRACE_MS = 10 * 60_000;
 
 /**
  * `until` is a time of the wall clock, which also runs while a phone sleeps.
@@ -22,6 +24,8 @@ export const sleep = { until: null };
 let timer = 0;
 /** The entry whose end the timer waits for. */
 let awaitedEntry = 0;
+/** When the timer was set, or last saw music play. A time of the wall clock. */
+let playedAtMs = 0;
 let wasRinging = false;
 
 /** @param {number | 'song' | null} minutes Null turns it off. */
@@ -48,6 +52,7 @@ const isOwnFadingRoom = () => !decks.local && !visit.isJam && Number(visit.state
 /** @param {number | 'song' | null} minutes */
 function setPageTimer(minutes) {
   awaitedEntry = 0;
+  playedAtMs = Date.now();
   sleep.until = typeof minutes === 'number' ? Date.now() + minutes * 60_000 : minutes;
   schedule();
   changed();
@@ -74,11 +79,18 @@ function fadeLeftMs(entry) {
   return span?.tail && nowNs !== null ? (span.from_ns + span.tail.length_ns - nowNs) / 1e6 : null;
 }
 
+/** Whether the timer is left over from a long pause, or from a page that was frozen when it was due. */
+function hasLapsed() {
+  const sinceMs = sleep.until === 'song' ? playedAtMs : sleep.until;
+  return sinceMs !== null && Date.now() - sinceMs > GRACE_MS;
+}
+
 function schedule() {
   // A timer from before an alarm must not end that alarm.
   const hasAlarmBegun = isRinging() && !wasRinging;
   wasRinging = isRinging();
-  if (hasAlarmBegun && sleep.until) setPageTimer(null);
+  if ((hasAlarmBegun && sleep.until) || hasLapsed()) setPageTimer(null);
+  if (deck().isPlaying) playedAtMs = Date.now();
 
   const ms = leftMs();
   clearTimeout(timer);
@@ -86,8 +98,9 @@ function schedule() {
 }
 
 function fire() {
+  const isInTime = !hasLapsed();
   setPageTimer(null);
-  pauseForMe();
+  if (isInTime) pauseForMe();
 }
 
 events.addEventListener('tick', schedule);

@@ -155,6 +155,22 @@ test('a drag that outlasts its song does not seek in the next one', async () => 
   assert.equal(server.jam('status', room).frame, 0);
 });
 
+test('a sleep timer for the end of a song does not outlast a night’s pause', async () => {
+  await sam.tap('#expand');
+  await sam.tap('#sleep');
+  await sam.tap('dialog button', 'End of this song');
+  await sam.says('#sleep[aria-pressed=true]');
+
+  await sam.run(() => {
+    const { now } = Date;
+    window.restoreClock = () => Object.assign(Date, { now });
+    Date.now = () => now() + 8 * 3_600_000;
+  });
+  await sam.says('#sleep[aria-pressed=false]');
+  await sam.run(() => void restoreClock());
+  await sam.tap('#collapse');
+});
+
 test('a guest’s second tab takes the sound from the first, and only one notice asks for a tap', async () => {
   server.jam('play', room);
   await sam.tap('#play-unheard');
