@@ -109,6 +109,10 @@ impl live::Context for RoomEditor<'_> {
         self.with_orders(|orders, cx| orders.withdraw_clip(cx, row, act))
     }
 
+    fn reopen_list(&mut self, act: Act<'_>) -> Vec<Event> {
+        self.with_orders(|orders, cx| orders.reopen_list(cx, act))
+    }
+
     fn return_to_deferred(
         &mut self,
         deferred: &mut Option<DeferredSong>,

@@ -56,6 +56,8 @@ impl LiveRooms {
         let pauses = earlier.pauses || !room.is_sounding();
         let repeats_one = earlier.repeats_one || room.repeat() == Repeat::One;
         let repeated_all = room.repeat() == Repeat::All;
+        let order = cx.orders().order_at(cx.view(), act.code, act.times.audible);
+        let had_list = order.is_some_and(|order| order.list().is_some());
 
         // The changes are upkeep, so listeners are not told that somebody has skipped or played.
         let cluster = Author::default();
@@ -66,10 +68,11 @@ impl LiveRooms {
 
         let has_stopped_repeating = repeated_all && cx.rooms[act.code].repeat() == Repeat::Off;
         let repeats_all = earlier.repeats_all || has_stopped_repeating;
+        let repeats_list = earlier.repeats_list || (has_stopped_repeating && had_list);
         let current = cx.orders().stored_order(act.code).and_then(|order| order.current.clone());
         let row = current.map(|row| row.id.to_string()).unwrap_or_default();
         let song = song.or(earlier.song);
-        let after = AfterClip { song, pauses, repeats_one, repeats_all, row };
+        let after = AfterClip { song, pauses, repeats_one, repeats_all, repeats_list, row };
         self.edit_live(cx, act.code, |stored| {
             stored.after_clip = Some(after);
             stored.announced.retain(|earlier| *earlier != asked.track);
@@ -124,6 +127,9 @@ impl LiveRooms {
         if (after.repeats_one || after.repeats_all) && cx.rooms[act.code].repeat() == Repeat::Off {
             let repeat = if after.repeats_one { Repeat::One } else { Repeat::All };
             events.extend(send(cx, &Command::Repeat { repeat }, act));
+        }
+        if after.repeats_list && cx.rooms[act.code].repeat() == Repeat::All {
+            events.extend(cx.reopen_list(act));
         }
 
         // Somebody who has chosen other music meanwhile wants to hear that.

@@ -32,6 +32,9 @@ pub(in crate::shard) trait Context: Rooms {
     /// Takes a clip's row out of the order, if it is waiting.
     fn withdraw_clip(&mut self, row: &str, act: Act<'_>) -> Vec<Event>;
 
+    /// Lets a list that has finished while repeat was off for a clip go on.
+    fn reopen_list(&mut self, act: Act<'_>) -> Vec<Event>;
+
     /// Moves the new requests ahead of all older ones.
     fn bring_requests_forward(&mut self, first: u64, act: Act<'_>) -> Vec<Event>;
 

@@ -170,6 +170,21 @@ impl RoomOrders {
         self.store_order(cx, order, Cause::Edit(None), act)
     }
 
+    /// Lets a list that has finished while repeat was off for a clip go on.
+    pub(in crate::shard) fn reopen_list(
+        &mut self,
+        cx: &mut dyn Context,
+        act: Act<'_>,
+    ) -> Vec<Event> {
+        let Ok(mut order) = self.order_for(cx.view(), act) else { return Vec::new() };
+        let Some(list) = order.list.as_mut().filter(|list| list.is_finished) else {
+            return Vec::new();
+        };
+
+        list.is_finished = false;
+        self.store_order(cx, order, Cause::Upkeep, act)
+    }
+
     /// Stores an order whose current row takes the place of what is `heard`.
     fn store_interruption(
         &mut self,

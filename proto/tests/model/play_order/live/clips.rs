@@ -95,6 +95,20 @@ fn a_chime_that_is_too_short_to_repeat_plays_in_each_repeat_mode() {
 }
 
 #[test]
+fn a_chime_does_not_end_a_list_that_is_about_to_repeat() {
+    let mut jam = party();
+    assert_eq!(jam.send(ANN, Command::Repeat { repeat: Repeat::All }), Ok(()));
+    assert_eq!(jam.listen(4), [1, 2, 3, 4]);
+    jam.does(CAT, Control::Request(vec![6], false));
+
+    assert_eq!(ring(&mut jam, ANN, CHIME), Ok(()));
+    assert_eq!(jam.waiting_at(), (Some(CHIME), Flicks::ZERO));
+    jam.end_interruptions();
+    jam.waiting_at();
+    assert_eq!(jam.listen(4), [5, 6, 1, 2]);
+}
+
+#[test]
 fn the_interrupted_song_returns_ahead_of_the_requests() {
     let mut jam = party();
     jam.does(CAT, Control::Request(vec![6], false));
