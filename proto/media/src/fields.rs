@@ -64,7 +64,7 @@ impl Fields {
                 field.text = if legacy_texts.contains(&field.text) {
                     code_page.repair(&field.text)
                 } else {
-                    id3::fix_byte_order(&field.text)
+                    id3::fix_declared_byte_order(&field.text)
                 };
             }
             Some(fields)

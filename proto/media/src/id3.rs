@@ -14,6 +14,8 @@ use crate::part::Part;
 /// size in memory.
 pub(crate) const TAG_BYTES_MAX: u64 = 16 << 20;
 const HEADER_BYTES: u64 = 10;
+/// Fewer letters than this may be the swapped bytes of a Chinese word.
+const CONVINCING_LETTERS_MIN: usize = 3;
 
 /// Hides the file's leading ID3v2 tags if together they exceed [`TAG_BYTES_MAX`].
 pub(crate) fn without_huge_tags(mut source: Source) -> io::Result<Source> {
@@ -72,10 +74,19 @@ pub(crate) fn fix_byte_order(text: &str) -> String {
         return text.to_owned();
     }
 
-    // Byte-swapped Latin looks like Han, which is common too. So Latin letters break a tie.
+    // Byte-swapped Latin looks like Han, which is common too. So a Latin word wins a tie.
     let common = |text: &str| text.chars().filter(|c| is_common(*c)).count();
-    let plausibility = |text: &str| (common(text), latin(text));
+    let plausibility = |text: &str| (common(text), latin(text) == text.chars().count());
     if plausibility(&swapped) > plausibility(text) { swapped } else { text.to_owned() }
+}
+
+/// Like [`fix_byte_order`], for text whose frame declares its encoding properly. That is rarely
+/// wrong, so the swap must give words of an alphabet.
+pub(crate) fn fix_declared_byte_order(text: &str) -> String {
+    let fixed = fix_byte_order(text);
+    let letters = fixed.chars().filter(|c| *c < '\u{1000}' && is_common(*c)).count();
+    let is_convincing = letters >= CONVINCING_LETTERS_MIN && 2 * letters > fixed.chars().count();
+    if is_convincing { fixed } else { text.to_owned() }
 }
 
 /// How many blocks of 256 code units a text uses. An alphabet fits into one or two.

@@ -173,6 +173,27 @@ fn correct_text_is_not_taken_for_utf16_in_the_wrong_byte_order() {
 }
 
 #[test]
+fn a_declared_byte_order_is_doubted_only_if_the_other_gives_words() {
+    let songs = Songs::new();
+    songs.original("original.wav", 44_100);
+    songs.ffmpeg("original.wav", &["-id3v2_version", "0"], "a.mp3");
+    let read = |mark: &[u8], title: &str| {
+        let units = Vec::from_iter(title.encode_utf16().flat_map(u16::to_le_bytes));
+        let frame = [b"\x01", mark, &units].concat();
+        songs.put("tagged.mp3", &[id3v2(3, &[("TIT2", &frame)]), songs.bytes("a.mp3")].concat());
+        shown(&songs.info("tagged.mp3")).0.to_owned()
+    };
+
+    // With its bytes swapped, 一 is an N, and 言 is a control character.
+    for title in ["一起", "最後", "开始", "一", "言", "一刀", "心Ⅱ"] {
+        assert_eq!(read(b"\xff\xfe", title), title);
+    }
+    for title in ["Night", "Кино"] {
+        assert_eq!(read(b"\xfe\xff", title), title, "the mark is wrong");
+    }
+}
+
+#[test]
 fn a_trailing_id3v2_tag_is_read() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
