@@ -4,7 +4,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use symphonia::core::codecs::audio::well_known::{CODEC_ID_AAC, CODEC_ID_FLAC};
 use symphonia::core::formats::well_known::{
-    FORMAT_ID_ADTS, FORMAT_ID_FLAC, FORMAT_ID_ISOMP4, FORMAT_ID_MKV, FORMAT_ID_WAVE,
+    FORMAT_ID_ADTS, FORMAT_ID_FLAC, FORMAT_ID_ISOMP4, FORMAT_ID_MKV, FORMAT_ID_MP3, FORMAT_ID_WAVE,
 };
 
 use crate::cached::Cached;
@@ -21,6 +21,8 @@ use crate::{Cover, Details, Limits, MoreDetails, Refusal, Source, codec, sbr};
 const FINGERPRINT_BYTES: usize = 64 << 10;
 /// The bytes that are checked if a stream starts with junk: four times what the demuxer searches.
 const JUNK_CHECK_BYTES: u64 = 4 << 20;
+/// The largest MP3 that is read whole for its length. A slow share takes seconds for this much.
+const COUNTED_BYTES_MAX: u64 = 32 << 20;
 /// The offset of the MD5 of all samples, with which a FLAC stream's STREAMINFO ends.
 const FLAC_MD5_OFFSET: usize = 18;
 
@@ -30,7 +32,7 @@ const FLAC_MD5_OFFSET: usize = 18;
 pub struct Header {
     /// Its tags.
     pub details: Details,
-    /// Its length. For MP3 without a Xing tag and for raw AAC this is an estimate.
+    /// Its length. For MP3 without a Xing tag and for raw AAC this may be an estimate.
     pub length_ms: u32,
     /// The short name of the codec.
     pub codec: String,
@@ -70,9 +72,10 @@ pub fn read_header_and_more(
             demux.fields.insert(0, Fields::of_mp4(&mut file.open()));
         }
 
-        let mut hasher = hash_first_packets(&mut demux)?;
-        let frames = declared_frames(&mut demux, limits)?;
-        let length_ms = frames.saturating_mul(1000).div_ceil(u64::from(demux.sample_rate()));
+        let FirstPackets { mut hasher, vary_in_size } = read_first_packets(&mut demux)?;
+        let rate = u64::from(demux.sample_rate());
+        let to_ms = |frames: u64| frames.saturating_mul(1000).div_ceil(rate);
+        let mut length_ms = to_ms(declared_frames(&mut demux, limits)?);
         let codec = codec_name(demux.params.codec);
 
         hasher.update(codec.as_bytes());
@@ -82,6 +85,13 @@ pub fn read_header_and_more(
         }
         let mut fingerprint = [0; 8];
         hasher.finalize_xof().fill(&mut fingerprint);
+
+        // Without a Xing tag, the declared length assumes that the first bitrate holds throughout.
+        // Stored fingerprints depend on that length, so it is corrected only now.
+        let lacks_xing_tag = demux.format == FORMAT_ID_MP3 && demux.track.padding.is_none();
+        if lacks_xing_tag && vary_in_size && file.length <= COUNTED_BYTES_MAX {
+            length_ms = to_ms(counted_frames(&mut demux, limits)?);
+        }
 
         let header = Header {
             has_cover: !demux.pictures.is_empty(),
@@ -154,14 +164,25 @@ fn check_stream(demux: &Demux, file: &Cached) -> Result<(), Refusal> {
     check_frames(&facts)
 }
 
-/// Starts a fingerprint with the first packets, and refuses the song if they are HE-AAC.
-fn hash_first_packets(demux: &mut Demux) -> Result<blake3::Hasher, Refusal> {
+/// What the first packets of a song show.
+struct FirstPackets {
+    /// The start of its fingerprint.
+    hasher: blake3::Hasher,
+    /// They differ by more than the byte with which MP3 pads a constant bitrate.
+    vary_in_size: bool,
+}
+
+/// Reads the packets that go into a fingerprint, and refuses the song if they are HE-AAC.
+fn read_first_packets(demux: &mut Demux) -> Result<FirstPackets, Refusal> {
+    let mut first_size = None;
+    let mut vary_in_size = false;
     let mut bytes = Vec::with_capacity(FINGERPRINT_BYTES);
     let mut detector = sbr::Detector::default();
     while bytes.len() < FINGERPRINT_BYTES
         && let Some(positioned) = demux.next().map_err(from_packet_error)?
     {
         let data = &positioned.packet.data;
+        vary_in_size |= data.len().abs_diff(*first_size.get_or_insert(data.len())) > 1;
         if demux.params.codec == CODEC_ID_AAC && !detector.is_ruled_out() {
             detector.add_packet(data);
             if detector.is_he_aac() {
@@ -177,7 +198,7 @@ fn hash_first_packets(demux: &mut Demux) -> Result<blake3::Hasher, Refusal> {
         let stream_info = demux.params.extra_data.as_deref().unwrap_or_default();
         hasher.update(stream_info.get(FLAC_MD5_OFFSET..).unwrap_or_default());
     }
-    Ok(hasher)
+    Ok(FirstPackets { hasher, vary_in_size })
 }
 
 /// The length without the encoder's delay and padding. Packets are counted unless the format

@@ -36,6 +36,21 @@ fn a_retag_changes_the_details_and_keeps_the_fingerprint() {
 }
 
 #[test]
+fn an_mp3_of_varying_bitrate_has_its_length_without_a_xing_tag() {
+    let songs = Songs::new();
+    songs.original("original.wav", 44_100);
+    let parts = ["32k", "320k"].map(|bitrate| {
+        let options = ["-b:a", bitrate, "-write_xing", "0", "-id3v2_version", "0"];
+        songs.ffmpeg("original.wav", &options, &format!("{bitrate}.mp3"));
+        songs.bytes(&format!("{bitrate}.mp3"))
+    });
+    songs.put("joined.mp3", &parts.concat());
+
+    let exact_ms = (songs.info("joined.mp3").frames * 1000).div_ceil(44_100);
+    assert_eq!(u64::from(header(&songs, "joined.mp3").expect("a song").length_ms), exact_ms);
+}
+
+#[test]
 fn noise_is_not_a_song() {
     let songs = Songs::new();
     for seed in 1..20 {
