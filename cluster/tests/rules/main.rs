@@ -44,6 +44,7 @@ mod clip_lead;
 mod clock_files;
 mod covers;
 mod crossfade;
+mod cue_sheets;
 mod cut_off;
 mod dates;
 mod declared_calls;

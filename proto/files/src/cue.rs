@@ -10,7 +10,7 @@ use jam_media::{Artist, Details, Header, Refusal, SECTORS_PER_SEC, clean};
 
 use crate::error::ListError;
 use crate::location::fold;
-use crate::names::is_companion;
+use crate::names::{is_audio_extension, is_companion};
 
 /// The limit on the tracks, and on the files, of a sheet. A CD has up to 99, an audio book more.
 const TRACKS_MAX: usize = 999;
@@ -54,13 +54,16 @@ impl File {
     /// the sheet was written, so other letter case, another extension and the sheet's own name are
     /// tried. A match must be unambiguous.
     pub fn find<'a>(&self, sheet_name: &OsStr, siblings: &'a [OsString]) -> Option<&'a OsString> {
-        let name = OsStr::new(self.name.rsplit(['/', '\\']).next()?);
+        let name = self.base_name();
         let stem = |name: &OsStr| fold(Path::new(name).file_stem().unwrap_or_default());
         let only = |key: &dyn Fn(&OsStr) -> String, wanted: String| {
-            let mut found =
-                siblings.iter().filter(|other| !is_companion(other) && key(other) == wanted);
-            let first = found.next()?;
-            found.next().is_none().then_some(first)
+            let fits = |other: &&OsString| !is_companion(other) && key(other) == wanted;
+            let mut found: Vec<_> = siblings.iter().filter(fits).collect();
+            // Checksums and the like share the image's name, and have any extension.
+            if found.len() > 1 {
+                found.retain(|other| Path::new(other).extension().is_some_and(is_audio_extension));
+            }
+            if found.len() == 1 { found.pop() } else { None }
         };
 
         let exact = siblings.iter().find(|other| *other == name);
@@ -72,9 +75,36 @@ impl File {
         // The sheet is called `Album.flac.cue` or `Album.cue`.
         only(&fold, stem(sheet_name)).or_else(|| only(&stem, stem(sheet_name)))
     }
+
+    /// Orders the descriptions that several sheets give of the file `found`; the lowest applies. A
+    /// sheet that was corrected has the file's present name.
+    #[doc(hidden)]
+    pub fn rank_for(&self, found: &OsStr) -> (bool, bool) {
+        (!self.is_image(), self.base_name() != found)
+    }
+
+    /// Whether the sheet's names are to be used, given whether the file has an album tag. A track
+    /// that fills a side of a record has a file to itself, whose own tags come first.
+    #[doc(hidden)]
+    pub fn names_its_songs(&self, has_album_tag: bool) -> bool {
+        let has_titles = self.tracks.iter().all(|track| !track.details.title.is_empty());
+        self.is_image() || (has_titles && !has_album_tag)
+    }
+
+    fn base_name(&self) -> &OsStr {
+        OsStr::new(self.name.rsplit(['/', '\\']).next().unwrap_or_default())
+    }
 }
 
 impl Track {
+    /// The track, ending with the image if its sheet goes on beyond that.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn within(&self, image: &Header) -> Self {
+        let end = if milliseconds(self.end) < image.length_ms { self.end } else { 0 };
+        Self { end, ..self.clone() }
+    }
+
     /// The track as a song of its own. The image's tags fill in what the sheet does not say about
     /// the album.
     ///
@@ -90,7 +120,8 @@ impl Track {
         let parts = [image.fingerprint, self.start.into(), self.end.into()].map(u64::to_le_bytes);
         let mut hash = [0; 8];
         blake3::Hasher::new().update(parts.as_flattened()).finalize_xof().fill(&mut hash);
-        let fingerprint = u64::from_le_bytes(hash);
+        let is_whole_file = (self.start, self.end) == (0, 0);
+        let fingerprint = if is_whole_file { image.fingerprint } else { u64::from_le_bytes(hash) };
 
         let details = self.merged(&image.details);
         Ok(Header { details, length_ms, fingerprint, codec: image.codec.clone(), ..*image })
@@ -115,6 +146,7 @@ impl Track {
             disc: or(&own.disc, &image.disc),
             date: or(&own.date, &image.date),
             compilation: image.compilation,
+            explicit: image.explicit,
             sort_album: image.sort_album.clone(),
             label: image.label.clone(),
             release_mbid: image.release_mbid.clone(),

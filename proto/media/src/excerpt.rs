@@ -175,6 +175,7 @@ fn chunk(name: &[u8; 4], body: &[u8]) -> Vec<u8> {
 pub(crate) fn id3_tag(details: &Details, unknown: &str) -> Vec<u8> {
     let number = |value: u32| if value == 0 { unknown.to_owned() } else { value.to_string() };
     let syncsafe = |size: usize| [21, 14, 7, 0].map(|shift| (size >> shift & 0x7f) as u8);
+    let advisory = if details.explicit { "ITUNESADVISORY\u{0}1" } else { "" }.to_owned();
     let fields = [
         (b"TIT2", &details.title),
         (b"TPE1", &details.artist),
@@ -185,6 +186,7 @@ pub(crate) fn id3_tag(details: &Details, unknown: &str) -> Vec<u8> {
         (b"TCON", &details.genres.join("\0")),
         (b"TDRC", &details.date),
         (b"TSRC", &details.isrc),
+        (b"TXXX", &advisory),
     ];
 
     let mut frames = Vec::new();

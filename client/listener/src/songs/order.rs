@@ -134,17 +134,21 @@ impl Plan {
     }
 
     fn add_sheet(&mut self, sheet: &Path) -> io::Result<()> {
-        for (path, file) in sheets::read(sheet)? {
-            self.add_described(path, file);
+        let files = sheets::read(sheet)?;
+        let has_image = sheets::has_image(&files);
+        for (path, file) in files {
+            self.add_described(path, file, has_image);
         }
         Ok(())
     }
 
-    /// Adds the tracks that a cue sheet describes for one file.
-    fn add_described(&mut self, path: PathBuf, file: cue::File) {
-        let is_image = file.is_image();
+    /// Adds the tracks that a cue sheet describes for one file. Without an image, a sheet is only a
+    /// playlist.
+    fn add_described(&mut self, path: PathBuf, file: cue::File, sheet_has_image: bool) {
+        let has_album_tag = || tags_of(&path).is_some_and(|tags| tags.album.is_some());
+        let is_cut = sheet_has_image && (file.is_image() || file.names_its_songs(has_album_tag()));
         for track in file.tracks {
-            if is_image {
+            if is_cut {
                 self.tracks.insert(self.files.len(), track);
             } else {
                 self.titles.insert(self.files.len(), track.details.title);
@@ -160,13 +164,12 @@ impl Plan {
         walk(folder, &mut found, &mut self.unread)?;
 
         let mut songs = Vec::new();
-        let mut images = BTreeMap::new();
+        let mut described = Vec::<(PathBuf, cue::File)>::new();
         for path in found {
             if names::is_cue_sheet(path.as_os_str()) {
                 match sheets::read(&path) {
-                    Ok(files) => {
-                        images.extend(files.into_iter().filter(|(_, file)| file.is_image()))
-                    }
+                    Ok(files) if sheets::has_image(&files) => described.extend(files),
+                    Ok(_) => {}
                     Err(error) => self.bad_sheets.push(BadSheet { path, why: error.to_string() }),
                 }
             } else if let Some(tags) = tags_of(&path) {
@@ -176,9 +179,15 @@ impl Plan {
             }
         }
 
+        described.sort_by_key(|(path, file)| file.rank_for(path.file_name().unwrap_or_default()));
+        let mut best = BTreeMap::new();
+        for (path, file) in described {
+            best.entry(path).or_insert(file);
+        }
+
         for path in in_tag_order(songs) {
-            match images.remove(&path) {
-                Some(file) => self.add_described(path, file),
+            match best.remove(&path) {
+                Some(file) => self.add_described(path, file, true),
                 None => self.files.push(path),
             }
         }

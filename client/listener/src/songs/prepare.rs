@@ -132,8 +132,10 @@ impl Preparer {
         };
 
         if let Some(track) = track {
-            let own = header.and_then(|image| track.header(&image)).map_err(unsupported)?;
-            let wav = cut(&path, track, &own)?;
+            let image = header.map_err(unsupported)?;
+            let track = track.within(&image);
+            let own = track.header(&image).map_err(unsupported)?;
+            let wav = cut(&path, &track, &own)?;
             path = wav.path().to_owned();
             temporary = Some(Arc::new(wav));
             header = Ok(own);

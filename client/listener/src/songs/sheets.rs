@@ -23,3 +23,8 @@ pub(super) fn read(path: &Path) -> io::Result<Vec<(PathBuf, cue::File)>> {
     });
     Ok(files.collect())
 }
+
+/// Whether a sheet splits any of its files into tracks.
+pub(super) fn has_image(files: &[(PathBuf, cue::File)]) -> bool {
+    files.iter().any(|(_, file)| file.is_image())
+}

@@ -1,6 +1,7 @@
 //! Reads the header of a changed file, and makes its catalog entries: one, or one for each track of
 //! its cue sheet.
 
+use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -98,8 +99,9 @@ pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries,
     }
 
     let images = file.siblings.images.get_or_init(|| images(root, &file.siblings));
-    let tracks = images.tracks.get(name(&file.path));
-    if tracks.is_none() {
+    let described = images.files.get(name(&file.path));
+    let image = described.filter(|described| described.is_image());
+    if image.is_none() {
         if let Some(sheet) = images.unreadable.iter().find(|sheet| may_describe(sheet, file)) {
             return Err(failed(sheet, phrase!(bad_cue_sheet, "its cue sheet can't be read")));
         }
@@ -110,7 +112,7 @@ pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries,
         }
     }
 
-    let mut songs = entries(root, source, file, tracks).map_err(|refusal| match refusal {
+    let mut songs = entries(root, source, file, described).map_err(|refusal| match refusal {
         Refusal::Unreadable(_) => failed(&file.path, Phrased::other(refusal)),
         Refusal::TooLong { .. } => {
             refused(Some(phrased(format!("{refusal}; {SPLIT_ADVICE}"), refusal)))
@@ -133,6 +135,12 @@ pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries,
         Phrased::other(format!(
             "track {number} is longer than {SONG_SECS_MAX} seconds, the limit; split it in the cue sheet"
         ))
+    });
+    let left_out = left_out.or_else(|| {
+        let number = image?.tracks.get(songs.len())?.details.number;
+        Some(Phrased::other(format!(
+            "it ends before track {number} of its cue sheet; correct the sheet, or get a complete copy"
+        )))
     });
     songs.retain(|song| !is_too_long(song));
     if songs.is_empty() { Err(refused(left_out)) } else { Ok(Entries { songs, left_out }) }
@@ -169,16 +177,16 @@ fn header_and_more(
     })
 }
 
-/// Makes the entry of a file, or one entry for each of its `tracks` if it has a cue sheet. An
-/// embedded cover is preferred to a picture in the folder, and a disc's folder may use the picture
-/// above it.
+/// Makes the entry of a file, or one entry for each of its tracks if a cue sheet has `described`
+/// it. An embedded cover is preferred to a picture in the folder, and a disc's folder may use the
+/// picture above it.
 fn entries(
     root: &Root,
     source: &str,
     file: &Changed,
-    tracks: Option<&Vec<cue::Track>>,
+    described: Option<&cue::File>,
 ) -> Result<Vec<ItemDetails>, Refusal> {
-    let limits = if tracks.is_some() { IMAGE_LIMITS } else { LIMITS };
+    let limits = if described.is_some_and(cue::File::is_image) { IMAGE_LIMITS } else { LIMITS };
     let (whole, more) = header_and_more(root, &file.path, limits)?;
 
     let bytes = |path: &Path| path.as_os_str().as_encoded_bytes().to_vec();
@@ -211,11 +219,13 @@ fn entries(
         details::in_source(tagged, source)
     };
 
-    match tracks {
-        Some(tracks) => tracks
-            .iter()
-            .map(|track| Ok(entry(track.header(&whole)?, track.start, track.end)))
-            .collect(),
+    match described.filter(|described| described.names_its_songs(!whole.details.album.is_empty())) {
+        Some(described) => {
+            let tracks = described.tracks.iter().map(|track| track.within(&whole));
+            let present = tracks
+                .map_while(|track| Some(entry(track.header(&whole).ok()?, track.start, track.end)));
+            Ok(present.collect())
+        }
         None => {
             // A whole file has no cue start or end.
             let song = entry(whole, 0, 0);
@@ -230,17 +240,23 @@ fn entries(
 /// sheet itself.
 fn images(root: &Root, siblings: &Siblings) -> Images {
     let mut images = Images::default();
+    let mut described = Vec::<(&OsString, cue::File)>::new();
     for path in &siblings.sheets {
         let sheet = read_sheet(root, path);
         if sheet.as_ref().is_err_and(may_be_temporary) {
             images.unreadable.push(path.clone());
         }
 
-        for file in sheet.unwrap_or_default().files.into_iter().filter(cue::File::is_image) {
-            if let Some(image) = file.find(name(path), &siblings.names).cloned() {
-                images.tracks.entry(image).or_insert(file.tracks);
-            }
+        let files = sheet.unwrap_or_default().files;
+        if files.iter().any(cue::File::is_image) {
+            let find = |file: cue::File| Some((file.find(name(path), &siblings.names)?, file));
+            described.extend(files.into_iter().filter_map(find));
         }
+    }
+
+    described.sort_by_key(|(found, file)| file.rank_for(found));
+    for (found, file) in described {
+        images.files.entry(found.clone()).or_insert(file);
     }
     images
 }

@@ -58,8 +58,8 @@ pub(super) struct Siblings {
 /// What the cue sheets of one folder say.
 #[derive(Default)]
 pub(super) struct Images {
-    /// The files that they split into tracks, by name.
-    pub tracks: BTreeMap<OsString, Vec<cue::Track>>,
+    /// The files of those that split an image into tracks, by name.
+    pub files: BTreeMap<OsString, cue::File>,
     /// The sheets that can't be read now.
     pub unreadable: Vec<PathBuf>,
 }

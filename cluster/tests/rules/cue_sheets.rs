@@ -1,0 +1,106 @@
+//! A scan and an upload make the same songs of a folder with cue sheets.
+
+use serde_json::Value;
+
+use crate::cluster::Cluster;
+use crate::jam::{Jam, text};
+use crate::music::{Music, song};
+use crate::songs::sheet;
+
+const TRACKS: [(&str, u32); 2] = [("Dusk", 0), ("Dawn", 2)];
+
+/// A folder with `Night.wav`, which has five seconds and these tags.
+fn image(tags: &str) -> Music {
+    let music = Music::new();
+    music.write("Night.wav", &song(1, 5, tags));
+    music
+}
+
+/// The sheet of [`sheet`], from before its image was converted to WAV.
+fn outdated_sheet(tracks: &[(&str, u32)]) -> Vec<u8> {
+    String::from_utf8(sheet(tracks)).expect("text").replace("Night.wav", "Night.ape").into_bytes()
+}
+
+/// A node that has scanned the folder, and one to which it was uploaded, each with its user.
+async fn scanned_and_uploaded(music: &Music) -> [(Cluster, Jam); 2] {
+    let scanned = Cluster::start(1, &["--renditions=none", &music.flag()]).await;
+    let host = Jam::at(&scanned, &[1]);
+    host.done("library scan --wait").await;
+
+    let uploaded = Cluster::start(1, &["--renditions=none"]).await;
+    let uploader = Jam::at(&uploaded, &[1]);
+    uploader.run(&format!("library add {}", music.root().display())).await;
+    [(scanned, host), (uploaded, uploader)]
+}
+
+/// Both libraries have these songs, as `ALBUM NUMBER TITLE MILLISECONDS`.
+async fn expect_songs(music: &Music, expected: &[&str]) -> [(Cluster, Jam); 2] {
+    let describe = |song: &Value| {
+        let [album, title] = ["album", "title"].map(|field| text(song, field));
+        format!("{album} {} {title} {}", song["number"], song["length_ms"])
+    };
+
+    let libraries = scanned_and_uploaded(music).await;
+    for ((_, jam), way) in libraries.iter().zip(["scanned", "uploaded"]) {
+        let mut songs = Vec::from_iter(jam.rows("songs").await.iter().map(describe));
+        songs.sort();
+        assert_eq!(songs, expected, "{way}");
+    }
+    libraries
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_sheet_with_the_present_name_of_an_image_is_preferred() {
+    let music = image("");
+    for name in ["Early.cue", "Old.cue"] {
+        music.write(name, &outdated_sheet(&[("One", 0), ("Two", 1)]));
+    }
+    music.write("Night.cue", &sheet(&TRACKS));
+    expect_songs(&music, &["Night 1 Dusk 2000", "Night 2 Dawn 3000"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_converted_image_is_found_beside_another_file_of_its_name() {
+    let music = image("");
+    music.write("Night.cue", &outdated_sheet(&TRACKS));
+    music.write("Night.sha1", b"a checksum\n");
+    expect_songs(&music, &["Night 1 Dusk 2000", "Night 2 Dawn 3000"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_track_that_fills_its_file_is_named_by_the_sheet_unless_it_has_tags() {
+    let music = image("");
+    music.put("B.wav", 2, "");
+    music.put("C.wav", 3, "TIT2=Eve|TPE1=Owls|TALB=Night|TRCK=4");
+    let sides = b"FILE B.wav WAVE\nTRACK 3 AUDIO\nTITLE Noon\nINDEX 01 00:00:00\n\
+                  FILE C.wav WAVE\nTRACK 4 AUDIO\nTITLE Untitled\nINDEX 01 00:00:00\n";
+    music.write("Night.cue", &[&sheet(&TRACKS)[..], sides].concat());
+
+    let all = ["Night 1 Dusk 2000", "Night 2 Dawn 3000", "Night 3 Noon 1000", "Night 4 Eve 1000"];
+    expect_songs(&music, &all).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_sheet_that_goes_on_beyond_its_image_gives_the_tracks_that_exist() {
+    let music = image("");
+    music.write("Night.cue", &sheet(&[("Dusk", 0), ("Dawn", 2), ("Bonus", 9)]));
+
+    let [(_node, jam), _] = expect_songs(&music, &["Night 1 Dusk 2000", "Night 2 Dawn 3000"]).await;
+    jam.expect_shown("library status", "it ends before track 3 of its cue sheet").await;
+    jam.done("create Den").await;
+    assert_eq!(jam.done("add --find Dawn").await["state"], "copied");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_tracks_of_an_explicit_image_are_explicit() {
+    let music = image("TXXX=ITUNESADVISORY\u{0}1");
+    music.write("Night.cue", &sheet(&TRACKS));
+
+    for (_node, jam) in scanned_and_uploaded(&music).await {
+        let songs = jam.rows("songs").await;
+        assert_eq!(Vec::from_iter(songs.iter().map(|song| &song["explicit"])), [true, true]);
+        jam.done("create Den").await;
+        jam.done("room explicit off").await;
+        jam.refusal(&format!("add {}", text(&songs[0], "id"))).await;
+    }
+}
