@@ -252,6 +252,35 @@ async fn a_song_plays_on_while_its_file_is_on_the_way_to_another_folder() {
 }
 
 #[tokio::test(start_paused = true, flavor = "local")]
+async fn a_song_plays_on_when_its_file_is_copied_to_another_node_and_deleted() {
+    let files = [1, 2, 3].map(|sound| large_song(sound, &format!("Wave {sound}")));
+    let mut home = Home::start(&files).await;
+    let other = Music::new();
+    other.put("9.wav", 9, "TIT2=Zenith|TALB=Zones");
+    home.cluster.kill(2);
+    home.cluster.set_flags(2, &[&other.flag()]);
+    home.cluster.run(2);
+    let is_scanned = async || home.jam.done("library status").await["items"] == 4;
+    wait("the other folder", async || is_scanned().await.then_some(())).await;
+
+    // This folder holds the copy up on the first node, as a slow link would.
+    let part = format!("uploads/{}.part", blake3::hash(&files[1]));
+    fs::create_dir_all(home.cluster.data(1).join(part)).expect("a folder");
+    home.jam.all(&["play --all", "skip"]).await;
+    home.wait_for_title("Wave 2").await;
+
+    other.write("1.wav", &files[1]);
+    home.jam.done("library scan --wait").await;
+    home.music.remove("1.wav");
+    home.jam.done("library scan --wait").await;
+    home.wait_for_track(&files[1]).await;
+
+    home.jam.done("seek 2:25").await;
+    home.wait_for_title("Wave 3").await;
+    assert!(!home.listener.stdout().contains("cut_short"));
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
 async fn a_song_whose_file_is_deleted_before_its_copy_ends_with_the_reason() {
     let files = [1, 2].map(|sound| large_song(sound, &format!("Wave {sound}")));
     let home = Home::start(&files).await;

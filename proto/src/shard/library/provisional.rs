@@ -40,7 +40,11 @@ impl Core {
     /// Whether `later` is the track `earlier`, or the copy that has taken its place.
     pub(in crate::shard) fn is_same_song(&self, earlier: TrackId, later: TrackId) -> bool {
         let item = self.provisional(&earlier).and_then(|it| self.library.item(ItemId(it.item)));
-        earlier == later || item.is_some_and(|item| item.track == Some(later))
+        let is_copy_of = |item: &Item| {
+            let mut copied = self.library.items_of(later).filter(|it| it.track == Some(later));
+            copied.any(|other| other.id == item.id || are_duplicates(item, other))
+        };
+        earlier == later || item.is_some_and(|item| is_copy_of(item))
     }
 
     /// The provisional track of the present version of an item's file, even if it has failed.
@@ -63,9 +67,38 @@ impl View<'_> {
         }
         self.song(&track, "")
     }
+
+    /// See [`Shard::supplier_of`].
+    fn supplier_of(self, id: ItemId) -> ItemId {
+        let library = &self.core.library;
+        let can_play = |item: &Item| self.state_of(item).is_playable();
+        let away = library.item(id).filter(|item| !item.is_hidden && !can_play(item));
+        let duplicate = away.and_then(|item| {
+            let fits = |it: &Item| !it.is_hidden && can_play(it) && are_duplicates(item, it);
+            library.best_relative(item, &fits)
+        });
+        duplicate.map_or(id, |item| item.id)
+    }
+}
+
+/// Whether two files seem to be the same throughout. A room that plays one then learns nothing from
+/// the other, whoever may see that.
+fn are_duplicates(one: &Item, other: &Item) -> bool {
+    let key = |item: &Item| {
+        let details = item.details();
+        (details.sound(), details.file.map(|file| file.bytes), item.is_explicit)
+    };
+    key(one) == key(other)
 }
 
 impl Shard {
+    /// The item that gives the provisional tracks of `item` their segments and their copy: that
+    /// one, or a duplicate while its file is away. A move to another node may have left just that.
+    #[doc(hidden)]
+    pub fn supplier_of(&self, item: ItemId) -> ItemId {
+        self.view().supplier_of(item)
+    }
+
     /// The provisional track of the present version of an item's file, even if it has failed.
     #[doc(hidden)]
     pub fn provisional_of(&self, item: &Item) -> Option<TrackId> {
@@ -130,7 +163,8 @@ impl Catalog<'_> {
     }
 
     fn replacement_of(&self, provisional: TrackId, item: ItemId) -> Option<Replacement> {
-        let track = self.view().copy_of(self.core.library.item(item)?)?;
+        let view = self.view();
+        let track = view.copy_of(self.core.library.item(view.supplier_of(item))?)?;
         let song = self.core.songs.get(&track)?;
         Some(Replacement { provisional, track, frames: song.frames, sample_rate: song.sample_rate })
     }

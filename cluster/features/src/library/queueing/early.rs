@@ -54,12 +54,13 @@ impl Queueing {
         });
         let Some(provisional) = provisional else { return Ok(reply) };
 
-        let item = ItemId(provisional.item);
+        let supplier = || self.sources.supplier_now(ItemId(provisional.item));
+        let item = supplier();
         let percent = match wait.copy(item).await {
             Ok(None) => return Ok(reply),
             Ok(Some(percent)) => percent,
             // The song is queued and may still be copied, so the request has not failed.
-            Err(error) if is_temporary(&error) || wait.has_given_up() => {
+            Err(error) if is_temporary(&error) || wait.has_given_up() || supplier() != item => {
                 tracing::debug!(song = %item, %error, "a song that has begun is not copied yet");
                 return Err(ApiError::Unknown);
             }

@@ -202,10 +202,10 @@ fn track_of(song: ItemDetails, previewed: Preview) -> Track {
     }
 }
 
-/// The item that a provisional track stands for.
+/// The item whose file a provisional track is cut from.
 fn item_of(state: &Shard, track: TrackId) -> Result<ItemId, ApiError> {
     let provisional = state.track(&track).and_then(|track| track.provisional);
-    provisional.map(|provisional| ItemId(provisional.item)).ok_or_else(no_preview)
+    provisional.map(|it| state.supplier_of(ItemId(it.item))).ok_or_else(no_preview)
 }
 
 /// Only nodes see this error.

@@ -49,7 +49,7 @@ impl SettleProvisional {
     fn is_due(&self, state: &Shard, track: TrackId, item: ItemId, now: SharedTime) -> bool {
         let rooms = || state.rooms_with_track(track);
         let queue = |room: &Room| room.queue_at(now.max(room.last_effective()));
-        let song = state.library().item(item);
+        let song = state.library().item(state.supplier_of(item));
         if song.is_none_or(|song| state.copy_of(song).is_none()) {
             let mut settled = rooms().filter(|room| !has_just_begun(state, room, now));
             return settled.any(|room| queue(room).iter().any(|entry| entry.track == track));
@@ -100,7 +100,11 @@ impl Sources {
         let mut failure = CopyFailure::None;
         if self.state_now(item) != Some(ItemState::Copied) {
             // After a copy, the next round decides whether the track can be replaced already.
-            let Err(error) = self.copy(item).await else { return };
+            let supplier = self.supplier_now(item);
+            let Err(error) = self.copy(supplier).await else { return };
+            if self.supplier_now(item) != supplier {
+                return;
+            }
             let Some(lasting) = self.lasting_failure(item, &error).await else { return };
             tracing::warn!(song = %item, %error, "ending a song that can't be copied");
             failure = lasting;
@@ -136,7 +140,14 @@ impl Sources {
         }
     }
 
+    /// See [`Shard::supplier_of`].
+    pub(crate) fn supplier_now(&self, item: ItemId) -> ItemId {
+        self.changes.group.read(|state| state.supplier_of(item))
+    }
+
+    /// The state of an item's supplier.
     fn state_now(&self, item: ItemId) -> Option<ItemState> {
+        let item = self.supplier_now(item);
         self.changes.group.read(|state| state.library().item(item).map(|it| state.state_of(it)))
     }
 }
