@@ -198,6 +198,29 @@ async fn an_open_copy_is_restricted_only_while_the_restricted_original_is_missin
     assert_eq!(restricted().await, serde_json::json!([]));
 }
 
+#[tokio::test(start_paused = true)]
+async fn an_open_copy_that_returns_after_its_restricted_original_has_gone_is_restricted() {
+    let music = Music::new();
+    music.put("../Private/diary.wav", 1, DUSK);
+    music.put("../Private/letter.wav", 2, "");
+    let flag = format!("--music={}", music.beside("Private").display());
+    let home = Home::with(music, &[&flag]).await;
+    home.jam.claim(&home.cluster).await;
+    home.jam.done("library source Private --restrict host").await;
+
+    home.music.put("diary.wav", 1, DUSK);
+    home.scan().await;
+    for path in ["diary.wav", "../Private/diary.wav"] {
+        home.music.remove(path);
+        home.scan().await;
+    }
+    home.music.put("diary.wav", 1, DUSK);
+    home.scan().await;
+
+    let status = home.jam.done("library source Music").await;
+    assert_eq!(status["moved"], serde_json::json!([{"source": "Private", "songs": 1}]));
+}
+
 #[tokio::test(start_paused = true, flavor = "local")]
 async fn a_song_stays_restricted_if_two_nodes_scan_both_ends_of_its_move_at_once() {
     let private = Music::new();

@@ -26,6 +26,7 @@ impl Catalog<'_> {
         self.keep_relatives(old.id, &related);
         if old.is_missing {
             self.take_restrictions_back(&old);
+            self.restrict_like_missing_relatives(old.id);
         }
     }
 
@@ -62,8 +63,8 @@ impl Catalog<'_> {
         }
     }
 
-    /// Does what [`Self::lose_file`] would have done if this new item had come first. Two nodes may
-    /// scan both ends of a move at once, and neither scan then sees what the other has found.
+    /// Does what [`Self::lose_file`] would have done if this item's file had been there. Two nodes
+    /// may scan both ends of a move at once, or a file may move to the path of a deleted copy.
     pub(super) fn restrict_like_missing_relatives(&mut self, id: ItemId) {
         let has_limits = self.core.library.all_sources().any(|(_, source)| source.is_limited());
         if self.core.level < FeatureLevel::LATE_ARRIVALS || !has_limits {
@@ -72,7 +73,8 @@ impl Catalog<'_> {
 
         let Some(item) = self.item_with_source(id) else { return };
         let relatives = self.core.library.relatives(&item).into_iter();
-        let missing: Vec<_> = relatives.filter(|other| other.is_missing).cloned().collect();
+        let older = relatives.filter(|other| other.id < item.id);
+        let missing: Vec<_> = older.filter(|other| other.is_missing).cloned().collect();
         for lender in missing {
             self.lend_restrictions(&lender, id);
         }
