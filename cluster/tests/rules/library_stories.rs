@@ -1,4 +1,4 @@
-//! Random stories about a music folder, in which nobody may lose what they marked.
+//! Random stories about a music folder, in which nobody may lose a mark or a secret.
 //!
 //! A seed draws a story: files are copied, transcoded, retagged, moved, deleted and put back, disks
 //! go away, the node restarts, and people mark, hide, import and restore. A real node scans the
@@ -12,18 +12,21 @@
 //! | [`steps`] | Draws a story |
 //! | [`story`], [`node`], [`folders`] | Run it |
 //! | [`evidence`] | What the library has seen, and so can be expected to recognize |
-//! | [`song_marks`], [`group_marks`], [`undo`] | The checks |
+//! | [`song_marks`], [`group_marks`], [`undo`], [`secrets`] | The checks |
+//! | [`coverage`] | The rare situations that the default seeds must reach |
 //! | [`shrink`] | Shortens a story that fails |
 //!
 //! `LIBRARY_SEEDS` chooses the seeds, as `17` or `0..2000`.
 
 mod changes;
+mod coverage;
 mod discs;
 mod evidence;
 mod fault;
 mod folders;
 mod group_marks;
 mod node;
+mod secrets;
 mod shrink;
 mod song_marks;
 mod steps;
@@ -36,7 +39,9 @@ use std::ops::Range;
 use std::sync::Mutex;
 use std::thread;
 
+use self::coverage::{Reached, Situation};
 use self::fault::Rule;
+use self::world::Setup;
 
 /// The futures of a node are large in a debug build.
 const STACK_BYTES: usize = 16 << 20;
@@ -45,7 +50,11 @@ const THREADS_PER_CORE: usize = 2;
 
 #[test]
 fn no_story_costs_anybody_a_mark() {
-    expect_no_fault(chosen_seeds().unwrap_or(0..12));
+    let chosen = chosen_seeds();
+    let reached = expect_no_fault(chosen.clone().unwrap_or(1..10));
+    if chosen.is_none() {
+        assert_eq!(reached, Reached::from(Situation::ALL), "choose seeds that reach them all");
+    }
 }
 
 #[test]
@@ -64,21 +73,31 @@ fn chosen_seeds() -> Option<Range<u64>> {
 }
 
 /// Prints one short story for each rule that is broken.
-fn expect_no_fault(seeds: Range<u64>) {
-    let failures = in_parallel(seeds, |seed| Some((seed, story::run(&steps::draw(seed)).err()?)));
+fn expect_no_fault(seeds: Range<u64>) -> Reached {
+    let run = |seed| Some((seed, story::run(Setup::of(seed), &steps::draw(seed))));
+    let mut reached = Reached::new();
     let mut broken = BTreeMap::<Rule, BTreeMap<_, _>>::new();
-    for (seed, failure) in failures {
-        broken.entry(failure.fault.rule).or_default().insert(seed, failure);
+    for (seed, outcome) in in_parallel(seeds, run) {
+        match outcome {
+            Ok(situations) => {
+                println!("seed {seed} reaches {situations:?}");
+                reached.extend(situations);
+            }
+            Err(failure) => {
+                broken.entry(failure.fault.rule).or_default().insert(seed, failure);
+            }
+        }
     }
 
     let reports = in_parallel(broken.into_values(), |failures| {
         let seeds = Vec::from_iter(failures.keys().copied());
         let (seed, failure) = failures.into_iter().min_by_key(|(_, failure)| failure.steps_run)?;
-        let shortest = shrink::shrink(steps::draw(seed), failure);
+        let shortest = shrink::shrink(Setup::of(seed), steps::draw(seed), failure);
         let command = format!("LIBRARY_SEEDS={seed} scripts/test --only library_stories");
         Some(format!("{shortest}\nRepeat it: {command}\nSeeds that break this rule: {seeds:?}\n"))
     });
     assert!(reports.is_empty(), "\n{}", reports.join("\n"));
+    reached
 }
 
 /// The results come in any order.

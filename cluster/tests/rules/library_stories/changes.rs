@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::discs::{Audio, DISCS, Encoding, Recording, Tags, UNKNOWN_ALBUM};
+use super::discs::{Audio, DISCS, Encoding, Form, Recording, Tags, UNKNOWN_ALBUM};
 use super::world::{Disk, File, FileId, Files, Folder, Location, MountPoint, World};
 
 #[derive(Clone, Copy, Debug)]
@@ -25,7 +25,7 @@ pub enum Change {
 pub struct Selection {
     pub disc: usize,
     pub folder: usize,
-    /// `None`: all of them.
+    /// `None`: all of them. An image is always selected whole.
     pub file: Option<usize>,
 }
 
@@ -38,6 +38,9 @@ pub enum Edit {
     Transcode(Encoding, Option<Destination>),
     /// Deletes the original.
     Convert(Encoding),
+    /// Changes the audio, and keeps the file's name and length. In a cue sheet, it corrects the
+    /// bounds and the numbers.
+    Rework(Option<Destination>),
     Retag(Retag),
     Delete,
 }
@@ -99,7 +102,9 @@ impl Collector {
     fn add(&mut self, disc: usize, disk: Disk) -> String {
         let mut added = Files::new();
         for recording in Recording::all_of(disc) {
-            let audio = Audio { recording, encoding: Encoding::Wav };
+            let encoding =
+                if recording.form() == Form::Image { Encoding::Cue } else { Encoding::Wav };
+            let audio = Audio { recording, encoding };
             let file = File { id: self.new_id(), audio, tags: recording.first_tags() };
             added.insert(by_tags(disk, &file), file);
         }
@@ -118,15 +123,22 @@ impl Collector {
         let folder = *folders.iter().cycle().nth(selection.folder)?;
 
         let mut files = Vec::from_iter(of_disc().filter(|(at, _)| at.folder == *folder));
-        if let Some(index) = selection.file {
+        if let Some(index) = selection.file
+            && DISCS[selection.disc].form != Form::Image
+        {
             files = vec![files[index % files.len()]];
         }
         Some(files.into_iter().map(|(at, file)| (at.clone(), file.clone())).collect())
     }
 
     fn edit(&mut self, selected: Files, edit: Edit) -> Option<String> {
+        let is_image = selected.keys().any(|at| at.track.is_some());
+        if is_image && matches!(edit, Edit::Transcode(..) | Edit::Convert(_)) {
+            return None;
+        }
+
         let before = self.world.files.clone();
-        if matches!(edit, Edit::Move(_) | Edit::Convert(_) | Edit::Delete) {
+        if matches!(edit, Edit::Move(_) | Edit::Convert(_) | Edit::Rework(_) | Edit::Delete) {
             self.world.files.retain(|at, _| !selected.contains_key(at));
         }
         let made: Files =
@@ -143,6 +155,7 @@ impl Collector {
             Edit::Move(_) => format!("move {from} to {}", list(&made)),
             Edit::Transcode(to, _) => format!("transcode {from} to {} ({to:?})", list(&made)),
             Edit::Convert(to) => format!("replace {from} by a transcode ({to:?})"),
+            Edit::Rework(_) => format!("rework {from} into {}", list(&made)),
             Edit::Retag(_) => format!("retag {from} as {}", list_tags(&made)),
             Edit::Delete => {
                 self.trash.push(selected);
@@ -168,6 +181,12 @@ impl Collector {
                 file.tags.album_artist = "Various Artists".to_owned();
                 file.tags.number = 10 + file.audio.recording.serial();
                 at = by_tags(disk, &file);
+            }
+            Edit::Rework(to) => {
+                rework(&mut file);
+                if let Some(to) = to {
+                    at.folder = to.locate(&at, &file).folder;
+                }
             }
             Edit::Retag(retag) => retag.apply(&mut file),
             Edit::Delete => return None,
@@ -208,15 +227,36 @@ impl Destination {
     }
 }
 
+/// A second time, it brings the first audio back.
+fn rework(file: &mut File) {
+    file.audio.encoding = match file.audio.encoding {
+        Encoding::Wav => Encoding::FineWav,
+        Encoding::FineWav => Encoding::Wav,
+        Encoding::Mp3 => Encoding::Mp3,
+        Encoding::Cue => Encoding::CorrectedCue,
+        Encoding::CorrectedCue => Encoding::Cue,
+    };
+    if file.audio.recording.form() == Form::Image {
+        Retag::Number.apply(file);
+    }
+}
+
 fn by_tags(disk: Disk, file: &File) -> Location {
+    let Audio { recording, encoding } = file.audio;
     let name = format!("{}/{}", file.tags.album_artist, album_folder(file));
-    let stem = format!("{:02} {}", file.tags.number, file.tags.title);
-    Location { folder: Folder { disk, name }, stem, extension: file.audio.encoding.extension() }
+    let stem = match recording.form() {
+        Form::Album => format!("{:02} {}", file.tags.number, file.tags.title),
+        Form::Image => "Image".to_owned(),
+        Form::Singles => file.tags.title.clone(),
+    };
+    let track = (recording.form() == Form::Image).then_some(recording.track);
+    Location { folder: Folder { disk, name }, stem, extension: encoding.extension(), track }
 }
 
 fn album_folder(file: &File) -> &str {
     match DISCS[file.audio.recording.disc].rip_folder {
         Some(folder) if file.tags.album == UNKNOWN_ALBUM => folder,
+        _ if file.tags.album.is_empty() => "Demos",
         _ => &file.tags.album,
     }
 }
@@ -226,7 +266,8 @@ impl Retag {
         let truth = file.audio.recording.true_tags();
         let tags = &mut file.tags;
         let switch = |tag: &mut String, truth: &str, suffix: &str| {
-            *tag = if tag == truth { format!("{truth} {suffix}") } else { truth.to_owned() };
+            let other = format!("{truth} {suffix}");
+            *tag = if tag == truth { other.trim().to_owned() } else { truth.to_owned() };
         };
 
         if matches!(self, Self::Album | Self::AlbumAndArtist) {
@@ -255,7 +296,8 @@ fn list(files: &Files) -> String {
     let folders = BTreeSet::from_iter(files.keys().map(|at| &at.folder));
     let in_folder = |folder: &Folder| {
         let own = files.keys().filter(|at| at.folder == *folder);
-        let names = Vec::from_iter(own.map(|at| format!("{}.{}", at.stem, at.extension)));
+        let mut names = Vec::from_iter(own.map(|at| format!("{}.{}", at.stem, at.extension)));
+        names.dedup();
         format!("{folder}/{{{}}}", names.join(", "))
     };
     Vec::from_iter(folders.into_iter().map(in_folder)).join(" and ")

@@ -18,10 +18,21 @@ pub struct Disc {
     secs: usize,
     /// If it arrives without names: the folder that the ripper chooses.
     pub rip_folder: Option<&'static str>,
+    pub form: Form,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub enum Form {
+    /// A file for each track.
+    Album,
+    /// One file for all tracks, and a cue sheet.
+    Image,
+    /// Files whose tags have no album and no number.
+    Singles,
 }
 
 /// Unrelated recordings are as alike as they can be while a library can still tell them apart.
-pub const DISCS: [Disc; 8] = [
+pub const DISCS: [Disc; 10] = [
     Disc::tagged("Owls", "Blue Hour", &["Dusk", "Night", "Dawn"], 2),
     Disc::tagged("Owls", "On Stage", &["Dusk", "Encore"], 2),
     Disc::tagged("Owls", "Greatest Hits", &["Intro", "Moth"], 2),
@@ -32,11 +43,25 @@ pub const DISCS: [Disc; 8] = [
     Disc::tagged("Elm", "Rings", &["Sap", "Bark", "Root"], 2).ripped_to("Unknown Album"),
     Disc::tagged("Kit", "Sparks", &["Flint", "Steel"], 9).ripped_to("Unknown Album"),
     Disc::tagged("Yew", "Hedges", &["Berry", "Bow"], 2).ripped_to("Unknown Album (2)"),
+    Disc::tagged("Pine", "Greatest Hits", &["Intro", "Cone", "Resin"], 4).in_form(Form::Image),
+    Disc::tagged("Vole", "", &["Burrow", "Seed"], 2).in_form(Form::Singles),
 ];
 
-/// Groups of [`DISCS`] that are easily confused. A story has one group.
-pub const CASTS: [&[usize]; 8] =
-    [&[0], &[0, 1], &[0, 2, 3], &[2, 3], &[2, 3, 4], &[5, 6], &[5, 6, 7], &[0, 5, 7]];
+/// Groups of [`DISCS`] that are easily confused. A story has one group. Their number is a prime, so
+/// that each meets every [`Setup`](super::world::Setup).
+pub const CASTS: [&[usize]; 11] = [
+    &[0, 2, 3],
+    &[8],
+    &[9],
+    &[0],
+    &[5, 6],
+    &[2, 3, 4],
+    &[0, 1],
+    &[5, 6, 7],
+    &[8, 3],
+    &[2, 3],
+    &[0, 5, 7],
+];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Recording {
@@ -52,9 +77,14 @@ pub enum Encoding {
     /// With twice the sample rate.
     FineWav,
     Mp3,
+    /// A track of a disc image.
+    Cue,
+    /// The same, with bounds that are a second later.
+    CorrectedCue,
 }
 
-pub const ENCODINGS: [Encoding; 3] = [Encoding::Wav, Encoding::FineWav, Encoding::Mp3];
+pub const ENCODINGS: [Encoding; 5] =
+    [Encoding::Wav, Encoding::FineWav, Encoding::Mp3, Encoding::Cue, Encoding::CorrectedCue];
 
 /// Files of the same audio differ only in their tags.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,7 +109,11 @@ impl Disc {
         titles: &'static [&'static str],
         secs: usize,
     ) -> Self {
-        Self { artist, album, titles, secs, rip_folder: None }
+        Self { artist, album, titles, secs, rip_folder: None, form: Form::Album }
+    }
+
+    const fn in_form(self, form: Form) -> Self {
+        Self { form, ..self }
     }
 
     const fn ripped_to(self, folder: &'static str) -> Self {
@@ -90,6 +124,10 @@ impl Disc {
 impl Recording {
     pub fn all_of(disc: usize) -> impl Iterator<Item = Self> {
         (0..DISCS[disc].titles.len()).map(move |track| Self { disc, track })
+    }
+
+    pub fn form(self) -> Form {
+        DISCS[self.disc].form
     }
 
     /// Different for each recording, and not 0.
@@ -110,7 +148,7 @@ impl Recording {
             artist: disc.artist.to_owned(),
             album_artist: disc.artist.to_owned(),
             album: disc.album.to_owned(),
-            number: self.track as u32 + 1,
+            number: if disc.form == Form::Singles { 0 } else { self.track as u32 + 1 },
             title: disc.titles[self.track].to_owned(),
         }
     }
@@ -140,6 +178,7 @@ impl Tags {
     pub fn has_real_names(&self) -> bool {
         self.artist != UNKNOWN_ARTIST
             && self.album != UNKNOWN_ALBUM
+            && !self.album.is_empty()
             && !self.title.starts_with("Track ")
     }
 }
@@ -163,24 +202,51 @@ impl Audio {
         format!("Disc {disc} track {track} encoding {}", self.encoding as usize)
     }
 
+    /// For a track of an image, this is the whole image, whose tags are in its [`sheet`].
     pub fn file(self, tags: &Tags) -> Vec<u8> {
-        let tag = id3(&[
-            ("TPE1", &tags.artist),
-            ("TPE2", &tags.album_artist),
-            ("TALB", &tags.album),
-            ("TRCK", &tags.number.to_string()),
-            ("TIT2", &tags.title),
-            ("TCON", &self.genre()),
-        ]);
-        let noise = blake3::hash(self.genre().as_bytes());
-        let secs = DISCS[self.recording.disc].secs;
+        let number = tags.number.to_string();
+        let genre = self.genre();
+        let mut fields = vec![
+            ("TPE1", tags.artist.as_str()),
+            ("TIT2", tags.title.as_str()),
+            ("TCON", genre.as_str()),
+        ];
+        if !tags.album.is_empty() {
+            fields.push(("TPE2", tags.album_artist.as_str()));
+            fields.push(("TALB", tags.album.as_str()));
+        }
+        if tags.number != 0 {
+            fields.push(("TRCK", number.as_str()));
+        }
+
+        let tag = id3(&fields);
+        let noise = blake3::hash(genre.as_bytes());
+        let Disc { secs, titles, artist, .. } = DISCS[self.recording.disc];
 
         match self.encoding {
             Encoding::Wav => wav(&tag, noise.as_bytes(), 1024, secs),
             Encoding::FineWav => wav(&tag, noise.as_bytes(), 2048, secs),
             Encoding::Mp3 => mp3(&tag, noise.as_bytes(), secs),
+            Encoding::Cue | Encoding::CorrectedCue => {
+                let noise = blake3::hash(artist.as_bytes());
+                wav(&id3(&[("TENC", "A ripper")]), noise.as_bytes(), 1024, secs * titles.len())
+            }
         }
     }
+}
+
+/// The cue sheet of `Image.wav`, from all its tracks in their order.
+pub fn sheet(tracks: &[(Audio, &Tags)]) -> Vec<u8> {
+    let (_, Tags { album_artist, album, .. }) = tracks[0];
+    let mut text = format!("PERFORMER {album_artist}\nTITLE {album}\nFILE Image.wav WAVE\n");
+    for (audio, Tags { artist, number, title, .. }) in tracks {
+        let Recording { disc, track } = audio.recording;
+        let shift = usize::from(audio.encoding == Encoding::CorrectedCue);
+        let start = track * DISCS[disc].secs + shift;
+        text += &format!("TRACK {number} AUDIO\nTITLE {title}\nPERFORMER {artist}\n");
+        text += &format!("REM GENRE {}\nINDEX 01 00:{start}:00\n", audio.genre());
+    }
+    text.into_bytes()
 }
 
 fn id3(fields: &[(&str, &str)]) -> Vec<u8> {

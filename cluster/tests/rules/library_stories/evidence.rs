@@ -3,14 +3,17 @@
 //! Jam does not compare sound. Two encodings of a recording are *linked* once it has known both at
 //! the same time with the same real names, or at the same path apart from the extension. Links form
 //! chains. They count while the recording's files keep their title, or their artist and number.
+//!
+//! A cue track, or a file with few tags, is also linked with the audio that directly replaces it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::discs::{Audio, ENCODINGS, Recording, Tags, UNKNOWN_ARTIST};
-use super::world::{Disk, File, Files, Location, World};
+use super::world::{Disk, File, Files, Location, Setup, World, only_file};
 
 #[derive(Clone, Default)]
 pub struct Evidence {
+    pub setup: Setup,
     /// The files of the last scan, including those of an offline source.
     pub files: Files,
     /// The songs of its files may have followed copies, which look like moves.
@@ -24,6 +27,8 @@ pub struct Evidence {
     duplicated: BTreeSet<Audio>,
     /// The recordings that have been in several files at once, of any encodings.
     multiplied: BTreeSet<Recording>,
+    /// The recordings that the last scan had to recognize as replacements, and by nothing else.
+    pub replaced: Vec<Recording>,
     /// Once for each song that may be hidden. A transcode that replaces one is hidden too.
     pub hidden: Vec<Recording>,
     pub keeps_copies: bool,
@@ -57,11 +62,54 @@ impl Evidence {
             seen.entry(*audio).or_default().push(sighting);
         }
 
+        if self.setup.has_own_node {
+            self.note_moves_between_nodes();
+        }
+        self.note_replacements(&before);
         self.latest.extend(seen);
         self.note_links();
         self.note_hidden(&before);
         for files in self.latest.values_mut() {
             files.retain(|old| self.files.get(&old.at).is_none_or(|new| new.audio == old.audio));
+        }
+    }
+
+    /// No node can see that another one's file is gone, so such a move may count as a copy.
+    fn note_moves_between_nodes(&mut self) {
+        let (attic, others): (Vec<_>, Vec<_>) =
+            self.sightings.iter().partition(|seen| seen.at.folder.disk == Disk::Attic);
+        for Sighting { audio, .. } in attic {
+            if others.iter().any(|other| other.audio == *audio) {
+                self.duplicated.insert(*audio);
+            }
+            if others.iter().any(|other| other.audio.recording == audio.recording) {
+                self.multiplied.insert(audio.recording);
+            }
+        }
+    }
+
+    fn note_replacements(&mut self, before: &Files) {
+        self.replaced.clear();
+        for (at, file) in &self.files {
+            let recording = file.audio.recording;
+            let Some((old_at, old)) = only_file(before, recording) else { continue };
+            if self.has_seen(file.audio) || self.has_had_several_files(recording) {
+                continue;
+            }
+
+            let has_few_tags = |tags: &Tags| tags.album.is_empty() && tags.number == 0;
+            let is_corrected_track = at.track.is_some() && at == old_at;
+            let is_edited_and_moved = has_few_tags(&file.tags)
+                && has_few_tags(&old.tags)
+                && (&at.stem, at.extension) == (&old_at.stem, old_at.extension)
+                && at.folder != old_at.folder
+                && at.folder.disk.source() == old_at.folder.disk.source();
+            let has_names =
+                file.tags.artist == old.tags.artist && file.tags.title == old.tags.title;
+            if has_names && (is_corrected_track || is_edited_and_moved) {
+                self.links.extend([[old.audio, file.audio], [file.audio, old.audio]]);
+                self.replaced.push(recording);
+            }
         }
     }
 
@@ -79,6 +127,18 @@ impl Evidence {
         let mut new = Vec::from_iter(new.map(|(_, file)| file.audio.recording));
         new.retain(|song| self.hidden.contains(song) && self.was_transcoded(*song));
         self.hidden.extend(new);
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.latest.is_empty()
+    }
+
+    pub fn has_seen(&self, audio: Audio) -> bool {
+        self.latest.contains_key(&audio)
+    }
+
+    pub fn are_linked(&self, one: Audio, other: Audio) -> bool {
+        self.linked_with(one).contains(&other)
     }
 
     pub fn was_duplicated(&self, audio: Audio) -> bool {
@@ -145,6 +205,10 @@ impl Sighting {
     /// Other audio with another artist or title is another song, wherever it is. A rip without
     /// names that overwrites another one may be of the next CD.
     fn has_path_of(&self, other: &Self) -> bool {
+        if self.at.track.is_some() {
+            return false;
+        }
+
         let has_stem = self.at.folder == other.at.folder && self.at.stem == other.at.stem;
         if self.tags.has_placeholder_names() || other.tags.has_placeholder_names() {
             return has_stem && self.at != other.at;

@@ -22,6 +22,12 @@ pub enum Rule {
     UndoRestoresPaths,
     /// It also brings back the same songs, albums and artists.
     UndoRestoresLibrary,
+    /// Outsiders find no song of a restricted source, wherever its file has gone.
+    PrivateSongStaysPrivate,
+    /// They find the songs that had nothing to do with that source.
+    PublicSongStaysPublic,
+    /// A backup in a music folder adds no song.
+    BackupIsNoSong,
     /// The node answers each call.
     CallSucceeds,
     NothingPanics,

@@ -1,10 +1,11 @@
 //! Keeps real folders equal to the world.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
-use super::discs::Recording;
+use super::discs::{Recording, sheet};
 use super::world::{Disk, Location, MountPoint, SOURCES, World};
 use crate::music::Music;
 
@@ -35,23 +36,59 @@ impl Folders {
         self.recordings.get(track).copied()
     }
 
-    /// No task of the node runs meanwhile, so a scan sees all of the changes or none.
-    pub fn write(&mut self, world: &World) {
+    /// Puts a file that is not part of the world into the source `Music`.
+    pub fn write_stray(&self, name: &str, bytes: &[u8]) {
+        self.music.write(Path::new(STRAY).join(name), bytes);
+    }
+
+    /// No task of a node runs meanwhile, so a scan sees all of the changes or none. Without a time
+    /// in `modified`, the files look an hour old.
+    pub fn write(&mut self, world: &World, modified: Option<SystemTime>) {
         for disk in [Disk::Usb, Disk::Attic] {
             self.set_mount(disk, world.unmounted.get(&disk).copied());
         }
 
-        for at in self.written.files.keys().filter(|at| !world.files.contains_key(at)) {
-            fs::remove_file(self.path(at)).expect("removed");
+        let gone = self.written.files.keys().filter(|at| !world.files.contains_key(at));
+        for path in BTreeSet::from_iter(gone.flat_map(|at| self.paths_with_sheet(at))) {
+            fs::remove_file(path).expect("removed");
         }
-        for (at, file) in &world.files {
-            if self.written.files.get(at) != Some(file) {
-                let bytes = file.audio.file(&file.tags);
-                self.music.write(self.path(at), &bytes);
-                self.recordings.insert(blake3::hash(&bytes).to_string(), file.audio.recording);
+
+        for (path, bytes) in self.changed_files(world) {
+            self.music.write(&path, &bytes);
+            if let Some(time) = modified {
+                fs::File::open(path).and_then(|file| file.set_modified(time)).expect("a time");
             }
         }
         self.written = world.clone();
+    }
+
+    /// The bytes of each path that has to be written. A change of a track leaves its image alone.
+    fn changed_files(&mut self, world: &World) -> BTreeMap<PathBuf, Vec<u8>> {
+        let mut changed = BTreeMap::new();
+        for (at, file) in &world.files {
+            let written = self.written.files.get(at);
+            if written == Some(file) {
+                continue;
+            }
+
+            if at.track.is_none() || written.is_none() {
+                let bytes = file.audio.file(&file.tags);
+                self.recordings.insert(blake3::hash(&bytes).to_string(), file.audio.recording);
+                changed.insert(self.path(at), bytes);
+            }
+            if at.track.is_some() {
+                let tracks = world.files.iter().filter(|(it, _)| self.path(it) == self.path(at));
+                let tracks = Vec::from_iter(tracks.map(|(_, track)| (track.audio, &track.tags)));
+                changed.insert(self.path(at).with_extension("cue"), sheet(&tracks));
+            }
+        }
+        changed
+    }
+
+    fn paths_with_sheet(&self, at: &Location) -> Vec<PathBuf> {
+        let mut paths = vec![self.path(at)];
+        paths.extend(at.track.map(|_| self.path(at).with_extension("cue")));
+        paths
     }
 
     /// A disk's files keep their times while it is away.

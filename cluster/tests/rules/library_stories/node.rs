@@ -1,9 +1,10 @@
-//! One node, as its users reach it. Calls are made directly, since `jam` takes longer to start
-//! than they do.
+//! The node that reads `Music`, as its users reach it. Calls are made directly, since `jam` takes
+//! longer to start than they do.
 
 use std::fs;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
+use jam_link::Bearer;
 use jam_proto::wire::v1::catalog_client::CatalogClient;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::offline_client::OfflineClient;
@@ -17,10 +18,11 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 use super::fault::{Fault, Rule};
-use super::world::World;
+use super::world::{Disk, SOURCES, Setup, World};
 use crate::calls::TIMEOUT;
 use crate::cluster::Cluster;
-use crate::jam::Jam;
+use crate::jam::{Jam, Ran};
+use crate::site::Signed;
 
 /// Who marks songs.
 pub const ANN: &str = "ann";
@@ -30,7 +32,9 @@ const POLL_FIRST: Duration = Duration::from_millis(20);
 
 pub struct Node {
     cluster: Cluster,
-    channel: Channel,
+    /// It sees restricted songs too.
+    channel: Signed,
+    public: Channel,
     jam: Jam,
     playlist: String,
 }
@@ -46,11 +50,22 @@ pub fn describe(row: &Row) -> String {
 
 impl Node {
     /// It has an empty playlist, and copies no song.
-    pub async fn start(music_flags: &[String; 2]) -> Result<Self, Status> {
-        let flags = ["--renditions=none", &music_flags[0], &music_flags[1]];
-        let cluster = Cluster::start(1, &flags).await;
-        let channel = cluster.channel(1);
+    pub async fn start(setup: Setup, [music, attic]: &[String; 2]) -> Result<Self, Status> {
+        let size = if setup.has_own_node { 2 } else { 1 };
+        let mut cluster = Cluster::of_nodes(size, &["--renditions=none"]);
+        if setup.has_own_node {
+            cluster.set_flags(1, &[music.as_str()]);
+            cluster.set_flags(2, &[attic.as_str()]);
+        } else {
+            cluster.set_flags(1, &[music.as_str(), attic.as_str()]);
+        }
+        cluster.run_all();
+        cluster.wait_for_level().await;
+        cluster.wait_until_ready(1).await;
+
         let jam = Jam::at(&cluster, &[1]).named(ANN);
+        let public = cluster.channel(1);
+        let channel = as_admin(&public, &cluster, &jam);
 
         let create = wire::CreatePlaylistRequest {
             name: "Mine".into(),
@@ -60,9 +75,25 @@ impl Node {
         let created = PlaylistsClient::new(channel.clone()).create(create).await?.into_inner();
         let playlist = created.playlist.and_then(|it| it.row).expect("a playlist").id;
 
-        let node = Self { cluster, channel, jam, playlist };
+        let node = Self { cluster, channel, public, jam, playlist };
         node.set_copy_budget(0).await?;
         Ok(node)
+    }
+
+    /// Gives the cluster an operator, and leaves the attic to operators.
+    pub async fn restrict_attic(&self) -> Result<(), Status> {
+        Jam::at(&self.cluster, &[1]).claim(&self.cluster).await;
+        let request = wire::ConfigureLibraryRequest {
+            source: Disk::Attic.source().into(),
+            restricted: Some(true),
+            ..Default::default()
+        };
+        LibraryClient::new(self.channel.clone()).configure(request).await.map(drop)
+    }
+
+    /// The time of a file that has just been written.
+    pub fn just_now(&self) -> SystemTime {
+        SystemTime::UNIX_EPOCH + Duration::from_secs(self.cluster.date().unsigned_abs() + 1)
     }
 
     pub fn kill(&mut self) {
@@ -72,15 +103,18 @@ impl Node {
     pub async fn run(&mut self) {
         self.cluster.run(1);
         self.cluster.leader().await;
-        self.channel = self.cluster.channel(1);
+        self.cluster.wait_until_ready(1).await;
+        self.public = self.cluster.channel(1);
+        self.channel = as_admin(&self.public, &self.cluster, &self.jam);
     }
 
-    pub async fn back_up(&self) -> Result<(), Fault> {
+    pub async fn back_up(&self) -> Result<Vec<u8>, Fault> {
         let backup = self.jam.path("backup.jam");
         if backup.exists() {
-            fs::remove_file(backup).expect("removed");
+            fs::remove_file(&backup).expect("removed");
         }
-        self.jam("cluster backup ~/backup.jam --songs").await
+        self.jam("cluster backup ~/backup.jam --songs").await?;
+        Ok(fs::read(backup).expect("a backup"))
     }
 
     pub async fn restore(&mut self) -> Result<(), Fault> {
@@ -94,14 +128,18 @@ impl Node {
     /// It may find no song. The checks of the marks then notice if it should have found one.
     pub async fn import(&self, itunes_library: &str) -> Result<(), Fault> {
         fs::write(self.jam.path("Library.xml"), itunes_library).expect("a file");
-        let ran = self.jam.run("import ~/Library.xml").await;
+        let ran = self.run_jam("import ~/Library.xml").await;
         let has_run = ran.code == 0 || ran.stderr.contains("none of these is in the library");
         Rule::CallSucceeds.demand(has_run, || format!("jam import: {ran:?}"))
     }
 
     async fn jam(&self, command: &str) -> Result<(), Fault> {
-        let ran = self.jam.run(command).await;
+        let ran = self.run_jam(command).await;
         Rule::CallSucceeds.demand(ran.code == 0, || format!("jam {command}: {ran:?}"))
+    }
+
+    async fn run_jam(&self, command: &str) -> Ran {
+        self.jam.run(&format!("{command} --token-file ~/token")).await
     }
 
     /// Returns when the node has scanned everything, and knows which sources are online.
@@ -113,7 +151,10 @@ impl Node {
         let mut status = sources.scan(wire::ScanRequest::default()).await?.into_inner();
 
         let mut pause = POLL_FIRST;
-        while status.scanning || !status.sources.iter().all(is_right) {
+        while status.scanning
+            || status.sources.len() < SOURCES.len()
+            || !status.sources.iter().all(is_right)
+        {
             Rule::CallSucceeds.demand(pause < TIMEOUT, || format!("no scan ends: {status:?}"))?;
             sleep(pause).await;
             pause *= 2;
@@ -128,10 +169,18 @@ impl Node {
         LibraryClient::new(self.channel.clone()).configure(request).await.map(drop)
     }
 
+    pub async fn item_count(&self) -> Result<u32, Status> {
+        let mut sources = SourcesClient::new(self.channel.clone());
+        Ok(sources.status(wire::LibraryStatusRequest {}).await?.into_inner().items)
+    }
+
     pub async fn songs(&self) -> Result<Vec<Row>, Status> {
-        let request =
-            wire::ListRequest { r#type: "song".into(), limit: PAGE, ..Default::default() };
-        Ok(CatalogClient::new(self.channel.clone()).list(request).await?.into_inner().rows)
+        Ok(CatalogClient::new(self.channel.clone()).list(all_songs()).await?.into_inner().rows)
+    }
+
+    /// The songs that somebody without a login finds.
+    pub async fn public_songs(&self) -> Result<Vec<Row>, Status> {
+        Ok(CatalogClient::new(self.public.clone()).list(all_songs()).await?.into_inner().rows)
     }
 
     pub async fn hide(&self, id: &str) -> Result<(), Status> {
@@ -220,7 +269,18 @@ impl Node {
         Ok(list.plays.into_iter().rev().filter_map(|play| play.song).collect())
     }
 
-    fn playlists(&self) -> PlaylistsClient<Channel> {
+    fn playlists(&self) -> PlaylistsClient<Signed> {
         PlaylistsClient::new(self.channel.clone())
     }
+}
+
+/// Adds the node's admin token to a channel, and saves it for `jam`.
+fn as_admin(channel: &Channel, cluster: &Cluster, jam: &Jam) -> Signed {
+    let token = fs::read_to_string(cluster.data(1).join("admin-token")).expect("a token");
+    fs::write(jam.path("token"), &token).expect("a file");
+    Signed::new(channel.clone(), Bearer::new(Some(token.as_str())).expect("ASCII"))
+}
+
+fn all_songs() -> wire::ListRequest {
+    wire::ListRequest { r#type: "song".into(), limit: PAGE, ..Default::default() }
 }

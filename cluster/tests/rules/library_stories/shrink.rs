@@ -3,20 +3,22 @@
 use super::fault::{Failure, Rule};
 use super::steps::{Moment, Step};
 use super::story;
+use super::world::Setup;
 
 struct Shortest {
+    setup: Setup,
     steps: Vec<Step>,
     failure: Failure,
 }
 
-pub fn shrink(mut steps: Vec<Step>, failure: Failure) -> Failure {
+pub fn shrink(setup: Setup, mut steps: Vec<Step>, failure: Failure) -> Failure {
     // Each panic prints the node's whole log.
     if failure.fault.rule == Rule::NothingPanics {
         return failure;
     }
 
     steps.truncate(failure.steps_run);
-    let mut shortest = Shortest { steps, failure };
+    let mut shortest = Shortest { setup, steps, failure };
     shortest.remove_runs_of(4);
     while shortest.remove_runs_of(1) | shortest.simplify_steps() {}
     shortest.failure
@@ -50,13 +52,13 @@ impl Shortest {
     }
 
     fn adopt_if_it_fails(&mut self, mut steps: Vec<Step>) -> bool {
-        let Err(failure) = story::run(&steps) else { return false };
+        let Err(failure) = story::run(self.setup, &steps) else { return false };
         if failure.fault.rule != self.failure.fault.rule {
             return false;
         }
 
         steps.truncate(failure.steps_run);
-        *self = Self { steps, failure };
+        *self = Self { setup: self.setup, steps, failure };
         true
     }
 }

@@ -86,6 +86,13 @@ impl SongMarks {
         Ok(())
     }
 
+    pub fn has_mark(&self, recording: Recording) -> bool {
+        self.entries.iter().any(|audio| audio.recording == recording)
+            || self.plays.contains(&recording)
+            || self.likes.certain.contains(&recording)
+            || self.ratings.certain.contains(&recording)
+    }
+
     /// Removes marks by the ids that their lists show. Returns whether there were any.
     pub async fn unmark(
         &mut self,
@@ -267,8 +274,8 @@ impl Truth<'_> {
     }
 
     fn check_file(&self, path: &str, row: &Row) -> Result<(), Fault> {
-        let file = self.world.present().find(|(at, _)| at.to_string() == path);
-        let is_right = file.map(|(_, file)| file.audio) == Audio::of(row);
+        let mut files = self.world.present().filter(|(at, _)| at.to_string() == path);
+        let is_right = files.any(|(_, file)| Some(file.audio) == Audio::of(row));
         Rule::SongHasItsAudio.demand(is_right, || format!("{path} is not {}", describe(row)))
     }
 }

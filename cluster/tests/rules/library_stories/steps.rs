@@ -4,10 +4,10 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::changes::{Change, Destination, Edit, Layout, Retag, Selection};
-use super::discs::{CASTS, DISCS, ENCODINGS, Recording};
+use super::discs::{CASTS, DISCS, Encoding, Form, Recording};
 use super::group_marks::GroupMarkKind;
 use super::song_marks::SongMarkKind;
-use super::world::{Disk, MountPoint};
+use super::world::{Disk, MountPoint, Setup};
 
 const STEPS: usize = 36;
 /// A story begins with this many marks, so that its changes put something at risk.
@@ -29,8 +29,9 @@ pub enum Step {
     Import(Recording),
     /// From now on, the node copies the songs of playlists and likes.
     KeepCopies,
+    /// Also leaves the backup in a music folder, under the name of a song.
     BackUp,
-    /// Replaces the node's data by the last backup. The files stay as they are.
+    /// Replaces the data of a single node by the last backup. The files stay as they are.
     Restore,
 }
 
@@ -41,6 +42,9 @@ pub enum Moment {
     BeforeScan,
     /// So early that the node first scans what the system reports.
     Watched,
+    /// So late that a scan waits for the new files to be complete. A scan that finds only deletions
+    /// overtakes it.
+    JustWritten,
     NodeDown,
 }
 
@@ -54,28 +58,54 @@ pub struct Song {
 struct Dice {
     random: StdRng,
     cast: &'static [usize],
+    setup: Setup,
 }
 
 pub fn draw(seed: u64) -> Vec<Step> {
-    let mut random = StdRng::seed_from_u64(seed);
-    let cast = CASTS[random.random_range(0..CASTS.len())];
-    let mut dice = Dice { random, cast };
+    let cast = CASTS[seed as usize % CASTS.len()];
+    let mut dice = Dice { random: StdRng::seed_from_u64(seed), cast, setup: Setup::of(seed) };
 
     // The other discs arrive later.
     let first_discs = &cast[..dice.random.random_range(1..=cast.len())];
-    let adds = first_discs.iter().map(|disc| Change::Add { disc: *disc, disk: dice.disk() });
-    let mut steps = vec![Step::Change(adds.collect(), Moment::BeforeScan)];
-    // A copy plays whatever happens to its file, which would hide most faults.
-    if dice.one_in(5) {
+    let adds = first_discs.iter().map(|disc| dice.first_add(*disc));
+    let adds = Vec::from_iter(adds);
+    let rework = first_rework(adds[0]);
+    let mut steps = vec![Step::Change(adds, Moment::BeforeScan)];
+    // A copy plays whatever happens to its file, which would hide most faults. The test does not
+    // know the bytes of a cue track's copy, and singles have too few stories to spare one.
+    let keeps_copies = dice.one_in(5) && cast.iter().all(|disc| DISCS[*disc].form == Form::Album);
+    if keeps_copies {
         steps.push(Step::KeepCopies);
     }
 
     steps.extend((0..FIRST_MARKS).map(|_| dice.mark()));
+    if keeps_copies {
+        steps.push(Step::BackUp);
+    }
+    steps.extend(rework);
     steps.extend((steps.len()..STEPS).map(|_| dice.step()));
     steps
 }
 
+/// A library recognizes a reworked cue track or single only if it has never had another file, which
+/// is rare later in a story.
+fn first_rework(add: Change) -> Option<Step> {
+    let Change::Add { disc, disk } = add else { return None };
+    let destination = match DISCS[disc].form {
+        Form::Album => return None,
+        Form::Image => None,
+        Form::Singles => Some(Destination { disk, layout: Layout::Suffixed }),
+    };
+    let edit = Change::Edit(Selection { disc, folder: 0, file: None }, Edit::Rework(destination));
+    Some(Step::Change(vec![edit], Moment::BeforeScan))
+}
+
 impl Dice {
+    fn first_add(&mut self, disc: usize) -> Change {
+        let is_private = self.setup.is_restricted && disc == self.cast[0];
+        Change::Add { disc, disk: if is_private { Disk::Attic } else { self.disk() } }
+    }
+
     fn step(&mut self) -> Step {
         match self.random.random_range(0..100) {
             0..56 => {
@@ -95,11 +125,17 @@ impl Dice {
 
     fn mark(&mut self) -> Step {
         use GroupMarkKind::{AlbumRating, Follow, SavedAlbum};
-        if self.one_in(3) {
-            Step::MarkGroup(self.pick(&[SavedAlbum, AlbumRating, Follow]), self.song())
-        } else {
-            Step::MarkSong(self.song_mark_kind(), self.song())
+        let song = self.song();
+        if !self.one_in(3) {
+            return Step::MarkSong(self.song_mark_kind(), song);
         }
+
+        // The album of a single is named after its folder, which the test does not follow.
+        let kind = match song.recording.form() {
+            Form::Singles => Follow,
+            Form::Album | Form::Image => self.pick(&[SavedAlbum, AlbumRating, Follow]),
+        };
+        Step::MarkGroup(kind, song)
     }
 
     fn song_mark_kind(&mut self) -> SongMarkKind {
@@ -111,6 +147,8 @@ impl Dice {
         match self.random.random_range(0..20) {
             0 => Moment::NodeDown,
             1..3 => Moment::Watched,
+            3..5 => Moment::JustWritten,
+            5..10 if self.setup.has_own_node => Moment::JustWritten,
             _ => Moment::BeforeScan,
         }
     }
@@ -125,7 +163,10 @@ impl Dice {
                 Change::Unmount(removable, left)
             }
             25..35 => Change::Mount(removable),
-            _ => Change::Edit(self.selection(), self.edit()),
+            _ => {
+                let selection = self.selection();
+                Change::Edit(selection, self.edit(selection.disc))
+            }
         }
     }
 
@@ -134,10 +175,20 @@ impl Dice {
         Selection { disc: self.pick(self.cast), folder: self.index(), file }
     }
 
-    fn edit(&mut self) -> Edit {
+    fn edit(&mut self, disc: usize) -> Edit {
         use Retag::{Album, AlbumAndArtist, AllTrue, Artist, Number, Title};
-        let encoding = self.pick(&ENCODINGS);
+        let form = DISCS[disc].form;
+        if form == Form::Singles && self.one_in(3) {
+            return Edit::Rework(Some(self.destination()));
+        }
+        // Private songs are at risk when they leave their source.
+        if self.setup.is_restricted && self.one_in(5) {
+            return Edit::Move(self.destination());
+        }
+
+        let encoding = self.pick(&[Encoding::Wav, Encoding::FineWav, Encoding::Mp3]);
         match self.random.random_range(0..100) {
+            30..53 if form == Form::Image => Edit::Rework(None),
             0..10 => Edit::Copy(self.destination()),
             10..15 => Edit::CopyToCompilation(self.disk()),
             15..30 => Edit::Move(self.destination()),

@@ -7,16 +7,18 @@ use jam_proto::wire::v1::Row;
 use tokio::time::sleep;
 
 use super::changes::{Change, Collector};
-use super::discs::Audio;
+use super::coverage::{Reached, Situation};
+use super::discs::{Audio, Form};
 use super::evidence::Evidence;
 use super::fault::{Failure, Fault, Rule};
 use super::folders::Folders;
 use super::group_marks::{GroupMark, GroupMarkKind};
 use super::node::{Node, can_play, describe};
+use super::secrets::Secrets;
 use super::song_marks::{SongMarks, Truth};
 use super::steps::{Moment, Song, Step};
 use super::undo::{Checkpoint, View};
-use super::world::SOURCES;
+use super::world::{SOURCES, Setup};
 
 /// Longer than a node takes to scan what the system has reported.
 const NOTICE: Duration = Duration::from_millis(1200);
@@ -43,31 +45,34 @@ struct Model {
     evidence: Evidence,
     songs: SongMarks,
     groups: Vec<GroupMark>,
+    secrets: Secrets,
 }
 
 #[derive(Default)]
 struct Record {
     steps_run: usize,
     lines: Vec<String>,
+    reached: Reached,
 }
 
-pub fn run(steps: &[Step]) -> Result<(), Failure> {
+pub fn run(setup: Setup, steps: &[Step]) -> Result<Reached, Failure> {
     let mut record = Record::default();
     let ran = catch_unwind(AssertUnwindSafe(|| {
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.enable_all().start_paused(true).build().expect("a runtime");
-        runtime.block_on(Box::pin(Story::run(steps, &mut record)))
+        runtime.block_on(Box::pin(Story::run(setup, steps, &mut record)))
     }));
 
     let ran = ran.unwrap_or_else(|_| Err(Rule::NothingPanics.broken("see above".to_owned())));
-    ran.map_err(|fault| Failure { fault, steps_run: record.steps_run, lines: record.lines })
+    let Record { steps_run, lines, reached } = record;
+    ran.map(|()| reached).map_err(|fault| Failure { fault, steps_run, lines })
 }
 
 impl Story<'_> {
-    async fn run(steps: &[Step], record: &mut Record) -> Result<(), Fault> {
+    async fn run(setup: Setup, steps: &[Step], record: &mut Record) -> Result<(), Fault> {
         let folders = Folders::new();
         let mut story = Story {
-            node: Node::start(&folders.flags()).await?,
+            node: Node::start(setup, &folders.flags()).await?,
             folders,
             collector: Collector::default(),
             model: Model::default(),
@@ -76,6 +81,16 @@ impl Story<'_> {
             checkpoints: Vec::new(),
             record,
         };
+
+        story.model.evidence.setup = setup;
+        if setup.has_own_node {
+            story.tell("let a second node read Attic".to_owned());
+        }
+        if setup.is_restricted {
+            story.tell("restrict Attic".to_owned());
+            story.node.scan(&story.collector.world).await?;
+            story.node.restrict_attic().await?;
+        }
 
         for step in steps {
             story.record.steps_run += 1;
@@ -116,11 +131,8 @@ impl Story<'_> {
                 self.model.evidence.keeps_copies = true;
                 Ok(self.node.set_copy_budget(1 << 30).await?)
             }
-            Step::BackUp => {
-                self.tell("make a backup".to_owned());
-                self.backup = Some(self.model.clone());
-                self.node.back_up().await
-            }
+            Step::BackUp => self.back_up().await,
+            Step::Restore if self.model.evidence.setup.has_own_node => Ok(()),
             Step::Restore => self.restore().await,
         }
     }
@@ -162,9 +174,10 @@ impl Story<'_> {
         if moment == Moment::NodeDown {
             self.node.kill();
         }
-        self.folders.write(&self.collector.world);
+        let modified = (moment == Moment::JustWritten).then(|| self.node.just_now());
+        self.folders.write(&self.collector.world, modified);
         match moment {
-            Moment::BeforeScan => {}
+            Moment::BeforeScan | Moment::JustWritten => {}
             Moment::Watched => sleep(NOTICE).await,
             Moment::NodeDown => self.node.run().await,
         }
@@ -193,6 +206,7 @@ impl Story<'_> {
         self.node.hide(&row.id).await?;
 
         self.model.evidence.hidden.push(song.recording);
+        self.model.secrets.once_hidden.insert(song.recording);
         self.checkpoints.clear();
         self.check().await
     }
@@ -212,6 +226,21 @@ impl Story<'_> {
         self.check().await
     }
 
+    async fn back_up(&mut self) -> Result<(), Fault> {
+        self.tell("make a backup, and copy it into Music as Backup.mp3".to_owned());
+        self.backup = Some(self.model.clone());
+        let backup = self.node.back_up().await?;
+        if self.view.entries.iter().flat_map(|it| &it.song).any(|song| song.state == "copied") {
+            self.record.reached.insert(Situation::BackupNamedLikeSong);
+        }
+
+        let before = self.node.item_count().await?;
+        self.folders.write_stray("Backup.mp3", &backup);
+        self.scan().await?;
+        let after = self.node.item_count().await?;
+        Rule::BackupIsNoSong.demand(after == before, || format!("{before} songs became {after}"))
+    }
+
     async fn restore(&mut self) -> Result<(), Fault> {
         let Some(backup) = self.backup.clone() else { return Ok(()) };
         self.tell("restore the backup".to_owned());
@@ -225,11 +254,32 @@ impl Story<'_> {
     async fn scan(&mut self) -> Result<(), Fault> {
         let world = &self.collector.world;
         self.node.scan(world).await?;
+        let before = self.model.evidence.clone();
         self.model.evidence.note_scan(world);
+        self.model.secrets.note_scan(&before, &self.model.evidence);
         for checkpoint in &mut self.checkpoints {
             checkpoint.note_scan(world);
         }
+        self.note_situations();
         self.check().await
+    }
+
+    fn note_situations(&mut self) {
+        let Model { evidence, songs, secrets, .. } = &self.model;
+        for recording in evidence.replaced.iter().filter(|it| songs.has_mark(**it)) {
+            self.record.reached.insert(match recording.form() {
+                Form::Image => Situation::MarkedTrackCorrected,
+                Form::Album | Form::Singles => Situation::MarkedFileEditedAndMoved,
+            });
+        }
+
+        if evidence.setup.is_restricted && !secrets.moved_files(evidence).is_empty() {
+            self.record.reached.insert(if evidence.setup.has_own_node {
+                Situation::PrivateSongMovedToOtherNode
+            } else {
+                Situation::PrivateSongMoved
+            });
+        }
     }
 
     async fn wait_for_copies(&self) {
@@ -243,6 +293,11 @@ impl Story<'_> {
         self.check_songs().await?;
         for mark in &mut self.model.groups {
             mark.check(&self.node, &self.view.songs, &self.model.evidence).await?;
+        }
+
+        if self.model.evidence.setup.is_restricted {
+            let found = self.node.public_songs().await?;
+            self.model.secrets.check(&self.view.songs, &found, &self.model.evidence)?;
         }
         Ok(())
     }
@@ -264,6 +319,7 @@ impl Story<'_> {
         self.tell(match moment {
             Moment::BeforeScan => line.to_owned(),
             Moment::Watched => format!("while the node watches: {line}"),
+            Moment::JustWritten => format!("a moment before the scan: {line}"),
             Moment::NodeDown => format!("while the node is down: {line}"),
         });
     }

@@ -151,8 +151,15 @@ impl Checkpoint {
                 let id = if has_own_id { row.id.clone() } else { "song".to_owned() };
                 describe(&Row { id, ..row.clone() })
             };
+            // Files with different restrictions are listed apart, and a move leaves a restriction.
+            let may_be_split = |row: &Row| {
+                let recording = Audio::of(row).map(|audio| audio.recording);
+                evidence.setup.is_restricted
+                    && recording.is_some_and(|it| evidence.has_had_several_files(it))
+            };
             // Copies of one file may be listed once, or as editions of their album.
-            BTreeSet::from_iter(songs.iter().filter(|row| can_play(row)).map(name))
+            let compared = songs.iter().filter(|row| can_play(row) && !may_be_split(row));
+            BTreeSet::from_iter(compared.map(name))
         };
         let before = list(&self.songs);
         let now = list(songs);

@@ -3,9 +3,17 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::discs::{Audio, Tags};
+use super::discs::{Audio, Recording, Tags};
 
 pub const SOURCES: [&str; 2] = ["Music", "Attic"];
+
+/// How the source `Attic` is set up.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Setup {
+    pub is_restricted: bool,
+    /// A second node reads it.
+    pub has_own_node: bool,
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Disk {
@@ -36,6 +44,8 @@ pub struct Location {
     /// The file's name without its extension.
     pub stem: String,
     pub extension: &'static str,
+    /// The test takes each track of a disc image for a file. They all have the image's path.
+    pub track: Option<usize>,
 }
 
 /// A file keeps it through moves and retags. A copy or a transcode gets a new one.
@@ -58,6 +68,20 @@ pub struct World {
     pub unmounted: BTreeMap<Disk, MountPoint>,
 }
 
+/// `None` if a recording has no file, or several.
+pub fn only_file(files: &Files, recording: Recording) -> Option<(&Location, &File)> {
+    let mut own = files.iter().filter(|(_, file)| file.audio.recording == recording);
+    let first = own.next()?;
+    own.next().is_none().then_some(first)
+}
+
+impl Setup {
+    /// A second node costs processor time, so few stories have one.
+    pub fn of(seed: u64) -> Self {
+        Self { is_restricted: seed.is_multiple_of(3), has_own_node: seed.is_multiple_of(6) }
+    }
+}
+
 impl World {
     /// The files that a node can read.
     pub fn present(&self) -> impl Iterator<Item = (&Location, &File)> {
@@ -71,6 +95,10 @@ impl World {
 }
 
 impl Disk {
+    pub fn source(self) -> &'static str {
+        SOURCES[usize::from(self == Self::Attic)]
+    }
+
     pub fn mount_point(self) -> &'static str {
         match self {
             Self::Internal => "Music",
