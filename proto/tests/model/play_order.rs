@@ -31,6 +31,7 @@ use self::jam::{ANN, Jam, length_secs};
 
 const SEEDS: &str = "0..300";
 const FADING_SEEDS: &str = "0..40";
+const INTERRUPTED_SEEDS: &str = "0..6";
 const CONTROLS: usize = 120;
 /// The lengths of the albums in each library. The longest exceeds an excerpt.
 const LIBRARIES: [&[u32]; 3] = [&[1, 2, 3], &[2, 7, 15, 40], &[1, 15, 260]];
@@ -43,6 +44,8 @@ enum Changes {
     Gapless,
     /// Most controls that follow the end of a song then come during a fade.
     Fading,
+    /// Gapless, and now and then a copy of the room plays a clip.
+    Interrupted,
 }
 
 /// A room and the reference, which get the same controls.
@@ -61,6 +64,12 @@ fn random_controls_play_the_same_songs_as_the_reference() {
 #[test]
 fn random_controls_play_the_same_songs_while_the_room_fades() {
     run_seeds(FADING_SEEDS, Changes::Fading);
+}
+
+#[test]
+fn a_clip_changes_nothing_whatever_controls_came_before() {
+    let clips = run_seeds(INTERRUPTED_SEEDS, Changes::Interrupted);
+    assert!(clips > 0, "no clip has interrupted a song");
 }
 
 #[test]
@@ -88,16 +97,24 @@ fn a_repeated_list_starts_again_after_its_only_song_has_played_as_a_request() {
     assert_eq!(heard, [3, 2, 2]);
 }
 
-fn run_seeds(default_seeds: &str, changes: Changes) {
+/// Returns how many clips have interrupted a song.
+fn run_seeds(default_seeds: &str, changes: Changes) -> usize {
     #[cfg(feature = "planted")]
     jam_proto::planted::Bug::plant_as_told();
     #[expect(clippy::disallowed_methods, reason = "it only chooses the seeds")]
     let seeds = std::env::var("JAM_SEEDS").unwrap_or_else(|_| default_seeds.to_owned());
     let (from, to) = seeds.split_once("..").expect("JAM_SEEDS is A..B");
     let [from, to] = [from, to].map(|seed| seed.parse::<u64>().expect("a seed"));
+    let mut clips = 0;
     for seed in from..to {
         let mut steps: Vec<u64> = (seed << 16..).take(CONTROLS).collect();
-        let Err(mut failure) = run(seed, &steps, changes) else { continue };
+        let mut failure = match run(seed, &steps, changes) {
+            Ok(count) => {
+                clips += count;
+                continue;
+            }
+            Err(failure) => failure,
+        };
         steps.truncate(failure.len());
         for at in (0..steps.len()).rev() {
             let fewer = [&steps[..at], &steps[at + 1..]].concat();
@@ -107,16 +124,18 @@ fn run_seeds(default_seeds: &str, changes: Changes) {
         }
         panic!("seed {seed} differs from the reference:\n{}", failure.join("\n"));
     }
+    clips
 }
 
 /// Each step has a seed of its own, so that others can be left out. A failure has the controls, and
 /// then what went wrong.
-fn run(seed: u64, steps: &[u64], changes: Changes) -> Result<(), Vec<String>> {
+fn run(seed: u64, steps: &[u64], changes: Changes) -> Result<usize, Vec<String>> {
     let mut story = Vec::new();
     let outcome = catch_unwind(AssertUnwindSafe(|| {
         let mut random = Random::new(seed);
         let level = match seed % 4 {
             _ if changes == Changes::Fading => FeatureLevel::CROSSFADE,
+            _ if changes == Changes::Interrupted => FeatureLevel::DOORBELL,
             0 => FeatureLevel::LISTS,
             2 => FeatureLevel::CONTROLS,
             1 => FeatureLevel::HOUSEHOLD,
@@ -132,6 +151,7 @@ fn run(seed: u64, steps: &[u64], changes: Changes) -> Result<(), Vec<String>> {
             Player::default()
         };
         let mut run = Run { jam, player, ready: 0 };
+        let mut clips = 0;
         for step in [seed, seed].iter().chain(steps) {
             let mut random = Random::new(*step);
             let (by, control) = match opening.next() {
@@ -145,7 +165,11 @@ fn run(seed: u64, steps: &[u64], changes: Changes) -> Result<(), Vec<String>> {
                 run.jam.disturb_with_fades(&mut random);
                 run.compare();
             }
+            if changes == Changes::Interrupted && random.one_in(6) {
+                clips += usize::from(run.jam.check_a_clip(&mut random));
+            }
         }
+        clips
     }));
     outcome.map_err(|panic| {
         story.push(panic.downcast_ref::<String>().cloned().unwrap_or_default());

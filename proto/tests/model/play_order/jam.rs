@@ -28,6 +28,7 @@ const TICK: Flicks = Flicks::from_millis(100);
 
 pub type Answer = Result<(), ErrorCode>;
 
+#[derive(Clone)]
 pub struct Jam {
     pub shard: Shard,
     pub albums: Vec<Vec<Song>>,

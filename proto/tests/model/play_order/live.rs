@@ -1,6 +1,7 @@
 //! Live sound: the queue waits and goes on, and requests interrupt only a station.
 
 mod clips;
+mod random_clips;
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;

@@ -37,8 +37,10 @@ impl Order {
         first: u64,
         level: FeatureLevel,
     ) -> Option<DeferredSong> {
-        // A song of the list would return behind the older requests, so it joins them.
-        if self.requests.iter().any(|row| !is_new(row, first))
+        // A song of the list that would return behind other songs joins the requests.
+        let has_older_requests = self.requests.iter().any(|row| !is_new(row, first));
+        let loses_place = level >= FeatureLevel::DOORBELL && !self.list_returns_to_current();
+        if (has_older_requests || loses_place)
             && let Some(row) = self.current.take_if(|row| matches!(row.id, RowId::List(_)))
         {
             self.current = Some(self.numbered(Row { is_from_list: true, ..row }));
@@ -53,6 +55,15 @@ impl Order {
         });
         self.defer_current();
         deferred
+    }
+
+    /// Whether the current song would be the list's next one if it were put back. A shuffled list
+    /// steps back to the song that was played before, which need not be its neighbour.
+    fn list_returns_to_current(&self) -> bool {
+        let mut deferred = self.clone();
+        deferred.defer_current();
+        let next = deferred.list_rows(0).next();
+        next.is_some_and(|row| self.is_current(row.id))
     }
 }
 

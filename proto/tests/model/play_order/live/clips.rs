@@ -18,21 +18,25 @@ use super::MINUTE;
 use crate::play_order::jam::{ANN, Answer, CAT, Jam, code, track};
 use crate::play_order::schedules::{DUE, weekly};
 
-const BELL: Song = 900;
-const SPEECH: Song = 901;
-const CHIME: Song = 902;
+pub(super) const BELL: Song = 900;
+pub(super) const SPEECH: Song = 901;
+pub(super) const CHIME: Song = 902;
 const PAUSE: Command = Command::Pause { entry: None };
 
-/// Songs 1 to 5 are an album, and so are 6 to 8. The chime lasts half a second, and the other
-/// clips ten seconds.
+/// Songs 1 to 5 are an album, and so are 6 to 8.
 fn quiet_room() -> Jam {
     let mut jam = Jam::at_level(FeatureLevel::DOORBELL, &[5, 3]);
+    upload_clips(&mut jam);
+    jam
+}
+
+/// The chime lasts half a second, and the other clips ten seconds.
+pub(super) fn upload_clips(jam: &mut Jam) {
     for (clip, sample_rate) in [(BELL, 1), (SPEECH, 1), (CHIME, 20)] {
         let id = track(clip).to_wire();
         let track = Some(Track { id, frames: 10, sample_rate, bytes: 10, ..Track::default() });
         jam.apply(Op::RegisterTrack(log::RegisterTrack { track, holders: Vec::new() }));
     }
-    jam
 }
 
 /// The first album is a minute into its first song.
@@ -44,7 +48,7 @@ fn party() -> Jam {
     jam
 }
 
-fn ring(jam: &mut Jam, by: Person, clip: Song) -> Answer {
+pub(super) fn ring(jam: &mut Jam, by: Person, clip: Song) -> Answer {
     let clip = log::PlayClip { track: track(clip).to_wire(), title: "Door".into() };
     jam.change_live(by, Change::PlayClip(clip))
 }
@@ -115,6 +119,20 @@ fn the_interrupted_song_returns_ahead_of_the_requests() {
     assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
     assert_eq!(jam.hear_request(), Some(BELL));
     assert_eq!(jam.listen(3), [1, 6, 2]);
+}
+
+#[test]
+fn a_song_of_a_list_that_was_shuffled_meanwhile_goes_on_after_a_clip() {
+    for seed in 1..=5 {
+        let mut jam = party();
+        assert_eq!(jam.listen(2), [1, 2]);
+        jam.does(ANN, Control::Shuffle(seed));
+        let expected = jam.clone().listen(6);
+
+        assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+        assert_eq!(jam.hear_request(), Some(BELL));
+        assert_eq!(jam.listen(6), expected, "seed {seed}");
+    }
 }
 
 #[test]
@@ -260,7 +278,7 @@ fn repeat_that_is_turned_off_during_a_clip_stays_off() {
 }
 
 /// Lets 20 s of the current song pass, and has Ann report them.
-fn hear_a_part(jam: &mut Jam) {
+pub(super) fn hear_a_part(jam: &mut Jam) {
     let entry = jam.entry().expect("a song").0;
     let from_ms = jam.now.as_millis();
     jam.now = jam.now + Flicks::from_secs(20);
