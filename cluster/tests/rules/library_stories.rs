@@ -39,9 +39,12 @@ use std::ops::Range;
 use std::sync::Mutex;
 use std::thread;
 
+use self::changes::{Change, Destination, Edit, Layout, Selection};
 use self::coverage::{Reached, Situation};
+use self::discs::Encoding;
 use self::fault::Rule;
-use self::world::Setup;
+use self::steps::{Moment, Step};
+use self::world::{Disk, Setup};
 
 /// The futures of a node are large in a debug build.
 const STACK_BYTES: usize = 16 << 20;
@@ -61,6 +64,27 @@ fn no_story_costs_anybody_a_mark() {
 #[ignore = "takes minutes"]
 fn nor_does_any_of_two_thousand() {
     expect_no_fault(0..2000);
+}
+
+/// A restricted file moves to another node, which takes it for the successor of an open transcode.
+#[test]
+fn a_move_after_a_deleted_transcode_reveals_no_song() {
+    let selection = Selection { disc: 3, folder: 0, file: None };
+    let open = |layout| Destination { disk: Disk::Internal, layout };
+    let edit = |edit, moment| Step::Change(vec![Change::Edit(selection, edit)], moment);
+    let steps = [
+        Step::Change(vec![Change::Add { disc: 3, disk: Disk::Attic }], Moment::BeforeScan),
+        edit(Edit::Transcode(Encoding::FineWav, Some(open(Layout::Inbox))), Moment::BeforeScan),
+        Step::Undo(1, Moment::BeforeScan),
+        edit(Edit::Move(open(Layout::Unchanged)), Moment::JustWritten),
+    ];
+
+    let setup = Setup { is_restricted: true, has_own_node: true };
+    let outcomes = in_parallel([steps].into_iter(), |steps| Some(story::run(setup, &steps)));
+    for outcome in outcomes {
+        let reached = outcome.unwrap_or_else(|failure| panic!("\n{failure}"));
+        assert!(reached.contains(&Situation::PrivateSongMovedToOtherNode));
+    }
 }
 
 fn chosen_seeds() -> Option<Range<u64>> {

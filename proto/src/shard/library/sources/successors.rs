@@ -145,6 +145,10 @@ impl Catalog<'_> {
         if self.core.level >= FeatureLevel::LATE_ARRIVALS {
             self.keep_relatives(id, &[old.id]);
         }
+        // The scan may have matched an open copy, and not known that the original is gone too.
+        if lent.is_empty() {
+            self.restrict_like_missing_relatives(id);
+        }
     }
 
     /// Records the path that an item has just left. `old` is the item before that.
