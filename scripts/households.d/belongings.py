@@ -1,4 +1,4 @@
-"""What a household has beside its machines: music folders, a podcast's server, and the shared backup folder."""
+"""What a household has beside its machines: music folders, the servers of podcasts, and the shared backup folder."""
 
 import random
 import shutil
@@ -7,13 +7,42 @@ import threading
 import wave
 from dataclasses import dataclass
 from functools import partial
-from http.server import HTTPServer, SimpleHTTPRequestHandler
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 SAMPLE_RATE = 8000
 SONG_SECS = 5
-FEED_HOST = "127.0.0.1:8000"
-FEED_URL = f"http://{FEED_HOST}/feed.xml"
+
+
+@dataclass(frozen=True)
+class Podcast:
+    title: str
+    host: str
+
+    @property
+    def url(self) -> str:
+        return f"http://{self.host}/feed.xml"
+
+    @property
+    def episode(self) -> str:
+        return f"{self.title} pilot"
+
+    def serve(self) -> None:
+        folder = Path("podcasts", self.title)
+        write_song(folder / f"{self.title}.wav")
+        enclosure = f'<enclosure url="http://{self.host}/{self.title}.wav" type="audio/wav"/>'
+        item = f"<item><guid>pilot</guid><title>{self.episode}</title>{enclosure}</item>"
+        channel = f"<channel><title>{self.title}</title>{item}</channel>"
+        (folder / "feed.xml").write_text(f'<rss version="2.0">{channel}</rss>')
+
+        host, _, port = self.host.partition(":")
+        server = ThreadingHTTPServer((host, int(port)), partial(QuietHandler, directory=folder))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+
+
+# The nodes may not fetch this one, so its subscription stays on one machine.
+LOCAL_PODCAST = Podcast("Tides", "127.0.0.1:8000")
+CLUSTER_PODCAST = Podcast("Orbits", "127.0.0.1:8001")
 
 
 def write_song(path: Path) -> None:
@@ -29,17 +58,6 @@ def write_song(path: Path) -> None:
 class QuietHandler(SimpleHTTPRequestHandler):
     def log_message(self, format: str, *args: object) -> None:
         pass
-
-
-def serve_podcast() -> None:
-    write_song(Path("podcast/pilot.wav"))
-    enclosure = f'<enclosure url="http://{FEED_HOST}/pilot.wav" type="audio/wav"/>'
-    episode = f"<item><guid>pilot</guid><title>Pilot</title>{enclosure}</item>"
-    Path("podcast/feed.xml").write_text(f'<rss version="2.0"><channel><title>Tides</title>{episode}</channel></rss>')
-
-    host, _, port = FEED_HOST.partition(":")
-    server = HTTPServer((host, int(port)), partial(QuietHandler, directory="podcast"))
-    threading.Thread(target=server.serve_forever, daemon=True).start()
 
 
 @dataclass

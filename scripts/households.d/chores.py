@@ -2,6 +2,7 @@
 
 from functools import partial
 
+from belongings import CLUSTER_PODCAST
 from computer import Machine, Power, Row
 from family import Household, Playlist
 from faults import Fault, Kind, NotYet, eventually
@@ -45,14 +46,38 @@ def name_playlist(house: Household, machine: Machine) -> str:
     return title
 
 
+def toggle_subscription(house: Household, machine: Machine) -> None:
+    """The terminal subscribes and keeps the URL. It does not learn that the phone has unsubscribed."""
+    person = house.people[machine.owner]
+    if person.is_subscribed:
+        assert person.phone
+        eventually(partial(person.phone.unsubscribe, machine, CLUSTER_PODCAST.title))
+    else:
+        machine.jam("podcast", "subscribe", CLUSTER_PODCAST.url, kind=Kind.DATA)
+    person.is_subscribed = not person.is_subscribed
+    house.tell(f"  {person.name} {'subscribes' if person.is_subscribed else 'unsubscribes'}")
+
+
+def renew_api_token(house: Household, machine: Machine) -> None:
+    person = house.people[machine.owner]
+    if person.api_token:
+        for row in machine.jam("api-token", "list", kind=Kind.TOKEN):
+            machine.jam("api-token", "revoke", str(row["id"]), kind=Kind.TOKEN)
+        house.ended_api_tokens.append(person.api_token)
+    person.api_token = machine.jam("api-token", "create", f"script {next(house.numbers)}", kind=Kind.TOKEN)[0]["token"]
+
+
 def launch(house: Household, machine: Machine, *flags: str) -> None:
-    """Gives the backup folder and the key only once, because the manual says that Jam remembers them."""
+    """Gives each setting only once, because the manual says that Jam remembers them."""
     if house.people[machine.owner].wants_backups and not machine.has_backup_folder:
         flags += ("--backup-folder", str(house.backups.path))
         machine.has_backup_folder = True
     if machine.has_backup_folder and house.backups.public_key and not machine.has_key:
         flags += ("--encrypt-to", house.backups.public_key)
         machine.has_key = True
+    if machine.programs == house.new_programs and not machine.may_fetch:
+        flags += ("--allow-fetch", CLUSTER_PODCAST.host)
+        machine.may_fetch = True
     machine.launch(*flags)
 
 
@@ -127,7 +152,7 @@ def remove(house: Household, machine: Machine) -> None:
 
     # The host keeps their logins and the party's link, and a friend keeps neither.
     if machine is not house.host:
-        house.people[machine.owner].phone = None
+        house.people[machine.owner].forget_logins()
         revoke_printed_link(house, machine)
 
 

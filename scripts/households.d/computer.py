@@ -69,6 +69,7 @@ class Machine:
     # What this machine has been told once, and must remember.
     has_backup_folder: bool = False
     has_key: bool = False
+    may_fetch: bool = False
     has_podcast: bool = False
 
     runs: int = 0
@@ -152,6 +153,11 @@ class Machine:
         """The home folder stays for whoever reads a failure, but no program sees it again."""
         self.cut_power()
         self.power = Power.LOST
+
+    def state_files(self) -> list[Path]:
+        """The state file of the last run, and any copies of it."""
+        newest = max(self.home.glob(".local/share/jam/*/host.json"), key=lambda file: file.stat().st_mtime)
+        return sorted(newest.parent.glob("host*.json"))
 
     def sleep(self) -> None:
         self.signal(signal.SIGSTOP)

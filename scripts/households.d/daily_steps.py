@@ -1,14 +1,27 @@
 """The steps that leave the party's cluster and its machines' disks as they are."""
 
 import time
+from functools import partial
 
-from belongings import FEED_HOST, FEED_URL
-from chores import gather, join, launch, meet, music_of, name_playlist, quit_jam, restart, resume, settle
+from belongings import LOCAL_PODCAST
+from chores import (
+    gather,
+    join,
+    launch,
+    meet,
+    music_of,
+    name_playlist,
+    quit_jam,
+    renew_api_token,
+    restart,
+    resume,
+    settle,
+)
 from computer import Machine, Power
 from family import Household
-from faults import Fault, Kind, await_that
+from faults import Fault, Kind, await_that, eventually
 from phone import secret_of
-from promises import await_first_copy
+from promises import await_first_copy, check_api_token
 
 NAMES = ["ann", "bob", "cleo", "dan", "eve", "finn"]
 DAY_SECS = 24 * 3600
@@ -29,7 +42,7 @@ def found(house: Household) -> None:
     machine.await_open()
     meet(house, machine)
     house.room = machine.banner()["room"]
-    machine.jam("podcast", "subscribe", FEED_URL, "--allow-host", FEED_HOST)
+    machine.jam("podcast", "subscribe", LOCAL_PODCAST.url, "--allow-host", LOCAL_PODCAST.host)
     machine.has_podcast = True
     if not has_wrong_date:
         return
@@ -75,6 +88,21 @@ def come_back(house: Household) -> None:
     machine = house.random.choice(house.away())
     house.tell(f"{machine} returns")
     resume(house, machine)
+
+
+def miss_api_token(house: Household) -> None:
+    """A script calls a machine as soon as it is back, with a token that is newer than its state."""
+    gather(house)
+    absent, maker = house.random.sample(house.running(), 2)
+    house.tell(f"{maker} renews an API token while {absent} is away")
+    house.random.choice([absent.sleep, absent.cut_power])()
+    settle(house)
+    renew_api_token(house, maker)
+
+    # Jam may have asked for it meanwhile.
+    if absent.power is not Power.RUNNING:
+        resume(house, absent)
+    eventually(partial(check_api_token, house.people[maker.owner], absent), poll_secs_min=0.005)
 
 
 def change_address(house: Household) -> None:

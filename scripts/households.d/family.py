@@ -29,9 +29,17 @@ class Person:
     password: str = ""
     # There is none after the manual has said that the login ends.
     phone: Phone | None = None
+    # Empty after the manual has said that it ends, as for `phone`.
+    api_token: str = ""
+    # Whether they have a subscription to the podcast that the cluster fetches.
+    is_subscribed: bool = False
     playlists: list[Playlist] = field(default_factory=list)
     # Each folder has one song of the same name. The folders survive the loss of a machine.
     folders: list[Path] = field(default_factory=list)
+
+    def forget_logins(self) -> None:
+        self.phone = None
+        self.api_token = ""
 
 
 class Household:
@@ -56,6 +64,7 @@ class Household:
         self.room = ""
         self.room_owner = ""
         self.revoked_links: list[str] = []
+        self.ended_api_tokens: list[str] = []
 
         self.faults: list[Fault] = []
 

@@ -17,6 +17,7 @@ class Kind(Enum):
 
     DATA = "acknowledged data is there, or was reported lost"
     PERSON = "each person is still themselves"
+    TOKEN = "an API token is refused only after it has ended"
     ROOM = "the party stays in its room"
     JOIN = "a new machine can join, and a removed one admits none"
     LINK = "revoked links stay shut, and printed ones are open"
@@ -37,7 +38,7 @@ class NotYet(Fault):
     """A fault only if it lasts."""
 
 
-def eventually(attempt: Callable[[], T]) -> T:
+def eventually(attempt: Callable[[], T], *, poll_secs_min: float = 0.1) -> T:
     """Repeats `attempt` while it raises `NotYet`. It polls less often as the wait grows."""
     began = time.monotonic()
     while True:
@@ -47,7 +48,7 @@ def eventually(attempt: Callable[[], T]) -> T:
             waited_secs = time.monotonic() - began
             if waited_secs > PATIENCE_SECS:
                 raise pending from None
-            time.sleep(min(0.1 + waited_secs / 5, POLL_SECS_MAX))
+            time.sleep(min(poll_secs_min + waited_secs / 5, POLL_SECS_MAX))
 
 
 def await_that(condition: Callable[[], object], kind: Kind, evidence: str) -> None:

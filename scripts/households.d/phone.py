@@ -1,9 +1,10 @@
-"""The calls that the web app makes for a person or a guest."""
+"""The calls that the web app makes for a person or a guest, and that a script makes with an API token."""
 
 import http.client
 import json
 import secrets
 from dataclasses import dataclass
+from http import HTTPStatus
 
 from computer import Machine, Row
 from faults import PATIENCE_SECS, Fault, Kind, NotYet
@@ -56,6 +57,11 @@ class Phone:
     def withdraw(self, at: Machine, link: Row) -> None:
         self.call(at, "account", {"action": "withdraw", "invite": link["id"]})
 
+    def unsubscribe(self, at: Machine, title: str) -> None:
+        for subscription in self.call(at, "api/Subscriptions/List", {})["subscriptions"]:
+            if subscription["title"] == title:
+                self.call(at, "api/Subscriptions/Unsubscribe", {"key": subscription["key"]})
+
     def call(self, at: Machine, route: str, request: Row) -> Row:
         answer = post(at, route, request, authorization=f"Bearer {self.access_token}")
         if answer.status >= 300:
@@ -72,9 +78,21 @@ def is_link_open(at: Machine, secret: str) -> bool:
     return bool(answer.body.get("invite"))
 
 
+def is_api_token_refused(at: Machine, token: str) -> bool:
+    answer = send(at, "rooms", {}, authorization=f"Bearer {token}")
+    if answer.status not in (HTTPStatus.OK, HTTPStatus.UNAUTHORIZED):
+        raise Fault(Kind.TOKEN, f"{at} answers an API token with {answer.status} {answer.body}")
+    return answer.status == HTTPStatus.UNAUTHORIZED
+
+
 def post(at: Machine, route: str, request: Row, **headers: str) -> Answer:
+    """A call from a page. Only browsers send an origin."""
+    return send(at, route, request, origin=f"http://{at.address}", **headers)
+
+
+def send(at: Machine, route: str, request: Row, **headers: str) -> Answer:
     """Raises `NotYet` for an answer that the page would retry, so that it never counts as a refusal."""
-    headers |= {"content-type": "application/json", "origin": f"http://{at.address}"}
+    headers["content-type"] = "application/json"
 
     connection = http.client.HTTPConnection(at.address, timeout=PATIENCE_SECS)
     try:

@@ -4,10 +4,11 @@ import time
 from collections.abc import Callable
 from functools import partial
 
+from belongings import CLUSTER_PODCAST
 from computer import Machine, Power
-from family import Household
+from family import Household, Person
 from faults import Fault, Kind, NotYet, await_that, eventually
-from phone import Phone, is_link_open, secret_of
+from phone import Phone, is_api_token_refused, is_link_open, secret_of
 
 # The first backup begins five seconds after the start. No check waits for it on a younger run.
 FIRST_BACKUP_SECS = 10
@@ -19,6 +20,7 @@ def check_all(house: Household) -> None:
     for machine in house.running():
         check_person(house, machine)
         eventually(partial(check_playlists, house, machine))
+        eventually(partial(check_subscription, house, machine))
     eventually(partial(check_phones, house, house.any_running()))
     eventually(partial(check_room, house))
 
@@ -26,6 +28,7 @@ def check_all(house: Household) -> None:
     at = house.any_running()
     checks: dict[Kind, Callable[[], None]] = {
         Kind.JOIN: partial(check_token, house, at),
+        Kind.TOKEN: partial(check_api_tokens, house),
         Kind.LINK: partial(check_links, house, at),
         Kind.COPIES: partial(check_copies, house, at),
         Kind.BACKUP: partial(check_running_backups, house),
@@ -59,6 +62,22 @@ def check_playlists(house: Household, machine: Machine) -> None:
             raise NotYet(Kind.DATA, f"{playlist.title} has {songs} on {machine} instead of {playlist.songs}")
 
 
+def check_subscription(house: Household, machine: Machine) -> None:
+    if not house.is_upgraded:
+        return
+    person = house.people[machine.owner]
+    rows = machine.jam("podcast", "list", kind=Kind.DATA)
+    shown = [(row["subscribed"], row["in_cluster"]) for row in rows if row["title"] == CLUSTER_PODCAST.title]
+    if shown != ([(True, True)] if person.is_subscribed else []):
+        raise NotYet(Kind.DATA, f"{person.name}'s subscription is {person.is_subscribed}, but {machine} lists {rows}")
+    if not person.is_subscribed:
+        return
+
+    episodes = machine.jam("podcast", "episodes", CLUSTER_PODCAST.title, kind=Kind.DATA)
+    if [(row["title"], row["fetched"]) for row in episodes] != [(CLUSTER_PODCAST.episode, True)]:
+        raise NotYet(Kind.DATA, f"{CLUSTER_PODCAST.title} has the episodes {episodes} on {machine}")
+
+
 def check_phones(house: Household, at: Machine) -> None:
     for person in house.people.values():
         if person.phone:
@@ -79,6 +98,21 @@ def check_token(house: Household, at: Machine) -> None:
     # An earlier build may need its founder for that.
     if house.is_upgraded or house.host.power is Power.RUNNING:
         at.jam("cluster", "invite", kind=Kind.JOIN)
+
+
+def check_api_tokens(house: Household) -> None:
+    for machine in house.running():
+        for person in house.people.values():
+            if person.api_token:
+                check_api_token(person, machine)
+        if not all(is_api_token_refused(machine, token) for token in house.ended_api_tokens):
+            raise NotYet(Kind.TOKEN, f"{machine} accepts an API token that has ended")
+
+
+def check_api_token(person: Person, at: Machine) -> None:
+    """One refusal is a fault, because a program then gives up its token."""
+    if is_api_token_refused(at, person.api_token):
+        raise Fault(Kind.TOKEN, f"{at} refuses the API token of {person.name}")
 
 
 def check_links(house: Household, at: Machine) -> None:

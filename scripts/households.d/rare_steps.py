@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from belongings import FEED_URL
+from belongings import LOCAL_PODCAST
 from chores import (
     QuorumLost,
     account_flags,
@@ -36,6 +36,17 @@ def lose_disk(house: Household) -> None:
         return
     remove(house, machine)
     replace(house, machine)
+
+
+def damage_state_file(house: Household) -> None:
+    gather(house)
+    machine = house.any_running()
+    machine.cut_power()
+    file = house.random.choice(machine.state_files())
+    house.tell(f"{machine} loses its power, and starts with a damaged {file.name}")
+    whole = file.read_bytes()
+    file.write_bytes(house.random.choice([b"", whole[: len(whole) // 2], bytes(len(whole))]))
+    resume(house, machine)
 
 
 def replace(house: Household, lost: Machine) -> None:
@@ -95,13 +106,19 @@ def recover_on(house: Household, survivor: Machine) -> None:
     """The survivor has shown every edit, so the recovery may lose none."""
     await_that(partial(missing_quorum, survivor), Kind.ADVICE, f"{survivor} does not say that it has no quorum")
     _jam, _host, *flags = missing_quorum(survivor)["command"]
-    house.tell(f"  {survivor} recovers with the printed command")
+    keeps_logins = house.chance(0.4)
+    house.tell(f"  {survivor} recovers with the printed command{', and keeps the logins' if keeps_logins else ''}")
     for machine in house.others(survivor):
         machine.cut_power()
-    end_cluster(house)
+    if keeps_logins:
+        # The other machines' accounts may be locked, which ends their logins.
+        for machine in house.others(survivor):
+            house.people[machine.owner].forget_logins()
+    else:
+        end_logins(house)
 
     survivor.quit()
-    launch(house, survivor, *flags, "--yes")
+    launch(house, survivor, *flags, "--yes", *(["--keep-logins"] if keeps_logins else []))
     survivor.resume_flags = [flag for flag in flags if flag != "--recover"]
     begin_cluster(house, survivor)
 
@@ -113,7 +130,7 @@ def restore(house: Household) -> None:
     has_other_user = is_new and house.chance(0.6)
     house.tell(f"all stop, and {machine.owner} restores the backup on {'a new machine' if is_new else machine}")
     stop_all(house)
-    end_cluster(house)
+    end_logins(house)
 
     flags = ["--restore", str(house.backups.path), "--yes"]
     if house.backups.public_key:
@@ -147,16 +164,18 @@ def check_podcast(house: Household, machine: Machine) -> None:
     subscriber = next(iter(house.people))
     if machine.owner != subscriber or not house.backups.has_podcast:
         return
-    machine.has_podcast = FEED_URL in machine.attempt("podcast", "export").text
+    machine.has_podcast = LOCAL_PODCAST.url in machine.attempt("podcast", "export").text
     if not machine.has_podcast and not machine.notices("backup_incomplete"):
         house.record(Fault(Kind.DATA, f"the backup folder has a subscription, which {machine} silently lacks"))
 
 
-def end_cluster(house: Household) -> None:
+def end_logins(house: Household) -> None:
     for machine in house.machines.values():
         revoke_printed_link(house, machine)
     for person in house.people.values():
-        person.phone = None
+        if person.api_token:
+            house.ended_api_tokens.append(person.api_token)
+        person.forget_logins()
 
 
 def begin_cluster(house: Household, founder: Machine) -> None:
@@ -175,6 +194,11 @@ def begin_cluster(house: Household, founder: Machine) -> None:
             house.tell(f"  {machine} joins with a new token")
             join(house, machine)
             meet(house, machine)
+
+    # A terminal gives a new cluster the subscriptions that it lacks, but must bring back none that had ended.
+    settle(house)
+    for machine in house.running():
+        machine.jam("podcast", "refresh", kind=Kind.DATA)
 
 
 def upgrade(house: Household) -> None:

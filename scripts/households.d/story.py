@@ -14,8 +14,8 @@ from pathlib import Path
 
 import daily_steps
 import rare_steps
-from belongings import serve_podcast
-from chores import edit_playlist, quit_jam, settle
+from belongings import CLUSTER_PODCAST, LOCAL_PODCAST
+from chores import edit_playlist, quit_jam, renew_api_token, settle, toggle_subscription
 from family import Household
 from faults import Fault
 from promises import check_all
@@ -49,6 +49,7 @@ STEPS = [
     Step(daily_steps.sleep, 3, has_company),
     Step(daily_steps.die, 3, has_company),
     Step(daily_steps.come_back, 4, lambda house: bool(house.away())),
+    Step(daily_steps.miss_api_token, 2, is_upgraded),
     Step(daily_steps.change_address, 2),
     Step(daily_steps.add_folder, 3),
     Step(daily_steps.encrypt, 2, lambda house: not house.backups.public_key),
@@ -56,6 +57,7 @@ STEPS = [
     Step(daily_steps.move_party, 3, lambda house: house.host_name == house.room_owner),
     Step(daily_steps.let_months_pass, 2, is_upgraded),
     Step(rare_steps.lose_disk, 4, is_upgraded),
+    Step(rare_steps.damage_state_file, 2, is_upgraded),
     Step(rare_steps.remove_running, 2, is_upgraded),
     Step(rare_steps.recover, 2, is_upgraded),
     Step(rare_steps.restore, 3, is_upgraded),
@@ -92,6 +94,14 @@ def finish_step(house: Household) -> None:
     check_all(house)
     for _ in range(2):
         edit_playlist(house, house.any_running())
+    if not house.is_upgraded:
+        return
+
+    for machine in house.running():
+        if not house.people[machine.owner].api_token:
+            renew_api_token(house, machine)
+    if house.chance(0.6):
+        toggle_subscription(house, house.any_running())
 
 
 def prepare_namespaces() -> None:
@@ -106,7 +116,8 @@ def prepare_namespaces() -> None:
 def main() -> int:
     seed, programs, *old_programs = sys.argv[1:]
     prepare_namespaces()
-    serve_podcast()
+    LOCAL_PODCAST.serve()
+    CLUSTER_PODCAST.serve()
     house = Household(int(seed), Path(programs), Path(old_programs[0]) if old_programs else None)
 
     try:
