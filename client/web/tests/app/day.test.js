@@ -1,4 +1,4 @@
-// A drawn day of a host, two guests and an alarm. After each step, every page must say what the speakers play.
+// A drawn day of a host, two guests, a doorbell and an alarm. After each step, every page must say what the speakers play.
 //
 // DAY_SEEDS=1,2,3 chooses the days, and DAY_STEPS their length. A seed fixes the draws, but `jam host` shuffles the
 // library by itself, so a failure also lists the steps that were taken.
@@ -7,14 +7,17 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
-import { EPISODE, Household, SONGS } from './household.js';
+import { CLIP, EPISODE, Household, SONGS } from './household.js';
 import { until } from './server.js';
 import { shoot } from './shots.js';
 
 const SEEDS = (process.env.DAY_SEEDS ?? '1').split(',').map(Number);
-const STEPS = Number(process.env.DAY_STEPS ?? 12);
+const STEPS = Number(process.env.DAY_STEPS ?? 14);
 /** An alarm is set for the first full minute that is at least this far away. */
 const ALARM_LEAD_MS = 5_000;
+const CLIP_SECS = 4;
+/** The longest clip that a room accepts, which even a slow machine gets to hear. */
+const CLIP_SECS_MAX = 120;
 
 /** A linear congruential generator, with the constants of Numerical Recipes. */
 function drawing(seed) {
@@ -173,18 +176,113 @@ class Day {
     await this.#expectRequest(tab, current);
   }
 
+  /** Gives the title that the party then plays on the host computer. */
+  async #playPartyOnHost() {
+    if (!(await this.#hostPlaysParty())) await this.home.jam('here', this.party, '--on', 'jam host');
+    await this.home.jam('play', this.party);
+    const { title } = await this.home.jam('status', this.party);
+    await this.#hears(`${title} on the host computer`, ({ host }) => host === title);
+    this.heard = await this.home.agree();
+    return title;
+  }
+
+  /** A guest who listens scans the code again. Only the new tab plays. Once that is closed, the old one asks for a tap. */
+  async scanAgain(name) {
+    const title = await this.#playPartyOnHost();
+    const plays = (tab, wanted) =>
+      until(`a tab to play "${wanted}"`, async () => (await this.home.heardOn(tab)) === wanted);
+    const first = this.home.guests.get(name);
+    await first.tap('#step');
+    await first.tap('#play-here');
+    await first.tap('#close-dialog');
+    await plays(first, title);
+
+    const second = await this.home.openBeside(first);
+    await second.load((await this.home.jam('invite', this.party)).link);
+    await second.tap('#listen');
+    await plays(second, title);
+    await plays(first, '');
+
+    await this.home.jam('speakers', 'stop', 'jam host');
+    await second.page.close();
+    await this.#awaitUnheard();
+    this.heard = await this.home.agree();
+    // The room would otherwise pause by itself during a later step.
+    await this.#playPartyOnHost();
+  }
+
+  /** Waits for the banner on the page of a guest who has never listened. A room without listeners may pause first. */
+  async #awaitUnheard() {
+    const [other] = this.home.guests.values();
+    await until('the banner, or a pause', async () => {
+      return (await this.home.read(other)).isUnheard || !(await this.home.jam('status', this.party)).playing;
+    });
+  }
+
+  /** The clip is no song, and the song that it interrupts stays one. */
+  async doorbell(tab) {
+    const title = await this.#playPartyOnHost();
+    const history = async () => (await this.home.rows('history', this.party)).map((row) => row.title);
+    const played = await history();
+
+    await this.home.announce(this.party, CLIP_SECS_MAX);
+    await this.#hears('the clip', ({ host }) => host === CLIP);
+    await this.home.agree();
+    if ((await this.home.read(tab)).player === CLIP) await tab.lacks('#player .like');
+
+    await this.home.jam('skip', this.party);
+    await this.#hears(`${title} again`, ({ host }) => host === title);
+    assert.deepEqual(await history(), played);
+    const { rows = [] } = await tab.rpc('Catalog/Search', { words: CLIP, room: this.party });
+    assert.deepEqual(rows, []);
+  }
+
   /** It rings on the host computer, whatever that plays, and one tap on either page ends it. */
   async alarm(tab) {
     const { room } = await tab.rpc('Speakers/PersonalRoom');
-    const { house } = await tab.rpc('Speakers/List');
     const title = this.draw(Object.keys(SONGS).filter((song) => song !== this.heard.host));
     const { rows } = await tab.rpc('Catalog/Search', { words: `${title} album`, type: 'album' });
-    const minute = Math.ceil((Date.now() + ALARM_LEAD_MS) / 60_000) % (24 * 60);
-    const time = { days: [1, 2, 3, 4, 5, 6, 7], minute, zone: 'UTC', action: 'start', list: rows[0].id };
-    await tab.rpc('Schedule/SaveTime', { room, time: { ...time, speakers: [{ id: house[0].id }] } });
+    await this.#setAlarm(tab, room, rows[0].id);
 
     await this.#hears('the alarm', ({ host }) => host === title);
     await this.home.agree();
+    await this.home.announce(room, CLIP_SECS);
+    await this.#stopAlarmAfterClip(tab, room, title);
+  }
+
+  /** An alarm without music of its own is due while a clip interrupts the pause of its room. */
+  async alarmDuringClip(tab) {
+    const { room } = await tab.rpc('Speakers/PersonalRoom');
+    const title = this.draw(Object.keys(SONGS));
+    // This page would ask before it takes the host computer from guests.
+    if ((await this.home.read(this.home.desktop)).name === 'My music') await this.home.jam('pause', this.party);
+    await this.home.agree();
+    await this.home.jam('play', room, '--find', title);
+    await this.home.jam('pause', room);
+    const dueMs = await this.#setAlarm(tab, room, '');
+
+    await until('the seconds before the alarm', () => Date.now() > dueMs - (CLIP_SECS * 1_000) / 2);
+    await this.home.announce(room, CLIP_SECS);
+    await this.#stopAlarmAfterClip(tab, room, title);
+  }
+
+  /** Also sets a sleep timer, which the alarm must cancel. Gives the time at which it is due. */
+  async #setAlarm(tab, room, list) {
+    await tab.rpc('Speakers/SetSleep', { room, after_secs: 3_600 });
+    const { house } = await tab.rpc('Speakers/List');
+    const minutes = Math.ceil((Date.now() + ALARM_LEAD_MS) / 60_000);
+    const time = { days: [1, 2, 3, 4, 5, 6, 7], minute: minutes % (24 * 60), zone: 'UTC', action: 'start', list };
+    await tab.rpc('Schedule/SaveTime', { room, time: { ...time, speakers: [{ id: house[0].id }] } });
+    return minutes * 60_000;
+  }
+
+  async #stopAlarmAfterClip(tab, room, title) {
+    const status = () => this.home.jam('status', room);
+    await until('the end of the clip', async () => (await status()).title === title);
+    await this.#hears('the alarm after the clip', ({ host }) => host === title);
+    await this.home.agree();
+    assert.ok(!(await tab.rpc('Speakers/List')).sleep, 'the sleep timer would end the alarm');
+
     await shoot(tab, 'alarm');
     await tab.tap('#stop-alarm');
     await this.#hears('the alarm to stop', ({ host }) => !host);
@@ -217,13 +315,15 @@ class Day {
 function fixedSteps(draw) {
   const free = [...Array(STEPS).keys()].slice(2);
   const take = () => free.splice(free.indexOf(draw(free)), 1)[0];
-  const guests = [take(), take(), take(), take()].sort((a, b) => a - b);
+  const guests = [take(), take(), take(), take(), take()].sort((a, b) => a - b);
   return new Map([
     [guests[0], ['arrive', 'Sam']],
     [guests[1], ['arrive', 'Kim']],
-    [guests[2], ['pocket', 'Sam']],
-    [guests[3], [draw(['pocket', 'request']), 'Kim']],
-    [take(), ['alarm', draw(['desktop', 'phone'])]],
+    [guests[2], ['scanAgain', 'Kim']],
+    [guests[3], ['pocket', 'Sam']],
+    [guests[4], [draw(['pocket', 'request']), 'Kim']],
+    [take(), ['doorbell', draw(['desktop', 'phone'])]],
+    [take(), [draw(['alarm', 'alarmDuringClip']), draw(['desktop', 'phone'])]],
   ]);
 }
 

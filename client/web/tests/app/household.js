@@ -3,14 +3,17 @@
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
 import { isDeepStrictEqual, promisify } from 'node:util';
 import { recordedPitch, recordOutput, writeTone } from './pitch.js';
 import { freePort, Server, until } from './server.js';
 import { Tab } from './tab.js';
+import { serveFiles } from './tree.js';
 
 export const SONGS = { Amber: 300, Birch: 500, Cedar: 800, Dahlia: 1_200 };
 export const EPISODE = 'Comets';
+export const CLIP = 'Doorbell';
+const TONES = { ...SONGS, [CLIP]: 1_600 };
 /** Longer than a day of the test, so that no song ends by itself. */
 const SONG_SECS = 900;
 const ANDROID = 'Mozilla/5.0 (Linux; Android 14) AppleWebKit/537.36 Chrome/130.0.0.0 Mobile Safari/537.36';
@@ -21,7 +24,7 @@ const JAM = `${process.env.JAM_BIN ?? 'target/debug'}/jam`;
 /** @param {number | null} hz */
 function titleAt(hz) {
   if (!hz) return '';
-  const [title] = Object.entries(SONGS).find(([, own]) => Math.abs(hz - own) < own / 10) ?? [];
+  const [title] = Object.entries(TONES).find(([, own]) => Math.abs(hz - own) < own / 10) ?? [];
   return title ?? `${Math.round(hz)} Hz`;
 }
 
@@ -36,6 +39,7 @@ function readPage() {
     player: isPlaying && !text('#unheard') ? text('#title') : '',
     state: text('#step'),
     isUnheard: !!text('#unheard'),
+    asksTwice: !!document.querySelector('#listen:not([hidden])') && !!text('#unheard') && !text('#play-on-speaker'),
     rings: !!document.querySelector('#alarm.ringing'),
     rows: rows.map((row) => ({ where: row.querySelector('b').innerText, title: row.querySelector('bdi').innerText })),
     isParty: !!document.getElementById('tab-people'),
@@ -76,18 +80,49 @@ export class Household {
   }
 
   /** @param {'desktop' | 'phone'} size */
-  async open(size) {
-    const tab = await Tab.open(this.browser, size);
+  async open(size, browser = this.browser) {
+    const tab = await Tab.open(browser, size);
     if (size === 'phone') await tab.page.setUserAgent(ANDROID);
     await tab.page.evaluateOnNewDocument(recordOutput);
     this.tabs.push(tab);
     return tab;
   }
 
+  /**
+   * Opens another tab in the browser of a phone.
+   * @param {Tab} tab
+   */
+  openBeside(tab) {
+    const newPage = async (size) => {
+      // A tab in the background would be throttled.
+      const page = await tab.page.browserContext().newPage({ type: 'window' });
+      page.setDefaultTimeout(tab.page.getDefaultTimeout());
+      await page.setViewport(size);
+      await serveFiles(page);
+      return page;
+    };
+    return this.open('phone', { newPage });
+  }
+
+  /** Runs a command as the host, and gives its lines. */
+  async rows(...words) {
+    const { stdout } = await promisify(execFile)(JAM, ['--json', ...words], { env: this.#env });
+    return stdout
+      .split('\n')
+      .filter(Boolean)
+      .map((line) => JSON.parse(line));
+  }
+
   /** Runs a command as the host, and gives its last line. */
   async jam(...words) {
-    const { stdout } = await promisify(execFile)(JAM, ['--json', ...words], { env: this.#env });
-    return JSON.parse(stdout.trim().split('\n').at(-1) || '{}');
+    return (await this.rows(...words)).at(-1) ?? {};
+  }
+
+  /** Interrupts a room with a clip of this length. */
+  async announce(room, secs) {
+    const folder = mkdtempSync(`${this.#server.dir}/clip-`);
+    writeTone(folder, { title: CLIP, hz: TONES[CLIP], secs });
+    await this.jam('announce', `${folder}/${CLIP}.flac`, '--now', '--room', room);
   }
 
   /** @param {Tab} tab */
@@ -95,20 +130,25 @@ export class Household {
     return tab.run(readPage);
   }
 
+  /**
+   * The title that a page plays, or ''.
+   * @param {Tab} tab
+   */
+  async heardOn(tab) {
+    const { hz, playsElement } = await tab.run(async () => {
+      const { audio } = await import('/web/app/local/deck.js');
+      return { hz: outputPitch(), playsElement: !audio.paused && audio.currentTime > 0 };
+    });
+    // Only the episode is played by a media element.
+    return [titleAt(hz), playsElement && EPISODE].filter(Boolean).join(' and ');
+  }
+
   /** @returns {Promise<Heard>} */
   async heard() {
-    const of = async (tab) => {
-      const { hz, playsElement } = await tab.run(async () => {
-        const { audio } = await import('/web/app/local/deck.js');
-        return { hz: outputPitch(), playsElement: !audio.paused && audio.currentTime > 0 };
-      });
-      // Only the episode is played by a media element.
-      return [titleAt(hz), playsElement && EPISODE].filter(Boolean).join(' and ');
-    };
     return {
       host: titleAt(recordedPitch(this.#recording)),
-      desktop: await of(this.desktop),
-      phone: await of(this.phone),
+      desktop: await this.heardOn(this.desktop),
+      phone: await this.heardOn(this.phone),
     };
   }
 
@@ -143,7 +183,7 @@ export class Household {
 
     for (const [name, tab] of this.guests) {
       const page = await this.read(tab);
-      if (page.player && !titles.has(page.player)) return report(name, page);
+      if ((page.player && !titles.has(page.player)) || page.asksTwice) return report(name, page);
     }
     return '';
   }
