@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { rmSync, statSync } from 'node:fs';
+import { renameSync, rmSync, statSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
 import { copyCollection } from './collection.js';
@@ -181,6 +181,22 @@ test('a download stays until the file that replaces it has come', async () => {
   await tab.says('#view', 'does not fit');
   await tab.says(`#download-${id}`, '1 of 1 song');
   await tab.run(() => localStorage.removeItem('jam.download-limit'));
+});
+
+test('a download follows its album to a new name, and is listed once', async () => {
+  addAlbum('Dawn.flac', 6, 'Dawn');
+  const oldId = await downloadAlbum('Dawn');
+
+  const [file, retagged] = [`${server.music}/Dawn.flac`, `${server.dir}/Dawn.flac`];
+  execFileSync('ffmpeg', ['-v', 'error', '-i', file, '-c', 'copy', '-metadata', 'album=Sunrise', retagged]);
+  renameSync(retagged, file);
+  server.jam('library', 'scan', '--wait');
+  const { id } = server.jam('search', 'Sunrise', '--type', 'album', '--limit', '1');
+  assert.notEqual(id, oldId);
+
+  await tab.tap('#update-downloads', 'Update');
+  await tab.says(`#download-${id}`, '1 of 1 song');
+  await tab.lacks(`#download-${oldId}`);
 });
 
 test('a book resumes without a node, and its position reaches the cluster later', async () => {

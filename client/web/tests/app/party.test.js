@@ -1,7 +1,9 @@
 // The harder moments of a party, in Chromium: uploads, a long queue, the wall, and things that fail.
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { createServer, request as httpRequest } from 'node:http';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
 import { writeSong } from './collection.js';
@@ -188,6 +190,28 @@ test('a module that fails to load leaves a retry that keeps the invite', async (
   const { errors, manifest } = await session.send('Page.getAppManifest');
   assert.deepEqual([errors, manifest.startUrl], [[], `${server.url}/`]);
   await lee.page.close();
+});
+
+test('the manifest is fetched with the cookie that a proxy’s login needs', async (context) => {
+  const proxy = createServer((request, response) => {
+    if (!request.headers.cookie?.includes('proxy=in')) return response.writeHead(401).end();
+    const { method, headers, url } = request;
+    const forwarded = httpRequest(server.url + url, { method, headers }, (answer) => {
+      answer.pipe(response.writeHead(answer.statusCode, answer.headers));
+    });
+    request.pipe(forwarded.on('error', () => response.destroy()));
+  });
+  context.after(() => proxy.close().closeAllConnections());
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${proxy.address().port}/`;
+
+  const { page } = await Tab.open(browser, 'phone');
+  await page.browserContext().setCookie({ name: 'proxy', value: 'in', domain: '127.0.0.1' });
+  await page.goto(url);
+  const { errors, data } = await (await page.createCDPSession()).send('Page.getAppManifest');
+  await page.close();
+  assert.deepEqual(errors, []);
+  assert.match(data ?? '', /"start_url"/);
 });
 
 test('without a server, a command is refused at once and a view loads when the server is back', async () => {
