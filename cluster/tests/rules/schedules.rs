@@ -1,6 +1,7 @@
 //! Weekly times fire once, a start never late, and announcements repeat.
 
 mod alarms;
+mod renderers;
 mod ringing;
 
 use std::time::Duration;

@@ -11,7 +11,7 @@ use crate::jam::{Jam, text};
 use crate::music::song;
 
 /// Saves an alarm for the next minute but one. Returns when that is due, in Unix seconds.
-async fn set_alarm(cluster: &Cluster, owner: &Jam, flags: &str) -> i64 {
+pub(super) async fn set_alarm(cluster: &Cluster, owner: &Jam, flags: &str) -> i64 {
     let due = (cluster.date() / 60 + 2) * 60;
     let clock = format!("{}:{:02}", due / 3600 % 24, due / 60 % 60);
     owner.done(&format!("alarm set {clock} --zone UTC {flags}")).await;
@@ -31,7 +31,7 @@ async fn is_playing(owner: &Jam) -> bool {
 }
 
 /// Ann's personal room has a long song, and is paused. Nothing pauses it for lack of listeners.
-async fn bedroom(nodes: usize) -> (Cluster, Jam) {
+pub(super) async fn bedroom(nodes: usize) -> (Cluster, Jam) {
     let cluster = Cluster::start(nodes, &["--pause-idle-ms=3600000", "--renditions=none"]).await;
     let ann = Jam::at(&cluster, &Vec::from_iter(1..=nodes)).named("ann");
     ann.claim(&cluster).await;
