@@ -43,9 +43,13 @@ def damage_state_file(house: Household) -> None:
     machine = house.any_running()
     machine.cut_power()
     file = house.random.choice(machine.state_files())
-    house.tell(f"{machine} loses its power, and starts with a damaged {file.name}")
-    whole = file.read_bytes()
-    file.write_bytes(house.random.choice([b"", whole[: len(whole) // 2], bytes(len(whole))]))
+    is_deleted = house.chance(0.3)
+    house.tell(f"{machine} loses its power, and its {file.name} is {'deleted' if is_deleted else 'damaged'}")
+    if is_deleted:
+        file.unlink()
+    else:
+        whole = file.read_bytes()
+        file.write_bytes(house.random.choice([b"", whole[: len(whole) // 2], bytes(len(whole))]))
     resume(house, machine)
 
 
