@@ -15,7 +15,10 @@ const SEEDS = (process.env.DAY_SEEDS ?? '1').split(',').map(Number);
 const STEPS = Number(process.env.DAY_STEPS ?? 14);
 /** An alarm is set for the first full minute that is at least this far away. */
 const ALARM_LEAD_MS = 5_000;
-const CLIP_SECS = 4;
+/** Early enough for a slow machine, and too late for a room without listeners to pause before the alarm. */
+const CLIP_LEAD_MS = 20_000;
+/** How long a clip plays once an alarm is due. */
+const CLIP_SECS = 3;
 /** The longest clip that a room accepts, which even a slow machine gets to hear. */
 const CLIP_SECS_MAX = 120;
 
@@ -241,8 +244,7 @@ class Day {
   async alarm(tab) {
     const { room } = await tab.rpc('Speakers/PersonalRoom');
     const title = this.draw(Object.keys(SONGS).filter((song) => song !== this.heard.host));
-    const { rows } = await tab.rpc('Catalog/Search', { words: `${title} album`, type: 'album' });
-    await this.#setAlarm(tab, room, rows[0].id);
+    await this.#setAlarm(tab, room, title);
 
     await this.#hears('the alarm', ({ host }) => host === title);
     await this.home.agree();
@@ -250,7 +252,7 @@ class Day {
     await this.#stopAlarmAfterClip(tab, room, title);
   }
 
-  /** An alarm without music of its own is due while a clip interrupts the pause of its room. */
+  /** An alarm, with or without music of its own, is due while a clip interrupts the pause of its room. */
   async alarmDuringClip(tab) {
     const { room } = await tab.rpc('Speakers/PersonalRoom');
     const title = this.draw(Object.keys(SONGS));
@@ -259,15 +261,20 @@ class Day {
     await this.home.agree();
     await this.home.jam('play', room, '--find', title);
     await this.home.jam('pause', room);
-    const dueMs = await this.#setAlarm(tab, room, '');
+    const dueMs = await this.#setAlarm(tab, room, this.draw([title, '']));
 
-    await until('the seconds before the alarm', () => Date.now() > dueMs - (CLIP_SECS * 1_000) / 2);
-    await this.home.announce(room, CLIP_SECS);
+    await until('the seconds before the alarm', () => Date.now() > dueMs - CLIP_LEAD_MS);
+    await this.home.announce(room, Math.max(dueMs - Date.now(), 0) / 1_000 + CLIP_SECS);
     await this.#stopAlarmAfterClip(tab, room, title);
   }
 
-  /** Also sets a sleep timer, which the alarm must cancel. Gives the time at which it is due. */
-  async #setAlarm(tab, room, list) {
+  /**
+   * Also sets a sleep timer, which the alarm must cancel. Gives the time at which the alarm is due.
+   * Without a title, the alarm resumes what the room has.
+   */
+  async #setAlarm(tab, room, title) {
+    const albums = title && (await tab.rpc('Catalog/Search', { words: `${title} album`, type: 'album' }));
+    const list = albums ? albums.rows[0].id : '';
     await tab.rpc('Speakers/SetSleep', { room, after_secs: 3_600 });
     const { house } = await tab.rpc('Speakers/List');
     const minutes = Math.ceil((Date.now() + ALARM_LEAD_MS) / 60_000);
@@ -282,6 +289,7 @@ class Day {
     await this.#hears('the alarm after the clip', ({ host }) => host === title);
     await this.home.agree();
     assert.ok(!(await tab.rpc('Speakers/List')).sleep, 'the sleep timer would end the alarm');
+    assert.doesNotMatch(JSON.stringify(await this.home.rows('queue', room, '--all')), new RegExp(CLIP));
 
     await shoot(tab, 'alarm');
     await tab.tap('#stop-alarm');
