@@ -207,6 +207,26 @@ async fn what_an_app_saved_follows_a_replaced_file_and_waits_for_a_missing_one()
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_episode_stays_played_when_its_app_deletes_the_last_bookmark() {
+    let music = music();
+    let site = Site::start(1, &[&music.flag()]).await;
+    let olga = App::of_operator(&site).await;
+    music.write("Emma/1.wav", &song(30, 120, "TIT2=Emma|TALB=Emma|TCON=Audiobook"));
+    olga.ok("startScan").await;
+    let episode = async || olga.native("Podcasts/List", json!({})).await["episodes"][0].take();
+    let id = text(&wait("the book", async || episode().await.get("song").cloned()).await["id"]);
+
+    for (position_ms, is_played) in [(60_000, false), (110_000, true)] {
+        olga.ok(&format!("createBookmark?id={id}&position={position_ms}")).await;
+        for _ in 0..2 {
+            olga.ok(&format!("deleteBookmark?id={id}")).await;
+            assert_eq!(olga.ok("getBookmarks").await["bookmark"], json!([]));
+            assert_eq!(episode().await["finished"], is_played);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn offline_plays_keep_their_times_under_either_name_of_the_parameter() {
     let music = music();
     let site = Site::start(1, &[&music.flag()]).await;

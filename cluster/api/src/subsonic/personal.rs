@@ -29,6 +29,10 @@ const TIME_IN_SECS_MAX: u64 = 10_000_000_000;
 const PLAYED_NOW: i64 = 0;
 /// Holds the position of an unknown song in a queue, until [`resolve_songs`] removes it.
 const NO_ITEM: u32 = 0;
+/// An app's last bookmark in an episode is at most this far from its end, since apps save about
+/// every 30 s. A short episode's length divided by [`ENDING_DIVISOR`] is the limit instead.
+const ENDING_MS: u32 = 60_000;
+const ENDING_DIVISOR: u32 = 10;
 
 /// Stars songs, albums and artists, or removes their stars.
 pub(super) async fn star(call: &Call, undo: bool) -> Reply {
@@ -212,12 +216,31 @@ pub(super) async fn create_bookmark(call: &Call) -> Reply {
     call.done()
 }
 
-/// Deletes the caller's position in a song, and in the files that it stands in for.
+/// Deletes the caller's position in a song, and in the files that it stands in for. Apps also
+/// do that when an episode has ended, which must not make it unplayed.
 pub(super) async fn delete_bookmark(call: &Call) -> Reply {
+    if let Some(ItemId(item)) = call.compute(Box::new(ended_episode)).await? {
+        let end = SetPosition { item, position_ms: u32::MAX, ..SetPosition::default() };
+        commit_position(call, end).await?;
+        return call.done();
+    }
+
     for ItemId(item) in call.compute(Box::new(bookmarked_files)).await? {
         commit_position(call, SetPosition { item, clear: true, ..SetPosition::default() }).await?;
     }
     call.done()
+}
+
+/// The episode that the parameter `id` names, if the caller's position is at its end.
+fn ended_episode(view: &View) -> Result<Option<ItemId>, Failure> {
+    let item = view.item(view.parameters.required("id")?)?;
+    let library = view.state.library();
+    let saved = library.positions().position_in(view.state.core(), &view.author(), item);
+
+    let length_ms = item.details().length_ms;
+    let ending_ms = length_ms - ENDING_MS.min(length_ms / ENDING_DIVISOR);
+    let has_ended = length_ms > 0 && saved.is_some_and(|saved| saved.position_ms >= ending_ms);
+    Ok((has_ended && library.is_spoken(item.id)).then_some(item.id))
 }
 
 /// The song that the parameter `id` names, and the items whose positions count for it.
