@@ -10,6 +10,7 @@ use jam_podcasts::fetch::Version;
 use jam_podcasts::key;
 use jam_podcasts::subscription::{LATEST_DEFAULT, Subscription};
 use jam_proto::author::User;
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_subscription::Kind;
 use jam_proto::wire::log::v1::{
@@ -23,6 +24,11 @@ use super::memory::{Memory, Opened};
 use super::shelf::Shelf;
 use crate::fetching::refusal;
 use crate::library::details::spoken::{key_text, parse_key};
+
+/// A feed that has failed for so long counts as gone.
+const OUTAGE_SECS_MAX: i64 = 24 * 3600;
+/// The HTTP statuses with which servers answer an outdated address.
+const REFUSALS: [&str; 6] = ["400", "401", "402", "403", "404", "410"];
 
 /// Reads the feed, and returns the change that subscribes to it. For a feed that the owner has
 /// already, that is a request to refresh it.
@@ -115,25 +121,37 @@ fn is_used(own: &[Opened], key: &str) -> bool {
 }
 
 /// The subscription to the same show whose address no longer works, as after a new token. One
-/// failure is enough only on the server that has just answered at `url`.
+/// refusal is enough only on the server that has just answered at `url`. An outage must last, or
+/// the free feed of a show would replace the address of the paid one.
 async fn find_outdated(
     client: &FeedClient,
     own: &[Opened],
     url: &str,
     feed: &Feed,
 ) -> Option<Subscription> {
+    let now_unix = client.changes.people.now_unix();
     for known in own {
-        let Some(Memory { show, problem, .. }) = &known.memory else { continue };
+        let Some(Memory { show, problem, failing_since_unix, .. }) = &known.memory else {
+            continue;
+        };
         if !show.is_same_show(feed) || (problem.is_none() && !show.has_origin_of(url)) {
             continue;
         }
 
+        let has_lasted = problem.is_some() && now_unix - failing_since_unix >= OUTAGE_SECS_MAX;
         let mut probe = show.clone();
-        if client.feeds.read(&mut probe, Duration::ZERO).await.is_err() {
+        let read = client.feeds.read(&mut probe, Duration::ZERO).await;
+        if read.is_err_and(|error| has_lasted || is_refusal(error)) {
             return Some(show.clone());
         }
     }
     None
+}
+
+/// Whether a server has answered that an address is unknown, gone or no longer allowed.
+fn is_refusal(error: ApiError) -> bool {
+    let Phrased { phrase, .. } = error.into();
+    phrase.values.get("status").is_some_and(|status| REFUSALS.contains(&status.as_str()))
 }
 
 fn refresh_of(own: &[Opened], url: &str, keep: Option<u32>) -> Option<ChangeSubscription> {

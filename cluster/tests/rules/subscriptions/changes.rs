@@ -69,3 +69,21 @@ async fn a_new_address_replaces_one_that_fails_but_not_one_that_works() {
     ann.done(&format!("podcast subscribe '{}'", url("free"))).await;
     assert_eq!(ann.rows("podcast list").await.len(), 2);
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_outage_costs_a_feed_its_address_only_after_a_day() {
+    let (cluster, site) = start(&["Moons"]).await;
+    let ann = person(&cluster, "ann");
+    ann.done(&subscribe()).await;
+
+    let feed = site.state().files["feed"].clone();
+    site.state().unavailable.insert("feed".into());
+    site.state().files.extend(["free", "moved"].map(|name| (name.to_owned(), feed.clone())));
+    ann.lines("podcast refresh").await;
+    ann.done(&format!("podcast subscribe '{}'", url("free"))).await;
+    assert_eq!(ann.rows("podcast list").await.len(), 2);
+
+    cluster.shift_date(1, 2);
+    ann.done(&format!("podcast subscribe '{}'", url("moved"))).await;
+    assert_eq!(ann.column("problem", "podcast list").await, ["", ""]);
+}

@@ -25,6 +25,8 @@ pub struct State {
     pub moved: BTreeMap<String, String>,
     /// The names of which only the first half is sent, as if it had been asked for.
     pub partial: BTreeSet<String>,
+    /// The names that are answered with the status 503.
+    pub unavailable: BTreeSet<String>,
     /// How long each answer takes.
     pub delay: Duration,
     /// Each is a file's name and the status of the answer.
@@ -114,6 +116,7 @@ fn respond(state: &mut State, head: &str) -> Vec<u8> {
     let file = state.files.get(name);
     let etag = file.map(|bytes| blake3::hash(bytes).to_string()).unwrap_or_default();
     let (status, header, body) = match (state.moved.get(name), file) {
+        _ if state.unavailable.contains(name) => (503, "Server: test".to_owned(), Vec::new()),
         (Some(new), _) => (301, format!("Location: {}", url(new)), Vec::new()),
         (_, Some(bytes)) if state.partial.contains(name) => {
             (206, "Server: test".to_owned(), bytes[..bytes.len() / 2].to_vec())
