@@ -3,9 +3,9 @@
 import { recall } from '../kept.js';
 import { randomHex } from '../net/random.js';
 import { notePlay } from '../offline/plays.js';
-import { notePosition } from '../offline/positions.js';
-import { events, nodes, rpc, userName } from '../state/app.js';
-import { positionsSaved, saveWhileClosing, setPosition } from '../state/bookmarks.js';
+import { noteMove, notePosition, resumeMs, sendPlaying } from '../offline/positions.js';
+import { events, nodes, offline, rpc, userName } from '../state/app.js';
+import { positionsSaved, saveWhileClosing } from '../state/bookmarks.js';
 import { loadEpisode } from '../state/current.js';
 import { attempt } from '../ui/overlays.js';
 
@@ -27,6 +27,8 @@ export class Hearing {
   #isUnsaved = false;
   /** The position that the cluster has, as far as this page knows. */
   #knownMs;
+  /** The last position that was recorded for a download. @type {number | undefined} */
+  #notedMs;
 
   /**
    * @param {import('./queue.js').Item} item
@@ -68,11 +70,9 @@ export class Hearing {
     this.#isUnsaved = false;
     this.#savedAtMs = performance.now();
 
-    const { id } = this.#item.song;
-    notePosition(id, { hereMs: positionMs });
+    this.#note(positionMs);
     try {
-      await setPosition(id, { position_ms: positionMs });
-      notePosition(id, { knownMs: positionMs });
+      await sendPlaying(this.#item.song.id, positionMs);
       this.#knownMs = positionMs;
     } catch {
       // The next save tries again.
@@ -87,8 +87,10 @@ export class Hearing {
     await positionsSaved();
     const episode = await loadEpisode(this.#item.song.id).catch(() => null);
 
-    const storedMs = episode?.position_ms;
-    const hasMoved = storedMs && Math.abs(storedMs - this.#knownMs) > SAME_POSITION_MS;
+    // Without a node, a download has what the last contact has brought.
+    const storedMs = episode ? episode.position_ms : resumeMs(this.#item.song);
+    const ownMs = episode ? this.#knownMs : (this.#notedMs ?? this.#knownMs);
+    const hasMoved = storedMs && Math.abs(storedMs - ownMs) > SAME_POSITION_MS;
     return hasMoved && savedAtMs === this.#savedAtMs ? storedMs : null;
   }
 
@@ -104,12 +106,21 @@ export class Hearing {
   endWithPage() {
     if (this.#item.isEpisode && this.#isUnsaved) {
       const positionMs = Math.round(this.positionMs);
-      notePosition(this.#item.song.id, { hereMs: positionMs });
-      saveWhileClosing(this.#item.song.id, positionMs);
+      this.#note(positionMs);
+      if (!offline.isOn) {
+        notePosition(this.#item.song.id, { sentMs: positionMs });
+        saveWhileClosing(this.#item.song.id, positionMs);
+      }
     }
 
     const batch = this.#takeBatch();
     if (batch) nodes.postOnExit('/web/api/Offline/Record', { ...batch, user: nodes.person ? '' : userName() });
+  }
+
+  /** @param {number} positionMs */
+  #note(positionMs) {
+    noteMove(this.#item.song, this.#notedMs, positionMs);
+    this.#notedMs = positionMs;
   }
 
   get #play() {

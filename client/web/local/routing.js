@@ -62,8 +62,9 @@ export async function playHere(build, fromMs) {
  * Call it inside a tap.
  * @param {Row} row
  * @param {Placement} placement
+ * @param {number} [fromMs]
  */
-export const playListHere = (row, placement = {}) =>
+export const playListHere = (row, placement = {}, fromMs = undefined) =>
   playHere(async () => {
     const { among, shuffle } = placement;
     const songs = await songsOf(row, placement);
@@ -76,7 +77,7 @@ export const playListHere = (row, placement = {}) =>
     const queue = new LocalQueue(among ? { id: '', title: among.title } : row, items, index);
     if (shuffle) queue.shuffle(true);
     return queue;
-  });
+  }, fromMs);
 
 /**
  * Finds a song, preferring the position that was tapped, since a list may hold a song twice.

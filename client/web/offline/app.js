@@ -12,9 +12,9 @@ import { t, tIn } from '../ui/language.js';
 import { retryForever, stayOfflineUntil, watchConnection } from './connection.js';
 import { add, exclusively, progress, update } from './downloads.js';
 import { sendPlays } from './plays.js';
-import { forgetPositions, sendPositions } from './positions.js';
+import { exchangePositions, forgetPositions } from './positions.js';
 import { removeShell, saveShell } from './shell-copy.js';
-import { load, transact } from './store.js';
+import { load, stored, transact } from './store.js';
 import { downloadsView } from './view.js';
 
 export { downloadsView };
@@ -98,7 +98,7 @@ async function checkIn() {
   try {
     await rpc('Offline/Lease');
     await sendPlays();
-    await sendPositions();
+    await exchangePositions(stored.lists);
     if (progress.isInterrupted) update();
   } catch (failure) {
     // After any other failure, the next check-in tries again.

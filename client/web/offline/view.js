@@ -7,11 +7,13 @@ import { confirm } from '../ui/dialogs.js';
 import { button, h, heading, iconButton, lines, link, live, write } from '../ui/dom.js';
 import { select, setting } from '../ui/forms.js';
 import { number, plural, t, tIn } from '../ui/language.js';
+import { minutes } from '../ui/minutes.js';
 import { attempt } from '../ui/overlays.js';
 import { empty } from '../ui/states.js';
 import { pathOf } from '../views/library/rows.js';
 import { listRow } from './catalog.js';
 import { bytesMax, pause, progress, remove, setBytesMax, update } from './downloads.js';
+import { conflictsIn } from './positions.js';
 import { isSupported } from './shell-copy.js';
 import { load, playable, stored, usedBytes } from './store.js';
 
@@ -118,5 +120,31 @@ function listSection(list, signal) {
     playButtons,
     iconButton('close', t('Remove {{title}}', { title }), () => attempt(erase)),
   );
-  return h('div', '', row, problem);
+  return h('div', '', row, problem, conflicts(list, signal));
+}
+
+/**
+ * Offers both positions where this device and another one have disagreed, since only one of them is resumed.
+ * @param {List} list
+ * @param {AbortSignal} signal
+ */
+function conflicts(list, signal) {
+  const read = () => conflictsIn(list.songs);
+  const draw = () =>
+    read().map(({ song, hereMs, elsewhereMs }) => {
+      const choice = (/** @type {string} */ label, /** @type {number} */ fromMs) =>
+        button(label, () => attempt(() => playListHere(listRow(list), { first: song.id }, fromMs)));
+      return h(
+        'div',
+        'conflict',
+        h('p', 'quiet', t('Two devices stopped at different places in {{title}}.', { title: song.title })),
+        h(
+          'div',
+          'actions',
+          choice(t('This device: {{time}}', { time: minutes(hereMs) }), hereMs),
+          choice(t('Other device: {{time}}', { time: minutes(elsewhereMs) }), elsewhereMs),
+        ),
+      );
+    });
+  return live(signal, read, draw);
 }

@@ -13,9 +13,10 @@ let saving = Promise.resolve();
  * Fires `positions` on the app's events.
  * @param {string} id
  * @param {{position_ms?: number, clear?: boolean}} change
+ * @param {() => Promise<void>} [prepare] It runs when the earlier calls have ended. If it fails, nothing is sent.
  */
-export function setPosition(id, change) {
-  const saved = saving.then(() => rpc('Podcasts/SetPosition', { id, ...change }));
+export function setPosition(id, change, prepare) {
+  const saved = saving.then(prepare).then(() => rpc('Podcasts/SetPosition', { id, ...change }));
   saving = saved.then(
     () => events.dispatchEvent(new Event('positions')),
     // The caller gets the failure from `saved`, and later saves must still be sent.

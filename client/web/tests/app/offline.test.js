@@ -225,6 +225,53 @@ test('a book resumes without a node, and its position reaches the cluster later'
   await until('the position', async () => (await episode().catch(() => null))?.position_ms >= 600_000);
 });
 
+/** Starts the node again, and waits until it accepts changes. */
+async function restart() {
+  await server.start(process.env.BASE_PATH);
+  await until('the node', async () => (await fetch(`http://${server.address}/readyz`).catch(() => null))?.ok);
+}
+
+test('a later rewind elsewhere wins over what was heard offline, and the other position is offered', async () => {
+  const episode = async () => (await tab.rpc('Podcasts/List', {})).episodes.find(({ song }) => song.title === 'Emma');
+  const { id } = (await episode()).song;
+  await tab.load('about:blank');
+  await server.kill();
+  await tab.load(`${server.url}/downloads`);
+  await tab.tap('#view button', 'Play Emma');
+  await hears(600);
+  await tab.run(() => {
+    window.audio.currentTime = 780;
+  });
+  await hears(780.5);
+  await tab.load('about:blank');
+
+  await restart();
+  const { password } = server.jam('app-password', 'create', 'Tablet');
+  await fetch(`${server.url}/rest/createBookmark?c=test&apiKey=${password}&id=${id}&position=120000`);
+  await tab.load(`${server.url}/downloads`);
+  await tab.says('.conflict', 'Other device: 2:00');
+  assert.equal((await episode()).position_ms, 120_000);
+
+  await tab.tap('.conflict button');
+  await hears(780);
+  await until('the chosen position', async () => (await episode()).position_ms >= 780_000);
+  await tab.tap('#toggle', 'Pause');
+});
+
+test('a page that stays open learns where another device has stopped', async () => {
+  const { episodes } = await tab.rpc('Podcasts/List', {});
+  const { id } = episodes.find(({ song }) => song.title === 'Emma').song;
+  await tab.rpc('Podcasts/SetPosition', { id, position_ms: 420_000 });
+
+  // Finding the node again is a contact.
+  await server.kill();
+  await tab.run(() => dispatchEvent(new Event('offline')));
+  await tab.says('body.offline');
+  await restart();
+  const isKept = (id) => JSON.parse(localStorage.getItem('jam.download-positions'))[id].hereMs === 420_000;
+  await tab.waitFor('the position', isKept, id);
+});
+
 test('a device that learns of its logout removes its downloads', async () => {
   server.jam('logout', '--everywhere');
   await tab.load(`${server.url}/`);
