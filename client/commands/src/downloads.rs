@@ -3,6 +3,7 @@
 pub(crate) mod listen;
 pub mod update;
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::fs::{File, TryLockError};
 use std::time::Duration;
@@ -12,11 +13,13 @@ use jam_listener::error::Failure;
 use jam_listener::net::connection::ClusterConnection;
 use jam_listener::offline::ledger::Ledger;
 use jam_listener::offline::lists::{List, Lists};
+use jam_listener::offline::positions::{Conflict, FINISHED_MS, Positions};
 use jam_listener::offline::store::Store;
 use jam_listener::options::Options;
 use jam_listener::print::dates::day;
 use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::time::Flicks;
 use jam_proto::wire::v1::LeaseRequest;
 use jam_proto::wire::v1::offline_client::OfflineClient;
 use jam_screen::commands::JobKind;
@@ -136,6 +139,8 @@ fn show(options: &Options) -> Result<(), Failure> {
         );
     }
 
+    show_conflicts(options, &lists, &Positions::read(&store)?);
+
     let lease = match ledger.expires_unix() {
         None => "they never lock".to_owned(),
         Some(_) if ledger.is_locked() => "locked until this device reaches its cluster".to_owned(),
@@ -149,6 +154,27 @@ fn show(options: &Options) -> Result<(), Failure> {
         output.remark(&format!("{} to report", text::count(ledger.unsent_plays(), "play")));
     }
     Ok(())
+}
+
+/// Names both positions where the cluster and this device have disagreed, since only one of them
+/// can be resumed.
+fn show_conflicts(options: &Options, lists: &Lists, positions: &Positions) {
+    let place = |ms: u32| match ms {
+        FINISHED_MS => "the end".to_owned(),
+        ms => text::clock(Flicks::from_millis(ms.into())),
+    };
+
+    let mut seen = BTreeSet::new();
+    for song in lists.songs().filter(|song| seen.insert(song.id.clone())) {
+        if let Some(Conflict { here_ms, elsewhere_ms }) = positions.conflict_of(&song.id) {
+            options.output().remark(&format!(
+                "{}: this device stopped at {}, and another at {}",
+                text::clean(&song.title),
+                place(here_ms),
+                place(elsewhere_ms)
+            ));
+        }
+    }
 }
 
 /// Removes the download with this name, or all of them. Unreported plays are kept.

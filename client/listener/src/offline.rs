@@ -13,7 +13,9 @@
 pub mod fetch;
 pub mod ledger;
 pub mod lists;
+mod position;
 pub mod positions;
 mod sealed;
+pub(crate) mod sharing;
 pub mod source;
 pub mod store;

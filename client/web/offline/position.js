@@ -1,6 +1,6 @@
 // The position in one downloaded episode, on this device and as the cluster last knew it. If both have moved, the
 // further one wins, unless the other is a later rewind. That is a guess, so both are kept for the user to choose from.
-// The terminal has the same rules in `offline/positions/position.rs`.
+// The terminal has the same rules in `offline/position.rs`.
 
 /**
  * @typedef {object} Position

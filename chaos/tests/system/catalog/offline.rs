@@ -40,6 +40,18 @@ fn summary(site: &Collection, line: &str) -> Result<Value> {
     site.jam("ann", line)?.pop().context("a line")
 }
 
+/// The output of one of Ann's commands, which reaches the node under another name.
+fn at_new_address(site: &Collection, line: &str) -> Result<String> {
+    let old = site.cluster.command("ann");
+    let flags = old.get_args().map(|it| it.to_string_lossy().replace("127.0.0.1", "localhost"));
+    let mut jam = Command::new(old.get_program());
+    jam.args(flags).args(line.split(' ')).stdin(File::open(site.path("password"))?);
+
+    let output = jam.output()?;
+    assert!(output.status.success(), "{line}: {output:?}");
+    Ok(String::from_utf8(output.stdout)?)
+}
+
 fn restart(site: &mut Collection) -> Result<()> {
     site.cluster.start_node(1)?;
     site.cluster.wait_for_all()
@@ -102,18 +114,30 @@ fn downloads_follow_their_owner_to_a_new_address_of_the_cluster() -> Result<()> 
     site.jam("ann", &format!("register --invite {claim}"))?;
     site.jam("ann", "download crossing")?;
 
-    let old = site.cluster.command("ann");
-    let at_new_address = |line: &str| -> Result<String> {
-        let flags = old.get_args().map(|it| it.to_string_lossy().replace("127.0.0.1", "localhost"));
-        let mut jam = Command::new(old.get_program());
-        jam.args(flags).args(line.split(' ')).stdin(File::open(site.path("password"))?);
-        let output = jam.output()?;
-        assert!(output.status.success(), "{line}: {output:?}");
-        Ok(String::from_utf8(output.stdout)?)
-    };
-    assert_eq!(at_new_address("downloads")?, "");
-    at_new_address("login ann")?;
-    assert!(at_new_address("downloads")?.contains("Crossing: 2 of 2 songs"));
+    assert_eq!(at_new_address(&site, "downloads")?, "");
+    at_new_address(&site, "login ann")?;
+    assert!(at_new_address(&site, "downloads")?.contains("Crossing: 2 of 2 songs"));
+    assert!(at_new_address(&site, "download")?.contains("up to date"));
+    Ok(())
+}
+
+#[test]
+fn a_login_at_another_address_takes_no_download_away_and_repeats_no_play() -> Result<()> {
+    let mut site = Collection::start(1)?;
+    let claim = wait_until("a claim", || Ok(fs::read_to_string(site.path("node1/claim")).ok()))?;
+    site.jam("ann", &format!("register --invite {claim}"))?;
+    site.jam("ann", "download crossing")?;
+    site.cluster.kill(1)?;
+    site.jam("ann", "listen --offline anchor --output wav:heard.wav")?;
+    restart(&mut site)?;
+
+    at_new_address(&site, "login ann")?;
+    let export: Value = serde_json::from_str(&at_new_address(&site, "--json me export")?)?;
+    assert_eq!(export["plays"].as_array().map(Vec::len), Some(1));
+    at_new_address(&site, "logout")?;
+
+    assert_eq!(summary(&site, "downloads")?["downloaded"], 2);
+    assert_eq!(summary(&site, "me export")?["plays"], export["plays"]);
     Ok(())
 }
 
@@ -179,6 +203,80 @@ fn a_book_resumes_offline_and_its_position_reaches_the_cluster() -> Result<()> {
         let parts = site.jam("ann", "podcast show emma")?;
         Ok(parts.into_iter().find(|part| part["position_ms"].as_u64() >= Some(240_000)))
     })?;
+    Ok(())
+}
+
+/// A node with a book of two parts, in which Ann is at 5:00 of the first. She has downloaded it.
+fn start_with_book() -> Result<Collection> {
+    let site = Collection::start(1)?;
+    fs::create_dir(site.path("Emma"))?;
+    for (part, secs) in [("One", 600), ("Two", 5)] {
+        let silence = wav(&vec![0.0; 8_000 * secs], 1, 8_000);
+        fs::write(site.path(&format!("Emma/{part}.wav")), silence)?;
+    }
+
+    let lines = ["podcast add Emma", "create Den", "podcast play one", "pause", "seek 300"];
+    for line in lines.into_iter().chain(["download emma"]) {
+        site.jam("ann", line)?;
+    }
+    Ok(site)
+}
+
+/// Runs one of Ann's commands as on a device without her downloads.
+fn elsewhere(site: &Collection, line: &str) -> Result<()> {
+    fs::rename(site.path("ann/state/downloads"), site.path("away"))?;
+    site.jam("ann", line)?;
+    Ok(fs::rename(site.path("away"), site.path("ann/state/downloads"))?)
+}
+
+/// While the node is down, resumes the book in the minute `from`, and goes to the minute `to`.
+fn seek_offline(site: &mut Collection, from: usize, to: usize) -> Result<()> {
+    site.cluster.kill(1)?;
+    let mut ann = Terminal::open(site.cluster.command("ann").args(LISTEN.split(' ')), 100, 24)?;
+    let is_in = |text: &str, minute| text.contains('▶') && text.contains(&format!("{minute}:"));
+    ann.wait_for("the saved position", |text| is_in(text, from))?;
+
+    let step = if to < from { "\x1b[D" } else { "\x1b[C" };
+    ann.press(&format!(" {}", step.repeat(6 * from.abs_diff(to))))?;
+    ann.wait_for("the new position", |text| text.contains(&format!("{to}:")))?;
+    ann.press("q")?;
+    ann.shows("ended with 0")?;
+    restart(site)
+}
+
+#[test]
+fn a_later_rewind_wins_over_the_end_and_both_positions_are_shown() -> Result<()> {
+    let mut site = start_with_book()?;
+    elsewhere(&site, "podcast mark played one")?;
+    seek_offline(&mut site, 5, 2)?;
+
+    wait_until("the rewound position", || {
+        let position_ms = summary(&site, "podcast show one")?["position_ms"].as_u64();
+        Ok(position_ms.filter(|ms| (120_000..180_000).contains(ms)))
+    })?;
+    site.expect_shown("ann", "downloads", "One: this device stopped at 2:")?;
+    site.expect_shown("ann", "downloads", "and another at the end")
+}
+
+#[test]
+fn any_command_learns_where_another_device_has_stopped() -> Result<()> {
+    let mut site = start_with_book()?;
+    elsewhere(&site, "seek 480")?;
+    site.jam("ann", "status")?;
+    seek_offline(&mut site, 8, 7)
+}
+
+#[test]
+fn an_episode_that_was_started_offline_stays_although_the_cluster_drops_it() -> Result<()> {
+    let mut site = start_with_book()?;
+    site.jam("ann", "podcast mark unplayed one")?;
+    site.jam("ann", "status")?;
+    seek_offline(&mut site, 0, 2)?;
+
+    elsewhere(&site, "podcast remove one")?;
+    for _ in 0..2 {
+        assert_eq!(summary(&site, "download")?["downloaded"], 2);
+    }
     Ok(())
 }
 

@@ -111,12 +111,17 @@ async fn download(options: &Options, args: &DownloadArgs) -> Result<(), Failure>
         let previous_kbps = lists.get(id).map_or(0, |list| list.kbps);
         let kbps = args.quality.map_or(previous_kbps, |quality| quality.best().to_wire());
         match update.read_list(id, kbps).await {
-            Ok(list) if list.id != *id => {
-                lists.rename(id, &list.id);
-                new_ids.push(list.id.clone());
+            Ok(mut list) => {
+                if let Some(old) = lists.get(id) {
+                    Positions::read(&update.store)?.keep_started(&update.store, old, &mut list);
+                }
+
+                if list.id != *id {
+                    lists.rename(id, &list.id);
+                    new_ids.push(list.id.clone());
+                }
                 lists.put(&update.store, list);
             }
-            Ok(list) => lists.put(&update.store, list),
             Err(failure) if args.words.is_empty() && failure.code() == ErrorCode::ItemUnknown => {
                 let why = format!(
                     "it is gone, or hidden from you; its songs stay here until `jam downloads remove {id}`"

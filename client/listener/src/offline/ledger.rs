@@ -39,6 +39,10 @@ pub struct Ledger {
     /// The last batch. Its plays are dropped once it is confirmed.
     batch: PlayBatch,
     waiting: Vec<Heard>,
+    /// Earlier batches, which another login's ledger has too. A cluster that gets them from both
+    /// counts them once.
+    #[serde(default)]
+    shared: Vec<PlayBatch>,
 }
 
 /// A play that is in no batch yet.
@@ -66,7 +70,8 @@ impl Ledger {
     }
 
     pub fn unsent_plays(&self) -> usize {
-        self.batch.plays.len() + self.waiting.len()
+        let shared: usize = self.shared.iter().map(|batch| batch.plays.len()).sum();
+        shared + self.batch.plays.len() + self.waiting.len()
     }
 
     /// Open plays are held back until the returned file is closed.
@@ -105,6 +110,21 @@ impl Ledger {
             ledger.lease_secs = lease_secs;
             ledger.close_batch(store);
         })
+    }
+
+    /// Gives the downloads of another login the lease and the unreported plays, which also stay.
+    pub(super) fn share(from: &Store, to: &Store) -> Result<(), Failure> {
+        let ledger = Self::edit(from, |ledger| {
+            ledger.close_batch(from);
+            while !ledger.batch.plays.is_empty() {
+                ledger.shared.push(ledger.batch.clone());
+                ledger.batch.plays.clear();
+                ledger.close_batch(from);
+            }
+        })?;
+
+        // It numbers its later batches as another sender.
+        to.write(FILE, &Self { batch: PlayBatch::default(), waiting: Vec::new(), ..ledger })
     }
 
     /// Whether a renewal would change too little to be saved.
@@ -152,11 +172,18 @@ pub struct Contact {
 }
 
 impl Contact {
-    /// Renews the lease, and reports all plays and positions. Cancel safe.
+    /// Renews the lease, reports all plays, and exchanges the positions. Cancel safe.
     pub(crate) async fn check_in(&self, store: &Store) -> Result<(), Failure> {
         let mut client = self.node.service(OfflineClient::new);
         let lease = client.lease(LeaseRequest::default()).await.map_err(failure)?;
-        let mut batch = Ledger::renew(store, self, lease.into_inner().lease_secs)?.batch;
+        let Ledger { mut batch, shared, .. } =
+            Ledger::renew(store, self, lease.into_inner().lease_secs)?;
+
+        for earlier in shared {
+            let sent = PlayBatch { user: self.user.clone(), ..earlier.clone() };
+            client.record(sent).await.map_err(failure)?;
+            Ledger::edit(store, |ledger| ledger.shared.retain(|other| *other != earlier))?;
+        }
 
         while !batch.plays.is_empty() {
             let number = batch.number;
@@ -172,7 +199,7 @@ impl Contact {
             batch = next?.batch;
         }
 
-        Box::pin(Positions::report(store, self)).await
+        Box::pin(Positions::exchange(store, self)).await
     }
 }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::store::Store;
 use crate::error::Failure;
 
-const FILE: &str = "lists";
+pub(super) const FILE: &str = "lists";
 const DEFAULT_BYTES_MAX: u64 = 10_000_000_000;
 
 #[derive(Serialize, Deserialize)]
@@ -128,6 +128,11 @@ impl ListedSong {
         let file = hex::encode(&hash.as_bytes()[..16]);
         let previous = None;
         Self { id, title, artist, album, album_artist, state, file, previous, other_ids, progress }
+    }
+
+    /// Whether it is this song, or another file of its recording.
+    pub(super) fn stands_for(&self, id: &str) -> bool {
+        self.id == id || self.other_ids.iter().any(|other| other == id)
     }
 
     /// The file to play, if one is complete.

@@ -1,33 +1,28 @@
-//! Where the user stopped in downloaded episodes, on this device and as the cluster last knew it.
-//!
-//! If both have moved on, the further position wins. That needs no clock, and loses no progress.
+//! Where the user stopped in downloaded episodes, and the exchange of that with the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures_util::future::join_all;
 use jam_proto::error_code::ErrorKind;
+use jam_proto::wire::v1::offline_client::OfflineClient;
 use jam_proto::wire::v1::podcasts_client::PodcastsClient;
-use jam_proto::wire::v1::{ListEpisodesRequest, SetPositionRequest};
+use jam_proto::wire::v1::{
+    DownloadRequest, DownloadSong, EpisodeProgress, ListEpisodesRequest, SetPositionRequest,
+};
 use serde::{Deserialize, Serialize};
 
-use super::ledger::{Contact, failure};
-use super::lists::Lists;
+use super::ledger::{Contact, failure, now_unix};
+use super::lists::{List, Lists};
+use super::position::Position;
+pub use super::position::{Conflict, FINISHED_MS};
 use super::store::Store;
 use crate::error::Failure;
 
-/// The position in an episode that was heard to its end.
-pub const FINISHED_MS: u32 = u32::MAX;
-const FILE: &str = "positions";
+pub(super) const FILE: &str = "positions";
 
 /// The position in each episode, by its id. Music has none.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Positions(BTreeMap<String, Position>);
-
-#[derive(Clone, Copy, Serialize, Deserialize)]
-struct Position {
-    here_ms: u32,
-    /// The cluster's position at the last exchange.
-    known_ms: u32,
-}
 
 impl Positions {
     pub fn read(store: &Store) -> Result<Self, Failure> {
@@ -39,16 +34,29 @@ impl Positions {
         self.0.get(id).map(|position| position.here_ms)
     }
 
-    /// Records how far an episode was heard. [`Self::save`] makes that durable.
-    pub fn set(&mut self, id: &str, here_ms: u32) {
-        if let Some(position) = self.0.get_mut(id) {
-            position.here_ms = here_ms;
+    /// The last time that this device and another one have disagreed about an episode.
+    pub fn conflict_of(&self, id: &str) -> Option<Conflict> {
+        self.0.get(id)?.conflict
+    }
+
+    /// Adds to a list that was just read the episodes that it has lost while only this device knew
+    /// that they were started. The cluster would have kept them. They stay until they are finished.
+    pub fn keep_started(&self, store: &Store, old: &List, new: &mut List) {
+        for song in &old.songs {
+            if self.0.get(&song.id).is_some_and(|position| position.is_new_start)
+                && store.is_current(&song.file)
+                && !new.songs.iter().any(|listed| listed.stands_for(&song.id))
+            {
+                new.songs.push(song.clone());
+            }
         }
     }
 
-    /// Saves how far an episode was heard.
-    pub fn save(store: &Store, id: &str, here_ms: u32) -> Result<(), Failure> {
-        Self::edit(store, |positions| positions.set(id, here_ms))
+    /// Saves how far a player has heard an episode. `self` is that player's copy.
+    pub fn save(&mut self, store: &Store, id: &str, here_ms: u32) -> Result<(), Failure> {
+        let Some(own) = self.0.get_mut(id) else { return Ok(()) };
+        let from_ms = std::mem::replace(&mut own.here_ms, here_ms);
+        Self::edit_one(store, id, |position| position.advance(from_ms, here_ms, now_unix()))
     }
 
     /// Takes the positions of the lists that were just read, and forgets those that no list needs.
@@ -57,40 +65,108 @@ impl Positions {
         let listed: BTreeSet<&str> = lists.songs().map(|song| song.id.as_str()).collect();
 
         Self::edit(store, |Self(all)| {
-            all.retain(|id, position| position.is_unreported() || listed.contains(id.as_str()));
+            all.retain(|id, position| position.is_due() || listed.contains(id.as_str()));
             for song in lists.songs() {
-                let Some(progress) = song.progress else { continue };
-                if all.get(&song.id).is_some_and(Position::is_unreported) {
-                    continue;
+                if let Some(progress) = song.progress {
+                    all.entry(song.id.clone()).or_default().learn(ms_of(progress));
                 }
-
-                let known_ms = if progress.finished { FINISHED_MS } else { progress.position_ms };
-                all.insert(song.id.clone(), Position { here_ms: known_ms, known_ms });
             }
         })
     }
 
-    /// Sends the positions that have changed on this device. Cancel safe.
-    pub(super) async fn report(store: &Store, contact: &Contact) -> Result<(), Failure> {
+    /// Sends the positions that have changed on this device, and takes those that have changed
+    /// elsewhere. Cancel safe.
+    pub(super) async fn exchange(store: &Store, contact: &Contact) -> Result<(), Failure> {
         let Self(all) = Self::read(store)?;
-        for (id, sent) in all.into_iter().filter(|(_, position)| position.is_unreported()) {
-            let agreed_ms = match sent.exchange(&id, contact).await {
-                Ok(agreed_ms) => agreed_ms,
-                // The episode is gone, and must not hold up the others.
-                Err(failure) if failure.code().kind() == ErrorKind::Refused => sent.here_ms,
-                Err(failure) => return Err(failure),
-            };
+        if all.is_empty() {
+            return Ok(());
+        }
 
-            Self::edit(store, |Self(all)| {
-                let Some(position) = all.get_mut(&id) else { return };
-                position.known_ms = agreed_ms;
-                // A player may have moved on meanwhile.
-                if position.here_ms == sent.here_ms {
-                    position.here_ms = agreed_ms;
+        for (id, position) in all.iter().filter(|(_, position)| position.is_due()) {
+            match Self::report(store, contact, id, position).await {
+                // The episode is gone, and must not hold up the others.
+                Err(failure) if failure.code().kind() == ErrorKind::Refused => {
+                    Self::edit_one(store, id, |position| position.is_refused = true)?;
+                }
+                reported => reported?,
+            }
+        }
+        Self::catch_up(store, contact).await
+    }
+
+    /// Gives the cluster a position, unless that of another device wins.
+    async fn report(
+        store: &Store,
+        contact: &Contact,
+        id: &str,
+        own: &Position,
+    ) -> Result<(), Failure> {
+        let mut client = contact.node.service(PodcastsClient::new);
+        let user = &contact.user;
+
+        let asked =
+            ListEpisodesRequest { id: id.to_owned(), user: user.clone(), offset: 0, limit: 1 };
+        let listed = client.list(asked).await.map_err(failure)?.into_inner();
+        let Some(episode) = listed.episodes.first() else {
+            return Self::edit_one(store, id, |position| position.is_refused = true);
+        };
+
+        let position_ms = own.here_ms;
+        let rival_ms = own.rival_in(episode);
+        let winner_ms = rival_ms.filter(|ms| own.yields_to(*ms, episode.heard_unix));
+        Self::edit_one(store, id, |position| {
+            if let Some(elsewhere_ms) = rival_ms {
+                position.note_conflict(position_ms, elsewhere_ms);
+            }
+            position.sent_ms = winner_ms.is_none().then_some(position_ms);
+        })?;
+
+        if winner_ms.is_none() {
+            let id = id.to_owned();
+            let set = SetPositionRequest { id, position_ms, clear: false, user: user.clone() };
+            client.set_position(set).await.map_err(failure)?;
+        }
+        let agreed_ms = winner_ms.unwrap_or(position_ms);
+        Self::edit_one(store, id, |position| position.agree(position_ms, agreed_ms))
+    }
+
+    /// Takes the cluster's positions in the episodes that are downloaded.
+    async fn catch_up(store: &Store, contact: &Contact) -> Result<(), Failure> {
+        let Self(before) = Self::read(store)?;
+        let mut lists = Lists::read(store)?.all;
+        lists.retain(|list| list.songs.iter().any(|song| before.contains_key(&song.id)));
+        let songs = join_all(lists.iter().map(|list| current_songs(contact, list))).await;
+
+        for DownloadSong { song, progress, .. } in songs.into_iter().flatten() {
+            let (Some(song), Some(progress)) = (song, progress) else { continue };
+            let Some(old) = before.get(&song.id) else { continue };
+            let mut new = *old;
+            new.learn(ms_of(progress));
+            // `jam host` makes contact every few seconds, which must not keep the disk awake.
+            if new == *old {
+                continue;
+            }
+
+            Self::edit_one(store, &song.id, |position| {
+                // Another process may have saved a newer position meanwhile.
+                if *position == *old {
+                    *position = new;
                 }
             })?;
         }
         Ok(())
+    }
+
+    fn edit_one(
+        store: &Store,
+        id: &str,
+        change: impl FnOnce(&mut Position),
+    ) -> Result<(), Failure> {
+        Self::edit(store, |Self(all)| {
+            if let Some(position) = all.get_mut(id) {
+                change(position);
+            }
+        })
     }
 
     /// Reads, changes and writes the positions under their lock.
@@ -104,30 +180,24 @@ impl Positions {
     }
 }
 
-impl Position {
-    fn is_unreported(&self) -> bool {
-        self.here_ms != self.known_ms
-    }
+/// As much of a list as the cluster gives. `jam download` reports why a list can't be read.
+async fn current_songs(contact: &Contact, list: &List) -> Vec<DownloadSong> {
+    let mut client = contact.node.service(OfflineClient::new);
+    let mut songs = Vec::new();
+    loop {
+        let offset = songs.len() as u32;
+        let asked = DownloadRequest { id: list.id.clone(), offset, user: contact.user.clone() };
+        let Ok(page) = client.list(asked).await else { return songs };
 
-    /// Gives the cluster this position, unless another device has gone further. Returns the one
-    /// that the cluster has afterwards.
-    async fn exchange(self, id: &str, contact: &Contact) -> Result<u32, Failure> {
-        let mut client = contact.node.service(PodcastsClient::new);
-        let user = &contact.user;
-
-        let asked =
-            ListEpisodesRequest { id: id.to_owned(), user: user.clone(), offset: 0, limit: 1 };
-        let listed = client.list(asked).await.map_err(failure)?.into_inner();
-        let Some(episode) = listed.episodes.first() else { return Ok(self.here_ms) };
-        let stored_ms = if episode.finished { FINISHED_MS } else { episode.position_ms };
-        if stored_ms != self.known_ms && stored_ms >= self.here_ms {
-            return Ok(stored_ms);
+        let page = page.into_inner();
+        let is_empty = page.songs.is_empty();
+        songs.extend(page.songs);
+        if is_empty || songs.len() >= page.total as usize {
+            return songs;
         }
-
-        let position_ms = self.here_ms;
-        let set =
-            SetPositionRequest { id: id.to_owned(), position_ms, clear: false, user: user.clone() };
-        client.set_position(set).await.map_err(failure)?;
-        Ok(position_ms)
     }
+}
+
+fn ms_of(progress: EpisodeProgress) -> u32 {
+    if progress.finished { FINISHED_MS } else { progress.position_ms }
 }

@@ -78,6 +78,38 @@ impl Store {
             .map_err(|error| Failure::local(format!("can't delete {}", folder.display()), error))
     }
 
+    /// Gives another folder the complete songs and the named files, as hard links, so that they
+    /// take no space twice. Later changes stay apart, because they replace a file by renaming.
+    /// `prepare` runs before the folder counts as holding downloads.
+    pub(super) fn link_into(
+        &self,
+        folder: &Path,
+        files: &[&str],
+        prepare: impl FnOnce(&Self) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let other = Self { folder: folder.to_owned(), key: self.key.clone() };
+        let link = |name: &str| {
+            let linked = fs::hard_link(self.folder.join(name), folder.join(name));
+            ignore_missing(linked).map_err(|error| other.failure(error))
+        };
+
+        // An interrupted attempt may have left files.
+        Self::remove(folder)?;
+        system::create_private_folder(&folder.join(SONGS)).map_err(|error| other.failure(error))?;
+
+        // An incomplete song is still written in place.
+        for name in self.names().iter().filter(|name| self.is_current(name)) {
+            link(&format!("{SONGS}/{name}.audio"))?;
+            link(&format!("{SONGS}/{name}.info"))?;
+        }
+        for name in files {
+            link(name)?;
+        }
+
+        prepare(&other)?;
+        link(KEY)
+    }
+
     pub fn folder(&self) -> &Path {
         &self.folder
     }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
+use jam_proto::people::Denial;
 use jam_proto::people::secrets::RefreshToken;
 use tokio::time::timeout;
 
@@ -12,6 +13,7 @@ use super::Options;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 use crate::offline::ledger::{Contact, Ledger};
+use crate::offline::sharing::share;
 use crate::offline::store::Store;
 
 const FOLDER: &str = "downloads";
@@ -80,9 +82,11 @@ impl Options {
         }
     }
 
-    /// Removes the login's downloads if a failure says that the login has ended.
+    /// Removes the login's downloads if a failure says that the login has ended. Another cluster at
+    /// its address can't say that, and may be a restore that lacks these songs.
     pub(super) fn notice_logout(&self, failure: &Failure) {
         if failure.code() == ErrorCode::LoggedOut
+            && failure.to_string() != Denial::OtherCluster.to_string()
             && let Err(failure) = self.remove_downloads()
         {
             self.output().remark(&format!("! {failure}"));
@@ -99,20 +103,38 @@ impl Options {
         Ok(())
     }
 
-    /// Gives a new login the downloads of the same person's login that it replaces, or else of one
-    /// at another address, which the cluster may have left.
+    /// Gives a new login the downloads of the same person's login that it replaces. Otherwise it
+    /// shares those of their login at another address. The cluster may have left that address, but
+    /// the new one may as well be a trial of a restore, so they also stay where they are.
     #[doc(hidden)]
     pub fn pass_downloads_to(&self, person: &[u8], token: &RefreshToken) {
-        let Ok(folder) = self.state_dir().map(|folder| folder.join(FOLDER)) else { return };
-        let replaced = self.login.as_ref().map(|login| login.saved());
-        let replaced = replaced.filter(|saved| saved.person == person);
-        let replaced = replaced.map(|saved| RefreshToken(saved.refresh));
-
-        let tokens = replaced.into_iter().chain(self.tokens_of(person));
-        let mut devices = tokens.map(|token| token.device().0);
-        if let Some(device) = devices.find(|it| Store::exists(&folder.join(hex::encode(it)))) {
-            self.move_downloads(&device, token);
+        if let Some(saved) = self.login.as_ref().map(|login| login.saved())
+            && saved.person == person
+        {
+            self.move_downloads(&RefreshToken(saved.refresh).device().0, token);
         }
+
+        let Ok(all) = self.state_dir().map(|folder| folder.join(FOLDER)) else { return };
+        let folder_of = |refresh| all.join(hex::encode(RefreshToken(refresh).device().0));
+        let logins = self.logins_of(person);
+        // The author of a guest's link chose the server, which can name any person.
+        let is_guest = logins.iter().any(|saved| saved.reach.as_guest);
+        if is_guest || Store::exists(&folder_of(token.0)) {
+            return;
+        }
+        let Some(other) = logins.iter().find(|saved| Store::exists(&folder_of(saved.refresh)))
+        else {
+            return;
+        };
+
+        let scheme = if other.reach.tls { "https://" } else { "" };
+        let server = other.reach.servers.first().map_or("", String::as_str);
+        self.output().remark(&match share(&folder_of(other.refresh), &folder_of(token.0)) {
+            Ok(()) => format!(
+                "your downloads from {server} are here too; if the cluster has left that address, run `jam logout --servers {scheme}{server}`"
+            ),
+            Err(failure) => format!("! your downloads stay with the login at {server}: {failure}"),
+        });
     }
 
     /// Gives the downloads of an earlier login's device to a new login.

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::people::secrets::{ADMIN_TOKEN_PREFIX, RefreshToken};
+use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
 use jam_proto::wire::v1::ClusterStatusReply;
 use jam_world::World;
 
@@ -154,12 +154,12 @@ impl Options {
         waiting.unwrap_or_else(|| self.clone())
     }
 
-    /// The tokens of a person's logins at any address, newest first, without those of `jam host`.
-    pub(super) fn tokens_of(&self, person: &[u8]) -> Vec<RefreshToken> {
+    /// A person's logins at any address, newest first, without those of `jam host`.
+    pub(super) fn logins_of(&self, person: &[u8]) -> Vec<Saved> {
         let hosts = self.host_logins();
         let mut logins = self.logins();
         logins.retain(|login| login.saved.person == person && !hosts.contains(&login.path));
-        logins.into_iter().map(|login| RefreshToken(login.saved.refresh)).collect()
+        logins.into_iter().map(|login| login.saved).collect()
     }
 
     /// The login files of the running `jam host` processes. Without a state folder, there are none.
@@ -296,6 +296,7 @@ fn choose<'a>(logins: &'a [LoginFile], wanted: &Reach) -> Option<&'a LoginFile> 
 
 #[cfg(test)]
 mod tests {
+    use jam_proto::people::secrets::RefreshToken;
     use jam_proto::wire::v1 as wire;
 
     use super::*;

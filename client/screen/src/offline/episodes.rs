@@ -75,8 +75,7 @@ impl Episodes {
         }
 
         current.saved_ms = position_ms;
-        self.positions.set(&current.id, position_ms);
-        Positions::save(&self.store, &current.id, position_ms)
+        self.positions.save(&self.store, &current.id, position_ms)
     }
 }
 

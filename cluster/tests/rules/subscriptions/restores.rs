@@ -71,3 +71,18 @@ async fn a_terminal_brings_back_a_newer_subscription_but_not_one_that_had_ended(
     phone.done(LOG_IN).await;
     assert_eq!(phone.column("title", "podcast list").await, ["Deep Sea"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn downloads_outlast_a_restore_at_the_same_address() {
+    let (mut cluster, _site) = start(&["Moons"]).await;
+    let ann = person(&cluster, "Ann");
+    ann.claim(&cluster).await;
+    ann.done(&subscribe()).await;
+    ann.all(&["download 'Night Sky'", "cluster backup ~/all.jam"]).await;
+
+    restore(&mut cluster, &ann).await;
+    assert_eq!(ann.refusal("podcast list").await.0, "logged_out");
+    assert_eq!(ann.row("downloads").await["downloaded"], 1);
+    ann.done(LOG_IN).await;
+    assert_eq!(ann.row("downloads").await["downloaded"], 1);
+}

@@ -1,0 +1,110 @@
+//! The position in one episode, on this device and as the cluster last knew it.
+//!
+//! If both have moved, the further one wins, unless the other is a later rewind. That is a guess,
+//! so both are kept for the user to choose from. The web app has the same rules in
+//! `offline/position.js`.
+
+use jam_proto::wire::v1::Episode;
+use serde::{Deserialize, Serialize};
+
+/// The position in an episode that was heard to its end.
+pub const FINISHED_MS: u32 = u32::MAX;
+/// Positions that are closer are no conflict, and a shorter step back is no rewind.
+const NEAR_MS: u32 = 30_000;
+
+#[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Position {
+    pub here_ms: u32,
+    /// When a player last changed `here_ms`, by this machine's clock.
+    moved_unix: i64,
+    /// The cluster's position at the last exchange.
+    known_ms: u32,
+    /// What the cluster may have stored without an answer.
+    pub sent_ms: Option<u32>,
+    /// Whether the cluster has refused `here_ms`. It is offered again once the episode is listed.
+    pub is_refused: bool,
+    /// Whether it was started here, and no list has had it since the cluster learned of that.
+    pub is_new_start: bool,
+    pub conflict: Option<Conflict>,
+}
+
+/// Where two devices have stopped without knowing of each other.
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Conflict {
+    pub here_ms: u32,
+    pub elsewhere_ms: u32,
+}
+
+impl Position {
+    pub fn is_unreported(&self) -> bool {
+        self.here_ms != self.known_ms
+    }
+
+    pub fn is_due(&self) -> bool {
+        self.is_unreported() && !self.is_refused
+    }
+
+    /// Records that a player has gone from one position to another.
+    pub fn advance(&mut self, from_ms: u32, to_ms: u32, now_unix: i64) {
+        if self.here_ms != from_ms {
+            // The player does not know of a position that has come from another device.
+            self.note_conflict(to_ms, self.here_ms);
+        } else if to_ms == FINISHED_MS {
+            self.conflict = None;
+        }
+
+        let was_unstarted = self.known_ms == 0 || self.known_ms == FINISHED_MS;
+        self.is_new_start = (self.is_new_start || was_unstarted) && to_ms != FINISHED_MS;
+        self.here_ms = to_ms;
+        self.moved_unix = now_unix;
+        self.is_refused = false;
+    }
+
+    /// Takes the cluster's position, unless this device has one to report.
+    pub fn learn(&mut self, stored_ms: u32) {
+        self.is_refused = false;
+        if !self.is_unreported() {
+            self.is_new_start = false;
+            self.agree(self.here_ms, stored_ms);
+        }
+    }
+
+    /// Records what the cluster has after an exchange about `offered_ms`.
+    pub fn agree(&mut self, offered_ms: u32, agreed_ms: u32) {
+        self.known_ms = agreed_ms;
+        self.sent_ms = None;
+        // A player may have moved on meanwhile.
+        if self.here_ms == offered_ms {
+            self.here_ms = agreed_ms;
+        }
+    }
+
+    pub fn note_conflict(&mut self, here_ms: u32, elsewhere_ms: u32) {
+        if here_ms.abs_diff(elsewhere_ms) > NEAR_MS {
+            self.conflict = Some(Conflict { here_ms, elsewhere_ms });
+        }
+    }
+
+    /// The cluster's position, if another device has set it since the last exchange.
+    pub fn rival_in(&self, episode: &Episode) -> Option<u32> {
+        let stored_ms = if episode.finished { FINISHED_MS } else { episode.position_ms };
+        let length_ms = episode.song.as_ref().map_or(0, |song| song.length_ms);
+        // The cluster counts a position in the last seconds as the end.
+        let is_at_end = |ms: u32| u64::from(ms) + u64::from(NEAR_MS) >= length_ms;
+        let is_stored = |ms: u32| ms == stored_ms || (episode.finished && is_at_end(ms));
+
+        let is_own = is_stored(self.known_ms) || self.sent_ms.is_some_and(is_stored);
+        (!is_own).then_some(stored_ms)
+    }
+
+    /// Whether another device's position, which was saved at `rival_unix`, wins over this one.
+    pub fn yields_to(&self, rival_ms: u32, rival_unix: i64) -> bool {
+        let is_rewind = |ms: u32| ms.saturating_add(NEAR_MS) < self.known_ms;
+        if rival_ms < self.here_ms {
+            is_rewind(rival_ms) && rival_unix >= self.moved_unix
+        } else {
+            !(is_rewind(self.here_ms) && self.moved_unix >= rival_unix)
+        }
+    }
+}
