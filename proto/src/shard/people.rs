@@ -188,9 +188,22 @@ impl Shard {
 
     /// The uploads of the account that a request would delete. Those of a guest expire as usual.
     fn uploads_erased_by(&self, request: &Request) -> Option<OrdSet<TrackId>> {
-        let Change::Forget(id) = &request.change else { return None };
-        let account = self.core.people.get(*id).filter(|person| person.kind != Kind::Guest)?;
-        (self.core.level >= FeatureLevel::ERASED_UPLOADS).then(|| account.uploads.clone())
+        if self.core.level < FeatureLevel::ERASED_UPLOADS {
+            return None;
+        }
+
+        match &request.change {
+            Change::Forget(id) => {
+                let account = self.core.people.get(*id).filter(|it| it.kind != Kind::Guest)?;
+                Some(account.uploads.clone())
+            }
+            // A name without a login has episodes, but no record of its uploads.
+            Change::ForgetUnverified(name) => {
+                let episodes = self.core.library.spoken().filter(|item| item.is_episode_of(name));
+                Some(episodes.filter_map(|item| item.track).collect())
+            }
+            _ => None,
+        }
     }
 
     /// Checks whether a request about an identity would succeed if it were applied now. Changes

@@ -71,3 +71,18 @@ async fn another_subscriber_keeps_the_same_episodes() {
     assert!(holds(&cluster.data(1).join("songs"), "Moons"));
     assert_eq!(site.requests().iter().filter(|request| request.starts_with("Moons")).count(), 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_titles_go_with_a_name_that_has_no_login() {
+    let (cluster, _site) = start(&["Moons"]).await;
+    let ann = person(&cluster, "ann");
+    ann.done(&subscribe()).await;
+    assert_eq!(fetched(&ann).await, ["Moons"]);
+    ann.done("cluster backup ~/before.jam").await;
+    assert!(holds(&ann.path("before.jam"), "Moons"));
+
+    ann.text("me delete --yes").await;
+
+    ann.done("cluster backup ~/after.jam").await;
+    assert!(!holds(&ann.path("after.jam"), "Moons"));
+}
