@@ -164,6 +164,12 @@ pub fn check<B>(
         let origin = origin.to_str().unwrap_or_default();
         let origins = origins();
         if !is_among(origin, &origins) && !is_same_origin(request, origin, &origins) {
+            // A node that knows no member yet can't tell whether its cluster uses `http://`.
+            if origins.is_empty() && is_same_origin(request, origin, &[origin.to_owned()]) {
+                let message = "this node is starting; try again in a moment";
+                return Err((StatusCode::SERVICE_UNAVAILABLE, Phrased::other(message)));
+            }
+
             let message = phrase!(
                 foreign_origin,
                 "the requesting page's origin is not allowed; if it belongs to this cluster, add it to jamd --web-origins"
@@ -354,6 +360,19 @@ mod tests {
             let request =
                 request.header("origin", format!("http://{host}")).body(()).expect("a request");
             assert_eq!(check(&request, &names(), || origins).is_ok(), is_allowed, "{host}");
+        }
+    }
+
+    #[test]
+    fn a_node_that_knows_no_member_yet_asks_its_own_page_to_wait() {
+        for (origin, expected) in [
+            ("http://node1:7701", StatusCode::SERVICE_UNAVAILABLE),
+            ("http://evil.example", StatusCode::FORBIDDEN),
+        ] {
+            let request = Request::post("/web/session").header("host", "node1:7701");
+            let request = request.header("origin", origin).body(()).expect("a request");
+            let refused = check(&request, &names(), Vec::new).expect_err("a refusal");
+            assert_eq!(refused.0, expected, "{origin}");
         }
     }
 
