@@ -174,7 +174,7 @@ fn cost(missing: &[String], songs_missing: usize) -> String {
          instead loses nothing.",
         missing.join(" and ")
     );
-    text += "\n  - The accounts that came with other machines are locked until those join again.";
+    text += "\n  - The accounts that came with other machines are locked until those join again, and their logins end.";
     if songs_missing > 0 {
         let files = text::count(songs_missing, "song file");
         text += &format!("\n  - This machine lacks {files}. Those in no music folder are lost.");

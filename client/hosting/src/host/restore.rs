@@ -113,7 +113,7 @@ async fn stage(
     if folder.node().exists() {
         let cost = format!(
             "This replaces the party in {} with {what}. Later changes are undone, other devices must log in again, and other \
-             machines need new tokens. The current data is moved aside, not deleted.",
+             machines need new tokens. App passwords and API tokens end. The current data is moved aside, not deleted.",
             folder.path.display()
         );
         prompt::confirm(typed, &cost, args.yes).await?;
