@@ -272,6 +272,29 @@ test('a page that stays open learns where another device has stopped', async () 
   await tab.waitFor('the position', isKept, id);
 });
 
+test('a book of your own can be downloaded from its page', async () => {
+  const file = `${server.dir}/Persuasion.mp3`;
+  execFileSync('ffmpeg', [
+    '-v',
+    'error',
+    '-f',
+    'lavfi',
+    '-i',
+    'sine=d=30:f=330',
+    '-metadata',
+    'album=Persuasion',
+    file,
+  ]);
+  server.jam('podcast', 'add', file);
+  const { id } = (await tab.rpc('Podcasts/List', {})).shows.find(({ title }) => title === 'Persuasion');
+
+  await tab.load(`${server.url}/podcasts/${id}`);
+  await tab.tap('#show-menu');
+  await tab.tap('.menu button', 'Download');
+  await tab.tap('#submit');
+  await tab.says(`#download-${id}`, '1 of 1');
+});
+
 test('a device that learns of its logout removes its downloads', async () => {
   server.jam('logout', '--everywhere');
   await tab.load(`${server.url}/`);

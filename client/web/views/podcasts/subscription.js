@@ -1,5 +1,6 @@
 // The subscriptions that the cluster keeps: their state, and what their owner can do with them.
 
+import { isSupported } from '../../offline/shell-copy.js';
 import { go } from '../../state/address.js';
 import { events, hasAccount, rpc } from '../../state/app.js';
 import { episodeTitle, showTitle } from '../../ui/default-names.js';
@@ -12,6 +13,7 @@ import { t } from '../../ui/language.js';
 import { attempt } from '../../ui/overlays.js';
 import { download } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
+import { lazy } from '../lazy.js';
 
 /** @import {Show, Subscription} from '../../types.js' */
 
@@ -91,8 +93,10 @@ export function showMenu(event, show, subscription) {
     else await rpc('Podcasts/Change', { remove: [show.id] });
     go('/podcasts', { replace: true });
   };
+  const keepOffline = async () => (await lazy.offline()).askToDownload({ id: show.id, title: showTitle(show) });
 
   menu(event, showTitle(show), [
+    isSupported() && show.episodes > 0 && { glyph: 'download', label: t('Download'), run: keepOffline },
     feed && { glyph: 'repeat', label: t('Check for new episodes'), run: () => refresh(feed) },
     feed && { glyph: 'history', label: t('Older episodes'), run: () => showOlder(feed) },
     feed && { glyph: 'settings', label: t('Episodes to keep'), run: () => askKeep(feed) },
