@@ -66,6 +66,12 @@ fn nor_does_any_of_two_thousand() {
     expect_no_fault(0..2000);
 }
 
+/// The scans of two nodes give their new files the same missing item.
+#[test]
+fn two_nodes_that_claim_one_item_lose_no_file() {
+    expect_no_fault(636..637);
+}
+
 /// A restricted file moves to another node, which takes it for the successor of an open transcode.
 #[test]
 fn a_move_after_a_deleted_transcode_reveals_no_song() {

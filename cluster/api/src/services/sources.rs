@@ -51,8 +51,10 @@ impl SourcesService {
     async fn report(&self, who: &Requester, scan: Vec<String>) -> Result<LibraryStatus, ApiError> {
         // The names of skipped files are for operators: those files are not part of the library.
         let operates = self.changes.group.read(|state| who.operates(state));
-        let reports =
-            self.sources.reports(ScanReportRequest { scan, skipped_files: operates }).await;
+        let reports = self
+            .sources
+            .reports(ScanReportRequest { scan, skipped_files: operates, ..Default::default() })
+            .await;
 
         let state = self.changes.read().await;
         let viewer = viewer(&state, who, "")?;

@@ -205,7 +205,7 @@ impl Claim {
         }
 
         if source.is_online {
-            let scan = ScanReportRequest { scan: vec![source.name.clone()], skipped_files: false };
+            let scan = ScanReportRequest { scan: vec![source.name.clone()], ..Default::default() };
             sources.reports_of(source.node, scan).await?;
         }
         self.mismatches.insert(id, overlap);

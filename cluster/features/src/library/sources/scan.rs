@@ -144,11 +144,7 @@ async fn scan(
     if scan.has_arrivals || (scan.has_moves && scan.has_overlapped()) {
         // Another folder may have a duplicate, and have matched it to the same item. After a swap,
         // it may have an item whose file is gone.
-        for other in sources.folders.iter() {
-            if other.server.is_none() && other.location != folder.location {
-                other.request_scan();
-            }
-        }
+        sources.scan_other_folders(folder).await;
     }
 
     sources.retire_vacated().await?;

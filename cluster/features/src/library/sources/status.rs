@@ -15,6 +15,7 @@ use jam_proto::wire::peer::v1::ScanReportRequest;
 use jam_proto::wire::v1::{LibraryStatus, MovedSongs, SourceStatus};
 
 use super::Sources;
+use super::folder::Folder;
 use super::peers::answer;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -37,9 +38,7 @@ impl Sources {
 
     /// Whether a node with an online source reports a running scan.
     pub(crate) async fn has_running_scan(&self, state: &Shard) -> bool {
-        let online = state.library().sources().filter(|(_, source)| source.is_online);
-        let nodes: BTreeSet<u64> = online.map(|(_, source)| source.node).collect();
-
+        let nodes = nodes_with_online_sources(state);
         let asked: Vec<_> =
             nodes.iter().map(|node| self.reports_of(*node, ScanReportRequest::default())).collect();
         let reports = join_all(asked).await;
@@ -47,6 +46,21 @@ impl Sources {
         // A node that does not answer counts as not scanning.
         let answers = reports.iter().filter_map(|answer| answer.as_ref().ok());
         answers.flatten().any(|report| report.scanning)
+    }
+
+    /// Requests a scan of every music folder but `scanned`, on all nodes.
+    pub(super) async fn scan_other_folders(&self, scanned: &Folder) {
+        for other in self.folders.iter() {
+            if other.server.is_none() && other.location != scanned.location {
+                other.request_scan();
+            }
+        }
+
+        let mut nodes = self.changes.group.read(nodes_with_online_sources);
+        nodes.remove(&self.changes.group.place());
+        let request = ScanReportRequest { scan_folders: true, ..Default::default() };
+        // A node that does not answer catches up at its next scan.
+        join_all(nodes.iter().map(|node| self.reports_of(*node, request.clone()))).await;
     }
 
     pub(super) async fn reports_of(
@@ -69,7 +83,8 @@ impl Sources {
 
         let mut reports = Vec::new();
         for folder in self.folders.iter() {
-            if request.scan.iter().any(|name| name.is_empty() || folder.is_named(name)) {
+            let is_named = request.scan.iter().any(|name| name.is_empty() || folder.is_named(name));
+            if is_named || (request.scan_folders && folder.server.is_none()) {
                 folder.request_scan();
             }
             let own =
@@ -79,6 +94,11 @@ impl Sources {
         }
         reports
     }
+}
+
+fn nodes_with_online_sources(state: &Shard) -> BTreeSet<u64> {
+    let online = state.library().sources().filter(|(_, source)| source.is_online);
+    online.map(|(_, source)| source.node).collect()
 }
 
 /// Looks at every item. `state` must be newer than `reports`, so that a finished scan is counted
