@@ -1,6 +1,7 @@
 //! Steps that several events share.
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
 
 use super::home::{BOB, Gift, Home};
 use super::laptop::{Laptop, eventually, field};
@@ -91,9 +92,19 @@ pub(super) fn remove(home: &mut Home, friend: usize) -> Result<()> {
 }
 
 pub(super) fn remove_machine(visitor: &Laptop, host: &Laptop, party: &mut Party) -> Result<()> {
+    // A new machine commits its name a moment after it has joined.
+    eventually(|| node_of(visitor, host))?;
     host.jam(&["cluster", "remove", visitor.name])?;
     party.dismiss(visitor);
     Ok(())
+}
+
+/// A machine's row in the status of the host's cluster.
+pub(super) fn node_of(machine: &Laptop, host: &Laptop) -> Result<Value> {
+    let status = host.jam(&["cluster", "status"])?.pop().unwrap_or_default();
+    let mut nodes = status["nodes"].as_array().into_iter().flatten();
+    let node = nodes.find(|node| node["name"] == machine.name).cloned();
+    node.with_context(|| format!("{} is not a member: {status}", machine.name))
 }
 
 /// Stops all machines, makes a change, and starts those that ran.

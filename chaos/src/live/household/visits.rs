@@ -1,12 +1,11 @@
 //! The machines of one home join the party of the other, and return.
 
 use anyhow::{Context, Result, ensure};
-use serde_json::Value;
 
 use super::home::{BOB, Gift, Home};
 use super::laptop::{Laptop, eventually};
 use super::party::{Party, songs};
-use super::steps::{join, remove, remove_machine, start_visitor};
+use super::steps::{join, node_of, remove, remove_machine, start_visitor};
 use crate::history::seed::Stream;
 
 /// The playlist of songs from other people's folders.
@@ -105,14 +104,6 @@ fn keep_song(host: &Laptop, party: &mut Party, gift: &Gift) -> Result<()> {
     eventually(|| host.jam(&["add", &song.id, "--now"]))?;
 
     party.save(host, FROM_FRIENDS, song)
-}
-
-/// A machine's row in the status of the host's cluster.
-fn node_of(machine: &Laptop, host: &Laptop) -> Result<Value> {
-    let status = host.jam(&["cluster", "status"])?.pop().unwrap_or_default();
-    let mut nodes = status["nodes"].as_array().into_iter().flatten();
-    let node = nodes.find(|node| node["name"] == machine.name).cloned();
-    node.with_context(|| format!("{} is not a member: {status}", machine.name))
 }
 
 fn removal_suffix(is_removed: bool) -> &'static str {
