@@ -193,7 +193,7 @@ export class Room extends EventTarget {
 /**
  * The next version of a message. A part of a list is a new item, or a range of the old list.
  * @param {Record<string, any>} old
- * @param {{set: object, lists: Record<string, (object | [number, number])[]>}} change
+ * @param {{set: object, lists: Record<string, (object | string | [number, number])[]>}} change
  */
 function changed(old, { set, lists }) {
   /** @type {Record<string, any>} */
