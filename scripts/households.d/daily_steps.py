@@ -159,8 +159,13 @@ def move_party(house: Household) -> None:
     host = running_host(house)
     name = f"Kitchen {next(house.numbers)}"
     house.tell(f"{host} closes the room, and the party moves to {name}")
+    earlier_notices = len(host.notices("not_playing"))
     host.jam("close", house.room)
-    await_that(lambda: host.notices("not_playing"), Kind.ROOM, f"{host} does not say that its room is closed")
+    await_that(
+        lambda: len(host.notices("not_playing")) > earlier_notices,
+        Kind.ROOM,
+        f"{host} does not say that its room is closed",
+    )
 
     house.room = host.jam("create", name)[0]["room"]
     house.room_owner = host.owner
