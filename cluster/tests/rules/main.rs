@@ -58,6 +58,7 @@ mod folders;
 mod following;
 mod former_members;
 mod founder;
+mod frozen_nodes;
 mod guest_copies;
 mod idle_disk;
 mod idle_rooms;

@@ -7,13 +7,14 @@ mod ranking;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use jam_link::{Address, first_success};
+use jam_link::{Address, NoAnswer, first_success};
 use jam_proto::place;
-use jam_proto::wire::v1::{ClusterStatusReply, TimeReply};
+use jam_proto::wire::v1::{ClusterStatusReply, ClusterStatusRequest, TimeReply};
 use tokio::sync::watch;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::net::connection::addresses::add_missing;
 use crate::net::connection::{Dialer, NodeClient};
@@ -22,6 +23,9 @@ pub(crate) use home::Departure;
 use home::{Home, SoundConnection};
 pub use ranking::Ranked;
 use ranking::Ranking;
+
+/// How long a new connection may stay silent before it is used all the same. The link may be slow.
+const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The known nodes. All parts of a listener that need a node share it.
 pub struct NodeDirectory {
@@ -204,8 +208,16 @@ impl NodeDirectory {
     #[doc(hidden)]
     pub async fn dial_other(&self) -> Option<NodeClient> {
         let order = self.in_turn();
-        let attempts: Vec<_> = order.iter().map(|address| self.dialer.dial(address)).collect();
+        let attempts: Vec<_> = order.iter().map(|address| self.reach(address)).collect();
         first_success(attempts).await.ok()
+    }
+
+    /// Connects to a node and waits for any answer, because the system of a frozen node still
+    /// accepts connections.
+    async fn reach(&self, address: &Address) -> Result<NodeClient, NoAnswer> {
+        let node = self.dialer.dial(address).await?;
+        let _ = timeout(FIRST_ANSWER_TIMEOUT, node.cluster().status(ClusterStatusRequest {})).await;
+        Ok(node)
     }
 
     fn is_shunned(&self, address: &Address) -> bool {
