@@ -216,6 +216,7 @@ impl NodeDirectory {
     /// accepts connections.
     async fn reach(&self, address: &Address) -> Result<NodeClient, NoAnswer> {
         let node = self.dialer.dial(address).await?;
+        // A refusal is an answer too, and the caller handles a node that stays silent.
         let _ = timeout(FIRST_ANSWER_TIMEOUT, node.cluster().status(ClusterStatusRequest {})).await;
         Ok(node)
     }
