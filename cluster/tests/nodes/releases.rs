@@ -177,7 +177,7 @@ impl Release {
         for Answer { user, words, lines } in answers {
             let words: Vec<&str> = words.iter().map(String::as_str).collect();
             let now = self.done(&user, &[&words, flags].concat());
-            assert!(includes(&now, &lines), "{}: jam {words:?}\nwas {lines}\nis  {now}", self.name);
+            assert_includes(&now, &lines, &format!("{}: jam {words:?}", self.name));
         }
     }
 
@@ -232,13 +232,33 @@ impl Drop for Release {
 
 /// Equality, except that objects may have gained fields.
 fn includes(now: &Value, then: &Value) -> bool {
+    first_difference(now, then).is_none()
+}
+
+/// Names only the first difference, because a log cuts off the line of a long answer.
+#[track_caller]
+fn assert_includes(now: &Value, then: &Value, what: &str) {
+    if let Some(difference) = first_difference(now, then) {
+        panic!("{what} differs at {difference}");
+    }
+}
+
+/// The path of the first value of `then` that `now` lacks, followed by both values.
+fn first_difference(now: &Value, then: &Value) -> Option<String> {
     match (now, then) {
-        (Value::Object(now), Value::Object(then)) => then.iter().all(|(key, then)| {
-            now.get(key).is_some_and(|now| VOLATILE.contains(&key.as_str()) || includes(now, then))
+        (Value::Object(now), Value::Object(then)) => then.iter().find_map(|(key, then)| {
+            let difference = match now.get(key) {
+                None => format!(": was {then}, is missing"),
+                Some(_) if VOLATILE.contains(&key.as_str()) => return None,
+                Some(now) => first_difference(now, then)?,
+            };
+            Some(format!(".{key}{difference}"))
         }),
-        (Value::Array(now), Value::Array(then)) => {
-            now.len() == then.len() && now.iter().zip(then).all(|(now, then)| includes(now, then))
+        (Value::Array(now), Value::Array(then)) if now.len() == then.len() => {
+            now.iter().zip(then).enumerate().find_map(|(index, (now, then))| {
+                Some(format!("[{index}]{}", first_difference(now, then)?))
+            })
         }
-        _ => now == then,
+        _ => (now != then).then(|| format!(":\nwas {then}\nis  {now}")),
     }
 }

@@ -16,7 +16,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Answer, NEWEST, RELEASES, includes, releases};
+use super::{Answer, NEWEST, RELEASES, assert_includes, includes, releases};
 use crate::cluster::wait;
 use crate::hosting::host::{last_line, text};
 use crate::jam::Running;
@@ -237,7 +237,16 @@ impl Party {
         let ann = self.host("ann", &format!("--listen={ANN} --stream")).await;
         let bob = self.host("bob", &format!("--listen={BOB} --join={}", self.facts.token)).await;
         self.wait_for_level().await;
+        self.wait_for_comparisons().await;
         [ann, bob]
+    }
+
+    /// Unpacking gives each music file a new ctime. Its song counts as copied again once the node
+    /// has compared the file with the copy.
+    async fn wait_for_comparisons(&self) {
+        let is_copied = |song: &Value| song["state"] == "copied";
+        let are_all_copied = || self.jam("ann", "songs").iter().all(is_copied);
+        wait("the compared copies", async || are_all_copied().then_some(())).await;
     }
 
     async fn host(&self, user: &str, flags: &str) -> Running {
@@ -271,7 +280,7 @@ impl Party {
         for List { room, status, rules, .. } in &self.facts.lists {
             for (verb, then) in [("status", status), ("room", rules)] {
                 let now = self.last("ann", &format!("{verb} {room}"));
-                assert!(includes(&now, then), "jam {verb} {room}\nwas {then}\nis  {now}");
+                assert_includes(&now, then, &format!("jam {verb} {room}"));
             }
         }
         let plays = self.jam("ann", "recent");
@@ -283,14 +292,14 @@ impl Party {
     fn assert_answer(&self, Answer { user, words, lines }: &Answer) {
         let words = words.join(" ");
         let now = self.jam(user, &words).into();
-        assert!(includes(&now, lines), "{user}: jam {words}\nwas {lines}\nis  {now}");
+        assert_includes(&now, lines, &format!("{user}: jam {words}"));
     }
 
     async fn assert_daily_state(&self) {
         let Some(daily) = &self.facts.daily else { return };
         for (user, then) in &daily.exports {
             let now = self.export(user);
-            assert!(includes(&now, then), "{user}'s export\nwas {then}\nis  {now}");
+            assert_includes(&now, then, &format!("{user}'s export"));
         }
         let requests = self.jam("ann", &format!("queue {} --all", daily.requests_room)).into();
         assert!(includes(&requests, &daily.requests.clone().into()), "{requests}");
@@ -328,7 +337,7 @@ impl Party {
             let people = answer.lines.as_array().expect("people").iter();
             let accounts: Value = people.filter(|it| it["kind"] != "guest").cloned().collect();
             let now = self.jam(&answer.user, "people").into();
-            assert!(includes(&now, &accounts), "was {accounts}\nis  {now}");
+            assert_includes(&now, &accounts, "the list of accounts");
         }
     }
 

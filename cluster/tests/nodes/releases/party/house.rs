@@ -13,7 +13,7 @@ use super::{ANN, MACHINE, Party, RESTORED, parties, stop};
 use crate::cluster::wait;
 use crate::hosting::host::text;
 use crate::jam::Running;
-use crate::releases::{Answer, includes};
+use crate::releases::{Answer, assert_includes, includes};
 
 /// The recorder's scrobbling services, which take a listen only with the recorded secrets.
 const SERVICES: &str = include_str!("../../../../../scripts/compat.d/mock_services.py");
@@ -132,7 +132,7 @@ impl House<'_> {
 
         for Call { user, method, request, reply } in &queries.calls {
             let now = Browser::log_in(self.party, node, user).call(method, request);
-            assert!(includes(&now, reply), "{user}: {method}\nwas {reply}\nis  {now}");
+            assert_includes(&now, reply, &format!("{user}: {method}"));
         }
     }
 
