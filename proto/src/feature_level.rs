@@ -141,6 +141,8 @@ impl FeatureLevel {
     pub const SUBSCRIPTIONS: Self = Self(24);
     /// A deleted account's unused uploads and episodes are deleted with it.
     pub const ERASED_UPLOADS: Self = Self(24);
+    /// Of two standing links that nodes make at the same moment, the first one stays.
+    pub const FIRST_LINK: Self = Self(24);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(24);
 }

@@ -59,14 +59,15 @@ impl NewLink {
         }
     }
 
-    fn change(&self, label: Option<InviteLabel>) -> Kind {
-        Kind::Invite(NewInvite {
+    fn unlabelled(&self) -> NewInvite {
+        NewInvite {
             id: self.secret.id().to_wire(),
             purpose: Some(Purpose::Room(self.room.clone(), self.role).to_wire()),
             lifetime_secs: self.lifetime_secs,
             uses: self.uses,
-            label,
-        })
+            label: None,
+            replaces: None,
+        }
     }
 }
 
@@ -77,18 +78,21 @@ impl Links {
 
     /// Makes a link that can be shown again. A cluster that stores no labels yet makes it without.
     pub async fn create(&self, actor: Actor, link: &NewLink) -> Result<(), ApiError> {
-        let directory = &self.changes.people;
-        let unlabelled = link.change(None);
+        let invite = self.labelled(actor, link).await?;
+        self.changes.people.change(actor, Kind::Invite(invite)).await
+    }
+
+    async fn labelled(&self, actor: Actor, link: &NewLink) -> Result<NewInvite, ApiError> {
         // Encrypting involves the other nodes, so it waits until the right is checked.
-        directory.try_out(actor, &unlabelled).await?;
+        self.changes.people.try_out(actor, &Kind::Invite(link.unlabelled())).await?;
         if self.level() < FeatureLevel::PARTY {
-            return directory.change(actor, unlabelled).await;
+            return Ok(link.unlabelled());
         }
 
         let secret = self.keys.seal(&link.secret.reveal(), SEALING_CONTEXT).await?;
         let label =
             InviteLabel { name: link.name.clone(), kind: link.kind.into(), secret: Some(secret) };
-        directory.change(actor, link.change(Some(label))).await
+        Ok(NewInvite { label: Some(label), ..link.unlabelled() })
     }
 
     /// The room's standing link. If it has none, `link` becomes it. Either way, `actor` needs the
@@ -103,14 +107,15 @@ impl Links {
         directory.catch_up().await?;
         let uses_max = self.changes.group.read(|state| state.settings().cap(Cap::InviteUses));
         link.uses = link.uses.min(uses_max as u32);
-        directory.try_out(actor, &link.change(None)).await?;
+        directory.try_out(actor, &Kind::Invite(link.unlabelled())).await?;
 
         let mut given_out = self.standing.lock().await;
-        let existing = if self.level() >= FeatureLevel::PARTY {
-            self.stored_standing(&link.room).await?
-        } else {
-            given_out.get(&link.room).copied().filter(|secret| self.is_usable(secret.id()))
-        };
+        if self.level() >= FeatureLevel::PARTY {
+            return self.stored_standing_or(actor, &link).await;
+        }
+
+        let existing =
+            given_out.get(&link.room).copied().filter(|secret| self.is_usable(secret.id()));
         let secret = match existing {
             Some(secret) => secret,
             None => {
@@ -125,6 +130,31 @@ impl Links {
             given_out.insert(link.room, secret);
         }
         Ok(secret)
+    }
+
+    /// Tries again whenever another node has made a standing link first.
+    async fn stored_standing_or(
+        &self,
+        actor: Actor,
+        link: &NewLink,
+    ) -> Result<InviteSecret, ApiError> {
+        loop {
+            let seen = self.standing_id(&link.room);
+            if let Some(secret) = self.stored_standing(&link.room).await? {
+                return Ok(secret);
+            }
+
+            let mut invite = self.labelled(actor, link).await?;
+            if self.level() >= FeatureLevel::FIRST_LINK {
+                invite.replaces = Some(seen.map(InviteId::to_wire).unwrap_or_default());
+            }
+            self.changes.people.change(actor, Kind::Invite(invite)).await?;
+
+            let standing = self.standing_id(&link.room);
+            if standing == seen || standing == Some(link.secret.id()) {
+                return Ok(link.secret);
+            }
+        }
     }
 
     /// The standing link that the log holds, if it still admits guests. This checks no right.

@@ -83,6 +83,7 @@ pub(super) async fn commit(directory: &Directory) -> anyhow::Result<Option<Invit
         lifetime_secs: LIFETIME.as_secs() as u32,
         uses: 1,
         label: None,
+        replaces: None,
     };
     let is_accepted = match directory.change(Actor::Admin, Kind::Invite(claim)).await {
         Ok(()) => true,

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use futures_util::stream;
 use jam_proto::author::Author;
 use jam_proto::command::Command;
@@ -125,6 +126,25 @@ async fn every_node_shows_the_same_standing_link_after_a_restart_and_stores_it_u
     assert!(folder_contains(&folder, &id), "the search can see the log");
     assert!(!folder_contains(&folder, &secret));
     assert!(!folder_contains(&folder, text(&first["secret"]).as_bytes()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn nodes_that_are_asked_at_the_same_moment_give_out_one_standing_link() {
+    let site = Site::start(3, &[]).await;
+    let callers = [1, 2, 3].map(|node| Caller::owner(&site, node));
+
+    // The second round replaces a link that has ended.
+    for _ in 0..2 {
+        let given = join_all(callers.iter().map(Caller::standing_link)).await;
+
+        let open = callers[0].open_links().await;
+        assert_eq!(open.len(), 1, "{open:?}");
+        for link in &given {
+            assert_eq!(link["id"], open[0]["id"]);
+            assert_eq!(link["secret"], given[0]["secret"]);
+        }
+        callers[0].withdraw(&open[0]).await.expect("it ends");
+    }
 }
 
 #[tokio::test(start_paused = true)]

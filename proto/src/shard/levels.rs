@@ -76,6 +76,7 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
     } = change;
 
     let by_kind = match kind {
+        Some(Kind::Invite(invite)) if invite.replaces.is_some() => FeatureLevel::FIRST_LINK,
         Some(Kind::Invite(invite)) if invite.label.is_some() => FeatureLevel::PARTY,
         None
         | Some(

@@ -19,6 +19,7 @@ use crate::rules::{Access, MemberChange, Role};
 use crate::settings::Cap;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
+use crate::wire::v1::LinkKind;
 
 /// The `expires_unix` of a request that makes no invite, or whose invite has no known wall-clock
 /// end.
@@ -146,6 +147,9 @@ impl Shard {
         if hosting.is_some_and(|hosting| self.replacement(hosting.node) == Some(VACANT)) {
             return Ok(Applied::only(Outcome::People(Err(Denial::NeedsOperator))));
         }
+        if self.is_late_link(change, &request) {
+            return Ok(Applied::only(Outcome::People(Ok(()))));
+        }
 
         let idle_guests = change.idle_guests.iter().map(|id| PersonId::from_wire(id));
         let idle_guests = idle_guests.collect::<Result<Vec<_>, _>>()?;
@@ -184,6 +188,18 @@ impl Shard {
 
         events.append(&mut applied.events);
         Ok(Applied { events, ..applied })
+    }
+
+    /// Whether a change would replace a standing link that its proposer has not seen.
+    fn is_late_link(&self, change: &log::PeopleChange, request: &Request) -> bool {
+        let Some(log::people_change::Kind::Invite(invite)) = &change.kind else { return false };
+        let Some(seen) = &invite.replaces else { return false };
+        let Change::Invite { purpose: Purpose::Room(room, _), .. } = &request.change else {
+            return false;
+        };
+
+        let standing = self.core.people.links_of_kind(room, LinkKind::Standing);
+        standing.iter().any(|id| id.to_wire() != *seen)
     }
 
     /// The uploads of the account that a request would delete. Those of a guest expire as usual.

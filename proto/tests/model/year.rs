@@ -121,6 +121,7 @@ impl Simulation {
             lifetime_secs: DAY as u32,
             uses: 10,
             label: None,
+            replaces: None,
         };
         self.change(Actor::Device(DeviceId(host.device)), Kind::Invite(link));
         for _ in 0..GUESTS_A_PARTY {

@@ -61,6 +61,7 @@ impl Cluster {
             lifetime_secs: 600,
             uses: 1000,
             label: None,
+            replaces: None,
         };
         self.grant(Admin, Kind::Invite(link));
         let person = numbered(number).to_wire();
@@ -298,6 +299,7 @@ fn a_wall_stays_one_after_its_link_has_ended() {
         lifetime_secs: 600,
         uses: 1,
         label: Some(label),
+        replaces: None,
     };
     cluster.grant(by(BOB), Kind::Invite(link));
     cluster.grant(Anonymous, Kind::Enter(admit(WALL, WALL, "TV", 20)));

@@ -57,6 +57,7 @@ impl Cluster {
                 lifetime_secs: 600,
                 uses: 9,
                 label: None,
+                replaces: None,
             }),
         );
     }

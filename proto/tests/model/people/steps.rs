@@ -56,6 +56,7 @@ pub fn invite(number: u8, purpose: &Purpose) -> Kind {
         lifetime_secs: DAY as u32,
         uses: 1,
         label: None,
+        replaces: None,
     })
 }
 

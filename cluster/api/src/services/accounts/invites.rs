@@ -53,7 +53,7 @@ impl AccountsService {
             }
             _ => {
                 let id = secret.id().to_wire();
-                let invite = NewInvite { id, purpose, lifetime_secs, uses, label: None };
+                let invite = NewInvite { id, purpose, lifetime_secs, uses, ..Default::default() };
                 self.directory.change(who.actor(), Kind::Invite(invite)).await?;
             }
         }
