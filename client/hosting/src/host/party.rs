@@ -340,6 +340,13 @@ impl<'a> Party<'a> {
             return Ok(());
         }
 
+        // An early release did not record that a machine is visiting. A visitor's link ends with
+        // its machine, and the host's link would end with it.
+        if self.folder.state().is_friend() && !self.owns_room().await? {
+            self.has_tried_adoption.set(true);
+            return Ok(());
+        }
+
         let request = wire::InviteRequest {
             secret: secret.0.to_vec(),
             purpose: Some(purpose.to_wire()),
@@ -364,6 +371,11 @@ impl<'a> Party<'a> {
         }
         self.has_tried_adoption.set(true);
         Ok(())
+    }
+
+    async fn owns_room(&self) -> Result<bool, Failure> {
+        let view = View::of(&mut self.target().await?).await?;
+        Ok(view.room.member_role(&self.user.author()?) == Some(Role::Owner))
     }
 
     /// Ends the link that only this machine shows.

@@ -12,10 +12,12 @@ use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 
 use jam_proto::level::FeatureLevel;
+use jam_proto::people::secrets::InviteSecret;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
+use self::browser::Browser;
 use super::{Answer, NEWEST, RELEASES, assert_includes, includes, releases};
 use crate::cluster::wait;
 use crate::hosting::host::{last_line, text};
@@ -43,6 +45,7 @@ async fn a_hosted_party_resumes_whole() {
         // The log now has entries of both releases.
         let hosts = party.resume().await;
         party.assert_state();
+        party.assert_standing_link().await;
         party.assert_app_password();
         party.assert_daily_state().await;
         venue::assert_resumed(&party);
@@ -361,6 +364,21 @@ impl Party {
             last_line(&printed, |line| line["title"] == "Dawn 03")
         })
         .await;
+    }
+
+    /// It must be the host's link, because that of a friend ends with the friend's machine.
+    async fn assert_standing_link(&self) {
+        let (path, secret) = self.facts.links["ann"].split_once('#').expect("a secret");
+        let secret = InviteSecret::from_wire(&hex::decode(secret).expect("hex")).expect("a secret");
+        let room = path.rsplit('/').next().expect("a room");
+
+        let ann = Browser::log_in(self, ANN, "ann");
+        let standing = wait("the standing link", async || {
+            let reply = ann.post("/web/account", &json!({"action": "invites"}));
+            let mut invites = reply["invites"].as_array().expect("invites").iter();
+            invites.find(|it| it["kind"] == "standing" && it["room"] == room).cloned()
+        });
+        assert_eq!(standing.await["id"], hex::encode(secret.id().to_wire()));
     }
 
     fn assert_app_password(&self) {
