@@ -209,7 +209,7 @@ build() {
     local programs=(jam jamd "$@")
     need_debug_build
     need_build_packages
-    note "building ${programs[*]} (the first time takes about 20 minutes on two cores)"
+    note "building ${programs[*]} (the first time takes 6 to 20 minutes on two cores)"
     cargo build --locked --workspace "${programs[@]/#/--bin=}" >&2
     bin=${CARGO_TARGET_DIR:-$PWD/target}/debug
     PATH=$bin:$PATH
