@@ -138,7 +138,7 @@ impl RowId {
         }
     }
 
-    pub(super) fn is_list_song(self) -> bool {
+    pub(crate) fn is_list_song(self) -> bool {
         matches!(self, Self::List(_))
     }
 }

@@ -2,6 +2,7 @@
 //! then appends its events.
 
 use super::contexts::with_schedules;
+use super::features::Act;
 use super::sessions::Admission;
 use super::{Applied, Outcome, Shard, Times};
 use crate::author::Author;
@@ -86,8 +87,10 @@ impl Shard {
         let has_lead = info.is_some_and(|info| info.is_audible) || self.room(code).is_none();
         let times = if has_lead { times } else { times.without_lead() };
 
-        let edited =
-            self.room_editor().edit_at_gain(code, command, album_gain(logged), user, times);
+        let edited = match self.clear_during_clip(command, Act { code, by: user, times }) {
+            Some(events) => Ok(events),
+            None => self.room_editor().edit_at_gain(code, command, album_gain(logged), user, times),
+        };
         if let Ok(events) = &edited {
             self.features.live.follow_command(code, command);
             for event in events {
@@ -103,6 +106,17 @@ impl Shard {
             reply.entry = if is_enqueue { self.features.orders.newest_entry(code) } else { None };
         }
         (reply, events)
+    }
+
+    /// A clear keeps the song that a clip has interrupted, as it keeps any current song. Returns
+    /// `None` for another command, and if there is no such song.
+    fn clear_during_clip(&mut self, command: &Command, act: Act<'_>) -> Option<Vec<Event>> {
+        if *command != Command::Clear {
+            return None;
+        }
+
+        let song = self.features.live.interrupted_row(act.code)?;
+        self.room_editor().with_orders(|orders, cx| orders.clear_around(cx, song, act))
     }
 
     /// Builds the reply to a command from its last event, and returns it with all of its events.

@@ -10,6 +10,7 @@ use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_proto::event::Repeat;
+use jam_proto::playing::Kind;
 use jam_screen::commands::JobKind;
 use serde_json::json;
 
@@ -95,6 +96,7 @@ async fn set(editor: &mut Editor<'_>, repeat: Repeat) -> Result<(), Failure> {
     let list = editor.order().await.and_then(|order| order.list);
     let set = |view: &View| {
         let current = view.room.at(view.settled()).entry;
+        let current = current.filter(|entry| Kind::added_by(&entry.added_by) != Kind::Announcement);
         let done = match (repeat, current) {
             (Repeat::Off, _) => "nothing is repeated".to_owned(),
             (Repeat::All, _) => match &list {

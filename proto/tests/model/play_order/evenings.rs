@@ -34,7 +34,7 @@ impl Jam {
         answer
     }
 
-    fn last_song(&mut self, closes: bool) {
+    pub fn last_song(&mut self, closes: bool) {
         assert_eq!(self.party(ANN, Party::LastSong(closes)), Ok(()));
     }
 

@@ -14,18 +14,26 @@ use crate::event::{Event, EventKind, Repeat};
 use crate::ids::{RoomCode, TrackId, check_text};
 use crate::limits::TAG_BYTES_MAX;
 use crate::live::Kind;
+use crate::order::RowId;
 use crate::reject;
 use crate::shard::features::Act;
 use crate::wire::log::v1::{AfterClip, PlayClip};
 
 /// An unused clip is stored for a week. This covers a spoken message every hour of that.
 const ANNOUNCED_MAX: usize = 256;
+/// Beyond this many interrupted songs that still wait, the oldest starts from its beginning.
+const DEFERRED_MAX: usize = 16;
 
 impl LiveRooms {
     /// The tracks of the latest clips that a room has played at once.
     pub fn announced_tracks(&self, code: &RoomCode) -> Vec<TrackId> {
         let tracks = self.0.get(code).into_iter().flat_map(|stored| &stored.announced);
         tracks.filter_map(|track| TrackId::from_wire(track).ok()).collect()
+    }
+
+    /// The row of the song that a room's clip has interrupted.
+    pub(in crate::shard) fn interrupted_row(&self, code: &RoomCode) -> Option<RowId> {
+        RowId::parse(&self.0.get(code)?.after_clip.as_ref()?.song.as_ref()?.row)
     }
 
     /// Interrupts a room with a clip. The caller has checked the role. A station is put on hold
@@ -106,6 +114,7 @@ impl LiveRooms {
         happened: Happened,
         act: Act<'_>,
     ) -> Vec<Event> {
+        self.follow_interrupted_song(cx, act);
         let Some(after) = self.after_clip(act) else { return Vec::new() };
 
         let mut events = Vec::new();
@@ -143,9 +152,28 @@ impl LiveRooms {
         // If a request has got ahead of the song, it goes on from its position after that.
         self.edit_live(cx, act.code, |stored| {
             stored.after_clip = None;
-            stored.deferred = stored.deferred.take().or(song);
+            if let Some(song) = song {
+                stored.deferred_earlier.extend(stored.deferred.replace(song));
+                keep_latest(&mut stored.deferred_earlier, DEFERRED_MAX);
+            }
         });
         events
+    }
+
+    /// A clear, a shuffle and the last song turn an interrupted song of the list into a request.
+    fn follow_interrupted_song(&mut self, cx: &dyn Context, act: Act<'_>) {
+        if !self.interrupted_row(act.code).is_some_and(RowId::is_list_song) {
+            return;
+        }
+
+        let order = cx.orders().stored_order(act.code);
+        let next = order.and_then(|order| order.song_after_announcement(cx.level));
+        let after = self.0.get_mut(act.code).and_then(|stored| stored.after_clip.as_mut());
+        if let Some(request) = next.filter(|row| row.is_from_list)
+            && let Some(song) = after.and_then(|after| after.song.as_mut())
+        {
+            song.row = request.id.to_string();
+        }
     }
 
     fn after_clip(&self, act: Act<'_>) -> Option<AfterClip> {

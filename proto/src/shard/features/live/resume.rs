@@ -34,6 +34,24 @@ impl LiveRooms {
         latest_first.filter(|id| !later_songs.insert(self.first_entry(room.code(), *id))).collect()
     }
 
+    /// Resumes the song that was deferred last, if it is current. Once it has returned or is gone,
+    /// the one before it takes its place.
+    pub(super) fn resume_deferred(&mut self, cx: &mut dyn Context, act: Act<'_>) -> Vec<Event> {
+        let mut events = Vec::new();
+        loop {
+            let mut deferred = self.deferred_song(act.code).cloned();
+            events.extend(self.resume_song(cx, &mut deferred, act));
+
+            let is_waiting = deferred.is_some();
+            self.edit_live(cx, act.code, |stored| {
+                stored.deferred = deferred.or_else(|| stored.deferred_earlier.pop());
+            });
+            if is_waiting || self.deferred_song(act.code).is_none() {
+                return events;
+            }
+        }
+    }
+
     /// Seeks to the position of a deferred song once it is current again, and then clears
     /// `deferred`.
     pub(super) fn resume_song(

@@ -159,9 +159,7 @@ impl LiveRooms {
         };
         events.extend(of_live);
 
-        let mut deferred = self.0.get(act.code).and_then(|stored| stored.deferred.clone());
-        events.extend(self.resume_song(cx, &mut deferred, act));
-        self.edit_live(cx, act.code, |stored| stored.deferred = deferred);
+        events.extend(self.resume_deferred(cx, act));
         events
     }
 

@@ -10,7 +10,7 @@ use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::{RoomCode, TrackId};
 use crate::level::FeatureLevel;
 use crate::limits::REPEATED_SECS_MIN;
-use crate::order::{Order, Row};
+use crate::order::{Order, Row, RowId};
 use crate::reject;
 use crate::shard::Times;
 use crate::shard::features::{Act, View};
@@ -161,7 +161,7 @@ impl RoomOrders {
         if cx.level < FeatureLevel::SCHEDULED {
             return None;
         }
-        let mut order = self.order_with_notes(cx.view(), act)?;
+        let order = self.order_with_notes(cx.view(), act)?;
         if !order.current.as_ref()?.by.is_announcement() {
             return None;
         }
@@ -171,6 +171,19 @@ impl RoomOrders {
             !row.by.is_announcement() && songs::is_playable(cx.view(), &order, row, room)
         };
         let song = order.upcoming().find(is_song)?.id;
+        self.clear_around(cx, song, act)
+    }
+
+    /// Clears all but the current row and `song`. Returns `None` and changes nothing unless that
+    /// song is waiting.
+    pub(in crate::shard) fn clear_around(
+        &mut self,
+        cx: &mut dyn Context,
+        song: RowId,
+        act: Act<'_>,
+    ) -> Option<Vec<Event>> {
+        let mut order = self.order_with_notes(cx.view(), act)?;
+        order.row(song)?;
 
         self.remember_cleared(cx.view(), act);
         // Undoing the clear must not bring the song a second time.

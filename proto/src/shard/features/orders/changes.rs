@@ -295,6 +295,7 @@ impl RoomOrders {
             // The shuffle is already as requested.
             Some(list) if (list.seed == 0) == (seed == 0) => Ok(Vec::new()),
             Some(_) => {
+                order.pin_song_after_announcement(cx.level);
                 order.set_shuffle(seed);
                 let excerpt = excerpt.ok_or_else(outdated)?;
                 take_excerpt(&mut order, Some(excerpt))?;

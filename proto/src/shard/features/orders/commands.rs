@@ -7,7 +7,7 @@ use crate::command::{Command, Rejection};
 use crate::event::{Event, EventKind};
 use crate::ids::EntryId;
 use crate::level::FeatureLevel;
-use crate::order::{Order, RowId};
+use crate::order::{Order, Row, RowId};
 use crate::reject;
 use crate::rules::Role;
 use crate::shard::Core;
@@ -187,10 +187,13 @@ impl RoomOrders {
         act: Act<'_>,
     ) -> Vec<Event> {
         if order.list().is_some() {
+            order.pin_song_after_announcement(cx.level);
             order.set_shuffle(seed);
             self.renew_excerpt(cx.view(), act.code, &mut order);
         } else if order.requests.len() > 1 {
-            order.shuffle_requests(seed, |row| songs::is_spoken(cx, row));
+            let interrupted = order.song_after_announcement(cx.level).map(|row| row.id);
+            let stays = |row: &Row| Some(row.id) == interrupted || songs::is_spoken(cx, row);
+            order.shuffle_requests(seed, stays);
         } else {
             return Vec::new();
         }

@@ -243,6 +243,10 @@ impl<'a> Update<'a> {
         };
         match cause {
             Cause::Skip(kind) => self.skip_to(entry, kind.clone(), &by),
+            // A jump would say that somebody has chosen other music.
+            _ if !plays && self.is_dropped_announcement(heard) => {
+                self.skip_to(entry, EventKind::Skipped { entry: heard.id }, &Author::upkeep());
+            }
             _ if plays || is_playing => self.append_command(EventKind::Jumped { entry }, &by),
             // A jump would end the pause.
             _ => self.skip_to(entry, EventKind::Skipped { entry: heard.id }, &by),

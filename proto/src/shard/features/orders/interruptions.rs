@@ -40,10 +40,8 @@ impl Order {
         // A song of the list that would return behind other songs joins the requests.
         let has_older_requests = self.requests.iter().any(|row| !is_new(row, first));
         let loses_place = level >= FeatureLevel::DOORBELL && !self.list_returns_to_current();
-        if (has_older_requests || loses_place)
-            && let Some(row) = self.current.take_if(|row| matches!(row.id, RowId::List(_)))
-        {
-            self.current = Some(self.numbered(Row { is_from_list: true, ..row }));
+        if has_older_requests || loses_place {
+            self.detach_current();
         }
 
         let current = self.current.as_ref().zip(heard.entry.as_ref());
@@ -55,6 +53,44 @@ impl Order {
         });
         self.defer_current();
         deferred
+    }
+
+    /// The request that is pinned behind the playing announcement, which may have interrupted it.
+    pub(in crate::shard::features) fn song_after_announcement(
+        &self,
+        level: FeatureLevel,
+    ) -> Option<&Row> {
+        if level < FeatureLevel::DOORBELL || !self.is_at_announcement() {
+            return None;
+        }
+
+        let next = self.requests.iter().find(|row| !row.by.is_announcement())?;
+        (next.placement == Placement::Pinned).then_some(next)
+    }
+
+    /// If a song of the list follows the playing announcement, pins it as a request, so that a
+    /// shuffle leaves it there.
+    #[doc(hidden)]
+    pub fn pin_song_after_announcement(&mut self, level: FeatureLevel) {
+        if level < FeatureLevel::DOORBELL || !self.is_at_announcement() {
+            return;
+        }
+        let Some(next) = self.upcoming().next().filter(|row| row.id.is_list_song()) else { return };
+
+        let announcement = self.current.take();
+        let switch = self.switch.take();
+        self.begin(next.id);
+        self.detach_current();
+        self.defer_current();
+        self.current = announcement;
+        self.switch = switch;
+    }
+
+    /// Turns the current song into a request, if it is from the list.
+    fn detach_current(&mut self) {
+        if let Some(row) = self.current.take_if(|row| matches!(row.id, RowId::List(_))) {
+            self.current = Some(self.numbered(Row { is_from_list: true, ..row }));
+        }
     }
 
     /// Whether the current song would be the list's next one if it were put back. A shuffled list

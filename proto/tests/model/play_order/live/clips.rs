@@ -122,6 +122,30 @@ fn the_interrupted_song_returns_ahead_of_the_requests() {
 }
 
 #[test]
+fn two_interrupted_songs_that_requests_have_passed_both_go_on() {
+    let mut jam = party();
+    let mut positions = Vec::new();
+    for request in [6, 7] {
+        positions.push(jam.waiting_at());
+        assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+        jam.copy(request);
+        let next = Command::Enqueue { track: track(request), title: String::new(), next: true };
+        assert_eq!(jam.send(ANN, next), Ok(()));
+
+        assert_eq!(jam.hear_request(), Some(BELL));
+        assert_eq!(jam.heard(), Some(request));
+        jam.now = jam.now + MINUTE;
+    }
+
+    for (song, before) in positions.into_iter().rev() {
+        jam.hear_request();
+        let (resumed, position) = jam.waiting_at();
+        assert_eq!(resumed, song);
+        assert!((before..before + Flicks::from_secs(1)).contains(&position), "{position:?}");
+    }
+}
+
+#[test]
 fn a_song_of_a_list_that_was_shuffled_meanwhile_goes_on_after_a_clip() {
     for seed in 1..=5 {
         let mut jam = party();

@@ -23,15 +23,34 @@ enum Meanwhile {
     Play,
     Alarm,
     RepeatOff,
+    RepeatOne,
+    Clear,
+    Shuffle,
+    LastSong,
 }
+
+const MEANWHILE: [Meanwhile; 9] = [
+    Meanwhile::Nothing,
+    Meanwhile::OtherClip,
+    Meanwhile::Play,
+    Meanwhile::Alarm,
+    Meanwhile::RepeatOff,
+    Meanwhile::RepeatOne,
+    Meanwhile::Clear,
+    Meanwhile::Shuffle,
+    Meanwhile::LastSong,
+];
 
 impl Jam {
     /// Works on copies of the room, so the story goes on as it was. Returns whether there was a
     /// song to interrupt.
     pub fn check_a_clip(&self, random: &mut Random) -> bool {
-        use Meanwhile::{Alarm, Nothing, OtherClip, Play, RepeatOff};
-        let clip = [BELL, CHIME][random.below(2)];
-        let meanwhile = [Nothing, OtherClip, Play, Alarm, RepeatOff][random.below(5)];
+        let meanwhile = MEANWHILE[random.below(MEANWHILE.len())];
+        let clip = match meanwhile {
+            // A room refuses to repeat while it has an entry that is as short as the chime.
+            Meanwhile::RepeatOne => BELL,
+            _ => [BELL, CHIME][random.below(2)],
+        };
         let about = format!("after clip {clip} with {meanwhile:?}");
 
         let mut jam = self.clone();
@@ -55,7 +74,9 @@ impl Jam {
         assert_eq!(ring(&mut jam, ANN, clip), Ok(()), "{about}");
         assert_eq!(jam.waiting_at(), (Some(clip), Flicks::ZERO), "{about}");
         meanwhile.apply(&mut jam, &mut twin);
-        jam.hear_clip();
+        if !matches!(meanwhile, Meanwhile::RepeatOne) {
+            jam.hear_clip();
+        }
 
         let (resumed, position) = jam.waiting_at();
         assert_eq!(resumed, song, "the song {about}");
@@ -104,6 +125,13 @@ impl Meanwhile {
                 Self::Play => jam.send(ANN, Command::Play { entry: jam.entry() }),
                 Self::Alarm => jam.fire(0),
                 Self::RepeatOff => jam.send(ANN, Command::Repeat { repeat: Repeat::Off }),
+                Self::RepeatOne => jam.send(ANN, Command::Repeat { repeat: Repeat::One }),
+                Self::Clear => jam.send(ANN, Command::Clear),
+                Self::Shuffle => jam.send(ANN, Command::Shuffle { seed: 7 }),
+                Self::LastSong => {
+                    jam.last_song(true);
+                    Ok(())
+                }
             };
             assert_eq!(answer, Ok(()), "{self:?}");
         }

@@ -3,7 +3,8 @@
 
 use super::Update;
 use crate::author::Author;
-use crate::event::{EventKind, Repeat};
+use crate::event::{Entry, EventKind, Repeat};
+use crate::level::FeatureLevel;
 
 impl Update<'_> {
     /// Drops the announcements of a room that repeats one song, which would otherwise play one
@@ -13,6 +14,13 @@ impl Update<'_> {
             self.order.requests.retain(|row| !row.by.is_announcement());
             self.order.current.take_if(|row| row.by.is_announcement());
         }
+    }
+
+    /// Whether [`Self::drop_endless_announcements`] has dropped the row of this entry.
+    pub(super) fn is_dropped_announcement(&self, heard: &Entry) -> bool {
+        self.cx.level >= FeatureLevel::DOORBELL
+            && self.room().repeat() == Repeat::One
+            && heard.added_by.is_announcement()
     }
 
     /// Removes an announcement that is playing although its row has ended. That happens in a room
