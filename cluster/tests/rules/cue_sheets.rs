@@ -104,3 +104,25 @@ async fn the_tracks_of_an_explicit_image_are_explicit() {
         jam.refusal(&format!("add {}", text(&songs[0], "id"))).await;
     }
 }
+
+/// Silent mono frames at 32 kHz, which last 36 ms each. There is no Xing tag.
+fn mp3_frames(count: usize, kbps: usize) -> Vec<u8> {
+    let index = match kbps {
+        32 => 1,
+        320 => 14,
+        _ => panic!("an unknown bitrate"),
+    };
+    let mut frame = vec![0; 144 * kbps / 32];
+    frame[..4].copy_from_slice(&[0xff, 0xfb, index << 4 | 0b1000, 0xc0]);
+    frame.repeat(count)
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_mp3_whose_length_is_underestimated_has_all_its_tracks() {
+    let music = Music::new();
+    // At the first bitrate, its 18 s would be about 5 s.
+    music.write("Night.mp3", &[mp3_frames(100, 320), mp3_frames(400, 32)].concat());
+    music.write("Night.cue", &sheet(&[("Dusk", 0), ("Dawn", 2), ("Noon", 12)]));
+
+    expect_songs(&music, &["Night 1 Dusk 2000", "Night 2 Dawn 10000", "Night 3 Noon 6000"]).await;
+}

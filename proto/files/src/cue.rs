@@ -97,6 +97,12 @@ impl File {
 }
 
 impl Track {
+    /// Whether the track reaches past the length of an MP3, which may be only an estimate.
+    #[doc(hidden)]
+    pub fn doubts_length_of(&self, image: &Header) -> bool {
+        image.codec == "mp3" && milliseconds(self.start.max(self.end)) >= image.length_ms
+    }
+
     /// The track, ending with the image if its sheet goes on beyond that.
     #[doc(hidden)]
     #[must_use]

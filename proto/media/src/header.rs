@@ -104,6 +104,23 @@ pub fn read_header_and_more(
     })
 }
 
+/// The length of a song by the count of its packets, whatever its headers declare. This reads the
+/// whole file.
+///
+/// # Errors
+/// If it is not a song, if it is too long, or if reading fails.
+#[doc(hidden)]
+pub fn counted_length_ms(source: Source, limits: Limits) -> Result<u32, Refusal> {
+    guarded(source, |file| {
+        let mut demux = identify::open(file.open())?;
+        check_stream(&demux, file)?;
+
+        let frames = counted_frames(&mut demux, limits)?;
+        let length_ms = frames.saturating_mul(1000).div_ceil(u64::from(demux.sample_rate()));
+        Ok(u32::try_from(length_ms).unwrap_or(u32::MAX))
+    })
+}
+
 /// Hashes all audio packets of a song. Retagging does not change the hash, but any edit of the
 /// audio does. This reads the whole file.
 ///

@@ -89,7 +89,9 @@ pub use early::inspect_early;
 pub use excerpt::{SECTORS_PER_SEC, Wav, write_excerpt};
 pub use filter::Filter;
 pub use foreign::Convertible;
-pub use header::{Header, hash_sound, read_cover, read_header, read_header_and_more};
+pub use header::{
+    Header, counted_length_ms, hash_sound, read_cover, read_header, read_header_and_more,
+};
 pub use identify::archive_type;
 pub use inspect::{Limits, SongInfo, inspect};
 pub use loudness::Loudness;

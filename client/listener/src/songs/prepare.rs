@@ -132,7 +132,11 @@ impl Preparer {
         };
 
         if let Some(track) = track {
-            let image = header.map_err(unsupported)?;
+            let mut image = header.map_err(unsupported)?;
+            if track.doubts_length_of(&image) {
+                let counted = jam_media::counted_length_ms(open(&path)?, limits);
+                image.length_ms = counted.map_err(unsupported)?;
+            }
             let track = track.within(&image);
             let own = track.header(&image).map_err(unsupported)?;
             let wav = cut(&path, &track, &own)?;

@@ -187,7 +187,11 @@ fn entries(
     described: Option<&cue::File>,
 ) -> Result<Vec<ItemDetails>, Refusal> {
     let limits = if described.is_some_and(cue::File::is_image) { IMAGE_LIMITS } else { LIMITS };
-    let (whole, more) = header_and_more(root, &file.path, limits)?;
+    let (mut whole, more) = header_and_more(root, &file.path, limits)?;
+    if described.is_some_and(|it| it.tracks.iter().any(|track| track.doubts_length_of(&whole))) {
+        let count = || Ok(jam_media::counted_length_ms(root.media(&file.path)?, limits));
+        whole.length_ms = root.guarded(&file.path, count).map_err(unreadable)??;
+    }
 
     let bytes = |path: &Path| path.as_os_str().as_encoded_bytes().to_vec();
     let entry = |header: Header, cue_start, cue_end| {
