@@ -1,5 +1,7 @@
 //! A scan and an upload make the same songs of a folder with cue sheets.
 
+use std::fs;
+
 use serde_json::Value;
 
 use crate::cluster::Cluster;
@@ -125,4 +127,52 @@ async fn an_mp3_whose_length_is_underestimated_has_all_its_tracks() {
     music.write("Night.cue", &sheet(&[("Dusk", 0), ("Dawn", 2), ("Noon", 12)]));
 
     expect_songs(&music, &["Night 1 Dusk 2000", "Night 2 Dawn 10000", "Night 3 Noon 6000"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_image_stays_restricted_when_its_sheet_changes_during_or_after_a_move() {
+    let halves: &[_] = &TRACKS;
+    let thirds: &[_] = &[("Dusk", 0), ("Dawn", 2), ("Noon", 3)];
+    let shifted: &[_] = &[("Eve", 0), ("Morning", 1), ("Noon", 3)];
+    // The tracks in the restricted folder, and then those after each scan of the open one.
+    let stories: [&[&[_]]; 5] = [
+        &[halves, &[]],
+        &[&[], halves],
+        &[halves, shifted],
+        &[halves, halves, thirds],
+        &[halves, halves, &[], shifted],
+    ];
+
+    for story in stories {
+        let music = Music::new();
+        music.put("open.wav", 2, "");
+        music.put("../Private/letter.wav", 3, "");
+        music.write("../Private/Night.wav", &song(1, 5, ""));
+        let cut = |path: &str, tracks: &[_]| {
+            music.write(path, &sheet(tracks));
+            if tracks.is_empty() {
+                music.remove(path);
+            }
+        };
+        cut("../Private/Night.cue", story[0]);
+
+        let private = format!("--music={}", music.beside("Private").display());
+        let cluster = Cluster::start(1, &["--renditions=none", &music.flag(), &private]).await;
+        let host = Jam::at(&cluster, &[1]);
+        host.done("library scan --wait").await;
+        host.claim(&cluster).await;
+        host.done("library source Private --restrict host").await;
+        let visitor = Jam::at(&cluster, &[1]).named("bob");
+
+        cut("../Private/Night.cue", &[]);
+        fs::rename(music.beside("Private/Night.wav"), music.path("Night.wav")).expect("moved");
+        for tracks in &story[1..] {
+            cut("Night.cue", tracks);
+            host.done("library scan --wait").await;
+
+            let about = format!("{tracks:?} in {story:?}");
+            assert_eq!(visitor.column("title", "songs").await, ["open"], "{about}");
+            assert_eq!(host.rows("songs").await.len(), 2 + tracks.len().max(1), "{about}");
+        }
+    }
 }

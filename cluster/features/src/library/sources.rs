@@ -33,6 +33,7 @@ mod peers;
 mod prepare;
 mod progress;
 mod provisional;
+mod recut;
 mod relay;
 mod remote;
 mod root;

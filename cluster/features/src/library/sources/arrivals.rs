@@ -12,7 +12,9 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
 use tokio::time::timeout;
 
+use super::batch::ScannedSong;
 use super::identity::{Candidates, Keys};
+use super::recut::FileSizes;
 use super::root::Lane;
 use super::{Sources, stamp};
 
@@ -30,6 +32,7 @@ pub(super) struct Arrivals {
     restricted_names: BTreeSet<String>,
     /// By fingerprint, the restrictions that songs of other sources have kept from a move.
     kept: BTreeMap<u64, BTreeSet<SourceId>>,
+    sizes: FileSizes,
     /// The other sources that this node reads from local folders.
     neighbors: BTreeSet<SourceId>,
     /// Their items that have been made candidates, which must not happen twice.
@@ -107,7 +110,8 @@ impl Arrivals {
 
         let neighbors = nearby.iter().copied().filter(|id| *id != to).collect();
         let considered = keys.keys().copied().collect();
-        Self { candidates: Candidates::new(keys), neighbors, considered, ..found }
+        let sizes = FileSizes::of(library);
+        Self { candidates: Candidates::new(keys), sizes, neighbors, considered, ..found }
     }
 
     /// Adds the items of this node's other folders that have the sound of a new song in `to`. It
@@ -128,6 +132,7 @@ impl Arrivals {
     /// Whether a new song must wait until it is known which songs have moved into its folder.
     pub fn may_be_restricted(&self, song: &ItemDetails) -> bool {
         self.restricting(song).next().is_some()
+            || !self.sizes.restricting(song).is_empty()
             || folders_of(song).any(|folder| {
                 let name = folder.file_name().unwrap_or_default().to_string_lossy();
                 self.suspects_all || self.restricted_names.contains(&*name)
@@ -138,6 +143,12 @@ impl Arrivals {
     /// the original, whose item followed a copy while this folder was dropped.
     pub fn restricting(&self, song: &ItemDetails) -> impl Iterator<Item = SourceId> {
         self.kept.get(&song.fingerprint()).into_iter().flatten().copied()
+    }
+
+    /// The restrictions, apart from those of `to` itself, of an image that is now cut into `songs`.
+    pub fn restricting_image(&self, songs: &[ScannedSong], to: SourceId) -> BTreeSet<SourceId> {
+        let sources = songs.iter().flat_map(|song| self.sizes.restricting(&song.details));
+        sources.filter(|id| *id != to).collect()
     }
 
     /// Leaves out the candidates for `files` whose own file is still in its folder: those were

@@ -56,16 +56,19 @@ impl Scan<'_> {
             let mut next = || items.next()?.or_else(|| arrived.next()?);
             let ids: Vec<Option<ItemId>> = file.iter().map(|_| next()).collect();
             if ids.iter().any(Option::is_some) {
-                let songs = ids
+                let songs: Vec<_> = ids
                     .into_iter()
                     .zip(&file)
                     .map(|(item, song)| ScannedSong { item, details: song.details() })
                     .collect();
+                let earlier = self.arrivals.restricting_image(&songs, self.source);
+                self.batch.restrict_by(&Vec::from_iter(earlier)).await?;
                 self.index(songs).await?;
             } else {
                 new.push(file);
             }
         }
+        self.batch.restrict_by(&[]).await?;
 
         self.index_new(new).await
     }
@@ -89,6 +92,7 @@ impl Scan<'_> {
             let Some(first) = songs.first() else { continue };
             let mut earlier: BTreeSet<_> = self.arrivals.restricting(&first.details).collect();
             earlier.extend(subfolders.restricting(&first.details).iter().copied());
+            earlier.extend(self.arrivals.restricting_image(&songs, source));
             self.batch.restrict_by(&Vec::from_iter(earlier)).await?;
             self.index(songs).await?;
         }
