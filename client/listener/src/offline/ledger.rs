@@ -33,6 +33,9 @@ pub struct Ledger {
     /// The user and the nodes of the last contact. Without a login, they identify the folder.
     pub(crate) user: String,
     pub(crate) servers: Vec<String>,
+    /// The id of the cluster of the last contact. Earlier releases left it empty.
+    #[serde(default)]
+    cluster: String,
     /// When the lease was last renewed, by this machine's clock.
     pub(crate) renewed_unix: i64,
     lease_secs: u32,
@@ -95,15 +98,19 @@ impl Ledger {
 
     /// Starts the lease again, after a node has confirmed the login.
     pub fn renew(store: &Store, contact: &Contact, lease_secs: u32) -> Result<Self, Failure> {
+        let saved = Self::read(store)?;
+        let is_same_cluster = saved.cluster == contact.cluster;
+        if !is_same_cluster && !saved.cluster.is_empty() {
+            Positions::offer_again(store)?;
+        }
+
         // Without a login, the time of the last contact also selects the folder.
-        if contact.has_login {
-            let saved = Self::read(store)?;
-            if saved.is_current(lease_secs, now_unix()) {
-                return Ok(saved);
-            }
+        if contact.has_login && is_same_cluster && saved.is_current(lease_secs, now_unix()) {
+            return Ok(saved);
         }
 
         Self::edit(store, |ledger| {
+            ledger.cluster = contact.cluster.clone();
             ledger.user = contact.user.clone();
             ledger.servers = contact.servers.clone();
             ledger.renewed_unix = now_unix();
@@ -166,6 +173,8 @@ impl Ledger {
 /// A node that has answered.
 pub struct Contact {
     pub(crate) node: NodeClient,
+    /// The id of its cluster, in hex.
+    pub(crate) cluster: String,
     pub(crate) user: String,
     pub(crate) servers: Vec<String>,
     pub(crate) has_login: bool,

@@ -24,6 +24,8 @@ pub(super) struct Position {
     pub sent_ms: Option<u32>,
     /// Whether the cluster has refused `here_ms`. It is offered again once the episode is listed.
     pub is_refused: bool,
+    /// Whether only an earlier cluster has learned of `here_ms`.
+    pub is_repeat: bool,
     /// Whether it was started here, and no list has had it since the cluster learned of that.
     pub is_new_start: bool,
     pub conflict: Option<Conflict>,
@@ -58,6 +60,7 @@ impl Position {
         self.is_new_start = (self.is_new_start || was_unstarted) && to_ms != FINISHED_MS;
         self.here_ms = to_ms;
         self.moved_unix = now_unix;
+        self.is_repeat = false;
         self.is_refused = false;
     }
 
@@ -70,9 +73,27 @@ impl Position {
         }
     }
 
+    /// Makes a position that was reported count as unreported.
+    pub fn offer_again(&mut self) {
+        if !self.is_unreported() {
+            self.known_ms = 0;
+            self.is_repeat = self.is_unreported();
+        }
+    }
+
+    /// Records that the cluster does not have the episode. A repeat is offered only once.
+    pub fn refuse(&mut self) {
+        if self.is_repeat {
+            self.agree(self.here_ms, self.here_ms);
+        } else {
+            self.is_refused = true;
+        }
+    }
+
     /// Records what the cluster has after an exchange about `offered_ms`.
     pub fn agree(&mut self, offered_ms: u32, agreed_ms: u32) {
         self.known_ms = agreed_ms;
+        self.is_repeat = false;
         self.sent_ms = None;
         // A player may have moved on meanwhile.
         if self.here_ms == offered_ms {

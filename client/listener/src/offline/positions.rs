@@ -7,7 +7,8 @@ use jam_proto::error_code::ErrorKind;
 use jam_proto::wire::v1::offline_client::OfflineClient;
 use jam_proto::wire::v1::podcasts_client::PodcastsClient;
 use jam_proto::wire::v1::{
-    DownloadRequest, DownloadSong, EpisodeProgress, ListEpisodesRequest, SetPositionRequest,
+    DownloadRequest, DownloadSong, Episode, EpisodeProgress, ListEpisodesRequest,
+    SetPositionRequest,
 };
 use serde::{Deserialize, Serialize};
 
@@ -74,6 +75,11 @@ impl Positions {
         })
     }
 
+    /// A restored cluster may lack the positions that its predecessor was told.
+    pub(super) fn offer_again(store: &Store) -> Result<(), Failure> {
+        Self::edit(store, |Self(all)| all.values_mut().for_each(Position::offer_again))
+    }
+
     /// Sends the positions that have changed on this device, and takes those that have changed
     /// elsewhere. Cancel safe.
     pub(super) async fn exchange(store: &Store, contact: &Contact) -> Result<(), Failure> {
@@ -86,7 +92,7 @@ impl Positions {
             match Self::report(store, contact, id, position).await {
                 // The episode is gone, and must not hold up the others.
                 Err(failure) if failure.code().kind() == ErrorKind::Refused => {
-                    Self::edit_one(store, id, |position| position.is_refused = true)?;
+                    Self::edit_one(store, id, Position::refuse)?;
                 }
                 reported => reported?,
             }
@@ -107,8 +113,10 @@ impl Positions {
         let asked =
             ListEpisodesRequest { id: id.to_owned(), user: user.clone(), offset: 0, limit: 1 };
         let listed = client.list(asked).await.map_err(failure)?.into_inner();
-        let Some(episode) = listed.episodes.first() else {
-            return Self::edit_one(store, id, |position| position.is_refused = true);
+        let lists = Lists::read(store)?;
+        let is_ours = |episode: &&Episode| !own.is_repeat || !has_reused_id(episode, &lists);
+        let Some(episode) = listed.episodes.first().filter(is_ours) else {
+            return Self::edit_one(store, id, Position::refuse);
         };
 
         let position_ms = own.here_ms;
@@ -178,6 +186,12 @@ impl Positions {
         change(&mut positions);
         store.write(FILE, &positions)
     }
+}
+
+/// A restored cluster gives out the ids that were made after its backup a second time.
+fn has_reused_id(episode: &Episode, lists: &Lists) -> bool {
+    let Some(theirs) = &episode.song else { return false };
+    lists.songs().any(|ours| ours.id == theirs.id && ours.title != theirs.title)
 }
 
 /// As much of a list as the cluster gives. `jam download` reports why a list can't be read.

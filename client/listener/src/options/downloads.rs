@@ -61,7 +61,13 @@ impl Options {
     pub fn contact(&self, cluster: &ClusterConnection) -> Result<Contact, Failure> {
         let servers = cluster.addresses().iter().map(ToString::to_string).collect();
         let has_login = self.login.is_some();
-        Ok(Contact { node: cluster.door(), user: self.user()?, servers, has_login })
+        Ok(Contact {
+            node: cluster.door(),
+            cluster: hex::encode(cluster.id()),
+            user: self.user()?,
+            servers,
+            has_login,
+        })
     }
 
     /// Renews the lease and reports plays, if there are downloads from this cluster. It never fails

@@ -86,3 +86,18 @@ async fn downloads_outlast_a_restore_at_the_same_address() {
     ann.done(LOG_IN).await;
     assert_eq!(ann.row("downloads").await["downloaded"], 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_terminal_brings_back_a_position_that_is_newer_than_the_backup() {
+    let (mut cluster, _site) = start(&["Moons"]).await;
+    let ann = person(&cluster, "Ann");
+    ann.claim(&cluster).await;
+    ann.done(&subscribe()).await;
+    ann.done("cluster backup ~/all.jam --songs").await;
+    ann.all(&["create Home", "podcast play moons", "pause", "seek 60"]).await;
+    ann.done("download 'Night Sky'").await;
+
+    restore(&mut cluster, &ann).await;
+    ann.all(&[LOG_IN, "rooms"]).await;
+    assert_eq!(ann.row("podcast show moons").await["position_ms"], 60_000);
+}
