@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use jam_engine::group::forward::Asked;
 use jam_engine::group::shard::Member;
+use jam_engine::net::peers::probe;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::shard::VACANT;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
@@ -73,10 +74,11 @@ impl ClusterService {
 
         let links = self.forwarder.links();
         let channel = links.to_member(&member.addresses.peers, member.voter)?;
-        let mut client = ClusterClient::new(channel);
+        let call = probe(|| async {
+            ClusterClient::new(channel.clone()).inspect(links.request(InspectRequest {})).await
+        });
         let limit = self.group.timeout_for(member.id, REPORT_TIMEOUT);
-        let call = timeout(limit, client.inspect(links.request(InspectRequest {})));
-        let Ok(reply) = call.await else { return Ok(None) };
+        let Ok(reply) = timeout(limit, call).await else { return Ok(None) };
 
         let InspectReply { status, reports, .. } = reply?.into_inner();
         let is_same_cluster = status.is_some_and(|status| status.cluster_id == self.cluster_id);

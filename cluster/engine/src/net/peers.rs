@@ -1,5 +1,6 @@
 //! Connections to other nodes: one long-lived channel to each address, opened when it is needed.
 
+use std::error::Error as _;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -185,6 +186,20 @@ pub fn classify_code(grpc: Code, code: ErrorCode, message: &str) -> ApiError {
     }
 }
 
+/// Makes a call that changes nothing, and repeats it once if its connection fails. A shared channel
+/// may still hold a connection to the process that had the address before, so one failure does not
+/// show that a node is down.
+pub async fn probe<T, F>(call: impl Fn() -> F) -> Result<T, Status>
+where
+    F: Future<Output = Result<T, Status>>,
+{
+    match call().await {
+        // An error that the node has sent has no source.
+        Err(status) if status.source().is_some() => call().await,
+        answer => answer,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use jam_proto::error_code::ErrorKind;
@@ -223,5 +238,23 @@ mod tests {
             (ErrorCode::of(&relayed), relayed.message()),
             (Some(ErrorCode::Limit), "too long")
         );
+    }
+
+    #[tokio::test]
+    async fn a_probe_is_repeated_once_and_only_after_a_failed_connection() {
+        let broken = || Err(Status::from_error(Box::new(std::io::Error::other("closed"))));
+        let refused = || Err(Status::unavailable("starting"));
+        let cases = [
+            (vec![broken(), Ok(())], true),
+            (vec![broken(), broken()], false),
+            (vec![refused()], false),
+        ];
+
+        for (answers, succeeds) in cases {
+            let answers = std::cell::RefCell::new(answers.into_iter());
+            let next = || std::future::ready(answers.borrow_mut().next().expect("no further call"));
+            assert_eq!(probe(next).await.is_ok(), succeeds);
+            assert_eq!(answers.borrow().len(), 0);
+        }
     }
 }

@@ -12,6 +12,7 @@ use tokio::time::timeout;
 use super::Forwarder;
 use crate::error::api_error::ApiError;
 use crate::group::shard::Member;
+use crate::net::peers::probe;
 
 /// A node that does not report its status within this time counts as down.
 const ASK_TIMEOUT: Duration = Duration::from_millis(500);
@@ -32,9 +33,12 @@ impl Forwarder {
         let Ok(channel) = self.links.to_member(&member.addresses.peers, member.voter) else {
             return Asked::Silent;
         };
-        let request = self.links.request(ClusterStatusRequest {});
+        let call = probe(|| async {
+            let request = self.links.request(ClusterStatusRequest {});
+            ClusterClient::new(channel.clone()).status(request).await
+        });
         let limit = self.group.timeout_for(member.id, ASK_TIMEOUT);
-        match timeout(limit, ClusterClient::new(channel).status(request)).await {
+        match timeout(limit, call).await {
             Ok(Ok(reply)) => {
                 let status = reply.into_inner();
                 let is_member =
