@@ -68,6 +68,11 @@ export function iphone() {
     !(session instanceof Context) ||
     (session.state !== 'closed' && !session.wasSuspendedByScript && navigator.audioSession.type === 'playback');
 
+  /** The system resumes an element without a promise, so a pause that comes before the sound starts is no error of the page. */
+  const ignoreAbort = (error) => {
+    if (error.name !== 'AbortError') throw error;
+  };
+
   window.ios = {
     /** A button on the lock screen. A context that gets the command does not tell the page. */
     press(action) {
@@ -107,7 +112,7 @@ export function iphone() {
       const { elements, sendsPlay } = interruption;
       interruption = null;
       if (!mayResume) return;
-      for (const element of elements) element.play();
+      for (const element of elements) element.play().catch(ignoreAbort);
       if (sendsPlay) handlers.play({ action: 'play' });
     },
     isElementPlaying: () => sessions.some((session) => !(session instanceof Context) && plays(session)),
