@@ -72,6 +72,13 @@ fn two_nodes_that_claim_one_item_lose_no_file() {
     expect_no_fault(636..637);
 }
 
+/// A restricted image moves to the open source while its cue sheet changes.
+#[test]
+fn a_recut_image_reveals_no_song() {
+    let reached = expect_no_fault(45..46);
+    assert!(reached.contains(&Situation::PrivateSongMoved));
+}
+
 /// A restricted file moves to another node, which takes it for the successor of an open transcode.
 #[test]
 fn a_move_after_a_deleted_transcode_reveals_no_song() {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jam_proto::wire::v1::Row;
 
-use super::discs::{Audio, Recording};
+use super::discs::{Audio, Form, Recording};
 use super::evidence::Evidence;
 use super::fault::{Fault, Rule};
 use super::node::describe;
@@ -45,7 +45,7 @@ impl Secrets {
                 self.private.insert(audio, audio);
             } else if let Some((_, replaced)) = only_file(&before.files, audio.recording)
                 && let Some(&first) = self.private.get(&replaced.audio)
-                && now.are_linked(first, audio)
+                && keeps_restriction(now, first, audio)
             {
                 self.private.insert(audio, first);
             }
@@ -59,7 +59,7 @@ impl Secrets {
             let recording = file.audio.recording;
             let first = self.private.get(&file.audio);
             at.folder.disk != Disk::Attic
-                && first.is_some_and(|first| evidence.are_linked(*first, file.audio))
+                && first.is_some_and(|first| keeps_restriction(evidence, *first, file.audio))
                 && only_file(&evidence.files, recording).is_some()
                 && !self.once_hidden.contains(&recording)
         });
@@ -91,4 +91,9 @@ impl Secrets {
         }
         Ok(())
     }
+}
+
+/// An image stays restricted however its cue sheet cuts it, even if its tracks count as new songs.
+fn keeps_restriction(evidence: &Evidence, first: Audio, now: Audio) -> bool {
+    first.recording.form() == Form::Image || evidence.are_linked(first, now)
 }

@@ -69,7 +69,7 @@ pub fn draw(seed: u64) -> Vec<Step> {
     let first_discs = &cast[..dice.random.random_range(1..=cast.len())];
     let adds = first_discs.iter().map(|disc| dice.first_add(*disc));
     let adds = Vec::from_iter(adds);
-    let rework = first_rework(adds[0]);
+    let rework = first_rework(adds[0], dice.setup);
     let mut steps = vec![Step::Change(adds, Moment::BeforeScan)];
     // A copy plays whatever happens to its file, which would hide most faults. The test does not
     // know the bytes of a cue track's copy, and singles have too few stories to spare one.
@@ -89,10 +89,13 @@ pub fn draw(seed: u64) -> Vec<Step> {
 
 /// A library recognizes a reworked cue track or single only if it has never had another file, which
 /// is rare later in a story.
-fn first_rework(add: Change) -> Option<Step> {
+fn first_rework(add: Change, setup: Setup) -> Option<Step> {
     let Change::Add { disc, disk } = add else { return None };
     let destination = match DISCS[disc].form {
         Form::Album => return None,
+        Form::Image if setup.is_restricted => {
+            Some(Destination { disk: Disk::Internal, layout: Layout::Unchanged })
+        }
         Form::Image => None,
         Form::Singles => Some(Destination { disk, layout: Layout::Suffixed }),
     };
@@ -183,7 +186,9 @@ impl Dice {
         }
         // Private songs are at risk when they leave their source.
         if self.setup.is_restricted && self.one_in(5) {
-            return Edit::Move(self.destination());
+            let to = self.destination();
+            let changes_sheet = form == Form::Image && self.one_in(2);
+            return if changes_sheet { Edit::Rework(Some(to)) } else { Edit::Move(to) };
         }
 
         let encoding = self.pick(&[Encoding::Wav, Encoding::FineWav, Encoding::Mp3]);
