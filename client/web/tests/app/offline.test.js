@@ -41,10 +41,11 @@ function unreliableNetwork() {
     if (url.endsWith('Offline/Record') && window.batches.push((await answer.clone().json()).recorded) === 1) {
       throw new TypeError('lost');
     }
-    if (!url.includes('/web/sound/')) return answer;
+    if (!url.includes('/web/sound/') || !answer.ok) return answer;
     if (!request.headers.range) return new Response(answer.body);
 
-    const start = Number(answer.headers.get('content-range').match(/\d+/)[0]);
+    // A node sends the whole song if its tag has changed, as it does once the cluster has copied a liked song.
+    const start = Number(answer.headers.get('content-range')?.match(/\d+/)[0] ?? 0);
     if (window.transfers.push(start) > 1) return answer;
     return new Response((await answer.blob()).slice(0, 5_000), answer);
   };
