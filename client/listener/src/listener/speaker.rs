@@ -174,6 +174,10 @@ impl Speaker {
     ) -> Result<(), Failure> {
         let mut outcome = Ok(());
         self.has_input = false;
+        if let Some(clock) = &snapshot.clock {
+            self.handoff.follow_epoch(clock.epoch);
+        }
+
         for Answer { request, result } in std::mem::take(&mut self.answers) {
             if let Some(request) = &request {
                 self.handoff.settle(request, result.is_err());

@@ -60,6 +60,8 @@ pub(super) struct Handoff {
     pub is_borrowed: bool,
     taking: Option<wire::TakeSoundRequest>,
     takes: u32,
+    /// The clock epoch of the last step that knew the time.
+    epoch: Option<u64>,
 }
 
 impl Handoff {
@@ -77,6 +79,7 @@ impl Handoff {
             is_borrowed: false,
             taking: None,
             takes: 0,
+            epoch: None,
         }
     }
 
@@ -162,6 +165,15 @@ impl Handoff {
     pub fn advance(&mut self, now: Option<SharedTime>) {
         if now.is_some_and(|now| self.window.contains(now)) {
             self.window.from = Window::ALWAYS.from;
+        }
+    }
+
+    /// Sounds at once if a new clock epoch begins before a planned fade-in. That instant may now be
+    /// far ahead, while the speaker that had the sound has already stopped.
+    pub fn follow_epoch(&mut self, epoch: u64) {
+        let is_new = self.epoch.replace(epoch).is_some_and(|known| known != epoch);
+        if is_new && self.window.is_open() {
+            self.window = Window::ALWAYS;
         }
     }
 
@@ -271,6 +283,26 @@ mod tests {
             handoff.window.contains(now)
         });
         assert_eq!(sounds, [false, true, true]);
+    }
+
+    #[test]
+    fn a_planned_fade_in_does_not_wait_in_a_new_epoch() {
+        let mut handoff = taking(false);
+        let sounds = [(1, 1_000), (1, 1_100), (2, -2_000)].map(|(epoch, now_ms)| {
+            let now = SharedTime::from_millis(now_ms);
+            handoff.follow_epoch(epoch);
+            handoff.apply_list(list(2, 1, true, 1_120), Some(now));
+            handoff.window.contains(now)
+        });
+        assert_eq!(sounds, [false, false, true]);
+    }
+
+    #[test]
+    fn a_new_epoch_starts_no_silent_speaker() {
+        let mut handoff = taking(true);
+        handoff.follow_epoch(1);
+        handoff.follow_epoch(2);
+        assert!(!handoff.window.is_open());
     }
 
     #[test]
