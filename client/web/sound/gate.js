@@ -12,6 +12,7 @@ export class Gate {
    * @type {{gain: AudioParam, level: number, secs: number} | null}
    */
   #planned = null;
+  #epoch = 0;
 
   /** Whether no end is planned. */
   get isOpen() {
@@ -37,6 +38,15 @@ export class Gate {
   /** @param {number} atNs */
   close(atNs) {
     this.untilNs = Math.min(this.untilNs, atNs);
+  }
+
+  /**
+   * A new clock epoch can put the instant of opening far ahead, so the gate no longer waits for it.
+   * @param {number} epoch
+   */
+  followEpoch(epoch) {
+    if (epoch !== this.#epoch && this.isOpen) this.fromNs = -Infinity;
+    this.#epoch = epoch;
   }
 
   /**

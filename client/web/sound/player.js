@@ -207,6 +207,7 @@ export class Player {
     clearTimeout(this.#timer);
     this.#noticeSleep();
     this.#clock.steer(localNs(), this.state === 'playing');
+    this.gate.followEpoch(this.#clock.epoch);
     this.onTurn();
     this.#fetchLive();
     const hasMore = this.#play();

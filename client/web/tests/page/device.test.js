@@ -48,6 +48,22 @@ test('a page fades in before its hand-off is answered, and out at the logged ins
   assert.deepEqual([ramps.slice(1), volumes, speaker.sounds], [[[0, 2_050]], [30], false]);
 });
 
+test('after shared time has stepped back, a new output sounds if the page has the sound', () => {
+  const levelAfterStep = (hasSound) => {
+    const gate = new Gate();
+    gate.followEpoch(1);
+    gate.reset(false);
+    if (hasSound) gate.open(60e9, 59e9);
+
+    const gain = { setValueAtTime: () => gain, linearRampToValueAtTime() {} };
+    gate.followEpoch(2);
+    gate.apply({ gate: { gain }, rate: 1_000, earliest: () => 1_020 }, { originNs: 0, stepNs: 1e6 });
+    return gain.value;
+  };
+
+  assert.deepEqual([levelAfterStep(true), levelAfterStep(false)], [1, 0]);
+});
+
 test('a reloaded page removes its old self, and a duplicated tab leaves the original alone', async (context) => {
   const kept = new Map();
   globalThis.sessionStorage = { getItem: (key) => kept.get(key), setItem: (key, value) => kept.set(key, value) };
