@@ -143,6 +143,9 @@ impl FeatureLevel {
     pub const ERASED_UPLOADS: Self = Self(24);
     /// Of two standing links that nodes make at the same moment, the first one stays.
     pub const FIRST_LINK: Self = Self(24);
+    /// A later hand-off cancels an earlier one for good, and a restarted speaker is no louder than
+    /// it was.
+    pub const LATEST_HANDOFF: Self = Self(24);
     /// The highest level that this build knows.
     pub const CURRENT: Self = Self(24);
 }

@@ -268,9 +268,10 @@ export class Speaker {
     const atMs = Math.round(nowNs / 1e6) + Math.min(LEAD_MS_MAX, MARGIN_MS + Math.max(delayMs, ...others));
 
     if (!also) this.#player.gate.open(atMs * 1e6, nowNs);
+    const wasAsked = !this.#pendingTake;
     this.#pendingTake = null;
     this.#takes += 1;
-    return { speaker: this.id, take: this.#takes, at_ms: atMs, also, delay_ms: delayMs };
+    return { speaker: this.id, take: this.#takes, at_ms: atMs, also, delay_ms: delayMs, was_asked: wasAsked };
   }
 
   /**

@@ -36,6 +36,11 @@ impl Room {
         self.is_sounding() && self.live().is_none_or(|live| live.kind == Kind::Station)
     }
 
+    /// Whether the room was paused only for lack of a listener.
+    pub(crate) fn is_paused_for_no_listener(&self) -> bool {
+        self.stopped().is_some_and(|stopped| stopped.what == Action::PausedNobodyListening)
+    }
+
     /// The event that pauses the room because nobody listens.
     pub(crate) fn idle_pause(&self, at: SharedTime) -> EventKind {
         match self.current_live() {

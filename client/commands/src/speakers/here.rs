@@ -158,7 +158,7 @@ async fn send(
     };
     // A house speaker that already played the room for somebody else has nothing to take.
     let has_taken = |speaker: &Speaker| {
-        speaker.take > to.take || (speaker.sounds && speaker.room == request.room)
+        speaker.room == request.room && (speaker.take > to.take || speaker.sounds)
     };
     let mut rows = speakers::rows(&list).into_iter();
     let taker =

@@ -43,6 +43,7 @@ test('a page fades in before its hand-off is answered, and out at the logged ins
   await answer('Watch', 2);
   await answer('Watch', 3);
   assert.deepEqual([nodes.last('Take').request.at_ms, ramps], [1_300, [[1, 1_350]]]);
+  assert.equal(nodes.last('Take').request.was_asked, false);
   await answer('Watch', 5, { take: 1, at_ms: 2_000, volume: 30 });
   await answer('Take', 4, { take: 1, sounds: true, at_ms: 1_300 });
   assert.deepEqual([ramps.slice(1), volumes, speaker.sounds], [[[0, 2_050]], [30], false]);

@@ -212,9 +212,9 @@ impl Speakers {
             }
             Kind::Detach(id) => account.speakers.retain(|speaker| speaker.id != *id),
             Kind::Send(send) => self.send(cx, person, &mut account, send)?,
-            Kind::Take(take) => self.take(&mut account, take, now_ms)?,
-            Kind::Adjust(change) => handoffs::adjust(&mut account, change, now_ms)?,
-            Kind::Drop(drop) => handoffs::remove_dead(&mut account, &drop.speaker),
+            Kind::Take(take) => self.take(cx.level, &mut account, take, now_ms)?,
+            Kind::Adjust(change) => handoffs::adjust(cx.level, &mut account, change, now_ms)?,
+            Kind::Drop(drop) => handoffs::remove_dead(cx.level, &mut account, &drop.speaker),
             // A rewind changes only the personal room, which `store_speakers` does. The others
             // never get here.
             Kind::Rewind(_) | Kind::SetCap(_) | Kind::OpenRoom(_) | Kind::Share(_) => {}

@@ -1,6 +1,7 @@
 //! Hand-offs, the cap, and how the personal room follows its owner's speakers.
 
 mod house;
+mod overtaken;
 mod sleep;
 
 use jam_proto::command::{Command, Rejection};
@@ -43,7 +44,7 @@ fn take(number: usize, take: u32, also: bool) -> Kind {
         take,
         at_ms: 100_200,
         also,
-        delay_ms: 0,
+        ..Default::default()
     })
 }
 

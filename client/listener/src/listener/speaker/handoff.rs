@@ -232,11 +232,11 @@ impl Handoff {
             self.window.open(SharedTime::from_millis(at_ms), now);
         }
 
-        self.take_when_ready = None;
+        let was_asked = self.take_when_ready.take().is_none();
         self.takes += 1;
         let speaker = self.own.speaker.clone();
         let take = self.takes;
-        self.taking = Some(wire::TakeSoundRequest { speaker, take, at_ms, also, delay_ms });
+        self.taking = Some(wire::TakeSoundRequest { speaker, take, at_ms, also, delay_ms, was_asked });
     }
 
     fn in_room(&self) -> impl Iterator<Item = &wire::Speaker> {

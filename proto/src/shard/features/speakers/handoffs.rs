@@ -5,6 +5,7 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{PersonId, check_text};
+use crate::level::FeatureLevel;
 use crate::limits::TAG_BYTES_MAX;
 use crate::shard::Core;
 use crate::speakers::{SPEAKERS_MAX, Speakers};
@@ -65,10 +66,7 @@ impl Speakers {
         if send.also {
             account.expect_below(self.cap, &send.speaker)?;
         } else {
-            let asked = account.speakers.iter_mut().filter(|speaker| speaker.asked_room == room);
-            for speaker in asked {
-                speaker.clear_request();
-            }
+            cancel_requests(account, &room);
         }
 
         let speaker = account.expect_mut(&send.speaker)?;
@@ -81,6 +79,7 @@ impl Speakers {
     /// speakers in that room stop at the same instant.
     pub(super) fn take(
         &self,
+        level: FeatureLevel,
         account: &mut AccountSpeakers,
         take: &wire::TakeSoundRequest,
         now_ms: i64,
@@ -92,8 +91,16 @@ impl Speakers {
             return Ok(());
         }
 
+        // The speaker learns from the raised number that its answer has come too late.
+        let is_asked = taker.asked_room == taker.room;
+        let latest_wins = level >= FeatureLevel::LATEST_HANDOFF;
+        if latest_wins && take.was_asked && !is_asked && !taker.sounds {
+            account.expect_mut(&taker.id)?.take = take.take;
+            return Ok(());
+        }
+
         // For a speaker that was asked to take the sound, the cap was checked when it was asked.
-        if take.also && taker.asked_room != taker.room {
+        if take.also && !is_asked {
             account.expect_below(self.cap, &taker.id)?;
         }
 
@@ -115,6 +122,10 @@ impl Speakers {
             }
         }
 
+        // If the taker was asked, the requests that still stand were made after its own.
+        if latest_wins && silences_others && !is_asked {
+            cancel_requests(account, &taker.room);
+        }
         if silences_others {
             account.moved = self.revision.saturating_add(1);
         }
@@ -123,18 +134,30 @@ impl Speakers {
     }
 }
 
+fn cancel_requests(account: &mut AccountSpeakers, room: &str) {
+    for speaker in account.speakers.iter_mut().filter(|speaker| speaker.asked_room == room) {
+        speaker.clear_request();
+    }
+}
+
 /// Changes a speaker's volume or muting, or stops it.
 pub(super) fn adjust(
+    level: FeatureLevel,
     account: &mut AccountSpeakers,
     change: &wire::AdjustSpeakerRequest,
     now_ms: i64,
 ) -> Result<(), Rejection> {
+    let may_inherit = account.get(&change.speaker).is_some_and(|run| {
+        !run.sounds && account.sounding().any(|earlier| is_same_player(earlier, run))
+    });
+
     let speaker = account.expect_mut(&change.speaker)?;
     speaker.volume = checked_volume(change.volume.unwrap_or(speaker.volume))?;
     speaker.muted = change.muted.unwrap_or(speaker.muted);
     if change.stop {
         speaker.stop(now_ms);
         speaker.clear_request();
+        speaker.stays_silent |= may_inherit && level >= FeatureLevel::LATEST_HANDOFF;
     }
 
     // A house speaker plays only rooms, and other accounts may adjust it.
@@ -165,16 +188,13 @@ fn adjust_local_playback(
 /// Removes a speaker that has stopped responding.
 ///
 /// A player that was restarted after a crash has waited in silence for its predecessor, and now
-/// inherits the sound. One that was started to stay silent does not, so that a power cut starts no
-/// music.
-pub(super) fn remove_dead(account: &mut AccountSpeakers, id: &str) {
+/// inherits the sound, no louder than that was. One that was started to stay silent does not, so
+/// that a power cut starts no music.
+pub(super) fn remove_dead(level: FeatureLevel, account: &mut AccountSpeakers, id: &str) {
     let Some(index) = account.speakers.iter().position(|speaker| speaker.id == id) else { return };
     let dead = account.speakers.remove(index);
 
-    let is_same_player = |speaker: &&mut wire::Speaker| {
-        speaker.device == dead.device && speaker.name == dead.name && speaker.room == dead.room
-    };
-    let successor = account.speakers[index..].iter_mut().rfind(is_same_player);
+    let successor = account.speakers[index..].iter_mut().rfind(|run| is_same_player(run, &dead));
     if let Some(successor) = successor
         && dead.sounds
         && !successor.sounds
@@ -182,5 +202,14 @@ pub(super) fn remove_dead(account: &mut AccountSpeakers, id: &str) {
     {
         successor.asked_room = dead.room;
         successor.asked_also = true;
+        if level >= FeatureLevel::LATEST_HANDOFF {
+            successor.volume = successor.volume.min(dead.volume);
+            successor.muted |= dead.muted;
+        }
     }
+}
+
+/// Whether two runs may be the same player before and after a restart.
+fn is_same_player(one: &wire::Speaker, other: &wire::Speaker) -> bool {
+    one.device == other.device && one.name == other.name && one.room == other.room
 }

@@ -20,6 +20,7 @@ use crate::speakers::Speakers;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1::speakers_change::Kind;
 use crate::wire::log::v1::{AccountSpeakers, Bookmark};
+use crate::wire::v1::Speaker;
 
 const SETTINGS: [Setting; 3] = [
     Setting::Access(Access::Private),
@@ -54,12 +55,16 @@ impl Speakers {
         let is_new_and_silent =
             matches!(change, Kind::Attach(attach) if attach.revision == 0 && !attach.sounds);
 
+        // A speaker that returns from an outage is listed as sounding in the room that has paused.
+        let takes_again = cx.level >= FeatureLevel::LATEST_HANDOFF
+            && self.new_taker(person, account, change).is_some_and(|it| it.room == code.as_str());
+
         let mut kinds = Vec::new();
         let mut by = Author::default();
         match (change, sounding, bookmark) {
             // The first speaker takes the sound, so the room resumes when that speaker begins.
             (Kind::Take(_), Some(speaker), _)
-                if !was_sounding && is_paused_for_no_listener(room) =>
+                if (!was_sounding || takes_again) && room.is_paused_for_no_listener() =>
             {
                 times.audible = times.stamp.max(SharedTime::from_millis(speaker.at_ms));
                 kinds = vec![EventKind::Played];
@@ -71,7 +76,7 @@ impl Speakers {
             (Kind::Drop(_), ..) if is_abandoned && !room.is_playing() => {}
             // The last speaker has vanished, and may still play from its buffer.
             (Kind::Drop(drop), ..) if is_abandoned => {
-                account.bookmark = bookmark_at(room, drop.seen_ms)
+                account.bookmark = bookmark_at(cx.level, room, drop.seen_ms)
             }
             // The last speaker has stopped on purpose.
             _ if is_abandoned => kinds.push(room.idle_pause(times.effective_in(room))),
@@ -89,6 +94,18 @@ impl Speakers {
             events.push(cx.append(&code, kind, &by, times));
         }
         applied.events.push((code, events));
+    }
+
+    /// The speaker that has taken the sound with this change. A repeat has none.
+    fn new_taker<'a>(
+        &self,
+        person: PersonId,
+        account: &'a AccountSpeakers,
+        change: &Kind,
+    ) -> Option<&'a Speaker> {
+        let Kind::Take(take) = change else { return None };
+        let before = self.of(person)?.get(&take.speaker)?;
+        account.get(&take.speaker).filter(|taker| taker.sounds && taker.take > before.take)
     }
 }
 
@@ -121,18 +138,18 @@ pub(in crate::shard) fn create_personal(
     Ok(())
 }
 
-/// Whether a room was paused only for lack of a listener.
-fn is_paused_for_no_listener(room: &Room) -> bool {
-    room.stopped().is_some_and(|stopped| stopped.what == Action::PausedNobodyListening)
-}
-
 /// Where a room was when its last speaker was last seen, or just after the room's last action if
-/// that is later.
-fn bookmark_at(room: &Room, seen_ms: i64) -> Option<Bookmark> {
+/// that is later. An announcement gets none: it would play again, and the song that it has
+/// interrupted would lose its position.
+fn bookmark_at(level: FeatureLevel, room: &Room, seen_ms: i64) -> Option<Bookmark> {
     let acted = room.last_action().map_or(SharedTime(0), |last| last.at);
     let seen_ms = seen_ms.max(acted.as_millis() + 1);
     let heard = room.at(SharedTime::from_millis(seen_ms));
-    Some(Bookmark { seen_ms, entry: heard.entry?.id.0, position: heard.position.0 })
+    let entry = heard.entry?;
+    if level >= FeatureLevel::DOORBELL && entry.added_by.is_announcement() {
+        return None;
+    }
+    Some(Bookmark { seen_ms, entry: entry.id.0, position: heard.position.0 })
 }
 
 /// The events that pause a room at a bookmark. There are none if somebody has controlled the room
