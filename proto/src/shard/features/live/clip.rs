@@ -144,9 +144,8 @@ impl LiveRooms {
         // Somebody who has chosen other music meanwhile wants to hear that.
         let mut song = if happened.has_jumped { None } else { after.song };
         events.extend(self.resume_song(cx, &mut song, act));
-        if after.pauses && !happened.has_jumped && cx.rooms[act.code].is_playing() {
-            let paused = EventKind::Paused { nobody_listening: false };
-            events.push(cx.append(act.code, paused, &Author::upkeep(), act.times));
+        if after.pauses && !happened.has_jumped {
+            events.extend(pause_again(cx, act));
         }
 
         // If a request has got ahead of the song, it goes on from its position after that.
@@ -179,6 +178,22 @@ impl LiveRooms {
     fn after_clip(&self, act: Act<'_>) -> Option<AfterClip> {
         self.0.get(act.code)?.after_clip.clone()
     }
+}
+
+/// Restores the pause that a clip has interrupted.
+fn pause_again(cx: &mut dyn Context, act: Act<'_>) -> Option<Event> {
+    let room = &cx.rooms[act.code];
+    let by = if room.is_playing() {
+        Author::upkeep()
+    } else if room.is_paused_for_no_listener() {
+        // The next listener would end that pause, and upkeep does not replace its reason.
+        Author::default()
+    } else {
+        return None;
+    };
+
+    let paused = EventKind::Paused { nobody_listening: false };
+    Some(cx.append(act.code, paused, &by, act.times))
 }
 
 fn is_announcing(cx: &dyn Context, act: Act<'_>) -> bool {

@@ -6,6 +6,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Repeat;
 use jam_proto::level::FeatureLevel;
 use jam_proto::live::Hold;
+use jam_proto::room::Action;
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1 as log;
 use jam_proto::wire::v1::{HeardSpan, Track, WeeklyTime};
@@ -79,6 +80,20 @@ fn a_song_goes_on_after_a_clip_in_each_repeat_mode() {
         assert_eq!(jam.room().last_action(), action.as_ref());
         assert_eq!(jam.listen(2), [1, next]);
     }
+}
+
+#[test]
+fn a_paused_room_whose_listeners_leave_during_a_clip_does_not_wait_for_the_next() {
+    let mut jam = party();
+    assert_eq!(jam.send(ANN, PAUSE), Ok(()));
+    let (_, before) = jam.waiting_at();
+    assert_eq!(ring(&mut jam, ANN, BELL), Ok(()));
+
+    let revision = jam.room().revision().0;
+    jam.apply(Op::PauseUnheard(log::PauseUnheard { room: code().to_string(), revision }));
+
+    expect_back(&mut jam, before);
+    assert_eq!(jam.room().stopped().map(|stopped| stopped.what), Some(Action::Paused));
 }
 
 #[test]
