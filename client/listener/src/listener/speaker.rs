@@ -378,12 +378,17 @@ fn ready(snapshot: &ListenerSnapshot) -> Option<Ready> {
         _ => status.entry.is_none() || snapshot.song_here,
     };
 
-    let delay_ns = snapshot.clock.as_ref()?.standing.rtt_ns + status.response.reach_ns?;
+    let standing = snapshot.clock.as_ref()?.standing;
+    let delay_ns = standing.rtt_ns + status.response.reach_ns?;
     let delay_ms = u32::try_from(delay_ns / 1_000_000).unwrap_or(0);
     if !has_song || status.trouble.is_some() {
         return None;
     }
-    Some(Ready { now: snapshot.now?, delay_ms })
+    Some(Ready {
+        now: snapshot.now?,
+        delay_ms,
+        unheard_ns: snapshot.raw_ns - standing.heard_raw_ns,
+    })
 }
 
 async fn send(

@@ -14,6 +14,8 @@ use jam_proto::wire::v1 as wire;
 /// The part of a hand-off's lead that allows for the commit and for busy machines.
 const MARGIN_MS: u32 = 100;
 const LEAD_MS_MAX: u32 = 3_000;
+/// After this long without word from a leader, shared time may have stepped back unnoticed.
+const UNHEARD_NS_MAX: i64 = 3_000_000_000;
 
 /// How loud a speaker plays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +44,8 @@ pub(super) struct Ready {
     pub now: SharedTime,
     /// A round trip to the leader plus the output delay.
     pub delay_ms: u32,
+    /// How long ago a leader last confirmed the clock.
+    pub unheard_ns: i64,
 }
 
 pub(super) struct Handoff {
@@ -59,6 +63,8 @@ pub(super) struct Handoff {
     pub is_away: bool,
     pub is_borrowed: bool,
     taking: Option<wire::TakeSoundRequest>,
+    /// Whether `taking` names an instant of the past, and so must wait for the fade-in.
+    sounds_first: bool,
     takes: u32,
     /// The clock epoch of the last step that knew the time.
     epoch: Option<u64>,
@@ -78,6 +84,7 @@ impl Handoff {
             is_away: false,
             is_borrowed: false,
             taking: None,
+            sounds_first: false,
             takes: 0,
             epoch: None,
         }
@@ -195,7 +202,8 @@ impl Handoff {
             self.take(also, ready);
         }
         if let Some(taking) = &self.taking {
-            return Some(Request::Take(taking.clone()));
+            let must_wait = self.sounds_first && self.window != Window::ALWAYS;
+            return (!must_wait).then(|| Request::Take(taking.clone()));
         }
 
         let (speaker, &Level { volume, is_muted }) = self.levels.first_key_value()?;
@@ -220,10 +228,10 @@ impl Handoff {
     }
 
     /// Chooses the instant of a hand-off to this speaker, and prepares the request for it.
-    fn take(&mut self, also: bool, Ready { now, delay_ms }: Ready) {
+    fn take(&mut self, also: bool, Ready { now, delay_ms, unheard_ns }: Ready) {
         let slowest_ms = self.others().map(|other| other.delay_ms).fold(delay_ms, u32::max);
         let lead_ms = slowest_ms.saturating_add(MARGIN_MS).min(LEAD_MS_MAX);
-        let at_ms = (now + Flicks::from_millis(lead_ms.into())).as_millis();
+        let mut at_ms = (now + Flicks::from_millis(lead_ms.into())).as_millis();
 
         let opens_first = !also;
         #[cfg(feature = "planted")]
@@ -232,11 +240,20 @@ impl Handoff {
             self.window.open(SharedTime::from_millis(at_ms), now);
         }
 
+        // If shared time has stepped back, the planned instant is far ahead, and the cluster
+        // moves it before this fade-in. The list's latest instant is safe in both epochs.
+        let is_outdated = unheard_ns > UNHEARD_NS_MAX;
+        self.sounds_first = is_outdated && opens_first;
+        if is_outdated {
+            at_ms = self.list.speakers.iter().map(|speaker| speaker.at_ms).max().unwrap_or(0) + 1;
+        }
+
         let was_asked = self.take_when_ready.take().is_none();
         self.takes += 1;
         let speaker = self.own.speaker.clone();
         let take = self.takes;
-        self.taking = Some(wire::TakeSoundRequest { speaker, take, at_ms, also, delay_ms, was_asked });
+        self.taking =
+            Some(wire::TakeSoundRequest { speaker, take, at_ms, also, delay_ms, was_asked });
     }
 
     fn in_room(&self) -> impl Iterator<Item = &wire::Speaker> {
@@ -253,12 +270,16 @@ mod tests {
         wire::SpeakerList { revision, speakers: vec![own], ..Default::default() }
     }
 
+    fn ready(unheard_ns: i64) -> Option<Ready> {
+        Some(Ready { now: SharedTime::from_millis(1_000), delay_ms: 20, unheard_ns })
+    }
+
     fn taking(also: bool) -> Handoff {
         let mut handoff = Handoff::new(wire::AttachSpeakerRequest::default());
         handoff.apply_list(list(1, 0, false, 0), None);
         handoff.take_when_ready = Some(also);
         assert_eq!((handoff.next(None), handoff.window.is_open()), (None, false));
-        let sent = handoff.next(Some(Ready { now: SharedTime::from_millis(1_000), delay_ms: 20 }));
+        let sent = handoff.next(ready(0));
         assert!(matches!(sent, Some(Request::Take(take)) if take.at_ms == 1_120));
         handoff
     }
@@ -295,6 +316,30 @@ mod tests {
             handoff.window.contains(now)
         });
         assert_eq!(sounds, [false, false, true]);
+    }
+
+    #[test]
+    fn a_speaker_with_an_outdated_time_sounds_first_and_then_names_a_past_instant() {
+        let mut handoff = Handoff::new(wire::AttachSpeakerRequest::default());
+        handoff.apply_list(list(1, 0, false, 500), None);
+        handoff.take_when_ready = Some(false);
+        assert_eq!(handoff.next(ready(UNHEARD_NS_MAX + 1)), None);
+
+        handoff.advance(Some(SharedTime::from_millis(1_119)));
+        assert_eq!(handoff.next(None), None);
+        handoff.advance(Some(SharedTime::from_millis(1_120)));
+        assert!(matches!(handoff.next(None), Some(Request::Take(take)) if take.at_ms == 501));
+    }
+
+    #[test]
+    fn a_take_says_whether_it_answers_a_request() {
+        for (own_wish, was_asked) in [(Some(false), false), (None, true)] {
+            let mut handoff = Handoff::new(wire::AttachSpeakerRequest::default());
+            handoff.apply_list(list(1, 0, false, 0), None);
+            handoff.take_when_ready = own_wish;
+            let sent = handoff.next(ready(0));
+            assert!(matches!(sent, Some(Request::Take(take)) if take.was_asked == was_asked));
+        }
     }
 
     #[test]
