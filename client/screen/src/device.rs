@@ -277,7 +277,8 @@ impl Device {
 
         let others = speaker.others().map(|other| other.name.clone()).collect();
         let location = SoundLocation { is_here: speaker.sounds(), others };
-        if location != self.announced && !speaker.is_taking() {
+        let is_known = location.is_here || speaker.list().revision > 0;
+        if is_known && location != self.announced && !speaker.is_taking() {
             let event =
                 json!({"event": "speakers", "sounds": location.is_here, "others": location.others});
             self.announced = location;
