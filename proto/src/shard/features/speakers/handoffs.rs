@@ -91,10 +91,14 @@ impl Speakers {
             return Ok(());
         }
 
-        // The speaker learns from the raised number that its answer has come too late.
         let is_asked = taker.asked_room == taker.room;
         let latest_wins = level >= FeatureLevel::LATEST_HANDOFF;
-        if latest_wins && take.was_asked && !is_asked && !taker.sounds {
+        let matches_request = is_asked && taker.asked_also == take.also;
+        let is_overtaken = latest_wins && take.was_asked && !matches_request;
+
+        // The speaker learns from the raised number that its answer has come too late. One that
+        // sounds may only have lost the request when it was dropped, so its answer still counts.
+        if is_overtaken && !taker.sounds {
             account.expect_mut(&taker.id)?.take = take.take;
             return Ok(());
         }
@@ -116,14 +120,16 @@ impl Speakers {
                 speaker.at_ms = at_ms;
                 speaker.take = take.take;
                 speaker.delay_ms = take.delay_ms;
-                speaker.clear_request();
+                if !is_overtaken {
+                    speaker.clear_request();
+                }
             } else if silences_others {
                 speaker.stop(at_ms);
             }
         }
 
         // If the taker was asked, the requests that still stand were made after its own.
-        if latest_wins && silences_others && !is_asked {
+        if latest_wins && silences_others && !is_asked && !take.was_asked {
             cancel_requests(account, &taker.room);
         }
         if silences_others {

@@ -1,5 +1,7 @@
 //! Hand-offs that meet a later wish, a restart, an outage or an announcement.
 
+use std::collections::BTreeMap;
+
 use jam_proto::ids::{PersonId, TrackId};
 use jam_proto::level::FeatureLevel;
 use jam_proto::time::SharedTime;
@@ -9,6 +11,7 @@ use jam_proto::wire::log::v1::people_change::Kind as People;
 use jam_proto::wire::log::v1::speakers_change::Kind;
 use jam_proto::wire::log::v1::{self as log, RaiseLevel};
 use jam_proto::wire::v1 as wire;
+use jam_reference::Random;
 
 use super::{attach, dropped, own, speaker, take};
 use crate::people::BOB;
@@ -25,8 +28,12 @@ fn at_level(level: FeatureLevel) -> Cluster {
 }
 
 fn ask(number: usize, also: bool) -> Kind {
-    let (speaker, room) = (speaker(number), own().to_string());
-    Kind::Send(wire::SendSoundRequest { speaker, room, also, ..Default::default() })
+    Kind::Send(wire::SendSoundRequest {
+        speaker: speaker(number),
+        room: own().to_string(),
+        also,
+        ..Default::default()
+    })
 }
 
 fn answer(number: usize) -> Kind {
@@ -41,8 +48,13 @@ fn stop(number: usize) -> Kind {
 
 /// Speaker 1 runs again as speaker 2.
 fn restart(volume: u32) -> Kind {
-    let (speaker, name, room) = (speaker(2), "1".into(), own().to_string());
-    Kind::Attach(wire::AttachSpeakerRequest { speaker, name, room, volume, ..Default::default() })
+    Kind::Attach(wire::AttachSpeakerRequest {
+        speaker: speaker(2),
+        name: "1".into(),
+        room: own().to_string(),
+        volume,
+        ..Default::default()
+    })
 }
 
 fn change_live(cluster: &mut Cluster, caller: Option<log::Caller>, kind: Live) {
@@ -56,6 +68,57 @@ fn change_live(cluster: &mut Cluster, caller: Option<log::Caller>, kind: Live) {
 fn row(cluster: &Cluster, number: usize) -> wire::Speaker {
     let list = cluster.shard.speaker_list(PersonId([BOB; 16]));
     list.speakers.into_iter().find(|row| row.id == speaker(number)).expect("it is listed")
+}
+
+/// The answer of a speaker that reads the list now, if it is asked to take the sound.
+fn answer_to_list(cluster: &Cluster, number: usize) -> Option<Kind> {
+    let row = row(cluster, number);
+    let answer = wire::TakeSoundRequest {
+        speaker: row.id,
+        take: row.take + 1,
+        also: row.asked_also,
+        was_asked: true,
+        ..Default::default()
+    };
+    (!row.asked_room.is_empty()).then_some(Kind::Take(answer))
+}
+
+#[test]
+fn the_last_hand_off_wins_however_late_the_answers_come() {
+    for seed in 0..500 {
+        let mut random = Random::new(seed);
+        let mut cluster = at_level(FeatureLevel::LATEST_HANDOFF);
+        cluster.sounding_after([attach(2, false, 0), attach(3, false, 0)]);
+
+        // Each speaker has at most one answer on its way.
+        let mut on_the_way = BTreeMap::new();
+        for _ in 0..random.below(12) {
+            let number = 1 + random.below(3);
+            let change = match random.below(6) {
+                0 | 1 => Some(ask(number, random.one_in(3))),
+                2 => Some(stop(number)),
+                3 if !on_the_way.contains_key(&number) => {
+                    Some(take(number, row(&cluster, number).take + 1, false))
+                }
+                _ => on_the_way.remove(&number),
+            };
+            cluster.sounding_after(change);
+
+            if let Some(answer) = answer_to_list(&cluster, number) {
+                on_the_way.entry(number).or_insert(answer);
+            }
+        }
+
+        let last = 1 + random.below(3);
+        cluster.sounding_after([ask(last, false)]);
+        let mut late: Vec<_> = on_the_way.into_values().collect();
+        while !late.is_empty() {
+            cluster.sounding_after([late.swap_remove(random.below(late.len()))]);
+        }
+
+        let sounding = cluster.sounding_after(answer_to_list(&cluster, last));
+        assert_eq!(sounding, last.to_string(), "seed {seed}");
+    }
 }
 
 #[test]
