@@ -150,24 +150,22 @@ async fn send(
         Err(_) => return Err(unanswered(&name, None)),
     };
 
-    let not_taken = || {
-        Failure::refused(
-            ErrorCode::Invalid,
-            format!("{name} did not take the sound; see `jam speakers`"),
-        )
+    let Some(taker) = sounding_in(&list, &to, &request.room) else {
+        let why = format!("{name} did not take the sound; see `jam speakers`");
+        return Err(Failure::refused(ErrorCode::Invalid, why));
     };
-    // A house speaker that already played the room for somebody else has nothing to take.
-    let has_taken = |speaker: &Speaker| {
-        speaker.room == request.room && (speaker.take > to.take || speaker.sounds)
-    };
-    let mut rows = speakers::rows(&list).into_iter();
-    let taker =
-        rows.find(|speaker| is_same(speaker, &to) && has_taken(speaker)).ok_or_else(not_taken)?;
 
     let too = if request.also { " too" } else { "" };
     let summary = || format!("The sound of {} is on {name}{too}.", text::clean(room_name));
     options.output().show(|| speakers::json(&taker, &list.house), summary);
     Ok(())
+}
+
+/// The speaker's row, if it has the sound of `room`. Its number of takes proves nothing, because a
+/// void answer raises that too.
+fn sounding_in(list: &SpeakerList, speaker: &Speaker, room: &str) -> Option<Speaker> {
+    let mut rows = speakers::rows(list).into_iter();
+    rows.find(|row| is_same(row, speaker) && row.room == room && row.sounds)
 }
 
 /// The failure of a hand-off whose wait ended with `cause`, or ran out of time.
@@ -201,6 +199,20 @@ async fn wait_for_answer(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_hand_off_has_succeeded_only_if_the_speaker_sounds_in_that_room() {
+        let before = Speaker { id: "den".into(), ..Default::default() };
+        let has_succeeded = |room: &str, sounds| {
+            let after = Speaker { room: room.into(), sounds, take: 1, ..before.clone() };
+            let list = SpeakerList { speakers: vec![after], ..Default::default() };
+            sounding_in(&list, &before, "party").is_some()
+        };
+
+        assert!(has_succeeded("party", true));
+        assert!(!has_succeeded("other", true));
+        assert!(!has_succeeded("party", false));
+    }
 
     #[test]
     fn only_a_timeout_is_blamed_on_the_speaker() {
