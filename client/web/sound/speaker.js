@@ -30,6 +30,8 @@ import { randomHex } from '../net/random.js';
 /** Time for the commit, and for busy machines. */
 const MARGIN_MS = 100;
 const LEAD_MS_MAX = 3_000;
+/** After this long without word from a leader, shared time may have stepped back unnoticed. */
+const UNHEARD_NS_MAX = 3e9;
 const RETRY_MS = { later: 500, refused: 30_000 };
 
 const sleep = (/** @type {number} */ ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -64,6 +66,8 @@ export class Speaker {
   #pendingTake = null;
   /** @type {{speaker: string, take: number, at_ms: number, also: boolean, delay_ms: number} | null} */
   #taking = null;
+  /** Whether `#taking` names an instant of the past, and so must wait for the fade-in. */
+  #soundsFirst = false;
   #takes = 0;
   #wasOn = false;
   #isCalling = false;
@@ -177,6 +181,11 @@ export class Speaker {
     return this.list.find((row) => row.id === this.id && row.room === this.#entered);
   }
 
+  get #isBeforeFadeIn() {
+    const { gate } = this.#player;
+    return gate.isOpen && (this.#player.nowNs() ?? Infinity) < gate.fromNs;
+  }
+
   async #watch() {
     if (this.#isWatching) return;
     this.#isWatching = true;
@@ -234,6 +243,7 @@ export class Speaker {
 
     const pendingTake = this.#pendingTake ?? (own.asked_room === own.room ? { also: own.asked_also } : null);
     if (pendingTake) this.#taking ??= this.#take(pendingTake.also);
+    if (this.#taking && this.#soundsFirst && this.#isBeforeFadeIn) return null;
     if (this.#taking) return { method: 'Take', request: this.#taking, settle: () => this.#giveUp() };
     if (own.sounds && !this.#isOn) {
       return { method: 'Adjust', request: { speaker, stop: true, request: randomHex(16) } };
@@ -260,14 +270,19 @@ export class Speaker {
   #take(also) {
     if (!['playing', 'paused', 'ended'].includes(this.#player.state)) return null;
     const nowNs = this.#player.nowNs();
-    const needNs = this.#player.report().need_ns;
+    const { need_ns: needNs, played_since_ns: heardNs } = this.#player.report();
     if (nowNs === null || needNs === null) return null;
 
     const delayMs = Math.max(0, Math.ceil(needNs / 1e6));
     const others = this.list.filter((row) => row.sounds && row.room === this.#entered).map((row) => row.delay_ms);
-    const atMs = Math.round(nowNs / 1e6) + Math.min(LEAD_MS_MAX, MARGIN_MS + Math.max(delayMs, ...others));
+    const plannedMs = Math.round(nowNs / 1e6) + Math.min(LEAD_MS_MAX, MARGIN_MS + Math.max(delayMs, ...others));
+    if (!also) this.#player.gate.open(plannedMs * 1e6, nowNs);
 
-    if (!also) this.#player.gate.open(atMs * 1e6, nowNs);
+    // If shared time has stepped back, the planned instant is far ahead. The list's latest one is safe in both epochs.
+    const isOutdated = nowNs - heardNs > UNHEARD_NS_MAX;
+    const atMs = isOutdated ? Math.max(...this.list.map((row) => row.at_ms)) + 1 : plannedMs;
+    this.#soundsFirst = isOutdated && !also;
+
     const wasAsked = !this.#pendingTake;
     this.#pendingTake = null;
     this.#takes += 1;

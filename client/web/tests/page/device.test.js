@@ -25,7 +25,8 @@ test('a page fades in before its hand-off is answered, and out at the logged ins
     linearRampToValueAtTime: (level, secs) => ramps.push([level, Math.round(secs * 1e3)]),
   };
   const output = { gate: { gain }, rate: 1_000, earliest: () => 1_020 };
-  const player = { gate, state: 'joining', nowNs: () => 1e9, report: () => ({ need_ns: 40e6 }), listen() {} };
+  const report = () => ({ need_ns: 40e6, played_since_ns: 0.5e9 });
+  const player = { gate, state: 'joining', nowNs: () => 1e9, report, listen() {} };
   player.turn = () => [player.onTurn(), gate.apply(output, { originNs: 0, stepNs: 1e6 })];
   const speaker = new Speaker(nodes, player, { onChange() {}, onVolume: (percent) => volumes.push(percent) });
   const answer = (method, revision, own) => {
@@ -47,6 +48,28 @@ test('a page fades in before its hand-off is answered, and out at the logged ins
   await answer('Watch', 5, { take: 1, at_ms: 2_000, volume: 30 });
   await answer('Take', 4, { take: 1, sounds: true, at_ms: 1_300 });
   assert.deepEqual([ramps.slice(1), volumes, speaker.sounds], [[[0, 2_050]], [30], false]);
+});
+
+test('a page whose time is unconfirmed sounds first, and then names an instant that has passed', async () => {
+  const nodes = slowNodes();
+  let nowNs = 20e9;
+  const report = () => ({ need_ns: 40e6, played_since_ns: 6e9 });
+  const player = { gate: new Gate(), state: 'remote', nowNs: () => nowNs, report, turn: () => player.onTurn() };
+  player.listen = () => (player.state = 'playing');
+  const speaker = new Speaker(nodes, player, { onChange() {} });
+  speaker.enter('R', { silent: true });
+  await settled();
+  const own = { id: speaker.id, room: 'R', sounds: false, at_ms: 500, take: 0, volume: 100, muted: false };
+  nodes.last('Attach').resolve({ revision: 1, speakers: [own] });
+  await settled();
+
+  speaker.here();
+  player.turn();
+  assert.deepEqual([player.gate.fromNs, nodes.last('Take')], [20.14e9, undefined]);
+
+  nowNs = 20.14e9;
+  player.turn();
+  assert.equal(nodes.last('Take').request.at_ms, 501);
 });
 
 test('after shared time has stepped back, a new output sounds if the page has the sound', () => {
