@@ -61,7 +61,11 @@ def expect_song(who: str, record: Callable[[], Path]) -> None:
         heard.append(seconds_at_pitch(record()))
         return heard[-1] >= CLEAN_SECS_MIN
 
-    wait(f"the song from {who}", is_enough)
+    try:
+        wait(f"the song from {who}", is_enough)
+    except TimeoutError:
+        print(f"clean seconds by recording: {heard}; a few in each mean a busy machine", file=sys.stderr)
+        raise
     print(f"{who} played the song in {sum(heard)} of {len(heard) * RECORDED_SECS} s", flush=True)
 
 
