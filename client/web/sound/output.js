@@ -87,6 +87,11 @@ export class Output {
     const destination = route(this.context);
     this.gate.connect(destination);
     if (isChromium()) {
+      // Without an input, a gain node stops in the middle of its fade, and stays there.
+      const silence = new ConstantSourceNode(this.context, { offset: 0 });
+      silence.connect(this.#volume);
+      silence.start();
+
       const source = new ConstantSourceNode(this.context, { offset: 0 });
       source.connect(destination);
       source.start();

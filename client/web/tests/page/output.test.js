@@ -28,9 +28,12 @@ globalThis.ConstantSourceNode = class {
       return this;
     },
   };
-  connect() {}
+  connect(next) {
+    this.next = next;
+  }
   start() {
     offsets = [];
+    if (this.next) this.next.hasInput = true;
   }
 };
 
@@ -42,7 +45,11 @@ function device({ userAgent, outputLatency, resolutionMs = 0.02, ppm = 80, frame
     state = 'running';
     currentTime = 0;
     outputLatency = outputLatency;
-    createGain = () => ({ connect() {} });
+    gains = [];
+    createGain() {
+      this.gains.push({ connect() {} });
+      return this.gains.at(-1);
+    }
     getOutputTimestamp() {
       const latencyMs = Object.values(WEBKIT).includes(userAgent) ? 0 : this.outputLatency * 1e3;
       const ms = renderedMs(this.currentTime) + latencyMs + 0.03 * Math.sin(this.currentTime * 1e3);
@@ -145,4 +152,10 @@ test("Chromium's device gets no exact zeros, unless the page is hidden and has b
   assert.equal(levelAfter(2), 0);
   output.resume();
   assert.equal(levelAfter(0), level);
+});
+
+test('in Chromium, the volume and the gate have an input while no song plays, so their fades end', () => {
+  const { context } = device({ userAgent: OTHERS.chrome, outputLatency: 0.015 });
+  const [volume] = context.gains;
+  assert.equal(volume.hasInput, true);
 });
