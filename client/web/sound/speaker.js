@@ -67,7 +67,7 @@ export class Speaker {
   /** @type {{speaker: string, take: number, at_ms: number, also: boolean, delay_ms: number} | null} */
   #taking = null;
   /** Whether `#taking` names an instant of the past, and so must wait for the fade-in. */
-  #soundsFirst = false;
+  #isBackdated = false;
   #takes = 0;
   #wasOn = false;
   #isCalling = false;
@@ -243,8 +243,11 @@ export class Speaker {
 
     const pendingTake = this.#pendingTake ?? (own.asked_room === own.room ? { also: own.asked_also } : null);
     if (pendingTake) this.#taking ??= this.#take(pendingTake.also);
-    if (this.#taking && this.#soundsFirst && this.#isBeforeFadeIn) return null;
-    if (this.#taking) return { method: 'Take', request: this.#taking, settle: () => this.#giveUp() };
+    if (this.#taking) {
+      this.#backdateIfOutdated(this.#taking);
+      if (this.#isBackdated && this.#isBeforeFadeIn) return null;
+      return { method: 'Take', request: this.#taking, settle: () => this.#giveUp() };
+    }
     if (own.sounds && !this.#isOn) {
       return { method: 'Adjust', request: { speaker, stop: true, request: randomHex(16) } };
     }
@@ -259,6 +262,19 @@ export class Speaker {
     return { method: 'Adjust', request: { speaker: id, ...level, request: randomHex(16) }, settle };
   }
 
+  /**
+   * If shared time has stepped back, the planned instant is far ahead. The list's latest one is safe in both epochs.
+   * @param {{at_ms: number}} taking
+   */
+  #backdateIfOutdated(taking) {
+    const nowNs = this.#player.nowNs();
+    const heardNs = this.#player.report().played_since_ns;
+    if (this.#isBackdated || nowNs === null || nowNs - heardNs <= UNHEARD_NS_MAX) return;
+
+    taking.at_ms = Math.max(...this.list.map((row) => row.at_ms)) + 1;
+    this.#isBackdated = true;
+  }
+
   #giveUp() {
     this.#taking = null;
   }
@@ -270,19 +286,15 @@ export class Speaker {
   #take(also) {
     if (!['playing', 'paused', 'ended'].includes(this.#player.state)) return null;
     const nowNs = this.#player.nowNs();
-    const { need_ns: needNs, played_since_ns: heardNs } = this.#player.report();
+    const needNs = this.#player.report().need_ns;
     if (nowNs === null || needNs === null) return null;
 
     const delayMs = Math.max(0, Math.ceil(needNs / 1e6));
     const others = this.list.filter((row) => row.sounds && row.room === this.#entered).map((row) => row.delay_ms);
-    const plannedMs = Math.round(nowNs / 1e6) + Math.min(LEAD_MS_MAX, MARGIN_MS + Math.max(delayMs, ...others));
-    if (!also) this.#player.gate.open(plannedMs * 1e6, nowNs);
+    const atMs = Math.round(nowNs / 1e6) + Math.min(LEAD_MS_MAX, MARGIN_MS + Math.max(delayMs, ...others));
 
-    // If shared time has stepped back, the planned instant is far ahead. The list's latest one is safe in both epochs.
-    const isOutdated = nowNs - heardNs > UNHEARD_NS_MAX;
-    const atMs = isOutdated ? Math.max(...this.list.map((row) => row.at_ms)) + 1 : plannedMs;
-    this.#soundsFirst = isOutdated && !also;
-
+    if (!also) this.#player.gate.open(atMs * 1e6, nowNs);
+    this.#isBackdated = false;
     const wasAsked = !this.#pendingTake;
     this.#pendingTake = null;
     this.#takes += 1;

@@ -356,9 +356,13 @@ impl Speaker {
             self.watch.spawn(async move { Answer { request: None, result: watch.await } });
         }
 
+        let ready = ready(snapshot);
+        if ready.is_some_and(|ready| self.handoff.backdate_if_outdated(ready)) {
+            self.call = JoinSet::new();
+        }
+
         if self.call.is_empty()
-            && let Some(mut request) =
-                self.handoff.next(ready(snapshot)).or_else(|| self.waiting.pop_front())
+            && let Some(mut request) = self.handoff.next(ready).or_else(|| self.waiting.pop_front())
         {
             if let Request::Adjust(adjust) = &mut request {
                 adjust.request = request_id();

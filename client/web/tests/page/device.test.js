@@ -50,10 +50,11 @@ test('a page fades in before its hand-off is answered, and out at the logged ins
   assert.deepEqual([ramps.slice(1), volumes, speaker.sounds], [[[0, 2_050]], [30], false]);
 });
 
-test('a page whose time is unconfirmed sounds first, and then names an instant that has passed', async () => {
+/** A silent page at second 20 of shared time, whose user has just asked for the sound. */
+async function takingPage(heardNs) {
   const nodes = slowNodes();
   let nowNs = 20e9;
-  const report = () => ({ need_ns: 40e6, played_since_ns: 6e9 });
+  const report = () => ({ need_ns: 40e6, played_since_ns: heardNs });
   const player = { gate: new Gate(), state: 'remote', nowNs: () => nowNs, report, turn: () => player.onTurn() };
   player.listen = () => (player.state = 'playing');
   const speaker = new Speaker(nodes, player, { onChange() {} });
@@ -65,11 +66,31 @@ test('a page whose time is unconfirmed sounds first, and then names an instant t
 
   speaker.here();
   player.turn();
-  assert.deepEqual([player.gate.fromNs, nodes.last('Take')], [20.14e9, undefined]);
+  const turnAt = (ns) => {
+    nowNs = ns;
+    player.turn();
+  };
+  return { nodes, gate: player.gate, turnAt };
+}
 
-  nowNs = 20.14e9;
-  player.turn();
+test('a page whose time is unconfirmed sounds first, and then names an instant that has passed', async () => {
+  const { nodes, gate, turnAt } = await takingPage(6e9);
+  assert.deepEqual([gate.fromNs, nodes.last('Take')], [20.14e9, undefined]);
+
+  turnAt(20.14e9);
   assert.equal(nodes.last('Take').request.at_ms, 501);
+});
+
+test('a hand-off that an outage holds up is repeated with an instant that has passed', async (context) => {
+  const { nodes, turnAt } = await takingPage(19e9);
+  assert.equal(nodes.last('Take').request.at_ms, 20_140);
+
+  context.mock.method(globalThis, 'setTimeout', (run) => run());
+  nodes.last('Take').reject({ outcome: 'unknown' });
+  await settled();
+  turnAt(23e9);
+  const { take, at_ms: atMs } = nodes.last('Take').request;
+  assert.deepEqual({ take, atMs }, { take: 1, atMs: 501 });
 });
 
 test('after shared time has stepped back, a new output sounds if the page has the sound', () => {

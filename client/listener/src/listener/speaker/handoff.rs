@@ -64,7 +64,7 @@ pub(super) struct Handoff {
     pub is_borrowed: bool,
     taking: Option<wire::TakeSoundRequest>,
     /// Whether `taking` names an instant of the past, and so must wait for the fade-in.
-    sounds_first: bool,
+    is_backdated: bool,
     takes: u32,
     /// The clock epoch of the last step that knew the time.
     epoch: Option<u64>,
@@ -84,7 +84,7 @@ impl Handoff {
             is_away: false,
             is_borrowed: false,
             taking: None,
-            sounds_first: false,
+            is_backdated: false,
             takes: 0,
             epoch: None,
         }
@@ -200,9 +200,11 @@ impl Handoff {
             (&self.taking, self.take_when_ready.or(asked), ready)
         {
             self.take(also, ready);
+            self.backdate_if_outdated(ready);
         }
         if let Some(taking) = &self.taking {
-            let must_wait = self.sounds_first && self.window != Window::ALWAYS;
+            let is_before_fade_in = self.window.is_open() && self.window != Window::ALWAYS;
+            let must_wait = self.is_backdated && is_before_fade_in;
             return (!must_wait).then(|| Request::Take(taking.clone()));
         }
 
@@ -213,6 +215,23 @@ impl Handoff {
             muted: Some(is_muted),
             ..Default::default()
         }))
+    }
+
+    /// Moves an unanswered hand-off into the past once the clock is outdated. Returns whether it
+    /// has done so now, in which case a running call is to be given up.
+    ///
+    /// If shared time has stepped back, the planned instant is far ahead, and the cluster moves it
+    /// before this speaker's fade-in. The list's latest instant is safe in both epochs.
+    pub fn backdate_if_outdated(&mut self, ready: Ready) -> bool {
+        if self.is_backdated || ready.unheard_ns <= UNHEARD_NS_MAX || self.listed().is_none() {
+            return false;
+        }
+        let Some(taking) = &mut self.taking else { return false };
+
+        let latest_ms = self.list.speakers.iter().map(|speaker| speaker.at_ms).max();
+        taking.at_ms = latest_ms.unwrap_or(0) + 1;
+        self.is_backdated = true;
+        true
     }
 
     /// Records that a call was answered or refused.
@@ -228,10 +247,10 @@ impl Handoff {
     }
 
     /// Chooses the instant of a hand-off to this speaker, and prepares the request for it.
-    fn take(&mut self, also: bool, Ready { now, delay_ms, unheard_ns }: Ready) {
+    fn take(&mut self, also: bool, Ready { now, delay_ms, .. }: Ready) {
         let slowest_ms = self.others().map(|other| other.delay_ms).fold(delay_ms, u32::max);
         let lead_ms = slowest_ms.saturating_add(MARGIN_MS).min(LEAD_MS_MAX);
-        let mut at_ms = (now + Flicks::from_millis(lead_ms.into())).as_millis();
+        let at_ms = (now + Flicks::from_millis(lead_ms.into())).as_millis();
 
         let opens_first = !also;
         #[cfg(feature = "planted")]
@@ -240,15 +259,8 @@ impl Handoff {
             self.window.open(SharedTime::from_millis(at_ms), now);
         }
 
-        // If shared time has stepped back, the planned instant is far ahead, and the cluster
-        // moves it before this fade-in. The list's latest instant is safe in both epochs.
-        let is_outdated = unheard_ns > UNHEARD_NS_MAX;
-        self.sounds_first = is_outdated && opens_first;
-        if is_outdated {
-            at_ms = self.list.speakers.iter().map(|speaker| speaker.at_ms).max().unwrap_or(0) + 1;
-        }
-
         let was_asked = self.take_when_ready.take().is_none();
+        self.is_backdated = false;
         self.takes += 1;
         let speaker = self.own.speaker.clone();
         let take = self.takes;
@@ -329,6 +341,18 @@ mod tests {
         assert_eq!(handoff.next(None), None);
         handoff.advance(Some(SharedTime::from_millis(1_120)));
         assert!(matches!(handoff.next(None), Some(Request::Take(take)) if take.at_ms == 501));
+    }
+
+    #[test]
+    fn a_take_that_an_outage_holds_up_is_repeated_with_a_past_instant() {
+        let mut handoff = taking(false);
+        let is_changed = [UNHEARD_NS_MAX, UNHEARD_NS_MAX + 1, UNHEARD_NS_MAX + 2]
+            .map(|unheard_ns| ready(unheard_ns).is_some_and(|it| handoff.backdate_if_outdated(it)));
+        assert_eq!(is_changed, [false, true, false]);
+
+        handoff.advance(Some(SharedTime::from_millis(4_000)));
+        let repeat = handoff.next(None);
+        assert!(matches!(repeat, Some(Request::Take(take)) if take.take == 1 && take.at_ms == 1));
     }
 
     #[test]
