@@ -6,6 +6,7 @@ mod list;
 pub mod listen;
 pub mod outputs;
 mod player;
+mod send;
 mod sharing;
 pub mod sleep;
 pub mod volume;

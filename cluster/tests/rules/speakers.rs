@@ -180,6 +180,34 @@ async fn a_speaker_plays_for_its_borrower_and_has_its_own_volume_after_a_crash()
 }
 
 #[tokio::test(flavor = "local", start_paused = true)]
+async fn a_busy_speaker_needs_a_takeover_only_for_another_room() {
+    let cluster = Cluster::start(1, &["--renditions=none"]).await;
+    let [bob, carl] = ["bob", "carl"].map(|name| Jam::at(&cluster, &[1]).named(name));
+    bob.claim(&cluster).await;
+    let invite = bob.done("people invite").await;
+    let link = text(&invite, "link");
+    carl.done(&format!("register carl --password-file ~/password --invite {link}")).await;
+    let _speaker = bob.spawn("--json listen --headless --device kitchen --output virtual");
+    wait("the speaker", async || bob.lines("speakers").await.pop()?["house"].as_object().map(drop))
+        .await;
+
+    let party = bob.done("create Party").await;
+    fs::write(bob.path("song.wav"), song(1, 60, "TIT2=Song")).expect("a song");
+    bob.done("speakers share kitchen carl").await;
+    bob.all(&["add ~/song.wav", "here Party --on kitchen", "play"]).await;
+    bob.expect_listeners(1, "playing").await;
+
+    // Carl is no member of the party, so his list does not name the speaker's room.
+    let kitchen = carl.done(&format!("here {} --on kitchen", text(&party, "room"))).await;
+    assert_eq!(kitchen["house"]["user"], "bob");
+
+    carl.done("create Mine").await;
+    let (_, why) = carl.refusal("here Mine --on kitchen").await;
+    assert_eq!(why, "bob is using kitchen; add --take-over to interrupt them");
+    assert_eq!(carl.done("here Mine --on kitchen --take-over").await["sounds"], true);
+}
+
+#[tokio::test(flavor = "local", start_paused = true)]
 async fn the_list_of_speakers_names_the_other_room_in_which_one_sounds() {
     let cluster = Cluster::start(1, &["--renditions=none"]).await;
     let bob = Jam::at(&cluster, &[1]).named("bob");

@@ -3,7 +3,6 @@
 use clap::Args;
 use jam_listener::error::Failure;
 use jam_listener::listener::speaker::{Start, request_id};
-use jam_listener::net::connection::ClusterConnection;
 use jam_listener::options::Options;
 use jam_listener::options::player_args::ChannelArg;
 use jam_listener::options::target::Target;
@@ -11,13 +10,12 @@ use jam_listener::options::value_sources::ValueSources;
 use jam_listener::print::{speakers, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
-use jam_proto::wire::v1::{self as wire, Speaker, SpeakerList};
+use jam_proto::wire::v1 as wire;
 use jam_screen::commands::JobKind;
-use tokio::time::timeout;
 
-use super::list::{self, connect, is_same, named};
+use super::list::{self, connect, named};
 use super::player::{self, SpeakerArgs};
-use super::sharing;
+use super::send;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
 
@@ -48,32 +46,33 @@ impl Run for HereArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
 
-        let Self { sources, speaker: mut own, also, on, mut take_over, channel } = self;
+        let Self { sources, speaker: mut own, also, on, take_over, channel } = self;
         own.player.choose(&sources, &channel);
 
         let mut cluster = connect(options).await?;
         let list = list::read(&mut cluster).await?;
         if let Some(name) = on {
             let speaker = named(&list, &name)?;
-            let (target, view) = room_to_send(options, own.room.as_deref(), &list.room).await?;
-            let room = target.room.to_string();
-            if !take_over
-                && let Some(house) = speakers::in_house(&speaker, &list.house)
-                && house.is_busy
-                && house.room != room
-            {
-                sharing::confirm_takeover(options, house)?;
-                take_over = true;
-            }
-
+            let (mut target, view) = room_to_send(options, own.room.as_deref(), &list.room).await?;
             let request = wire::SendSoundRequest {
                 speaker: speaker.id.clone(),
-                room,
+                room: target.room.to_string(),
                 also,
                 request: request_id(),
                 take_over,
             };
-            return send(options, target.cluster, view.room.name(), speaker, request).await;
+
+            let house = speakers::in_house(&speaker, &list.house);
+            let reply = send::ask(options, &mut target.cluster, house, &request).await?;
+            let taken =
+                send::confirm(options, &mut target.cluster, reply, &speaker, &request.room).await?;
+
+            let too = if also { " too" } else { "" };
+            let room_name = text::clean(view.room.name());
+            let summary =
+                || format!("The sound of {room_name} is on {}{too}.", text::clean(&speaker.name));
+            options.output().show(|| speakers::json(&taken.speaker, &taken.house), summary);
+            return Ok(());
         }
 
         let target = player::target(options, cluster, own.room.as_deref(), &list.room).await?;
@@ -123,102 +122,4 @@ async fn room_to_send(
     let mut target = Target::for_one_command(target.cluster, RoomCode::parse(current_room)?);
     let view = View::of(&mut target).await?;
     Ok((target, view))
-}
-
-/// Sends a room's sound to a speaker, and returns when the speaker has taken it.
-async fn send(
-    options: &Options,
-    mut cluster: ClusterConnection,
-    room_name: &str,
-    to: Speaker,
-    request: wire::SendSoundRequest,
-) -> Result<(), Failure> {
-    let name = text::clean(&to.name);
-    cluster.extend(options.deadline);
-    let list = cluster
-        .edit("the hand-off", &mut false, async |node, _| {
-            node.speakers().send(request.clone()).await
-        })
-        .await?;
-
-    // The request has been accepted, so after any failure of this wait the outcome is unknown.
-    cluster.extend(options.deadline);
-    let answered = wait_for_answer(&mut cluster, list, &to);
-    let list = match timeout(options.deadline, answered).await {
-        Ok(Ok(list)) => list,
-        Ok(Err(failure)) => return Err(unanswered(&name, Some(failure))),
-        Err(_) => return Err(unanswered(&name, None)),
-    };
-
-    let Some(taker) = sounding_in(&list, &to, &request.room) else {
-        let why = format!("{name} did not take the sound; see `jam speakers`");
-        return Err(Failure::refused(ErrorCode::Invalid, why));
-    };
-
-    let too = if request.also { " too" } else { "" };
-    let summary = || format!("The sound of {} is on {name}{too}.", text::clean(room_name));
-    options.output().show(|| speakers::json(&taker, &list.house), summary);
-    Ok(())
-}
-
-/// The speaker's row, if it has the sound of `room`. Its number of takes proves nothing, because a
-/// void answer raises that too.
-fn sounding_in(list: &SpeakerList, speaker: &Speaker, room: &str) -> Option<Speaker> {
-    let mut rows = speakers::rows(list).into_iter();
-    rows.find(|row| is_same(row, speaker) && row.room == room && row.sounds)
-}
-
-/// The failure of a hand-off whose wait ended with `cause`, or ran out of time.
-fn unanswered(speaker_name: &str, cause: Option<Failure>) -> Failure {
-    let last = match cause {
-        Some(cause) if cause.code() != ErrorCode::Timeout => cause.to_string(),
-        _ => format!("{speaker_name} is not ready yet, and a browser may need a tap first"),
-    };
-    Failure::Unknown { what: "the hand-off".into(), last }
-}
-
-/// Watches the list of speakers until `to` has no pending request to take a room, and returns that
-/// list.
-async fn wait_for_answer(
-    cluster: &mut ClusterConnection,
-    mut list: SpeakerList,
-    to: &Speaker,
-) -> Result<SpeakerList, Failure> {
-    let is_pending = |speaker: &Speaker| is_same(speaker, to) && !speaker.asked_room.is_empty();
-    while list.speakers.iter().any(is_pending) {
-        let request =
-            wire::WatchSpeakersRequest { speaker: String::new(), revision: list.revision };
-        let next = cluster
-            .ask("the hand-off", async |node, _| node.speakers().watch(request.clone()).await)
-            .await?;
-        list = std::cmp::max_by_key(list, next, |list| list.revision);
-    }
-    Ok(list)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_hand_off_has_succeeded_only_if_the_speaker_sounds_in_that_room() {
-        let before = Speaker { id: "den".into(), ..Default::default() };
-        let has_succeeded = |room: &str, sounds| {
-            let after = Speaker { room: room.into(), sounds, take: 1, ..before.clone() };
-            let list = SpeakerList { speakers: vec![after], ..Default::default() };
-            sounding_in(&list, &before, "party").is_some()
-        };
-
-        assert!(has_succeeded("party", true));
-        assert!(!has_succeeded("other", true));
-        assert!(!has_succeeded("party", false));
-    }
-
-    #[test]
-    fn only_a_timeout_is_blamed_on_the_speaker() {
-        let after =
-            |code| unanswered("kitchen", Some(Failure::refused(code, "the cause"))).to_string();
-        assert!(after(ErrorCode::Timeout).contains("kitchen is not ready"));
-        assert!(after(ErrorCode::LoggedOut).contains("the cause"));
-    }
 }
