@@ -73,7 +73,7 @@ impl ClusterService {
         }
 
         let links = self.forwarder.links();
-        let channel = links.to_member(&member.addresses.peers, member.voter)?;
+        let channel = links.to_member(&self.group.peer_address(member), member.voter)?;
         let call = probe(|| async {
             ClusterClient::new(channel.clone()).inspect(links.request(InspectRequest {})).await
         });

@@ -30,7 +30,8 @@ pub enum Asked {
 impl Forwarder {
     /// Asks another member for its status.
     pub async fn ask(&self, member: &Member) -> Asked {
-        let Ok(channel) = self.links.to_member(&member.addresses.peers, member.voter) else {
+        let address = self.group.peer_address(member);
+        let Ok(channel) = self.links.to_member(&address, member.voter) else {
             return Asked::Silent;
         };
         let call = probe(|| async {
