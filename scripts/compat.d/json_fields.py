@@ -19,7 +19,7 @@ SERDE_TYPE = (
 )
 SINGLE_KEY = r'\["(\w+)"\] =\s|\(\s*"(\w+)",\s*json!|\.insert\(\s*"(\w+)"\.'
 # Crates whose code has moved out of a folder, which still writes their JSON.
-MOVED_CRATES = {"client": ["proto/import"]}
+MOVED_CRATES = {"client": ["proto/shared/import"]}
 
 
 def record() -> set[str]:

@@ -20,7 +20,7 @@ VARIABLE = r'"((?:JAM|XDG|AWS|OTEL)_[A-Z_]+|HOME|USER|LOGNAME|NO_COLOR|(?:COLOR)
 def rust_source(part: str) -> str:
     """The Rust code below a top-level folder, without tests and comments."""
     texts = []
-    for file in sorted([*Path(part).glob("src/**/*.rs"), *Path(part).glob("*/src/**/*.rs")]):
+    for file in sorted([*Path(part).glob("src/**/*.rs"), *Path(part).glob("*/src/**/*.rs"), *Path(part).glob("shared/*/src/**/*.rs")]):
         if not {"tests", "tests.rs", "fuzz"} & set(file.parts):
             text = re.sub(r"(?ms)^#\[cfg\(test\)\]\nmod \w+ \{.*?^\}", "", file.read_text())
             texts.append(re.sub(rf"(?s)({STRING})|//[^\n]*", r"\1", text))

@@ -11,7 +11,7 @@ const LONG = 252;
 
 /** `first` and `end` are frames of the song. @typedef {{data: Uint8Array, first: number, end: number}} Packet */
 
-/** The format is described in proto/media/src/segments.rs. @param {Uint8Array} bytes @param {number} first */
+/** The format is described in proto/shared/media/src/segments.rs. @param {Uint8Array} bytes @param {number} first */
 export function packetsOf(bytes, first) {
   let at = 1;
   const number = () => {

@@ -1,5 +1,5 @@
-// Finds the cover and the lyrics beside a song, as proto/files/src/covers.rs does. The tests of both read
-// proto/files/beside-cases.txt.
+// Finds the cover and the lyrics beside a song, as proto/shared/files/src/covers.rs does. The tests of both read
+// proto/shared/files/beside-cases.txt.
 
 import { discNumber, isAudioExtension, isCompanion, isLitter } from './file-names.js';
 

@@ -1,5 +1,5 @@
-// Classifies the names in a music folder, as proto/files/src/names.rs does. The tests of both read
-// proto/files/folder-cases.txt.
+// Classifies the names in a music folder, as proto/shared/files/src/names.rs does. The tests of both read
+// proto/shared/files/folder-cases.txt.
 
 const LITTER =
   /^(#recycle|#snapshot|\$recycle\.bin|@eadir|@recently-snapshot|@recycle|__macosx|desktop\.ini|lost\+found|network trash folder|system volume information|temporary items|thumbs\.db)$/i;

@@ -1,5 +1,5 @@
 // The songs that imports in this browser have brought into each playlist. With them, a second import brings back no
-// song that the person has removed. The rule is that of `Plan` in proto/import.
+// song that the person has removed. The rule is that of `Plan` in proto/shared/import.
 
 import { keep, recall } from '../kept.js';
 

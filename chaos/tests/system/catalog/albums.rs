@@ -7,7 +7,7 @@ use jam_chaos::harness::cluster::{Terminal, wait_until};
 
 use super::collection::Collection;
 
-const BESIDE_CASES: &str = include_str!("../../../../proto/files/beside-cases.txt");
+const BESIDE_CASES: &str = include_str!("../../../../proto/shared/files/beside-cases.txt");
 const PICTURE: &[u8] =
     b"GIF89a\x01\0\x01\0\x80\0\0\xff\0\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02\x44\x01\0;";
 

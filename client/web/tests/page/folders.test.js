@@ -39,7 +39,7 @@ test('every order of arrival gives album order, and the first track does not wai
   }
 });
 
-const cases = readFileSync(new URL('../../../../proto/files/folder-cases.txt', import.meta.url), 'utf8')
+const cases = readFileSync(new URL('../../../../proto/shared/files/folder-cases.txt', import.meta.url), 'utf8')
   .split('\n')
   .filter((line) => line && !line.startsWith('//'))
   .map((line) => line.split(/ (.*)/, 2));
@@ -81,7 +81,7 @@ test('a recycle bin is read if it is the folder that was given', async () => {
 });
 
 test('covers and lyrics follow the table that jam follows', async () => {
-  const lines = readFileSync(new URL('../../../../proto/files/beside-cases.txt', import.meta.url), 'utf8')
+  const lines = readFileSync(new URL('../../../../proto/shared/files/beside-cases.txt', import.meta.url), 'utf8')
     .split('\n')
     .filter((line) => line && !line.startsWith('//'));
   const all = new Set(lines.flatMap((line) => line.split(' | ')).filter((path) => path !== '-'));

@@ -2,7 +2,7 @@
 
 use super::stage::{Stage, write_song};
 
-const CASES: &str = include_str!("../../../../proto/files/folder-cases.txt");
+const CASES: &str = include_str!("../../../../proto/shared/files/folder-cases.txt");
 
 #[tokio::test]
 async fn a_folder_is_queued_as_the_table_says() {

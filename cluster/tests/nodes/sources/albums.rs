@@ -194,7 +194,7 @@ async fn lists_of_names_are_split() {
 
 #[tokio::test]
 async fn covers_follow_the_shared_table() {
-    let table = include_str!("../../../../proto/files/beside-cases.txt");
+    let table = include_str!("../../../../proto/shared/files/beside-cases.txt");
     let (music, lines) = (Music::new(), table.lines().filter(|line| !line.starts_with("//")));
     for (sound, path) in (0..).zip(lines.clone().flat_map(|line| line.split(" | "))) {
         if path.ends_with(".wav") { music.put(path, sound, "") } else { music.write(path, PICTURE) }

@@ -149,7 +149,7 @@ mod tests {
     use crate::{inspect, source};
 
     const LIMITS: Limits = Limits { secs_max: 6 * 3600 };
-    const TUNE: &[u8] = include_bytes!("../../../docs/tunes/lantern-street.mp3");
+    const TUNE: &[u8] = include_bytes!("../../../../docs/tunes/lantern-street.mp3");
 
     fn open(bytes: &[u8]) -> Source {
         source(Cursor::new(bytes.to_vec()), bytes.len() as u64)
@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn a_preview_is_near_the_measurement_and_never_allows_clipping() {
-        for tune in [TUNE, include_bytes!("../../../docs/tunes/slow-tide.opus")] {
+        for tune in [TUNE, include_bytes!("../../../../docs/tunes/slow-tide.opus")] {
             let whole = inspect(open(tune), LIMITS).expect("a song");
             let seen = preview(|| open(tune), LIMITS).expect("it can be previewed");
             assert_eq!((seen.sample_rate, &seen.codec), (whole.sample_rate, &whole.codec));

@@ -131,7 +131,7 @@ fn opus_segments_match_the_song() {
 }
 
 fn tune(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/tunes").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/tunes").join(name)
 }
 
 #[test]

@@ -222,7 +222,7 @@ fn reference_entry(program: Program, Verb { words, help, .. }: &Verb) -> String 
 /// after them.
 #[test]
 fn the_reference_has_every_command() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/commands.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/commands.md");
     let reference = std::fs::read_to_string(path).expect("the reference");
     let (introduction, rest) = reference.split_once("\n## jam\n").expect("the first command");
     let (_, keys) = rest.split_once("\n## Keys\n").expect("the keys");

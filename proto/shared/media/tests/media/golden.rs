@@ -30,7 +30,7 @@ fn check_golden(name: &str, song: impl Fn() -> Source, golden: &str) {
 
 #[test]
 fn manifests_of_the_bundled_tunes_are_unchanged() {
-    let tunes = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/tunes");
+    let tunes = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/tunes");
     let tune = |name: &str| file(&tunes.join(name)).expect("it is bundled");
     check_golden(
         "lantern-street.mp3",

@@ -45,7 +45,7 @@ mod tests {
 
     use crate::{GradualCut, Limits, Manifest, Refusal, Source, cut, inspect, source};
 
-    const TUNE: &[u8] = include_bytes!("../../../../docs/tunes/lantern-street.mp3");
+    const TUNE: &[u8] = include_bytes!("../../../../../docs/tunes/lantern-street.mp3");
 
     fn open() -> Source {
         source(Cursor::new(TUNE), TUNE.len() as u64)
