@@ -72,14 +72,10 @@ impl Crate {
         let row = |module: &Module| {
             layers.iter().position(|layer| module.first().is_some_and(|top| top == layer))
         };
-        let compat = vec!["compat".to_owned()];
-        let is_old = |name: &String| {
-            self.modules.get(&compat).into_iter().flatten().any(|import| import.name == *name)
-        };
 
         let mut problems = BTreeSet::new();
         for (module, imports) in &self.modules {
-            if layers.is_empty() || module.is_empty() || *module == compat {
+            if layers.is_empty() || module.is_empty() {
                 continue;
             }
             let Some(own) = row(module) else {
@@ -89,16 +85,11 @@ impl Crate {
 
             for Import { path, .. } in imports {
                 let target = self.find(module, path);
-                let why = match target.as_ref().map(row) {
-                    Some(Some(other)) if other < own => "a higher layer",
-                    Some(None) if path.iter().any(is_old) => "a path of compat.rs",
-                    _ => continue,
-                };
-                problems.insert(format!(
-                    "{} imports {}, {why}",
-                    module.join("::"),
-                    path.join("::")
-                ));
+                if target.as_ref().and_then(row).is_some_and(|other| other < own) {
+                    let importer = module.join("::");
+                    let imported = path.join("::");
+                    problems.insert(format!("{importer} imports {imported}, a higher layer"));
+                }
             }
         }
         problems
@@ -169,9 +160,6 @@ impl Crate {
     fn sibling_graphs(&self) -> BTreeMap<Module, Graph> {
         let mut all: BTreeMap<Module, Graph> = BTreeMap::new();
         for (module, imports) in &self.modules {
-            if module == &["compat"] {
-                continue;
-            }
             for target in imports.iter().filter_map(|import| self.find(module, &import.path)) {
                 let shared =
                     module.iter().zip(&target).take_while(|(one, other)| one == other).count();

@@ -21,7 +21,6 @@
 
 pub mod bench;
 pub mod cli;
-mod compat;
 pub mod harness;
 pub mod history;
 pub mod live;
@@ -30,8 +29,5 @@ pub mod report;
 pub mod sim;
 pub mod sound;
 pub mod workload;
-
-#[doc(hidden)]
-pub use compat::*;
 
 pub use jam_ear::coded_noise;

@@ -16,8 +16,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use arc_swap::ArcSwapOption;
-use jam_client::audio::clocks::slept_ns;
-use jam_client::audio::{
+use jam_audio::clocks::slept_ns;
+use jam_audio::{
     ClockStanding, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, SongFiles, Trims,
 };
 use jam_proto::event::{Entry, Event, EventKind, Song};

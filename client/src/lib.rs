@@ -9,35 +9,10 @@
 //!        songs (the bytes) ─┘
 //! ```
 //!
-//! Everything except the terminal interface can be used as a library. A
-//! [`ClusterConnection`](net::connection::ClusterConnection) is a connection to whichever node
-//! answers. A [`Session`](net::session::Session) makes sure that an edit is applied once, even if
-//! messages are lost. A [`Listener`](listener::Listener) plays a room.
-//!
-//! ```
-//! use std::time::Duration;
-//!
-//! use jam_client::net::connection::{ClusterConnection, Dialer};
-//! use jam_link::{Addresses, Bearer};
-//! use jam_world::World;
-//!
-//! # #[tokio::main]
-//! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! // `scripts/cluster up` starts its first node at port 7701. Nothing listens at port 1.
-//! let servers: Addresses = "127.0.0.1:1".parse()?;
-//! let dialer = Dialer::new(World::real(), Bearer::new(None)?);
-//! match ClusterConnection::find(dialer, servers.0, Duration::from_secs(10)).await {
-//!     Ok(cluster) => println!("node {} leads", cluster.status().leader),
-//!     Err(failure) => assert_eq!(failure.code().as_str(), "unreachable"),
-//! }
-//! # Ok(())
-//! # }
-//! ```
-//!
 //! # Crates
 //!
-//! This crate has the wiring and the released paths. The parts are in internal crates, each of
-//! which depends only on those below it.
+//! This crate has the wiring. The parts are in the crates below, each of which depends only on
+//! those under it.
 //!
 //! | Crate | Job |
 //! | --- | --- |
@@ -53,25 +28,13 @@
 //!
 //! | Layer | Job |
 //! | --- | --- |
-//! | `compat` | The older released paths, and the released command line types as adapters |
-//! | `exports` | The released items of `jam-listener`, under their released paths |
-//! | `audio` | The released items of `jam-audio` |
 //! | `in_process` | Runs commands inside a test |
 //! | `command_line` | Reads a command line, prints help, and runs the command |
 //! | `commands` | The table of commands |
 
-pub mod audio;
 mod command_line;
 mod commands;
-mod compat;
-mod exports;
-#[doc(hidden)]
 pub mod in_process;
-
-pub use compat::cli;
-#[doc(hidden)]
-pub use compat::*;
-pub use exports::*;
 
 use std::process::ExitCode;
 

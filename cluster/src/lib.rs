@@ -19,7 +19,7 @@
 //!
 //! ```
 //! use clap::Parser;
-//! use jam_cluster::config::Args;
+//! use jam_api::config::Args;
 //! use jam_cluster::node;
 //! use jam_cluster::node::observer::NodeObserver;
 //! use jam_world::World;
@@ -38,8 +38,8 @@
 //!
 //! # Crates
 //!
-//! This crate has the wiring and the released paths. The parts are in internal crates, each of
-//! which depends only on those below it.
+//! This crate has the wiring. The parts are in the crates below, each of which depends only on
+//! those under it.
 //!
 //! | Crate | Job |
 //! | --- | --- |
@@ -51,10 +51,4 @@
 //! | `jam-engine` | Raft, shared time, and the event streams of rooms |
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
-mod compat;
-mod exports;
 pub mod node;
-
-#[doc(hidden)]
-pub use compat::*;
-pub use exports::*;

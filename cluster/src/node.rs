@@ -7,7 +7,6 @@ mod acme;
 mod applied;
 mod features;
 mod folder;
-#[doc(hidden)]
 pub mod fuzz;
 mod joined;
 mod managed;

@@ -74,7 +74,6 @@ impl Author {
     }
 
     /// Whether this is the author of a weekly time's actions.
-    #[doc(hidden)]
     pub fn is_schedule(&self) -> bool {
         *self == Self::schedule()
     }

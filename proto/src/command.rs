@@ -264,19 +264,16 @@ impl Rejection {
     }
 
     /// A rejection that the web app words itself.
-    #[doc(hidden)]
     pub fn phrased(code: ErrorCode, message: Phrased) -> Self {
         Self::other(code.with_phrase(message.phrase.worded()), message.english)
     }
 
     /// Rejects a request that the page never sends, so it needs no phrase.
-    #[doc(hidden)]
     pub fn for_programs(code: ErrorCode, message: impl Into<String>) -> Self {
         Self::other(code, message)
     }
 
     /// Released functions remove the phrase, because their callers may match on the field `code`.
-    #[doc(hidden)]
     pub fn with_phrase(mut self, phrase: Option<Phrase>) -> Self {
         if let Self::Other { code, .. } = &mut self {
             *code = code.with_phrase(phrase);
@@ -285,7 +282,6 @@ impl Rejection {
     }
 
     /// Returns `None` if the page words it by its code, or never shows it.
-    #[doc(hidden)]
     pub fn phrase(&self) -> Option<Phrase> {
         Some(match self {
             Self::EntryCurrent(_) => Phrase::new("entry_current"),
@@ -341,7 +337,6 @@ impl Rejection {
 }
 
 /// Makes a rejection from `Code::id`, where `Code` is an error code, and the rest of a `phrase!`.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! reject {
     ($code:ident::$id:ident, $($message:tt)+) => {

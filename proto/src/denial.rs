@@ -134,7 +134,6 @@ impl Denial {
     }
 
     /// Returns `None` if the page words it by its code, or never shows it.
-    #[doc(hidden)]
     pub fn phrase(self) -> Option<Phrase> {
         Some(match self {
             Self::NeedsAccount => Phrase::new("needs_account"),

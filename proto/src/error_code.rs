@@ -36,7 +36,6 @@ macro_rules! error_codes {
             Other(Box<str>),
             /// A code with the phrase of its message, because the released error types can't get
             /// a field for it. It equals the plain code, which their `code` methods return.
-            #[doc(hidden)]
             Phrased(Box<ErrorCode>, Box<Phrase>),
         }
 
@@ -263,7 +262,6 @@ error_codes! {
 }
 
 impl ErrorCode {
-    #[doc(hidden)]
     pub fn with_phrase(&self, phrase: Option<Phrase>) -> Self {
         let plain = if let Self::Phrased(code, _) = self { (**code).clone() } else { self.clone() };
         match phrase {
@@ -272,7 +270,6 @@ impl ErrorCode {
         }
     }
 
-    #[doc(hidden)]
     pub fn phrase(&self) -> Option<Phrase> {
         if let Self::Phrased(_, phrase) = self { Some((**phrase).clone()) } else { None }
     }

@@ -77,7 +77,6 @@
 //! - [`sync`]: shared time.
 #![deny(clippy::disallowed_types, clippy::disallowed_methods)]
 
-#[doc(hidden)]
 pub mod answer;
 pub mod author;
 #[cfg(all(feature = "rpc", not(test)))]
@@ -85,7 +84,6 @@ mod codec;
 pub mod command;
 pub mod command_info;
 pub mod convert;
-#[doc(hidden)]
 pub mod crossfade;
 pub mod denial;
 pub mod error_code;
@@ -99,17 +97,14 @@ pub mod limits;
 pub mod live;
 mod live_sound;
 pub mod loudness;
-#[doc(hidden)]
 pub mod op_info;
 pub mod order;
 pub mod people;
-#[doc(hidden)]
 #[allow(missing_docs, reason = "it is public only for the node's crates")]
 pub mod phrase;
 pub mod place;
 #[cfg(feature = "planted")]
 pub mod planted;
-#[doc(hidden)]
 pub mod playing;
 pub mod playlists;
 pub mod plays;

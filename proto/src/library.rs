@@ -32,7 +32,6 @@ pub use self::cursor::{Cursor, Member, RoomLibrary, in_play_order};
 pub(crate) use self::cursor::{RoomLibraries, shuffle_rank};
 pub use self::ids::{Group, GroupKind, ItemId, PlaylistId, Selection, SourceId};
 pub use self::item::{Item, ItemState};
-#[doc(hidden)]
 pub use self::likeness::Likeness;
 pub(crate) use self::limits::Limits;
 pub use self::positions::Positions;
@@ -236,7 +235,6 @@ impl Library {
     }
 
     /// Whether the budget was set, and is not the default.
-    #[doc(hidden)]
     pub fn has_copy_budget(&self) -> bool {
         self.copy_budget_bytes.is_some()
     }

@@ -17,7 +17,6 @@ pub struct Gain(pub i32);
 impl Gain {
     /// The gain assumed for a song of an album that is not measured yet. It suits -12 LUFS, which
     /// is between loud and dynamic masters.
-    #[doc(hidden)]
     pub const ESTIMATE: Self = Self(-600);
     /// Tags may be wrong, so an estimate from a tag is clamped to this range. The maximum leaves
     /// headroom for the peaks of a loud, lossy file.

@@ -5,7 +5,6 @@
 //! idempotent: applying it twice has the same effect as applying it once.
 
 mod accounts;
-#[doc(hidden)]
 pub mod address_proof;
 mod api_tokens;
 mod app_passwords;

@@ -19,7 +19,6 @@ const STORED_BYTES_MAX: usize = 4096;
 ///
 /// A value is `name` or `name = expression`, and the format string may use it as `{name}`. Each id
 /// needs a wording in `client/web/phrases`.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! phrase {
     ($id:ident, $english:literal $(, $name:ident $(= $value:expr)?)* $(,)?) => {{

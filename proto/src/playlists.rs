@@ -10,7 +10,6 @@ mod inbox;
 mod playlist;
 mod ratings;
 mod removals;
-#[doc(hidden)]
 pub mod trash;
 mod wire;
 
@@ -24,7 +23,6 @@ pub use self::ids::{Mark, Visibility};
 pub use self::inbox::INBOX_SECS;
 pub(crate) use self::playlist::NewEntry;
 pub use self::playlist::Playlist;
-#[doc(hidden)]
 pub use self::ratings::ORIGINS_MAX;
 pub use self::ratings::{IMPORT_BATCH_MAX, Imported, RATINGS_MAX, Ratings, STARS_MAX, Subject};
 use self::trash::Trash;
@@ -114,7 +112,6 @@ impl Playlists {
     }
 
     /// The deleted playlists, without an access check.
-    #[doc(hidden)]
     pub fn trash(&self) -> &Trash {
         &self.trash
     }
@@ -124,7 +121,6 @@ impl Playlists {
         self.lists.get(&self.collections.get(user)?.likes?)
     }
 
-    #[doc(hidden)]
     pub fn is_likes(&self, id: PlaylistId) -> bool {
         self.lists.get(&id).is_some_and(|list| list.is_likes)
     }
@@ -168,7 +164,6 @@ impl Playlists {
 
     /// How many people have saved an album or follow an artist, under any of its ids. This looks at
     /// everybody's marks.
-    #[doc(hidden)]
     pub fn group_followers(&self, library: &Library, group: Group) -> usize {
         let group = library.resolve(group);
         let marks_group = |mark: &Mark| {

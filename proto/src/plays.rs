@@ -9,7 +9,6 @@ mod month;
 mod outside;
 mod pool;
 mod retention;
-#[doc(hidden)]
 pub mod scrobbling;
 mod wire;
 

@@ -49,9 +49,7 @@ use crate::ids::{EntryId, Revision, RoomCode};
 use crate::live::Live;
 use crate::time::{Flicks, SharedTime};
 pub use action::{Action, LastAction};
-#[doc(hidden)]
 pub use fade_outs::FadeOut;
-#[doc(hidden)]
 pub use fades::{FadeGains, Tail};
 pub(crate) use left_out::LeftOut;
 pub use parts::Parts;

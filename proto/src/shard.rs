@@ -99,7 +99,6 @@ pub struct Shard {
 
 /// The rooms, people, catalog and tracks that features build on. A feature may read all of it,
 /// and changes it only through the operations of its context.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Core {
     /// The feature level in force.
@@ -189,7 +188,6 @@ impl Shard {
     }
 
     /// Like [`Self::apply`], but a rejection keeps its phrase.
-    #[doc(hidden)]
     pub fn apply_phrased(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
         let times = self.stamp(term, entry);
         self.features.playlists.expire_trash(&mut CoreEditor(&mut self.core), times.aged);
@@ -349,7 +347,6 @@ impl Shard {
     }
 
     /// Whether a room is paused when nobody listens.
-    #[doc(hidden)]
     pub fn needs_listeners(&self, room: &Room) -> bool {
         if self.core.level >= FeatureLevel::ALARMS {
             room.is_sounding()

@@ -32,7 +32,6 @@ pub struct Speakers {
 
 impl Speakers {
     /// In this header, a borrowed speaker sends the id of its run.
-    #[doc(hidden)]
     pub const HEADER: &str = "jam-speaker";
 
     /// Rises with each change of any account.

@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
-use jam_client::net::session::{Session, slot_path};
 use jam_fuzz::{Memory, world};
+use jam_listener::net::session::{Session, slot_path};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {

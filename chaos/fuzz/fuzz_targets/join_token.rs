@@ -1,7 +1,7 @@
 //! Join tokens, as people paste them.
 #![no_main]
 
-use jam_cluster::config::JoinToken;
+use jam_api::config::JoinToken;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {

@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use jam_cluster::raft::journal::{self, Journal, Step};
+use jam_engine::raft::journal::{self, Journal, Step};
 use jam_fuzz::Memory;
 use libfuzzer_sys::arbitrary::{self, Arbitrary};
 use libfuzzer_sys::fuzz_target;

@@ -1,9 +1,9 @@
 //! Text from users and headers: room codes, names, addresses, positions, outputs, peers and ranges.
 #![no_main]
 
-use jam_client::cli::SeekTo;
-use jam_cluster::api::http::{Range, parse_range, parse_track};
-use jam_cluster::config::{ElectionMs, Peers};
+use jam_api::config::{ElectionMs, Peers};
+use jam_api::services::http::{Range, parse_range, parse_track};
+use jam_listener::options::SeekTo;
 use jam_proto::ids::{RoomCode, check_room_name, check_user_name};
 use jam_proto::time::Flicks;
 use libfuzzer_sys::fuzz_target;
@@ -23,12 +23,12 @@ fuzz_target!(|input: (&str, u64)| {
     if let Ok(to) = text.parse::<SeekTo>() {
         assert!(to.from(Flicks::ZERO, Flicks::from_secs(60)) >= Flicks::ZERO);
     }
-    let _ = jam_client::audio::OutputSpec::parse(text);
+    let _ = jam_audio::OutputSpec::parse(text);
     let _ = text.parse::<Peers>();
     let _ = text.parse::<ElectionMs>();
     let _ = jam_media::title_from_file_name(text);
     let _ = jam_files::own::is_own_path(text.as_ref());
-    let _ = jam_client::print::text::pad(text, 20);
+    let _ = jam_listener::print::text::pad(text, 20);
     if let Some(track) = parse_track(text) {
         assert_eq!(track.to_string(), text.to_ascii_lowercase());
     }

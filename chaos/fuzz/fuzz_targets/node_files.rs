@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
-use jam_cluster::disk::identity::Folder;
-use jam_cluster::time::saved::Saved;
+use jam_engine::disk::identity::Folder;
+use jam_engine::time::saved::Saved;
 use jam_fuzz::{Memory, world};
 use libfuzzer_sys::fuzz_target;
 

@@ -2,13 +2,13 @@
 //! replies to forwarded requests.
 #![no_main]
 
-use jam_cluster::group::forward::answer;
-use jam_cluster::raft::bounds::Bounds;
-use jam_cluster::raft::incoming_snapshot::check_content;
-use jam_cluster::raft::layout;
-use jam_cluster::raft::link::{self, HEADER_KEY};
-use jam_cluster::raft::network::{SnapshotHead, decode, encode};
-use jam_cluster::raft::types::Types;
+use jam_engine::group::forward::answer;
+use jam_engine::raft::bounds::Bounds;
+use jam_engine::raft::incoming_snapshot::check_content;
+use jam_engine::raft::layout;
+use jam_engine::raft::link::{self, HEADER_KEY};
+use jam_engine::raft::network::{SnapshotHead, decode, encode};
+use jam_engine::raft::types::Types;
 use jam_proto::wire::peer::v1::{Answer, PeerHeader, RaftMessage};
 use libfuzzer_sys::fuzz_target;
 use openraft::raft::{
@@ -53,6 +53,6 @@ fuzz_target!(|bytes: &[u8]| {
     let _ = PeerHeader::decode(bytes);
     let mut metadata = MetadataMap::new();
     metadata.insert_bin(HEADER_KEY, MetadataValue::from_bytes(bytes));
-    let nobody = jam_cluster::disk::identity::Identity::fresh(1);
+    let nobody = jam_engine::disk::identity::Identity::fresh(1);
     assert!(link::check(&metadata, &nobody, |_| None).is_err());
 });

@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
-use jam_cluster::raft::read::walk;
-use jam_cluster::raft::recover::Opened;
-use jam_cluster::raft::{layout, stored_snapshot};
+use jam_engine::raft::read::walk;
+use jam_engine::raft::recover::Opened;
+use jam_engine::raft::{layout, stored_snapshot};
 use jam_fuzz::{Memory, world};
 use jam_world::Database;
 use libfuzzer_sys::arbitrary::{self, Arbitrary};
@@ -60,7 +60,7 @@ fn encoded(pair: Pair) -> (Vec<u8>, Vec<u8>) {
     match pair {
         Pair::Entry { index, term, part, blank, cut } => {
             let id = openraft::LogId::new_term_index(term.into(), index.into());
-            let entry = jam_cluster::raft::types::Entry::new_blank(id);
+            let entry = jam_engine::raft::types::Entry::new_blank(id);
             let mut value = layout::encode_entry(&entry).expect("it is small");
             if !blank {
                 value.truncate(cut.into());

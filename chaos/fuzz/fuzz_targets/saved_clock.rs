@@ -1,9 +1,9 @@
 //! A saved clock with any values is either rejected or continued.
 #![no_main]
 
-use jam_cluster::time::awake::Awake;
-use jam_cluster::time::clock::NodeClock;
-use jam_cluster::time::saved::Saved;
+use jam_engine::time::awake::Awake;
+use jam_engine::time::clock::NodeClock;
+use jam_engine::time::saved::Saved;
 use jam_proto::sync::{Doubt, Succession};
 use jam_proto::time::SharedTime;
 use jam_world::World;

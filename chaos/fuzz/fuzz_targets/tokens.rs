@@ -3,10 +3,10 @@
 
 use std::sync::LazyLock;
 
-use jam_client::net::invite_link::{self, InviteLink};
-use jam_cluster::disk::identity::Id;
-use jam_cluster::people::names;
-use jam_cluster::people::tokens::{Grant, Payload, SigningKey, Verifier};
+use jam_engine::disk::identity::Id;
+use jam_listener::net::invite_link::{self, InviteLink};
+use jam_people::names;
+use jam_people::tokens::{Grant, Payload, SigningKey, Verifier};
 use jam_proto::people::{Purpose, Role};
 use libfuzzer_sys::fuzz_target;
 

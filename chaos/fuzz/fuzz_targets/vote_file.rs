@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use jam_cluster::raft::vote_file::{Promise, VoteFile};
+use jam_engine::raft::vote_file::{Promise, VoteFile};
 use jam_fuzz::Memory;
 use libfuzzer_sys::arbitrary::{self, Arbitrary};
 use libfuzzer_sys::fuzz_target;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jam_cluster::time::saved::Saved;
+use jam_engine::time::saved::Saved;
 use jam_proto::time::Flicks;
 use serde::{Deserialize, Serialize};
 

@@ -53,7 +53,7 @@ pub(super) async fn party(
     room: String,
     until: Instant,
 ) -> anyhow::Result<Vec<Figure>> {
-    jam_cluster::server::reserve_descriptors();
+    jam_api::server::reserve_descriptors();
 
     let no_token = "";
     let mut host = Http::new(&World::real(), &nodes[0], no_token);

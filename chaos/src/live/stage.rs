@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context;
+use jam_api::server::STRANGERS_PER_ADDRESS;
 use jam_audio::clocks::ClockPair;
-use jam_cluster::server::STRANGERS_PER_ADDRESS;
 use jam_proto::ids::RoomCode;
 use jam_world::World;
 use tokio::sync::watch;

@@ -55,7 +55,7 @@ fn is_impostor_exit(said: &str) -> bool {
 mod tests {
     use super::super::story::Story;
     use super::*;
-    use jam_cluster::group::unique::evidence::Unfit;
+    use jam_engine::group::unique::evidence::Unfit;
 
     fn reasons() -> [String; 2] {
         let replaced = Unfit::Replaced { node: 3, place: 3, by: 101 };

@@ -58,7 +58,7 @@ impl ExpectedRoom {
 
 #[cfg(test)]
 mod tests {
-    use jam_cluster::web::Spans;
+    use jam_web::Spans;
     use serde_json::json;
 
     use super::super::replay::Replay;

@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use futures_util::future::select_all;
+use jam_api::config::Config;
 use jam_backup::{State, StateReader, seed_writer};
-use jam_cluster::config::Config;
 use jam_cluster::node::observer::NodeObserver;
-use jam_cluster::raft::handle::Timing;
+use jam_engine::raft::handle::Timing;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::{BackupSongsRequest, BackupStateRequest};
 use jam_world::World;

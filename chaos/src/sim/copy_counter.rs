@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use jam_cluster::raft::observer::{AppliedEntry, ApplyObserver, Payload};
+use jam_engine::raft::observer::{AppliedEntry, ApplyObserver, Payload};
 use jam_proto::event::EventKind;
 use jam_proto::ids::TrackId;
 use jam_proto::shard::Shard;

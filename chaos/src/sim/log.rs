@@ -21,18 +21,11 @@ impl FormatTime for SimulatedTimer {
 /// Starts logging to standard error, with the tracing filter in `JAM_LOG`. Without a valid filter,
 /// nothing is logged.
 pub fn start(time: Arc<Time>) {
-    let moved_targets = [
-        crate::compat::MOVED_LOG_TARGETS,
-        jam_listener::compat::MOVED_LOG_TARGETS,
-        jam_cluster::MOVED_LOG_TARGETS,
-    ]
-    .concat();
     let directives = std::env::var("JAM_LOG").unwrap_or_else(|_| "off".to_owned());
-    let filter = EnvFilter::try_new(jam_cli::with_moved_targets(&directives, &moved_targets))
-        .unwrap_or_else(|error| {
-            eprintln!("nothing is logged, because JAM_LOG is invalid: {error}");
-            EnvFilter::new("off")
-        });
+    let filter = EnvFilter::try_new(directives).unwrap_or_else(|error| {
+        eprintln!("nothing is logged, because JAM_LOG is invalid: {error}");
+        EnvFilter::new("off")
+    });
 
     let subscriber = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
     subscriber.with_timer(SimulatedTimer(time)).with_ansi(false).init();

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jam_cluster::config::{Config, Startup};
+use jam_api::config::{Config, Startup};
 
 use super::machine::Machine;
 use super::plan::Plan;

@@ -10,8 +10,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context;
-use jam_cluster::config::{Access, Config, NodeTlsFiles, PairFiles, TlsFiles};
-use jam_cluster::raft::handle::Timing;
+use jam_api::config::{Access, Config, NodeTlsFiles, PairFiles, TlsFiles};
+use jam_engine::raft::handle::Timing;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_world::Clock;

@@ -12,9 +12,9 @@ use std::{fmt, io};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use jam_cluster::config::Startup;
-use jam_cluster::songs::blobs::{Data, Listing, MirrorError, MirrorStore, Stored};
+use jam_api::config::Startup;
 use jam_proto::ids::ContentHash;
+use jam_songs::blobs::{Data, Listing, MirrorError, MirrorStore, Stored};
 use tokio::time::sleep;
 
 use super::plan::{FaultKind, STORE, node_name};

@@ -155,7 +155,7 @@ async fn send_order(
 
 #[cfg(test)]
 mod tests {
-    use jam_cluster::group::unique::evidence::Unfit;
+    use jam_engine::group::unique::evidence::Unfit;
 
     use super::*;
 

@@ -40,7 +40,6 @@ pub fn free_ports(count: usize) -> io::Result<Vec<u16>> {
 ///
 /// Many checks start a process. Repeated at once, they would take the CPU from what they wait for.
 /// So a long wait spends about a tenth of its time on checks, and is extended by a quarter at most.
-#[doc(hidden)]
 pub fn poll_pause(waited: Duration, checked: Duration) -> Duration {
     (checked * 10).min(waited / 4).clamp(Duration::from_millis(10), Duration::from_millis(500))
 }

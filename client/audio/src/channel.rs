@@ -4,7 +4,6 @@
 use serde::{Deserialize, Serialize};
 
 /// What a player sends to both sides of its output.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Channel {

@@ -33,7 +33,6 @@ use jam_world::Clock;
 
 #[cfg_attr(not(target_os = "linux"), path = "no_alsa.rs")]
 mod alsa;
-#[doc(hidden)]
 pub mod capture;
 mod channel;
 pub mod clocks;
@@ -47,7 +46,6 @@ mod files;
 mod gate;
 mod history;
 mod library;
-#[doc(hidden)]
 pub mod live;
 mod mixer;
 mod output;
@@ -74,7 +72,6 @@ mod trims;
 mod virtual_device;
 mod wav;
 
-#[doc(hidden)]
 pub use channel::Channel;
 pub use cpal_device::{OutputInfo, find as find_output, list_outputs, open_host};
 pub use files::SongFiles;

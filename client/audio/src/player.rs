@@ -69,7 +69,6 @@ impl Player {
 
     /// Like [`Player::start`], but a missing output is only reported in [`PlayerStatus::trouble`],
     /// and plays once it appears.
-    #[doc(hidden)]
     pub fn start_or_wait(
         world: &World,
         config: PlayerConfig,
@@ -118,32 +117,27 @@ impl Player {
     }
 
     /// Whether the output has ever been open.
-    #[doc(hidden)]
     pub fn has_opened(&self) -> bool {
         self.shared.has_opened.load(Ordering::Relaxed)
     }
 
     /// Where the player takes the room's live sound from.
-    #[doc(hidden)]
     pub fn live_chunks(&self) -> &Arc<LiveChunks> {
         &self.shared.live
     }
 
     /// The id of the device that was open last, as `jam outputs` lists it. It is empty before that,
     /// and for a virtual device.
-    #[doc(hidden)]
     pub fn output_id(&self) -> String {
         self.shared.output_id().clone()
     }
 
     /// While this is set, the player is silent as if it were muted. It reads it at each turn.
-    #[doc(hidden)]
     pub fn yielding(&self) -> &Arc<AtomicBool> {
         &self.shared.is_yielding
     }
 
     /// Plays only one channel, or both as one.
-    #[doc(hidden)]
     pub fn set_channel(&self, channel: Channel) {
         self.shared.channel.store(channel as usize, Ordering::Relaxed);
         self.wake();

@@ -42,7 +42,6 @@ impl Input {
 
     /// Private sound reaches only the devices that were turned on. The stream's URLs and the pipe
     /// carry silence meanwhile.
-    #[doc(hidden)]
     pub fn set_private(&mut self, is_private: bool) {
         self.is_private = is_private;
     }

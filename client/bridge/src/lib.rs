@@ -14,7 +14,6 @@ mod cast;
 mod config;
 mod device;
 mod error;
-#[doc(hidden)]
 pub mod fuzz;
 mod input;
 #[cfg(unix)]

@@ -10,7 +10,6 @@
 //!
 //! | Layer | Job |
 //! | --- | --- |
-//! | `compat` | The log targets that released filters know |
 //! | `options` | The global options, the config file, and the login and room that they lead to |
 //! | `listener` | Follows a room and its clock, and drives the player of `jam-audio` |
 //! | `offline` | Encrypted downloads, their lease and their plays |
@@ -23,7 +22,6 @@
 //! | `surroundings` | The machine and the standard streams of a command |
 #![allow(missing_docs, reason = "items are public only for Jam's other crates")]
 
-pub mod compat;
 pub mod error;
 mod held_file;
 pub mod listener;

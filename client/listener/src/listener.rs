@@ -120,10 +120,8 @@ pub struct Listener {
     news: mpsc::Receiver<News>,
     following: Fuse<BoxFuture<'static, Failure>>,
     tasks: JoinSet<()>,
-    #[doc(hidden)]
     pub relay: Option<Relay>,
     /// The claim on the audio output. Without one, the listener plays regardless of other players.
-    #[doc(hidden)]
     pub claim: Option<OutputClaim>,
     /// What the room's list of listeners shows instead of the output's name.
     speaker_name: Option<String>,
@@ -159,7 +157,6 @@ impl Listener {
     }
 
     /// As [`Self::start`], with nodes whose roles are already known.
-    #[doc(hidden)]
     pub fn start_with_directory(
         config: ListenerConfig,
         nodes: Arc<NodeDirectory>,
@@ -168,7 +165,6 @@ impl Listener {
     }
 
     /// As [`Self::start_with_directory`], but an output that does not exist yet is no error.
-    #[doc(hidden)]
     pub fn start_or_wait(
         config: ListenerConfig,
         nodes: Arc<NodeDirectory>,
@@ -335,7 +331,6 @@ impl Listener {
 
     /// Tells the claim on the output, if there is one, whether this listener has the sound. `takes`
     /// counts its hand-offs.
-    #[doc(hidden)]
     pub fn update_claim(&self, snapshot: &ListenerSnapshot, takes: u32) {
         let Some(claim) = &self.claim else { return };
         let window = self.player.window();
@@ -346,7 +341,6 @@ impl Listener {
 
     /// The title and the sender's problem of the live stream that was wanted at the last
     /// [`Listener::look`].
-    #[doc(hidden)]
     pub fn live_details(&self) -> LiveDetails {
         let stream = *self.wanted_live.borrow();
         stream.map(|key| self.live.details(key)).unwrap_or_default()

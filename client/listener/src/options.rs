@@ -112,7 +112,6 @@ pub struct Options {
 
 impl Options {
     /// Records whether `--room` was typed on the command line.
-    #[doc(hidden)]
     pub fn with_sources(self, sources: &ValueSources) -> Self {
         Self { is_room_typed: sources.is_typed("default_room"), ..self }
     }
@@ -179,7 +178,6 @@ impl Options {
 
     /// Whether a prefix may stand for a name. Only a person at a terminal sees which name was
     /// matched.
-    #[doc(hidden)]
     pub fn may_guess(&self) -> bool {
         !self.json && surroundings::is_stdout_terminal()
     }
@@ -197,7 +195,6 @@ impl Options {
     }
 
     /// The names of the rooms that this user has used, by their codes.
-    #[doc(hidden)]
     pub fn room_names(&self) -> BTreeMap<String, String> {
         let known = self.state_dir().map(|folder| KnownRooms::all(&folder)).unwrap_or_default();
         let named = known.into_iter().filter(|known| !known.name.is_empty());

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use futures_util::stream::BoxStream;
-use jam_client::listener::clock::{Clock, ClockConfig};
-use jam_client::net::connection::Dialer;
-use jam_client::net::connection::nodes::NodeDirectory;
-use jam_client::net::news::Reporter;
 use jam_link::{Address, Bearer};
+use jam_listener::listener::clock::{Clock, ClockConfig};
+use jam_listener::net::connection::Dialer;
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::net::news::Reporter;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::time_server::{Time, TimeServer};

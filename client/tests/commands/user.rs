@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
-use jam_client::net::session::slot_path;
+use jam_listener::net::session::slot_path;
 use serde_json::Value;
 
 use crate::fake::{CLUSTER_ID, FakeNode};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use jam_client::songs::disk::DiskCache;
+use jam_listener::songs::disk::DiskCache;
 use jam_media::Manifest;
 use jam_proto::ids::TrackId;
 use jam_proto::quality::Quality;

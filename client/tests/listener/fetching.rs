@@ -5,15 +5,15 @@ mod node;
 
 use std::sync::Arc;
 
-use jam_client::audio::{SampleSource, SongSource};
-use jam_client::net::connection::Dialer;
-use jam_client::net::connection::nodes::NodeDirectory;
-use jam_client::net::news::{News, Reporter};
-use jam_client::songs::cache::SongCache;
-use jam_client::songs::disk::DiskCache;
-use jam_client::songs::plan::WantedTrack;
-use jam_client::songs::quality::QualityLimit;
+use jam_audio::{SampleSource, SongSource};
 use jam_link::{Address, Bearer};
+use jam_listener::net::connection::Dialer;
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::net::news::{News, Reporter};
+use jam_listener::songs::cache::SongCache;
+use jam_listener::songs::disk::DiskCache;
+use jam_listener::songs::plan::WantedTrack;
+use jam_listener::songs::quality::QualityLimit;
 use jam_proto::ids::TrackId;
 use jam_world::World;
 use node::{Behavior, FRAMES, Node, RECEIPT, Song, read_all};

@@ -6,12 +6,12 @@ use std::sync::{Arc, Mutex};
 
 use arc_swap::ArcSwapOption;
 use futures_util::{Stream, StreamExt, stream};
-use jam_client::listener::clock::{BEHIND_MAX, Commits};
-use jam_client::listener::follow::{FollowConfig, Follower, Way};
-use jam_client::net::connection::Dialer;
-use jam_client::net::connection::nodes::NodeDirectory;
-use jam_client::net::news::{News, Outdated, Reporter};
 use jam_link::{Address, Bearer};
+use jam_listener::listener::clock::{BEHIND_MAX, Commits};
+use jam_listener::listener::follow::{FollowConfig, Follower, Way};
+use jam_listener::net::connection::Dialer;
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::net::news::{News, Outdated, Reporter};
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::{Revision, RoomCode};
 use jam_proto::people::Denial;

@@ -50,7 +50,6 @@ pub struct Metrics {
     /// Sessions that were closed to make room for others.
     pub evictions: Evictions,
     /// How long people wait for the songs that they choose.
-    #[doc(hidden)]
     pub choices: Arc<Choices>,
 }
 

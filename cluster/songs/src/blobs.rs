@@ -320,7 +320,6 @@ impl Blobs {
     }
 
     /// The progress of the songs that this node is ingesting.
-    #[doc(hidden)]
     pub fn preparations(&self) -> &Preparations<TrackId> {
         &self.preparations
     }

@@ -28,7 +28,6 @@ use prometheus::IntCounterVec;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
-#[doc(hidden)]
 pub use provisional::ReadProvisional;
 pub use serve::{Receipt, service};
 

@@ -5,8 +5,8 @@ mod lan;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
+use jam_api::config::JoinToken;
 use jam_certs::{Pair, certificates};
-use jam_cluster::config::JoinToken;
 use jam_link::tls::{Connector, NodeIdentity, Trust};
 use jam_link::{Address, Options};
 use jam_proto::wire::peer::v1::peer_client::PeerClient;

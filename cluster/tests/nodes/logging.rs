@@ -161,8 +161,9 @@ async fn wrong_peers_and_a_folder_of_another_cluster_are_logged() {
 }
 
 #[tokio::test]
-async fn a_log_filter_may_name_a_module_by_its_released_path() {
-    let cluster = Cluster::start_without_waiting(1, &["--log=jam_cluster::shard::raise=info"]);
+async fn a_log_filter_selects_one_module() {
+    let cluster =
+        Cluster::start_without_waiting(1, &["--log=jam_engine::group::shard::raise=info"]);
     let log = wait("a line", async || Some(cluster.log(1)).filter(|it| it.contains("raise"))).await;
     assert!(log.contains("jam_engine::group::shard::raise"), "{log}");
     assert!(!log.contains("jam_cluster::node"), "{log}");

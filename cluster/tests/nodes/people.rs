@@ -6,7 +6,7 @@ mod rules;
 pub mod site;
 mod votes;
 
-use jam_cluster::people::tokens::{Payload, SigningKey};
+use jam_people::tokens::{Payload, SigningKey};
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, TrackId};

@@ -10,7 +10,7 @@ use axum::extract::Request;
 use axum::response::Response;
 use hyper::upgrade;
 use hyper_util::rt::TokioIo;
-use jam_cluster::server::{Caller, Handler, Rules, serve};
+use jam_api::server::{Caller, Handler, Rules, serve};
 use jam_link::{Address, Bearer, Options, ProbeStream, connect};
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::ids::{RoomCode, SessionId};

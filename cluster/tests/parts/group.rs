@@ -17,9 +17,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 use cluster::{CALL_TIMEOUT, Cluster, TIMEOUT, register, start, wait};
-use jam_cluster::disk::identity::{Folder, Id, Stage, Step};
-use jam_cluster::group::formation::StartError;
-use jam_cluster::group::shard::ProposeError;
+use jam_engine::disk::identity::{Folder, Id, Stage, Step};
+use jam_engine::group::formation::StartError;
+use jam_engine::group::shard::ProposeError;
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::shard::Outcome;
 use jam_proto::wire::log::v1::log_entry::Op;

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use jam_cluster::time::saved::Files;
+use jam_engine::time::saved::Files;
 use jam_proto::command::Command;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::time::Flicks;

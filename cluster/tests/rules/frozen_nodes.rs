@@ -1,8 +1,8 @@
 //! A frozen node accepts connections, and answers nothing.
 
-use jam_client::connection::Dialer;
-use jam_client::nodes::NodeDirectory;
 use jam_link::{Address, Bearer};
+use jam_listener::net::connection::Dialer;
+use jam_listener::net::connection::nodes::NodeDirectory;
 use jam_proto::wire::v1::ClusterStatusRequest;
 use tokio::time::timeout;
 

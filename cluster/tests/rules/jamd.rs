@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use clap::builder::Resettable;
 use clap::{CommandFactory, Parser};
 use futures_util::FutureExt;
-use jam_cluster::config::{CommandLine, Startup, implied_flags};
+use jam_api::config::{CommandLine, Startup, implied_flags};
 use jam_cluster::node::observer::NodeObserver;
 use jam_world::{Disk, World};
 use tokio::sync::Notify;

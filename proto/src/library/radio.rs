@@ -69,7 +69,6 @@ pub struct Station {
     /// The name of that selection.
     pub title: String,
     /// The encoded phrase of the title, if it has one.
-    #[doc(hidden)]
     pub title_phrase: Vec<u8>,
     /// The person who started it. It plays only songs that they may see.
     pub by: Author,
@@ -183,7 +182,6 @@ impl Radio {
 
 impl RoomRadio {
     /// The phrase of the reason for a pick, given the note of its entry.
-    #[doc(hidden)]
     pub fn phrase_of_note(&self, note: &str) -> Option<Phrase> {
         Phrase::from_wire(&self.reasons.iter().find(|reason| reason.note == note)?.phrase)
     }

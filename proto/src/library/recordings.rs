@@ -109,7 +109,6 @@ impl Item {
     }
 
     /// The [sound](Likeness::sound) that its file had before it was last overwritten.
-    #[doc(hidden)]
     pub fn former_sound(&self) -> Option<u64> {
         self.former_sound
     }
@@ -137,14 +136,12 @@ impl Item {
 impl Library {
     /// Whether an item is out of the library until somebody changes that: its file is missing, it
     /// was removed, or its folder was dropped.
-    #[doc(hidden)]
     pub fn is_gone(&self, item: &Item) -> bool {
         let has_left = item.is_missing || item.is_hidden || self.is_dropped(item);
         has_left && item.source.is_some() && !item.is_set_aside()
     }
 
     /// The other items that seem to hold an item's recording, directly or by way of each other.
-    #[doc(hidden)]
     pub fn relatives(&self, item: &Item) -> Vec<&Arc<Item>> {
         let mut found = Vec::new();
         self.add_near_relatives(item, item.id, &mut found);
@@ -178,7 +175,6 @@ impl Library {
 
     /// The item that the library has in place of one that [is gone](Self::is_gone), whoever may see
     /// it.
-    #[doc(hidden)]
     pub fn replacement(&self, item: &Item) -> Option<&Arc<Item>> {
         if !self.is_gone(item) {
             return None;
@@ -187,14 +183,12 @@ impl Library {
     }
 
     /// The item whose audio was at this item's path, and has followed another file since.
-    #[doc(hidden)]
     pub fn former_owner(&self, item: &Item) -> Option<&Arc<Item>> {
         let others = self.sounding_like(&item.likeness()?).filter(|other| other.id != item.id);
         others.filter(|other| other.was_at_file_of(item)).last()
     }
 
     /// The items that may have, or have had, the audio of a file. The newest comes first.
-    #[doc(hidden)]
     pub fn sounding_like(&self, file: &Likeness) -> impl Iterator<Item = &Arc<Item>> + use<'_> {
         let sound = file.sound().into_iter();
         let ids = sound.flat_map(|sound| paired(&self.recordings.by_key, sound as u32));

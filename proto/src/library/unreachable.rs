@@ -6,13 +6,11 @@ use super::{ItemId, Library};
 impl Library {
     /// Whether an item's file is expected back: reading it fails, it is being written, or it has
     /// been missing for a short time.
-    #[doc(hidden)]
     pub fn is_unreachable(&self, id: ItemId) -> bool {
         self.unreachable.contains(&id)
     }
 
     /// All unreachable items, by id.
-    #[doc(hidden)]
     pub fn unreachable_items(&self) -> impl Iterator<Item = ItemId> {
         self.unreachable.iter().copied()
     }

@@ -97,7 +97,6 @@ impl Order {
 
     /// Whether the current song is where somebody has started the list or jumped to, so that no
     /// song has ended since.
-    #[doc(hidden)]
     pub fn is_at_chosen_song(&self) -> bool {
         self.history.is_empty() && self.current.iter().any(|row| row.id.is_list_song())
     }

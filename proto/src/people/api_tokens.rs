@@ -75,7 +75,6 @@ impl ApiTokens {
 
 impl People {
     /// A person's API tokens, oldest first. Looks at the tokens of all people.
-    #[doc(hidden)]
     pub fn api_tokens_of(&self, person: PersonId) -> Vec<wire::ApiToken> {
         let own = self.app_passwords.tokens.0.iter().filter(|(_, token)| token.owner == person);
         let described = own.map(|(id, token)| wire::ApiToken {
@@ -90,7 +89,6 @@ impl People {
     }
 
     /// What an API token proves, unless it is unknown or revoked.
-    #[doc(hidden)]
     pub fn api_token_claims(&self, token: &[u8]) -> Option<Claims> {
         let device = secrets::api_token_id(token);
         let person = self.get(self.app_passwords.tokens.owner(device)?)?;

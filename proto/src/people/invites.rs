@@ -90,7 +90,6 @@ impl People {
     }
 
     /// The uses that an invite had left when a ban ended it, or 0 if no ban did.
-    #[doc(hidden)]
     pub fn invite_uses_at_ban(&self, id: InviteId) -> u32 {
         self.terms(id).uses_at_ban
     }

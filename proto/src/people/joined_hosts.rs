@@ -113,14 +113,12 @@ impl People {
     }
 
     /// The accounts whose machine was removed, and that have not got a new password since.
-    #[doc(hidden)]
     pub fn locked_accounts(&self) -> impl Iterator<Item = &Person> {
         let removed = self.joined_hosts.iter().filter(|(_, host)| host.is_removed());
         removed.filter_map(|(id, _)| self.get(*id)).filter(|person| person.password.is_empty())
     }
 
     /// The accounts that are operators because of a machine, each with that machine's `--id`.
-    #[doc(hidden)]
     pub fn machine_accounts(&self) -> impl Iterator<Item = (&Person, u64)> {
         let tied = self.joined_hosts.iter().filter(|(_, host)| !host.is_removed());
         tied.filter_map(|(id, host)| Some((self.get(*id)?, host.node)))

@@ -14,13 +14,11 @@ use crate::wire::v1::LinkKind;
 
 impl People {
     /// The label of a link to a room, if it has one.
-    #[doc(hidden)]
     pub fn invite_label(&self, id: InviteId) -> Option<&InviteLabel> {
         self.labels.get(&id)
     }
 
     /// The links of one kind to a room, including those that have ended recently.
-    #[doc(hidden)]
     pub fn links_of_kind(&self, room: &RoomCode, kind: LinkKind) -> Vec<InviteId> {
         let mut links = self.invites_to(room);
         links.retain(|id| self.has_kind(*id, kind));
@@ -52,7 +50,6 @@ impl People {
     }
 
     /// The keys that are needed to show the links that have not ended.
-    #[doc(hidden)]
     pub fn link_keys(&self) -> impl Iterator<Item = u64> {
         let is_open = |id: InviteId| self.invite(id).is_some_and(|invite| invite.uses_left > 0);
         let open = self.labels.iter().filter(move |(id, _)| is_open(**id));
@@ -69,7 +66,6 @@ impl People {
     }
 
     /// Whether a person is a wall screen of a room: they came by a link that was made for one.
-    #[doc(hidden)]
     pub fn is_wall(&self, id: PersonId, room: &RoomCode) -> bool {
         let guest = self.get(id).filter(|person| person.kind == Kind::Guest);
         guest.and_then(|guest| guest.rooms.get(room)).is_some_and(|membership| {

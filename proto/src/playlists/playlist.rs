@@ -43,7 +43,6 @@ pub struct Playlist {
     pub entries: Entries,
     /// Makes it a smart playlist. The state then has no entries for it: a node derives them for
     /// each reader.
-    #[doc(hidden)]
     pub rules: Option<Arc<SmartRules>>,
     pub(crate) last_entry: u32,
     /// Everybody who has added an entry. `None` is a person who was forgotten.
@@ -99,7 +98,6 @@ impl Playlist {
 
     /// This smart playlist, filled with the songs that a node has found for it. Each song is given
     /// as a distinct entry id, its item, and its length in ms.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_songs(&self, songs: &[(u32, ItemId, u32)]) -> Self {
         let added_unix = self.created_unix;

@@ -116,7 +116,6 @@ impl Ratings {
     }
 
     /// The rows of other players that a subject's imported record was made from.
-    #[doc(hidden)]
     pub fn origins(&self, subject: Subject) -> &[ImportOrigin] {
         self.origins.get(&subject).map(|origins| &origins[..]).unwrap_or_default()
     }

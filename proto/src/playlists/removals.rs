@@ -9,7 +9,6 @@ const REMOVALS_MAX: usize = 100_000;
 
 impl Playlists {
     /// The songs that were removed from a playlist of `owner`, and not added again.
-    #[doc(hidden)]
     pub fn removed_songs(
         &self,
         owner: &User,

@@ -98,7 +98,6 @@ impl Scrobbling {
         self.phrased_notice(person).map(|notice| notice.english)
     }
 
-    #[doc(hidden)]
     pub fn phrased_notice(&self, person: PersonId) -> Option<Phrased> {
         let stopped = self.of(person).iter().find(|scrobbler| scrobbler.stored.token.is_none())?;
         let problem = stopped.problem();

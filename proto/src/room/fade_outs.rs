@@ -30,13 +30,11 @@ impl FadeOut {
 
 impl Room {
     /// For how long one of this room's spans fades out before its end. It is zero for most.
-    #[doc(hidden)]
     pub fn fade_out_of(&self, span: &Span) -> Flicks {
         self.timeline.past_piece_at(span.from).map_or(Flicks::ZERO, |(piece, _)| piece.fade_out)
     }
 
     /// The fade-out that is running at `time`.
-    #[doc(hidden)]
     pub fn fade_out_at(&self, time: SharedTime) -> Option<FadeOut> {
         let (piece, until) = self.timeline.past_piece_at(time)?;
         let length = piece.fade_out;
@@ -44,7 +42,6 @@ impl Room {
     }
 
     /// The factor for all that sounds at `time`. It is 1 outside a fade-out.
-    #[doc(hidden)]
     pub fn fade_out_gain_at(&self, time: SharedTime) -> f64 {
         self.fade_out_at(time).map_or(1.0, |fade_out| fade_out.gain_at(time))
     }

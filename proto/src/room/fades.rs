@@ -60,19 +60,16 @@ impl Tail {
 
 impl Room {
     /// The fade that was planned as of the last event. Its handover may have passed since.
-    #[doc(hidden)]
     pub fn planned_fade(&self) -> Option<Fade> {
         self.timeline.planned
     }
 
     /// The position at which `entry` stops being current, as far as that is planned.
-    #[doc(hidden)]
     pub fn end_of(&self, entry: &Entry) -> Flicks {
         self.planned_after(entry).map_or(entry.length(), |fade| fade.handover)
     }
 
     /// The position at which the song after `entry` starts, as far as that is planned.
-    #[doc(hidden)]
     pub fn start_after(&self, entry: &Entry) -> Flicks {
         self.planned_after(entry).map_or(Flicks::ZERO, |fade| fade.start)
     }
@@ -82,7 +79,6 @@ impl Room {
     }
 
     /// The tail that sounds at the start of one of this room's spans.
-    #[doc(hidden)]
     pub fn tail_of(&self, span: &Span) -> Option<Tail> {
         let incoming = span.entry.as_ref()?;
         let (fade, outgoing) = self.timeline.fade_from(span.from)?;
@@ -98,7 +94,6 @@ impl Room {
     }
 
     /// The tail that sounds at `time`.
-    #[doc(hidden)]
     pub fn tail_at(&self, time: SharedTime) -> Option<Tail> {
         let tail = self.tail_of(&self.spans(time).next()?)?;
         (time < tail.from + tail.length).then_some(tail)

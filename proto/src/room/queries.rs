@@ -192,7 +192,6 @@ impl Room {
     }
 
     /// Returns a copy with another code, for a listener who must not learn the real one.
-    #[doc(hidden)]
     pub fn with_code(&self, code: RoomCode) -> Self {
         Self { code, ..self.clone() }
     }

@@ -73,7 +73,6 @@ pub(super) struct Answers {
 
 impl Answer {
     /// Reads the value as the type with which its change answers.
-    #[doc(hidden)]
     pub fn decode<T: Decode>(self) -> T {
         T::decode(self.value)
     }

@@ -74,7 +74,6 @@ impl Shard {
     /// Returns the open invite that an applied command has ended, if the command was a ban. A retry
     /// of the command gets the same answer. Guest links take precedence over the person's own
     /// invite, and are reported as one link with the most uses and the latest expiry among them.
-    #[doc(hidden)]
     pub fn link_closed_by(&self, sent: &RoomCommand) -> Option<ClosedLink> {
         let Command::Member { person, change: MemberChange::Ban } = &sent.command else {
             return None;

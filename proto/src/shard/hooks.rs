@@ -41,7 +41,6 @@ macro_rules! all_features {
 
 impl Shard {
     /// The features' fields in a person's data export, by name and in order.
-    #[doc(hidden)]
     pub fn export_features(
         &self,
         user: &User,

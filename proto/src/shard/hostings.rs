@@ -139,19 +139,16 @@ impl Shard {
     }
 
     /// The party's host, if that is recorded.
-    #[doc(hidden)]
     pub fn party_host(&self) -> Option<&Person> {
         self.core.people.get(self.hostings.host?)
     }
 
     /// The room that `jam host` last played for this person. It may have been closed since.
-    #[doc(hidden)]
     pub fn hosted_room(&self, person: PersonId) -> Option<&RoomCode> {
         self.hostings.by_person.get(&person).map(|hosting| &hosting.room)
     }
 
     /// Whether the log has this record already.
-    #[doc(hidden)]
     pub fn has_hosting(&self, wire: &log::Hosting) -> bool {
         let Ok(person) = PersonId::from_wire(&wire.person) else { return false };
         let may_become_host = wire.is_host && self.hostings.host.is_none();
@@ -161,7 +158,6 @@ impl Shard {
 
     /// The node id of the machine that keeps its vote and may end the party: the founder, and after
     /// its removal the machine that has the host's account.
-    #[doc(hidden)]
     pub fn host_machine(&self) -> Option<u64> {
         if !self.is_removed(FOUNDER) {
             return Some(FOUNDER);
@@ -170,7 +166,6 @@ impl Shard {
     }
 
     /// The node id of the machine on which a person runs `jam host`, while that is a member.
-    #[doc(hidden)]
     pub fn machine_of(&self, person: PersonId) -> Option<u64> {
         let node = self.hostings.by_person.get(&person)?.node;
         (node != NO_MACHINE && !self.is_removed(node)).then_some(node)

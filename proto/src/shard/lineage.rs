@@ -7,7 +7,6 @@ use crate::wire::log::v1::Lineage;
 impl Shard {
     /// The lineage of the cluster that has this state and this id. An original cluster is its own
     /// origin, founded at time 0.
-    #[doc(hidden)]
     pub fn lineage(&self, cluster_id: &[u8]) -> Lineage {
         let original = || Lineage { origin: cluster_id.to_vec(), founded_unix: 0 };
         self.lineage.clone().unwrap_or_else(original)
@@ -15,7 +14,6 @@ impl Shard {
 
     /// Records that a new cluster is founded from this state, which is that of the cluster
     /// `parent_id`.
-    #[doc(hidden)]
     pub fn descend_from(&mut self, parent_id: &[u8], now_unix: i64) {
         let parent = self.lineage(parent_id);
         // A wrong date must not make the new cluster seem older than its parent.

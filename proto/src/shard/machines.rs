@@ -47,13 +47,11 @@ impl Shard {
     }
 
     /// The public key of each machine's authority, with its node id.
-    #[doc(hidden)]
     pub fn machine_keys(&self) -> impl Iterator<Item = (u64, &[u8])> {
         self.machine_keys.iter().map(|(node, key)| (*node, key.as_slice()))
     }
 
     /// The public key of the authority of the machine with this node id.
-    #[doc(hidden)]
     pub fn machine_key(&self, node: u64) -> Option<&[u8]> {
         self.machine_keys.get(&node).map(Vec::as_slice)
     }
@@ -63,7 +61,6 @@ impl Shard {
     }
 
     /// Whether an operator has removed the machine with this node id.
-    #[doc(hidden)]
     pub fn is_removed(&self, node: u64) -> bool {
         self.replacement(node) == Some(VACANT)
     }

@@ -39,7 +39,6 @@ impl Shard {
 
     /// As [`Self::key_of`], but also for a node that was replaced. Its signature alone proves
     /// nothing.
-    #[doc(hidden)]
     pub fn last_key_of(&self, node: u64) -> Option<PublicKey> {
         self.core.people.key(node)
     }
@@ -94,7 +93,6 @@ impl Shard {
     }
 
     /// Whether an invite leads to a room, to which the person who made it may still invite.
-    #[doc(hidden)]
     pub fn is_invite_backed(&self, id: InviteId) -> bool {
         let people = &self.core.people;
         let purpose = people.invite(id).map(|invite| &invite.purpose);

@@ -34,13 +34,11 @@ use crate::wire::v1::Track;
 
 impl Shard {
     /// The core state, which most queries of features take as their first argument.
-    #[doc(hidden)]
     pub fn core(&self) -> &Core {
         &self.core
     }
 
     /// The view that a query of a feature takes if it depends on who may see or play which songs.
-    #[doc(hidden)]
     pub fn view(&self) -> View<'_> {
         let Features { guest_access, playlists, deferred, .. } = &self.features;
         View { core: &self.core, guest_access, playlists, deferred }
@@ -67,49 +65,41 @@ impl Shard {
     }
 
     /// The tracks that may be on a minority of the voters.
-    #[doc(hidden)]
     pub fn deferred_tracks(&self) -> &DeferredTracks {
         &self.features.deferred
     }
 
     /// Set lists, last songs and recaps.
-    #[doc(hidden)]
     pub fn evenings(&self) -> &Evenings {
         &self.features.evenings
     }
 
     /// The limits on what the guests of each room may see.
-    #[doc(hidden)]
     pub fn guest_access(&self) -> &GuestAccess {
         &self.features.guest_access
     }
 
     /// The rooms that have live sound.
-    #[doc(hidden)]
     pub fn live(&self) -> &LiveRooms {
         &self.features.live
     }
 
     /// Whether missing lyrics are looked up, and which songs are not looked up again.
-    #[doc(hidden)]
     pub fn lyrics_lookup(&self) -> &LyricsLookup {
         &self.features.lyrics_lookup
     }
 
     /// The requests and lists that rooms are going to play.
-    #[doc(hidden)]
     pub fn orders(&self) -> &RoomOrders {
         &self.features.orders
     }
 
     /// Weekly times, announcements and wall texts.
-    #[doc(hidden)]
     pub fn schedules(&self) -> &Schedules {
         &self.features.schedules
     }
 
     /// The members of a room that are wall screens.
-    #[doc(hidden)]
     pub fn walls(&self, code: &RoomCode) -> Vec<&Author> {
         let people = self.people();
         // Most rooms have no wall, and some have many members.
@@ -123,25 +113,21 @@ impl Shard {
     }
 
     /// The connections to scrobbling services.
-    #[doc(hidden)]
     pub fn scrobbling(&self) -> &Scrobbling {
         &self.features.scrobbling
     }
 
     /// The radio stations that people have saved.
-    #[doc(hidden)]
     pub fn stations(&self) -> &StationLists {
         &self.features.stations
     }
 
     /// The podcast subscriptions of all people.
-    #[doc(hidden)]
     pub fn subscriptions(&self) -> &Subscriptions {
         &self.features.subscriptions
     }
 
     /// The wish lists of hosts.
-    #[doc(hidden)]
     pub fn wishes(&self) -> &WishLists {
         &self.features.wishes
     }
@@ -155,7 +141,6 @@ impl Shard {
 
     /// Whether committing the leader's observation `seen` would change a room's open start, or the
     /// room itself.
-    #[doc(hidden)]
     pub fn changes_open_start(
         &self,
         code: &RoomCode,
@@ -207,14 +192,12 @@ impl Shard {
 
     /// Whether a person may queue a track by its hash: they may hear it, or they could queue it in
     /// this room as a song of the library. A guest hears such a song only once it is queued.
-    #[doc(hidden)]
     pub fn may_queue(&self, person: PersonId, code: &RoomCode, track: &TrackId) -> bool {
         self.view().may_queue(person, code, track)
     }
 
     /// Checks a room's limit on waiting songs as if a user had `reserved` more of them. Returns
     /// whether that limit applies to them.
-    #[doc(hidden)]
     pub fn check_waiting(
         &self,
         user: &Author,
@@ -296,13 +279,11 @@ impl Shard {
     }
 
     /// Another file of the same recording, for an item that is gone or can't be played now.
-    #[doc(hidden)]
     pub fn stand_in(&self, viewer: &Viewer, item: &Item) -> Option<&Arc<Item>> {
         self.view().stand_in(viewer, item)
     }
 
     /// Like [`Self::item_for`], but returns the stand-in of an item that has one.
-    #[doc(hidden)]
     pub fn song_for(&self, viewer: &Viewer, id: ItemId) -> Result<&Arc<Item>, Rejection> {
         self.view().song_for(viewer, id)
     }

@@ -31,7 +31,6 @@ impl Shard {
 
     /// Like [`Self::refounded`], but keeps guests, logins, invites and app passwords, even those
     /// that were revoked after this state was saved.
-    #[doc(hidden)]
     pub fn refounded_with_logins(self) -> Result<Self, Malformed> {
         self.refound(Logins::Keep)
     }
@@ -114,7 +113,6 @@ impl Shard {
     /// Names the people who recover or restore this state, so that [`Self::refounded`] leaves them
     /// their rights. Without this call, the founders of the last recovery or restore count. Returns
     /// whether the state has changed.
-    #[doc(hidden)]
     pub fn set_founders(&mut self, founders: &[PersonId]) -> bool {
         self.core.people.set_founders(founders)
     }
@@ -148,7 +146,6 @@ impl Shard {
 
     /// Returns this state for a backup. It has no live sound, and so no address of a station that
     /// is playing.
-    #[doc(hidden)]
     #[must_use]
     pub fn without_live_sound(mut self) -> Self {
         self.end_all_live();

@@ -172,7 +172,6 @@ impl Shard {
     }
 
     /// Tracks whose loudness is still to be measured.
-    #[doc(hidden)]
     pub fn estimated_tracks(&self) -> impl Iterator<Item = TrackId> {
         self.core.derived.estimated.iter().copied()
     }

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use jam_cluster::group::shard::Group;
 use jam_cluster::node::observer::NodeObserver;
-use jam_cluster::raft::observer::{AppliedEntry, ApplyObserver, Payload};
-use jam_cluster::time::clock::NodeClock;
+use jam_engine::group::shard::Group;
+use jam_engine::raft::observer::{AppliedEntry, ApplyObserver, Payload};
+use jam_engine::time::clock::NodeClock;
 use jam_proto::shard::Shard;
 
 use super::{AppliedState, SimNode};

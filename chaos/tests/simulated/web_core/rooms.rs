@@ -4,7 +4,6 @@ use std::f64::consts::TAU;
 use std::sync::Arc;
 
 use jam_chaos::history::seed::Stream;
-use jam_cluster::web::Spans;
 use jam_proto::event::{Entry, Event, EventKind, Song};
 use jam_proto::ids::{EntryId, Revision, RoomCode, TrackId};
 use jam_proto::loudness::Gain;
@@ -12,6 +11,7 @@ use jam_proto::room::Room;
 use jam_proto::shard::Shard;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1::Track;
+use jam_web::Spans;
 use serde_json::{Value, json};
 
 use super::{call, numbers};

@@ -91,7 +91,6 @@ impl PlayReporter {
     }
 
     /// What a node wants the listener to know. Each notice is returned once.
-    #[doc(hidden)]
     pub fn take_notice(&mut self) -> Option<String> {
         self.pending_notice.take()
     }

@@ -119,7 +119,6 @@ impl Speaker {
     }
 
     /// Offers it as a house speaker. Call this before the first step.
-    #[doc(hidden)]
     pub fn join_house(&mut self) {
         self.handoff.own.is_house = true;
     }
@@ -136,13 +135,11 @@ impl Speaker {
     }
 
     /// Whether the cluster has listed it as a house speaker.
-    #[doc(hidden)]
     pub fn is_in_house(&self) -> bool {
         self.handoff.row().is_some_and(|row| !row.house.is_empty())
     }
 
     /// When its sound ends here, if the cluster has moved it to another room or person.
-    #[doc(hidden)]
     pub fn left_at_ms(&self) -> Option<i64> {
         self.handoff.departed().map(|row| row.at_ms)
     }
@@ -255,7 +252,6 @@ impl Speaker {
     }
 
     /// As [`Self::send`], but it interrupts somebody else who is using that speaker.
-    #[doc(hidden)]
     pub fn take_over(&mut self, id: &str, also: bool) {
         self.send_with(id, wire::SendSoundRequest { also, take_over: true, ..Default::default() });
     }
@@ -274,7 +270,6 @@ impl Speaker {
     }
 
     /// Silences a speaker.
-    #[doc(hidden)]
     pub fn stop(&mut self, id: &str) {
         self.has_input = true;
         let stop =
@@ -283,24 +278,20 @@ impl Speaker {
     }
 
     /// The other speakers that sound in this room.
-    #[doc(hidden)]
     pub fn others(&self) -> impl Iterator<Item = &wire::Speaker> {
         self.handoff.others()
     }
 
     /// The room whose sound it was asked to take.
-    #[doc(hidden)]
     pub fn asked_room(&self) -> Option<RoomCode> {
         RoomCode::parse(&self.handoff.listed()?.asked_room).ok()
     }
 
     /// The volume of a speaker, including changes from here that are not confirmed yet.
-    #[doc(hidden)]
     pub fn level(&self, id: &str) -> Level {
         self.handoff.level(id)
     }
 
-    #[doc(hidden)]
     pub fn set_level(&mut self, id: String, level: Level) {
         self.has_input = true;
         self.handoff.levels.insert(id, level);

@@ -118,14 +118,12 @@ impl ClusterConnection {
         self.deadline = Instant::now() + patience;
     }
 
-    #[doc(hidden)]
     pub fn time_left(&self) -> Duration {
         self.deadline.saturating_duration_since(Instant::now())
     }
 
     /// Lets one attempt take until the deadline, as copying a song may. Keep-alive pings still
     /// detect a node that has stopped.
-    #[doc(hidden)]
     pub fn allow_slow_answers(&mut self) {
         self.attempt_timeout = Duration::MAX;
     }
@@ -160,7 +158,6 @@ impl ClusterConnection {
     }
 
     /// The nodes and their roles, for a listener.
-    #[doc(hidden)]
     pub fn directory(&self) -> Arc<NodeDirectory> {
         let directory = NodeDirectory::new(self.dialer.clone(), self.addresses());
         directory.note_status(&self.status);
@@ -168,7 +165,6 @@ impl ClusterConnection {
     }
 
     /// A copy that uses a listener's nodes, and holds no connection until it is used.
-    #[doc(hidden)]
     pub fn with_directory(&self, directory: Arc<NodeDirectory>) -> Self {
         let mut copy = Self { directory: Some(directory), ..self.clone() };
         copy.release();
@@ -184,7 +180,6 @@ impl ClusterConnection {
     }
 
     /// Switches to the listener's connection to its home node. Returns false if there is none.
-    #[doc(hidden)]
     pub fn use_home(&mut self) -> bool {
         let Some(home) = self.directory.as_ref().and_then(|nodes| nodes.home()) else {
             return false;
@@ -194,7 +189,6 @@ impl ClusterConnection {
     }
 
     /// In a listener, replaces the connection in use by one that connects only when it is needed.
-    #[doc(hidden)]
     pub fn release(&mut self) {
         let order = self.directory.as_ref().map(|nodes| nodes.best_first()).unwrap_or_default();
         if let Some(best) = order.first() {

@@ -159,7 +159,6 @@ impl Login {
 
     /// Registers this guest login as an account. The request carries the device's current refresh
     /// token, which no other process can rotate meanwhile.
-    #[doc(hidden)]
     pub async fn register(&self, channel: Channel, asked: Credentials) -> Result<Person, Status> {
         let (_lock, mut saved) =
             self.lock().await.map_err(|error| self.file_error_status(&error))?;

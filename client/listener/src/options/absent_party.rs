@@ -12,7 +12,6 @@ use crate::print::text;
 
 impl Options {
     /// The command that starts the party in this data folder.
-    #[doc(hidden)]
     pub fn host_command(&self, data: &Path) -> String {
         let home = || home_folder("XDG_DATA_HOME", ".local/share", "--data").ok();
         let base = self.state_dir.clone().or_else(home);
@@ -26,7 +25,6 @@ impl Options {
     }
 
     /// The error message for a command without servers, if that is because `jam host` has stopped.
-    #[doc(hidden)]
     pub fn stopped_party(&self) -> Option<String> {
         if !self.given_servers().is_empty() {
             return None;
@@ -39,7 +37,6 @@ impl Options {
 
     /// Adds how to start the party, if the servers that do not answer are those of a stopped
     /// `jam host`.
-    #[doc(hidden)]
     pub fn mention_stopped_host(&self, failure: Failure) -> Failure {
         let command = || {
             let login = hosts::stopped(&self.state_dir().ok()?)?;
@@ -63,7 +60,6 @@ impl Options {
 
     /// Replaces the advice to log in for a guest, who has no password. Nodes still send the old
     /// advice, since released clients compare its text.
-    #[doc(hidden)]
     pub fn advise_guest(&self, failure: Failure) -> Failure {
         let is_guest = || self.logged_in().login.is_some_and(|login| login.saved().reach.as_guest);
         let message = failure.to_string();

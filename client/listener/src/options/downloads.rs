@@ -22,7 +22,6 @@ const CHECK_IN_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Options {
     /// The folder for downloads from a cluster.
-    #[doc(hidden)]
     pub fn downloads_from(&self, cluster: &ClusterConnection) -> Result<PathBuf, Failure> {
         if let Some(folder) = self.downloads_of_login() {
             return Ok(folder);
@@ -33,7 +32,6 @@ impl Options {
 
     /// Finds the downloads without asking a node. Without a login, they are those that match the
     /// flags and were renewed last.
-    #[doc(hidden)]
     pub fn downloads(&self) -> Result<Option<Store>, Failure> {
         if let Some(folder) = self.downloads_of_login() {
             return Store::exists(&folder).then(|| Store::open(&folder)).transpose();
@@ -57,7 +55,6 @@ impl Options {
         Ok(newest.map(|(_, store)| store))
     }
 
-    #[doc(hidden)]
     pub fn contact(&self, cluster: &ClusterConnection) -> Result<Contact, Failure> {
         let servers = cluster.addresses().iter().map(ToString::to_string).collect();
         let has_login = self.login.is_some();
@@ -100,7 +97,6 @@ impl Options {
     }
 
     /// Removes the login's downloads, if it has any.
-    #[doc(hidden)]
     pub fn remove_downloads(&self) -> Result<(), Failure> {
         if let Some(folder) = self.downloads_of_login().filter(|folder| folder.exists()) {
             Store::remove(&folder)?;
@@ -112,7 +108,6 @@ impl Options {
     /// Gives a new login the downloads of the same person's login that it replaces. Otherwise it
     /// shares those of their login at another address. The cluster may have left that address, but
     /// the new one may as well be a trial of a restore, so they also stay where they are.
-    #[doc(hidden)]
     pub fn pass_downloads_to(&self, person: &[u8], token: &RefreshToken) {
         if let Some(saved) = self.login.as_ref().map(|login| login.saved())
             && saved.person == person
@@ -144,7 +139,6 @@ impl Options {
     }
 
     /// Gives the downloads of an earlier login's device to a new login.
-    #[doc(hidden)]
     pub fn move_downloads(&self, device: &[u8], token: &RefreshToken) {
         if let Ok(old) =
             self.state_dir().map(|folder| folder.join(FOLDER).join(hex::encode(device)))

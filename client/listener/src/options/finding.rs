@@ -60,7 +60,6 @@ impl Options {
     /// Repeats `attempt` until the cluster is there, for a player that may boot before it. Gives up
     /// only at a refusal, or after `limit`. It says why it waits, since a wrong address looks like
     /// a node that is off. While no node answers, it also searches the LAN for new addresses.
-    #[doc(hidden)]
     pub async fn wait_for_cluster<T>(
         &self,
         limit: Option<Duration>,
@@ -107,7 +106,6 @@ impl Options {
     }
 
     /// For a command that reports a split in its own display.
-    #[doc(hidden)]
     pub fn omit_split_warning() {
         IS_SPLIT_REPORTED.store(true, Ordering::Relaxed);
     }

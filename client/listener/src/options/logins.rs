@@ -101,7 +101,6 @@ impl Options {
     }
 
     /// Whether the login is that of a running `jam host`.
-    #[doc(hidden)]
     pub fn has_host_login(&self) -> bool {
         let hosts = self.host_logins();
         self.login.as_ref().is_some_and(|login| hosts.iter().any(|path| path == login.path()))
@@ -109,7 +108,6 @@ impl Options {
 
     /// Points to a running `jam host` if a saved login led to another cluster, which does not
     /// answer.
-    #[doc(hidden)]
     pub fn mention_host(&self, failure: Failure) -> Failure {
         if failure.code() != ErrorCode::Unreachable
             || !self.given_servers().is_empty()
@@ -132,7 +130,6 @@ impl Options {
 
     /// These options with the admin token of a `jam host` that has no quorum, if they lead to that
     /// host or to no cluster.
-    #[doc(hidden)]
     pub fn or_waiting_host(&self) -> Self {
         let hosts = self.host_logins();
         let is_meant = |path: &&PathBuf| match &self.login {

@@ -49,7 +49,6 @@ impl Output {
     }
 
     /// Whether a person reads the results.
-    #[doc(hidden)]
     pub fn is_text(self) -> bool {
         !self.json && !self.silent
     }
@@ -96,7 +95,6 @@ impl Output {
     }
 
     /// Says that a result is incomplete, also with `--json` and `--quiet`.
-    #[doc(hidden)]
     pub fn warn(self, text: &str) {
         Self { json: false, quiet: self.silent, ..self }.remark(text);
     }

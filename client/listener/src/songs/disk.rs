@@ -73,7 +73,6 @@ impl DiskCache {
 
     /// Opens the cache of a player. By default, it takes at most a twentieth of the free space, and
     /// none beside a node, which has the same songs on the same disk. Blocks.
-    #[doc(hidden)]
     pub fn for_player(world: &World, folder: PathBuf, limit: CacheLimit) -> io::Result<Self> {
         let bytes_max = limit.mb.unwrap_or(CACHE_MB_DEFAULT).saturating_mul(1 << 20);
         if limit.mb.is_some() {

@@ -26,7 +26,6 @@ pub enum QualityLimit {
 
 impl QualityLimit {
     /// The best quality that it allows.
-    #[doc(hidden)]
     pub fn best(self) -> Quality {
         let kbps = match self {
             Self::Low => 24,

@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, stream};
-use jam_client::songs::plan::WantedTrack;
 use jam_link::Address;
+use jam_listener::songs::plan::WantedTrack;
 use jam_media::{Decoder, Manifest, Refusal};
 use jam_proto::event::{self, Entry};
 use jam_proto::ids::{EntryId, TrackId};

@@ -22,15 +22,11 @@ const SECRET_DIGITS: usize = 32;
 #[derive(Clone, PartialEq, Eq)]
 pub struct JoinToken {
     /// The peer address of the machine that made the token.
-    #[doc(hidden)]
     pub founder: Address,
     /// The founder's authority, which identifies the cluster.
-    #[doc(hidden)]
     pub ca: Fingerprint,
-    #[doc(hidden)]
     pub secret: [u8; 16],
     /// The authority of the machine that made the token.
-    #[doc(hidden)]
     pub inviter: Fingerprint,
 }
 
@@ -45,7 +41,6 @@ impl JoinToken {
         }
     }
 
-    #[doc(hidden)]
     pub fn is_from_founder(&self) -> bool {
         self.inviter == self.ca
     }

@@ -110,39 +110,25 @@ impl clap::Args for PacksSource {
 pub struct Startup {
     /// The node's configuration.
     pub config: Config,
-    #[doc(hidden)]
     pub managed: Option<Managed>,
     /// The node refuses to run as anything but an edge.
-    #[doc(hidden)]
     pub expects_edge: bool,
-    #[doc(hidden)]
     pub domain: Option<Domain>,
     /// The client port and the peer port, where they are on `0.0.0.0`, also accept IPv6 from this
     /// machine's own networks.
-    #[doc(hidden)]
     pub local_ipv6: bool,
-    #[doc(hidden)]
     pub max_connections: usize,
-    #[doc(hidden)]
     pub songs_cache_mb: u64,
     /// `--packs-mb` was not given, so the limit shrinks on a small disk.
-    #[doc(hidden)]
     pub fits_packs_to_disk: bool,
     /// Overrides `--songs-store`.
-    #[doc(hidden)]
     pub songs_store: Option<Arc<dyn MirrorStore>>,
-    #[doc(hidden)]
     pub eager_renditions: bool,
-    #[doc(hidden)]
     pub exceptions: Exceptions,
     /// The private hosts that accounts may make the node fetch from.
-    #[doc(hidden)]
     pub allow_fetch: Vec<String>,
-    #[doc(hidden)]
     pub music: Vec<MusicFolder>,
-    #[doc(hidden)]
     pub added_music: AddedMusic,
-    #[doc(hidden)]
     pub oidc: Option<Oidc>,
 }
 

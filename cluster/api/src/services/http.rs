@@ -45,15 +45,12 @@ pub struct Pages {
     /// The node's counters and histograms.
     pub metrics: Arc<Metrics>,
     /// Makes this node's report.
-    #[doc(hidden)]
     pub reporter: Arc<Reporter>,
     /// The recent changes of the leader.
-    #[doc(hidden)]
     pub moves: Arc<LeaderChanges>,
     /// The listeners that report to this node.
     pub presence: Arc<Presence>,
     /// Verifies signed URLs, and counts refused logins.
-    #[doc(hidden)]
     pub people: Arc<Directory>,
     /// The watchers of rooms.
     pub hub: Arc<WatchHub>,

@@ -63,7 +63,6 @@ impl DiskRoom {
     }
 
     /// Returns how many bytes songs could still reserve, which is negative below the floor. Blocks.
-    #[doc(hidden)]
     pub fn spare_bytes(&self) -> io::Result<i64> {
         let free = i64::try_from(self.disk.free_bytes(&self.folder)?).unwrap_or(i64::MAX);
         Ok(free.saturating_sub_unsigned(*lock(&self.promised) + FLOOR_BYTES))

@@ -160,7 +160,6 @@ impl ApiError {
     }
 
     /// Refuses a command that needs a higher feature level than the one in force.
-    #[doc(hidden)]
     pub fn expect_level(
         in_force: FeatureLevel,
         needed: FeatureLevel,
@@ -173,32 +172,27 @@ impl ApiError {
     }
 
     /// An error that the web app words itself.
-    #[doc(hidden)]
     pub fn phrased(code: ErrorCode, message: Phrased) -> Self {
         Rejection::phrased(code, message).into()
     }
 
     /// An invalid request that the page never sends: a malformed one, or a call that only `jam`, an
     /// app or a node makes. It needs no phrase.
-    #[doc(hidden)]
     pub fn bad_request(message: impl Into<String>) -> Self {
         Self::Invalid(message.into())
     }
 
     /// Like [`Self::bad_request`], for a request that exceeds a limit which the page keeps.
-    #[doc(hidden)]
     pub fn oversized(message: impl Into<String>) -> Self {
         Self::Limit(message.into())
     }
 
     /// Like [`Self::bad_request`], for a caller at the wrong port or with the wrong credential.
-    #[doc(hidden)]
     pub fn bad_caller(message: impl Into<String>) -> Self {
         Self::Forbidden(message.into())
     }
 
     /// The code, with the phrase of the message if it has one.
-    #[doc(hidden)]
     pub fn phrased_code(&self) -> ErrorCode {
         self.code().with_phrase(match self {
             Self::Denied(denial) => denial.phrase(),

@@ -123,17 +123,13 @@ pub struct Local {
     /// Whether the data folder holds a backup to bootstrap the cluster from.
     has_seed: bool,
     /// Whether startup is waiting for the disk.
-    #[doc(hidden)]
     pub disk_wait: DiskWait,
     /// The addresses that this node advertises. It notifies the leader of each change.
-    #[doc(hidden)]
     pub advertised: watch::Sender<Addresses>,
     /// Whether the node was set up by `--found` or `--join`. Such a node has no `--peers`, and
     /// stays a learner rather than make the number of voters even.
-    #[doc(hidden)]
     pub is_managed: bool,
     /// Whether the node was started with `--edge`.
-    #[doc(hidden)]
     pub expects_edge: bool,
 }
 

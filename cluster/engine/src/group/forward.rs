@@ -142,7 +142,6 @@ impl Forwarder {
         outcome
     }
 
-    #[doc(hidden)]
     pub async fn propose_here(&self, op: Op, deadline: Instant) -> Result<Outcome, ApiError> {
         if let Op::ReplaceNode(replace) = &op {
             self.check_replaceable(replace).await?;
@@ -190,7 +189,6 @@ impl Forwarder {
         Ok(())
     }
 
-    #[doc(hidden)]
     pub async fn barrier_here(&self, deadline: Instant) -> Result<u64, ApiError> {
         let left = deadline.saturating_duration_since(Instant::now());
         self.group.read_barrier(left).await?;

@@ -240,7 +240,6 @@ impl Group {
 
     /// Returns the status without the members, and the log index of the membership. The cost does
     /// not grow with the number of members.
-    #[doc(hidden)]
     pub fn brief_status(&self) -> (GroupStatus, u64) {
         let handle = &self.inner.handle;
         let receiver = handle.raft.metrics();
@@ -267,13 +266,11 @@ impl Group {
     }
 
     /// Returns the round-trip time to the farthest voter.
-    #[doc(hidden)]
     pub fn distance(&self) -> &Arc<Distance> {
         &self.inner.handle.pace().distance
     }
 
     /// The timeout of a call to a member that may take `near` on a LAN.
-    #[doc(hidden)]
     pub fn timeout_for(&self, node: u64, near: Duration) -> Duration {
         self.inner.handle.timeout_for(node, near)
     }
@@ -336,7 +333,6 @@ impl Group {
     }
 
     /// Purges the log entries that the current snapshot covers, if there is one.
-    #[doc(hidden)]
     pub async fn purge_to_snapshot(&self) -> Result<(), ProposeError> {
         let raft = &self.inner.handle.raft;
         let stopped = |fatal| self.inner.leading.stopped(&fatal);

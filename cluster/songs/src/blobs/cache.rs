@@ -123,7 +123,6 @@ impl Blobs {
     }
 
     /// Fetches queued songs and evicts others, whenever the disk is a cache.
-    #[doc(hidden)]
     pub async fn run_cache(self: Arc<Self>, group: Group, bytes_max: u64) {
         let mut home = self.home.subscribe();
         loop {

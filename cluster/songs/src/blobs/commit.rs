@@ -18,7 +18,6 @@ const COMMIT_TRIES: u32 = 4;
 impl Blobs {
     /// Commits a provisional track. It gets `name` as its bytes, so that the nodes keep and delete
     /// it like any other track.
-    #[doc(hidden)]
     pub async fn commit_provisional(
         self: &Arc<Self>,
         name: Vec<u8>,

@@ -22,7 +22,6 @@ use crate::packs::{Rendition, is_rendition};
 
 impl Blobs {
     /// Creates a temporary file in which to write a derived file. Blocks.
-    #[doc(hidden)]
     pub fn temp_file(&self) -> io::Result<TempFile> {
         self.store.temp_files.begin()
     }
@@ -68,7 +67,6 @@ impl Blobs {
     }
 
     /// Returns once a majority holds these bytes durably.
-    #[doc(hidden)]
     pub async fn keep_on_majority(
         self: &Arc<Self>,
         name: &'static str,
@@ -144,7 +142,6 @@ impl Blobs {
     }
 
     /// The hash of a track's derived file with this name, if one is committed.
-    #[doc(hidden)]
     pub fn derived(track: &Track, name: &str) -> Option<ContentHash> {
         let found = track.derived.iter().find(|file| file.name == name)?;
         ContentHash::from_wire(&found.id).ok()

@@ -120,7 +120,6 @@ impl SongError {
         }
     }
 
-    #[doc(hidden)]
     pub fn phrase(&self) -> Option<Phrase> {
         Some(match self {
             Self::TooLarge(_) => Phrase::new("large_song"),

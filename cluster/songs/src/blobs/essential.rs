@@ -25,7 +25,6 @@ pub struct Lacking {
 impl Blobs {
     /// A track's original, cover, waveform and lyrics, with their lengths. Renditions can be made
     /// from these.
-    #[doc(hidden)]
     pub fn files_of(state: &Shard, id: TrackId) -> Vec<(ContentHash, u64)> {
         let Some(track) = state.track(&id) else { return Vec::new() };
         let derived = track.derived.iter().filter(|file| !is_rendition(file));
@@ -50,7 +49,6 @@ impl Blobs {
 
     /// What this node lacks of [`Blobs::essential`]. A cover or lyrics that no running node
     /// provides are not counted.
-    #[doc(hidden)]
     pub fn lacking_essential(&self, state: &Shard) -> Lacking {
         let mut lacking = Self::essential(state);
         lacking.retain(|id, _| self.store.held(id).is_none());
@@ -99,7 +97,6 @@ impl Blobs {
     }
 
     /// Returns once a track is not deferred any more. The copying continues if the caller gives up.
-    #[doc(hidden)]
     pub async fn confirm(self: &Arc<Self>, id: TrackId) -> Result<(), SongError> {
         if !self.is_deferred(&id) {
             return Ok(());

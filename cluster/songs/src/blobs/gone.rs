@@ -66,14 +66,12 @@ impl Gone {
 
 impl Blobs {
     /// The files that this node lacks, and that every other node has said it lacks too.
-    #[doc(hidden)]
     pub fn lost(&self) -> Vec<ContentHash> {
         self.missing_where(|gone| gone != Gone::No)
     }
 
     /// The files that this node lacks, and that no reachable node has provided. A node that is off
     /// may still have them.
-    #[doc(hidden)]
     pub fn unobtainable(&self) -> Vec<ContentHash> {
         let wanted = self.wanted();
         let failed = wanted.iter().filter(|(_, want)| want.has_failed).map(|(id, _)| *id);

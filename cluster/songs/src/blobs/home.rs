@@ -42,14 +42,12 @@ impl Blobs {
     }
 
     /// Whether a file that is not here is fetched while its reader waits.
-    #[doc(hidden)]
     pub fn fetches_on_demand(&self) -> bool {
         self.is_edge || self.home() != Home::default()
     }
 
     /// Notes that an entry was applied, and adopts the setting of the resulting state. This is
     /// quick unless the setting has changed.
-    #[doc(hidden)]
     pub fn follow(&self, state: &Shard) {
         self.note_entry();
 
@@ -79,7 +77,6 @@ impl Blobs {
     }
 
     /// The files that a voter eventually holds in this state. May look at every room.
-    #[doc(hidden)]
     pub fn required(state: &Shard) -> BTreeSet<ContentHash> {
         if state.settings().is_store_primary() {
             queued_files(state)
@@ -90,7 +87,6 @@ impl Blobs {
 
     /// Checks that the cluster can move its songs, and returns the value of `songs-home` to
     /// propose.
-    #[doc(hidden)]
     pub async fn prepare_home(&self, to_store: bool, state: &Shard) -> Result<String, ApiError> {
         if self.is_edge {
             let advice = "an edge can't change `songs-home`; name a voter with --servers";

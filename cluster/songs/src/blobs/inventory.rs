@@ -32,7 +32,6 @@ pub struct Inventory {
 
 impl Blobs {
     /// The members that keep songs and will stay, including this node.
-    #[doc(hidden)]
     pub fn keepers(&self) -> Vec<Neighbour> {
         let members = self.cluster.members().into_iter();
         members.filter(|node| !node.is_replaced && !jam_proto::place::is_edge(node.id)).collect()
@@ -40,7 +39,6 @@ impl Blobs {
 
     /// Brings a node's inventory up to date. Of the files in `check`, it then has only those that
     /// the node still holds.
-    #[doc(hidden)]
     pub async fn update_inventory(
         &self,
         node: &Neighbour,

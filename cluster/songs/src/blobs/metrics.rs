@@ -39,7 +39,6 @@ impl BlobMetrics {
 }
 
 impl Blobs {
-    #[doc(hidden)]
     pub fn stored_bytes(&self) -> u64 {
         self.store.total_bytes()
     }

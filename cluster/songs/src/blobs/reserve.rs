@@ -46,7 +46,6 @@ impl Space {
 impl Blobs {
     /// Measures the space for songs. `None` means that the disk does not answer, which is no reason
     /// to evict anything.
-    #[doc(hidden)]
     pub async fn space(&self) -> Option<Space> {
         let room = self.store.room.clone();
         let spare = self.world.try_blocking(move || room.spare_bytes()).await.ok()?;
@@ -56,7 +55,6 @@ impl Blobs {
 
     /// Returns the eviction requests, for the task that can evict copies. Only the first caller
     /// receives any.
-    #[doc(hidden)]
     pub fn shortages(&self) -> mpsc::Receiver<Shortage> {
         let (sender, receiver) = mpsc::channel(1);
         // For a later caller this fails and drops the sender, which closes its receiver.
@@ -102,7 +100,6 @@ impl Blobs {
 
     /// Removes the files that the log has forgotten without the usual day's wait, unless an upload
     /// may still rely on them.
-    #[doc(hidden)]
     pub async fn remove_released(&self) {
         let released = lock(&self.released).iter().copied().collect();
         self.drop_uncommitted(released, Grace::WhilePending).await;

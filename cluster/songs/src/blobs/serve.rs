@@ -200,13 +200,11 @@ impl Blobs {
     }
 
     /// As [`Blobs::held_song`], but a cache fetches the song first.
-    #[doc(hidden)]
     pub async fn song(self: &Arc<Self>, id: &ContentHash) -> Option<Song> {
         self.open_on_demand(id).await.map(|(song, _)| song)
     }
 
     /// The song's file, as [`Blobs::song`].
-    #[doc(hidden)]
     pub async fn file(self: &Arc<Self>, id: &ContentHash) -> Option<Arc<dyn File>> {
         self.open_on_demand(id).await.map(|(_, file)| file)
     }

@@ -100,7 +100,6 @@ impl Blobs {
 
     /// Appends a piece to the unfinished file `start.id`, unless it begins elsewhere than at the
     /// file's end.
-    #[doc(hidden)]
     pub async fn upload_piece<E>(
         self: &Arc<Self>,
         start: Received,

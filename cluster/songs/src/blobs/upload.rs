@@ -115,14 +115,12 @@ impl Blobs {
     }
 
     /// Returns the committed track, if it needs no upload.
-    #[doc(hidden)]
     pub fn uploaded_track(&self, id: &TrackId) -> Option<Track> {
         let track = self.available_track(id)?;
         (!self.is_deferred(id)).then_some(track)
     }
 
     /// How many bytes of a song this node has, which is where its upload continues.
-    #[doc(hidden)]
     pub fn upload_offset(&self, id: &TrackId) -> u64 {
         let hash = ContentHash::from(*id);
         self.store.held(&hash).unwrap_or_else(|| self.store.unfinished(&hash, LockKind::Upload))
@@ -157,7 +155,6 @@ impl Blobs {
     }
 
     /// As [`Blobs::upload`], with a cover for a file that contains none.
-    #[doc(hidden)]
     pub async fn upload_with_cover(
         self: &Arc<Self>,
         start: Received,
@@ -168,7 +165,6 @@ impl Blobs {
     }
 
     /// As [`Blobs::upload`], with extras. A song that is copied ahead may stay deferred.
-    #[doc(hidden)]
     pub async fn upload_for(
         self: &Arc<Self>,
         purpose: Purpose,
@@ -363,14 +359,12 @@ impl Blobs {
     }
 
     /// The length of a file that is committed or stored on this node.
-    #[doc(hidden)]
     pub fn length(&self, hash: &ContentHash) -> Option<u64> {
         self.cluster.blob(hash).or_else(|| self.store.held(hash))
     }
 
     /// Streams the requested range of the file with this hash and length, from this node or else
     /// from another one.
-    #[doc(hidden)]
     pub async fn read_anywhere(
         self: &Arc<Self>,
         hash: ContentHash,

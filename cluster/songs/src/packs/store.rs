@@ -57,7 +57,6 @@ impl PackStore {
     }
 
     /// As [`Self::open`], but songs of ordinary size start without a pack.
-    #[doc(hidden)]
     pub fn open_for_large_songs(
         world: &World,
         data: &Path,

@@ -21,7 +21,6 @@ pub type ReadProvisional =
 
 impl Segments {
     /// Connects this node to the sources of the library. Only the first call has an effect.
-    #[doc(hidden)]
     pub fn read_provisional_with(&self, read: ReadProvisional) {
         self.read_provisional.get_or_init(|| read);
     }

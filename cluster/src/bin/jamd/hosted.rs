@@ -4,7 +4,7 @@
 use std::io::{self, BufRead, Write};
 use std::time::Duration;
 
-use jam_cluster::config::Startup;
+use jam_api::config::Startup;
 use jam_lan::{Announcement, Scope, Service};
 use jam_world::system;
 use tokio::sync::watch;

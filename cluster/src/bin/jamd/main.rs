@@ -2,7 +2,6 @@
 
 mod allocator;
 mod hosted;
-mod log_filter;
 mod network_folder;
 mod settings;
 #[cfg(unix)]
@@ -16,14 +15,14 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use futures_util::future::BoxFuture;
+use jam_api::config::{CommandLine, ConfigError, LogFormat, Startup};
+use jam_api::server;
 use jam_cli::Program;
-use jam_cluster::config::{CommandLine, ConfigError, LogFormat, Startup};
-use jam_cluster::disk::identity;
 use jam_cluster::node;
 use jam_cluster::node::observer::NodeObserver;
 use jam_cluster::node::record::Recorder;
-use jam_cluster::people::claim;
-use jam_cluster::server;
+use jam_engine::disk::identity;
+use jam_people::claim;
 use jam_world::{LogLines, World, system};
 use serde_json::json;
 use tokio::runtime::{Builder, Runtime};
@@ -155,7 +154,7 @@ fn check_settings(startup: &Startup, world: &World) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn page_url(config: &jam_cluster::config::Config) -> String {
+fn page_url(config: &jam_api::config::Config) -> String {
     let scheme = if config.access.tls.clients.is_some() { "https" } else { "http" };
     match &config.access.people.public_url {
         Some(url) => url.clone(),
@@ -210,7 +209,7 @@ fn runtime(workers: usize) -> std::io::Result<Runtime> {
 }
 
 fn start_logging(log: &LogLines, format: LogFormat, filter: &str) -> Result<(), String> {
-    let filter = EnvFilter::try_new(log_filter::with_present_targets(filter))
+    let filter = EnvFilter::try_new(filter)
         .map_err(|error| format!("--log '{filter}' is not a tracing filter: {error}"))?;
     let lines = tracing_subscriber::fmt().with_env_filter(filter).with_writer(log.writer());
     match format {

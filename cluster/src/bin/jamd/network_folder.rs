@@ -6,7 +6,7 @@
 
 use std::path::Path;
 
-use jam_cluster::disk::identity::RAFT;
+use jam_engine::disk::identity::RAFT;
 
 /// Fails with a message for the operator if `data` is on a network file system.
 pub fn refuse(data: &Path) -> Result<(), String> {

@@ -11,8 +11,8 @@ use std::process::ExitCode;
 use clap::builder::Resettable;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory};
+use jam_api::config::{CommandLine, implied_flags};
 use jam_cli::{Program, variable};
-use jam_cluster::config::{CommandLine, implied_flags};
 use jam_world::World;
 use toml::{Table, Value};
 

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_cluster::group::shard::Group;
 use jam_cluster::node::observer::NodeObserver;
+use jam_engine::group::shard::Group;
 use sd_notify::NotifyState;
 
 /// The watchdog is notified this often within its timeout, so that one late notification does no

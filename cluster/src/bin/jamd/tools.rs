@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use clap::{Parser, Subcommand};
+use jam_api::config::refuse_legacy_mode;
 use jam_cli::Program;
-use jam_cluster::config::refuse_legacy_mode;
-use jam_cluster::disk::identity::{Folder, place_of};
-use jam_cluster::people::claim::{self, State};
-use jam_cluster::raft::compact::compact;
+use jam_engine::disk::identity::{Folder, place_of};
+use jam_engine::raft::compact::compact;
 use jam_people::claim::is_waiting;
+use jam_people::claim::{self, State};
 use jam_proto::people::secrets::InviteSecret;
 use jam_world::{Disk, World, system};
 
@@ -72,7 +72,7 @@ fn expect_own(world: &World, data: &Path) -> anyhow::Result<u64> {
         )
     })?;
 
-    if let Some(owner) = system::other_owner(&data.join(jam_cluster::disk::identity::FILE))? {
+    if let Some(owner) = system::other_owner(&data.join(jam_engine::disk::identity::FILE))? {
         bail!("run this as the user that runs the node: sudo -u '#{owner}' jamd …");
     }
     Ok(node_id)

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use clap::Parser;
-use jam_cluster::config::CommandLine;
-use jam_cluster::group::shard::Group;
+use jam_api::config::CommandLine;
 use jam_cluster::node::observer::NodeObserver;
+use jam_engine::group::shard::Group;
 use jam_proto::library::{Item, Library};
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::sources_client::SourcesClient;

@@ -1,11 +1,11 @@
 //! Nodes of one group, each with a runtime of its own.
 
-use jam_cluster::group::formation::{GroupConfig, HoldsSongs, Local, StartError};
-use jam_cluster::group::shard::{Group, Stamper};
-use jam_cluster::raft::addresses::Addresses;
-use jam_cluster::raft::handle::{Levels, Timing};
-use jam_cluster::raft::observer::{AppliedEntry, ApplyObserver};
-use jam_cluster::raft::store::StoreError;
+use jam_engine::group::formation::{GroupConfig, HoldsSongs, Local, StartError};
+use jam_engine::group::shard::{Group, Stamper};
+use jam_engine::raft::addresses::Addresses;
+use jam_engine::raft::handle::{Levels, Timing};
+use jam_engine::raft::observer::{AppliedEntry, ApplyObserver};
+use jam_engine::raft::store::StoreError;
 use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard};

@@ -2,14 +2,14 @@
 //! cluster's id, its members, and their data folders.
 
 use bytes::Bytes;
-use jam_cluster::disk::identity::{Id, Identity};
-use jam_cluster::group::shard::TransferError;
-use jam_cluster::raft::addresses::Addresses;
-use jam_cluster::raft::bounds::{TERM_MAX, TERMS_AHEAD_MAX};
-use jam_cluster::raft::handle::Timing;
-use jam_cluster::raft::link::{HEADER_KEY, header};
-use jam_cluster::raft::network::{SnapshotHead, decode, encode};
-use jam_cluster::raft::types::{
+use jam_engine::disk::identity::{Id, Identity};
+use jam_engine::group::shard::TransferError;
+use jam_engine::raft::addresses::Addresses;
+use jam_engine::raft::bounds::{TERM_MAX, TERMS_AHEAD_MAX};
+use jam_engine::raft::handle::Timing;
+use jam_engine::raft::link::{HEADER_KEY, header};
+use jam_engine::raft::network::{SnapshotHead, decode, encode};
+use jam_engine::raft::types::{
     Entry, LogId, PeerNode, SnapshotMeta, StoredMembership, Types, Vote,
 };
 use jam_link::{Address, Options, channel};

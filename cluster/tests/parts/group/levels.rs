@@ -1,10 +1,10 @@
 //! Nodes of two builds in one cluster. The feature level waits for the older build, which stops at
 //! entries that it does not know. All nodes that replay the log reach the same state.
 
-use jam_cluster::group::formation::StartError;
-use jam_cluster::group::shard::RaiseError;
-use jam_cluster::raft::handle::Levels;
-use jam_cluster::raft::levels::Held;
+use jam_engine::group::formation::StartError;
+use jam_engine::group::shard::RaiseError;
+use jam_engine::raft::handle::Levels;
+use jam_engine::raft::levels::Held;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::log_entry::Op;

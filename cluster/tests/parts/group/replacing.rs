@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::future::BoxFuture;
-use jam_cluster::group::formation::StartError;
-use jam_cluster::group::shard::ProposeError;
-use jam_cluster::raft::handle::Levels;
+use jam_engine::group::formation::StartError;
+use jam_engine::group::shard::ProposeError;
+use jam_engine::raft::handle::Levels;
 use jam_link::Address;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Outcome;

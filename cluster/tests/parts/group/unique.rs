@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use jam_cluster::group::formation::StartError;
-use jam_cluster::group::unique::evidence::Unfit;
+use jam_engine::group::formation::StartError;
+use jam_engine::group::unique::evidence::Unfit;
 use jam_proto::shard::Outcome;
 use jam_proto::wire::log::v1::ReplaceNode;
 use jam_proto::wire::log::v1::log_entry::Op;

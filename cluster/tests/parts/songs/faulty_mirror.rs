@@ -4,8 +4,8 @@ use std::future::pending;
 use std::sync::{Arc, Mutex};
 
 use futures_util::StreamExt;
-use jam_cluster::songs::blobs::{Data, Listing, MirrorError, MirrorStore, ObjectMirror};
 use jam_proto::ids::ContentHash;
+use jam_songs::blobs::{Data, Listing, MirrorError, MirrorStore, ObjectMirror};
 use object_store::memory::InMemory;
 use object_store::path::Path;
 

@@ -3,9 +3,9 @@
 use std::fs::File;
 use std::time::{Duration, SystemTime};
 
-use jam_cluster::songs::blobs::UNFINISHED_KEPT;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::wire::v1::HaveReply;
+use jam_songs::blobs::UNFINISHED_KEPT;
 
 use super::trio::{Node, Nodes, error_of, id_of, song};
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use bytes::Bytes;
-use jam_cluster::disk::space::{FLOOR_BYTES, advice_if_full, make_room_to_start};
+use jam_engine::disk::space::{FLOOR_BYTES, advice_if_full, make_room_to_start};
 use jam_proto::ids::TrackId;
 use jam_proto::wire::v1::{HaveReply, UploadChunk, UploadStart};
 use tokio::sync::mpsc;

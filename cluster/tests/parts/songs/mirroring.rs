@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use jam_cluster::songs::blobs::MirrorStore;
 use jam_proto::wire::v1::Track;
+use jam_songs::blobs::MirrorStore;
 
 use super::faulty_mirror::{Behavior, FaultyMirror};
 use super::mirrors::bytes_of;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use jam_cluster::songs::blobs::{Data, MirrorError, MirrorStore, ObjectMirror};
+use jam_songs::blobs::{Data, MirrorError, MirrorStore, ObjectMirror};
 use object_store::local::LocalFileSystem;
 use object_store::memory::InMemory;
 use object_store::path::Path;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use jam_cluster::songs::blobs::Pace;
+use jam_songs::blobs::Pace;
 
 use super::limited_disk::LimitedDisk;
 use super::trio::{Node, Nodes, error_of, id_of, song};

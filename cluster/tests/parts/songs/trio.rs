@@ -10,16 +10,11 @@ use std::time::Duration;
 use axum::middleware::map_response;
 use bytes::Bytes;
 use futures_util::stream;
-use jam_cluster::api::songs;
-use jam_cluster::disk::space::DiskRoom;
-use jam_cluster::metrics::Page;
-use jam_cluster::net::responses::put_in_place;
-use jam_cluster::net::send_budget::Lines;
-use jam_cluster::songs::blobs::{
-    Blobs, Mirror, MirrorStore, MirrorTiming, Neighbour, Pace, peer_service,
-};
-use jam_cluster::songs::packs::PackStore;
-use jam_cluster::songs::segments::{self, Segments};
+use jam_api::services::songs;
+use jam_engine::disk::space::DiskRoom;
+use jam_engine::metrics::Page;
+use jam_engine::net::responses::put_in_place;
+use jam_engine::net::send_budget::Lines;
 use jam_link::{Address, Options};
 use jam_media::{Manifest, SegmentDecoder};
 use jam_proto::ids::TrackId;
@@ -29,6 +24,9 @@ use jam_proto::wire::v1::{
     DoubtRequest, FetchRequest, HaveReply, HaveRequest, ManifestsRequest, SegmentRequest, Track,
     UploadChunk, UploadStart,
 };
+use jam_songs::blobs::{Blobs, Mirror, MirrorStore, MirrorTiming, Neighbour, Pace, peer_service};
+use jam_songs::packs::PackStore;
+use jam_songs::segments::{self, Segments};
 use jam_world::World;
 use registry::Fake;
 pub use registry::Registry;

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use bytes::Bytes;
-use jam_cluster::raft::addresses::Addresses;
-use jam_cluster::raft::journal::{self, Journal, Step};
-use jam_cluster::raft::network::{SnapshotHead, decode, encode};
-use jam_cluster::raft::types::{Entry, PeerNode, SnapshotMeta, StoredMembership, Types, Vote};
-use jam_cluster::raft::vote_file::{Promise, VoteFile};
+use jam_engine::raft::addresses::Addresses;
+use jam_engine::raft::journal::{self, Journal, Step};
+use jam_engine::raft::network::{SnapshotHead, decode, encode};
+use jam_engine::raft::types::{Entry, PeerNode, SnapshotMeta, StoredMembership, Types, Vote};
+use jam_engine::raft::vote_file::{Promise, VoteFile};
 use jam_proto::wire::peer::v1::RaftMessage;
 use jam_world::World;
 use openraft::raft::{

@@ -5,8 +5,8 @@ use std::io;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use jam_cluster::raft::store::Store;
-use jam_cluster::raft::types::{Entry, SnapshotMeta, Vote};
+use jam_engine::raft::store::Store;
+use jam_engine::raft::types::{Entry, SnapshotMeta, Vote};
 use openraft::RaftLogReader;
 use openraft::storage::RaftLogStorage;
 

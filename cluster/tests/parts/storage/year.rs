@@ -4,8 +4,8 @@ use std::io;
 use std::path::Path;
 
 use bytes::Bytes;
-use jam_cluster::raft::handle::Timing;
-use jam_cluster::raft::types::SnapshotMeta;
+use jam_engine::raft::handle::Timing;
+use jam_engine::raft::types::SnapshotMeta;
 use openraft::storage::RaftLogStorage;
 
 use crate::storage::{TestResult, append, entry, log_id, open};

@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use jam_cluster::time::awake::Awake;
-use jam_cluster::time::clock::{Learned, NodeClock};
-use jam_cluster::time::saved::Saved;
+use jam_engine::time::awake::Awake;
+use jam_engine::time::clock::{Learned, NodeClock};
+use jam_engine::time::saved::Saved;
 use jam_proto::sync::clock_follower::{Burst, LeaderClock};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::TimeReply;

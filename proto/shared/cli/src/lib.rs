@@ -11,7 +11,6 @@
 
 mod colour;
 mod complaint;
-mod log_filter;
 mod values;
 
 use std::ffi::OsString;
@@ -24,7 +23,6 @@ use clap_complete::CompleteEnv;
 use serde_json::json;
 
 pub use colour::{coloured, has_coloured_errors, spoken};
-pub use log_filter::with_moved_targets;
 pub use values::{expanded, time_span};
 
 /// Words that people try, each with the commands that they may mean.

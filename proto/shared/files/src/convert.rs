@@ -144,7 +144,6 @@ impl Ffmpeg {
     ///
     /// # Errors
     /// As [`Self::convert`].
-    #[doc(hidden)]
     pub fn convert_part(
         &self,
         path: &Path,

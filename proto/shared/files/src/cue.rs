@@ -78,14 +78,12 @@ impl File {
 
     /// Orders the descriptions that several sheets give of the file `found`; the lowest applies. A
     /// sheet that was corrected has the file's present name.
-    #[doc(hidden)]
     pub fn rank_for(&self, found: &OsStr) -> (bool, bool) {
         (!self.is_image(), self.base_name() != found)
     }
 
     /// Whether the sheet's names are to be used, given whether the file has an album tag. A track
     /// that fills a side of a record has a file to itself, whose own tags come first.
-    #[doc(hidden)]
     pub fn names_its_songs(&self, has_album_tag: bool) -> bool {
         let has_titles = self.tracks.iter().all(|track| !track.details.title.is_empty());
         self.is_image() || (has_titles && !has_album_tag)
@@ -98,13 +96,11 @@ impl File {
 
 impl Track {
     /// Whether the track reaches past the length of an MP3, which may be only an estimate.
-    #[doc(hidden)]
     pub fn doubts_length_of(&self, image: &Header) -> bool {
         image.codec == "mp3" && milliseconds(self.start.max(self.end)) >= image.length_ms
     }
 
     /// The track, ending with the image if its sheet goes on beyond that.
-    #[doc(hidden)]
     #[must_use]
     pub fn within(&self, image: &Header) -> Self {
         let end = if milliseconds(self.end) < image.length_ms { self.end } else { 0 };

@@ -4,7 +4,6 @@
 //! Only [`convert`] and [`settings`] touch the real disk. The other modules work on names and text,
 //! so a node can feed them from a simulated disk.
 
-#[doc(hidden)]
 pub mod artists;
 pub mod convert;
 pub mod covers;
@@ -15,14 +14,10 @@ pub mod lists;
 pub mod location;
 pub mod lyrics;
 pub mod names;
-#[doc(hidden)]
 pub mod nsp;
-#[doc(hidden)]
 pub mod own;
 pub mod settings;
-#[doc(hidden)]
 pub mod shares;
-#[doc(hidden)]
 pub mod stations;
 pub mod table;
 

@@ -14,7 +14,6 @@ mod tests;
 use http::{Request, Version, header};
 
 pub use client::{Declined, Upgradable};
-#[doc(hidden)]
 pub use frames::check_parsers;
 pub use server::serve;
 

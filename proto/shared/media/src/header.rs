@@ -109,7 +109,6 @@ pub fn read_header_and_more(
 ///
 /// # Errors
 /// If it is not a song, if it is too long, or if reading fails.
-#[doc(hidden)]
 pub fn counted_length_ms(source: Source, limits: Limits) -> Result<u32, Refusal> {
     guarded(source, |file| {
         let mut demux = identify::open(file.open())?;

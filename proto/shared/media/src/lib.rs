@@ -33,7 +33,6 @@ mod details;
 mod downmix;
 mod early;
 mod ending;
-#[doc(hidden)]
 pub mod estimate;
 mod excerpt;
 mod fields;
@@ -67,7 +66,6 @@ mod sampling;
 mod sbr;
 mod segments;
 mod song_length;
-#[doc(hidden)]
 pub mod stream;
 mod tags;
 mod text;

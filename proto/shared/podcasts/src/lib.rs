@@ -12,7 +12,6 @@ pub mod known;
 pub mod opml;
 mod secrets;
 pub mod split;
-#[doc(hidden)]
 pub mod subscription;
 pub mod target;
 #[cfg(test)]

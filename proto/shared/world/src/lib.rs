@@ -14,7 +14,6 @@ mod net;
 pub mod system;
 mod work;
 
-#[doc(hidden)]
 pub mod fuzzing;
 
 use std::io;
@@ -62,7 +61,6 @@ impl World {
     ///
     /// # Errors
     /// If the folder can't be read, or the disk is not the operating system's.
-    #[doc(hidden)]
     pub fn folder_identity(&self, folder: &Path) -> io::Result<u128> {
         if !self.disk.is_native() {
             return Err(io::ErrorKind::Unsupported.into());

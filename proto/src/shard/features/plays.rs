@@ -117,7 +117,6 @@ impl Plays {
 
     /// Whether somebody may read the report of a room's plays. Its owner and operators may, even
     /// after the room was closed.
-    #[doc(hidden)]
     pub fn may_report(
         &self,
         core: &Core,

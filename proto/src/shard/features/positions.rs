@@ -68,7 +68,6 @@ impl Feature for Positions {
 impl Positions {
     /// A person's last position in an item. For a spoken item, other items with the same track
     /// count too.
-    #[doc(hidden)]
     pub fn position_in(
         &self,
         core: &Core,
@@ -81,7 +80,6 @@ impl Positions {
 
     /// The changes that the leader should propose at `now`. There is one for each entry that is to
     /// start at a saved position, and that is about to start or no longer waiting.
-    #[doc(hidden)]
     pub fn due_resumes(&self, core: &Core, now: SharedTime) -> Vec<log::ResumeEntry> {
         let due = self.waiting().filter(|saved| {
             !is_entry_waiting(core, saved, now) || imminent_start(core, saved, now).is_some()

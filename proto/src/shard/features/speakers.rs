@@ -115,7 +115,6 @@ impl Speakers {
     }
 
     /// An account's speakers, as its clients see them.
-    #[doc(hidden)]
     pub fn speaker_list(&self, core: &Core, person: PersonId) -> wire::SpeakerList {
         let no_run = "";
         self.speaker_list_with(core, person, no_run)

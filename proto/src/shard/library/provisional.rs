@@ -94,32 +94,27 @@ fn are_duplicates(one: &Item, other: &Item) -> bool {
 impl Shard {
     /// The item that gives the provisional tracks of `item` their segments and their copy: that
     /// one, or a duplicate while its file is away. A move to another node may have left just that.
-    #[doc(hidden)]
     pub fn supplier_of(&self, item: ItemId) -> ItemId {
         self.view().supplier_of(item)
     }
 
     /// The provisional track of the present version of an item's file, even if it has failed.
-    #[doc(hidden)]
     pub fn provisional_of(&self, item: &Item) -> Option<TrackId> {
         self.core.provisional_of(item)
     }
 
     /// Whether somebody has a saved position in a spoken item, from which it would resume.
-    #[doc(hidden)]
     pub fn may_resume(&self, item: ItemId) -> bool {
         let library = &self.core.library;
         library.is_spoken(item) && library.positions.items().any(|saved| saved == item)
     }
 
     /// All provisional tracks, each with its item. They are forgotten like other unused tracks.
-    #[doc(hidden)]
     pub fn provisional_tracks(&self) -> impl Iterator<Item = (TrackId, ItemId)> {
         self.core.library.provisional.iter().map(|(track, item)| (*track, *item))
     }
 
     /// The rooms that have a track in their queue or their history.
-    #[doc(hidden)]
     pub fn rooms_with_track(&self, track: TrackId) -> impl Iterator<Item = &Room> {
         let codes = self.core.uses.rooms_with(track);
         codes.filter_map(|code| self.core.room(code)).map(AsRef::as_ref)

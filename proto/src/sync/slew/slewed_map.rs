@@ -51,7 +51,6 @@ impl SlewedMap {
 
     /// Like [`Self::towards`], but the map runs at half or at one and a half times its rate until
     /// it arrives. It never runs backwards, yet anything that measures it must start over.
-    #[doc(hidden)]
     pub fn quickly_towards(&self, target: &SharedMap, raw_ns: i64) -> Self {
         self.slew(target, raw_ns, |distance_ns| distance_ns.saturating_mul(2))
     }

@@ -70,7 +70,6 @@ impl NodeClient {
     }
 
     /// Any other service, by its client's constructor.
-    #[doc(hidden)]
     pub fn service<Client>(&self, new: impl FnOnce(Signed) -> Client) -> Client {
         new(self.0.clone())
     }
@@ -96,7 +95,6 @@ impl NodeClient {
     }
 
     /// The connection itself, which adds no token.
-    #[doc(hidden)]
     pub fn unsigned(&self) -> Channel {
         self.0.channel.clone()
     }
@@ -107,17 +105,14 @@ impl NodeClient {
     }
 
     /// For join tokens.
-    #[doc(hidden)]
     pub fn machines(&self) -> MachinesClient<Signed> {
         MachinesClient::new(self.0.clone())
     }
 
-    #[doc(hidden)]
     pub fn failover(&self) -> FailoverClient<Signed> {
         FailoverClient::new(self.0.clone())
     }
 
-    #[doc(hidden)]
     pub fn settings(&self) -> ClusterSettingsClient<Signed> {
         ClusterSettingsClient::new(self.0.clone())
     }
@@ -134,7 +129,6 @@ impl NodeClient {
     }
 
     /// As [`Self::page`], for a route that is served only by POST.
-    #[doc(hidden)]
     pub async fn post(&self, path: &str, bytes_max: usize) -> Option<Bytes> {
         self.body_of(Request::post(path).body(Body::empty()).ok()?, bytes_max).await
     }
@@ -150,7 +144,6 @@ impl NodeClient {
 
     /// Whether the node refuses to be read without a token or a login. Returns `None` if the
     /// connection has failed.
-    #[doc(hidden)]
     pub async fn needs_credentials(&self) -> Option<bool> {
         let mut channel = self.unsigned();
         poll_fn(|context| channel.poll_ready(context)).await.ok()?;
@@ -197,7 +190,6 @@ impl Dialer {
     }
 
     /// The login whose token requests carry, if any.
-    #[doc(hidden)]
     pub fn login(&self) -> Option<&Login> {
         match &self.credential {
             Credential::Login(login) => Some(login),

@@ -109,7 +109,6 @@ impl NodeDirectory {
     }
 
     /// All nodes, best first.
-    #[doc(hidden)]
     pub fn ranked(&self) -> Vec<Ranked> {
         let home = self.home.borrow().as_ref().map(|home| home.address.clone());
         self.ranking().sort(&self.all(), home.as_ref())
@@ -205,7 +204,6 @@ impl NodeDirectory {
 
     /// A new connection, each time to another node. One that does not answer does not hold up the
     /// rest.
-    #[doc(hidden)]
     pub async fn dial_other(&self) -> Option<NodeClient> {
         let order = self.in_turn();
         let attempts: Vec<_> = order.iter().map(|address| self.reach(address)).collect();

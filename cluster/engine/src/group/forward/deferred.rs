@@ -18,14 +18,12 @@ pub(crate) type Confirm =
 
 impl Forwarder {
     /// Installs the callback that copies tracks. Only the first call has an effect.
-    #[doc(hidden)]
     pub fn confirm_with(&self, confirm: Confirm) {
         // It fails only for a later call.
         let _ = self.confirm.set(confirm);
     }
 
     /// Waits until `track` is no longer deferred.
-    #[doc(hidden)]
     pub async fn confirm(&self, track: TrackId, deadline: Instant) -> Result<(), ApiError> {
         let Some(confirm) = self.confirm.get() else { return Ok(()) };
         let slow = |_| Err("the song is still being copied to the nodes; try again".to_owned());

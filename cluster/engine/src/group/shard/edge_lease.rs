@@ -36,7 +36,6 @@ impl Group {
     }
 
     /// Whether this node is an edge that must not serve clients, because its state may be too old.
-    #[doc(hidden)]
     pub fn is_outdated(&self) -> bool {
         self.is_edge() && self.edge_lease().borrow().as_ref().is_none_or(EdgeLease::has_expired)
     }

@@ -45,7 +45,6 @@ impl IdleBackoff {
 
 impl Group {
     /// Returns once this node has applied a later log entry than `index`, or has stopped.
-    #[doc(hidden)]
     pub async fn applied_after(&self, index: u64) {
         let mut metrics = self.inner.handle.raft.metrics();
         while metrics.borrow_watched().last_applied.map(|id| id.index) <= Some(index) {

@@ -32,7 +32,6 @@ pub enum RaiseError {
 impl Group {
     /// The level in force. A new cluster raises its level within a second or two, and this waits
     /// for that.
-    #[doc(hidden)]
     pub async fn settled_level(&self) -> FeatureLevel {
         let may_rise = self.inner.handle.levels.allowed > FeatureLevel::FIRST;
         // One deadline for all requests, so that a cluster with an old member still refuses

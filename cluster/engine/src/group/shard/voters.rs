@@ -24,7 +24,6 @@ impl SettledVoters {
 
 impl Group {
     /// The Raft ids of the voters. There are two sets during a change.
-    #[doc(hidden)]
     pub fn voter_sets(&self) -> Vec<BTreeSet<u64>> {
         self.membership().membership().get_joint_config().clone()
     }
@@ -34,13 +33,11 @@ impl Group {
     }
 
     /// Held by the task that chooses new voters.
-    #[doc(hidden)]
     pub fn rebalancing(&self) -> &Mutex<()> {
         &self.inner.handle.admissions.rebalancing
     }
 
     /// Waits for a change that this leader is making. Fails while another change is unfinished.
-    #[doc(hidden)]
     pub async fn settled_voters(&self) -> Result<SettledVoters, ApiError> {
         let handle = &self.inner.handle;
         let _fence = handle.admissions.song_fence.close(&[]).await;
@@ -54,7 +51,6 @@ impl Group {
 
     /// Commits `voters` in place of `before`; the other members stay as learners. `holders` are
     /// Raft ids, each with the log index at which it held all essential songs. Leader only.
-    #[doc(hidden)]
     pub async fn replace_voters(
         &self,
         before: &SettledVoters,
@@ -70,7 +66,6 @@ impl Group {
 
     /// Whether this is a personal machine without a vote that has quit, or that this leader does
     /// not hear. Nothing waits for it.
-    #[doc(hidden)]
     pub fn is_known_absent(&self, member: &Member) -> bool {
         !member.voter
             && self.read(|shard| {
@@ -80,12 +75,10 @@ impl Group {
     }
 
     /// Where a member is reached now. Without a quorum, that may differ from the membership.
-    #[doc(hidden)]
     pub fn peer_address(&self, member: &Member) -> String {
         self.inner.handle.peer_address(member.id, &member.addresses.peers)
     }
 
-    #[doc(hidden)]
     pub fn address_hints(&self) -> &AddressHints {
         &self.inner.handle.address_hints
     }

@@ -67,14 +67,12 @@ impl NodeClock {
     }
 
     /// Whether this process has known of a leader within the length of a failover.
-    #[doc(hidden)]
     pub fn has_recent_leader(&self) -> bool {
         self.age_ns(&self.contact.leased_raw_ns) <= FAILOVER_MAX.as_nanos()
     }
 
     /// Whether the leader is lost, or its rooms have yet to resume. Listeners then count how long
     /// they play.
-    #[doc(hidden)]
     pub fn is_in_outage(&self) -> bool {
         self.age_ns(&self.contact.led_raw_ns) > CONTACT_NS_MAX
     }

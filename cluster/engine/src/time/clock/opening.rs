@@ -34,7 +34,6 @@ impl NodeClock {
 
     /// Whether [`Self::open`] began a new epoch from a clock that never stopped. Listeners are then
     /// still playing by that time.
-    #[doc(hidden)]
     pub fn has_run_on(&self) -> bool {
         self.state.load().has_run_on
     }

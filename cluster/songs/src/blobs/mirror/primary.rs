@@ -129,7 +129,6 @@ impl Blobs {
     }
 
     /// What an operator should know about the store that songs depend on.
-    #[doc(hidden)]
     pub fn store_problem(&self) -> Option<String> {
         self.home().store_id?;
         self.store_outage().or_else(|| {
@@ -170,7 +169,6 @@ let count = missing.len();
     }
 
     /// The error for a file that is not cached, while the store is down.
-    #[doc(hidden)]
     pub fn outage_error(&self) -> Option<SongError> {
         Some(unavailable(format!("this song is not cached, and {}", self.store_outage()?)))
     }

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use jam_cluster::error::api_error::ApiError;
-use jam_cluster::group::shard::{ProposeError, TooFewCopies};
-use jam_cluster::songs::blobs::{Blobs, Neighbour, NodeContext};
+use jam_engine::error::api_error::ApiError;
+use jam_engine::group::shard::{ProposeError, TooFewCopies};
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::wire::v1::Track;
+use jam_songs::blobs::{Blobs, Neighbour, NodeContext};
 use tonic::Status;
 use tonic::metadata::{MetadataMap, MetadataValue};
 

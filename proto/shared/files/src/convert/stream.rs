@@ -16,7 +16,6 @@ impl Ffmpeg {
     ///
     /// # Errors
     /// If the process can't be started.
-    #[doc(hidden)]
     pub fn decode_stream(&self, container: Foreign) -> io::Result<Child> {
         let (demuxer, decoders) = match container {
             Foreign::Adts => ("aac", "aac"),

@@ -76,7 +76,6 @@ impl Trust {
 
     /// Accepts any certificate. Only for a call that reveals no secret, and whose answer is not
     /// trusted.
-    #[doc(hidden)]
     pub fn unverified_config(clock: Arc<dyn Clock>) -> Result<ClientConfig, NoTrust> {
         let versions = ClientConfig::builder_with_details(provider(), Arc::new(TimeOfDay(clock)))
             .with_safe_default_protocol_versions()?;

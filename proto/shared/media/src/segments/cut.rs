@@ -37,7 +37,6 @@ pub fn cut<E: From<Refusal>>(
 }
 
 /// Cuts a song as [`cut`] does, but one segment at a time.
-#[doc(hidden)]
 pub struct GradualCut {
     packets: PacketWalker,
     cutter: Cutter,

@@ -10,7 +10,6 @@ const COUNT_BYTES: usize = size_of::<u64>();
 
 impl SegmentInfo {
     /// Whether it stands for a part of the song that has not been cut yet.
-    #[doc(hidden)]
     pub fn is_placeholder(&self) -> bool {
         self.hash[COUNT_BYTES..].iter().all(|byte| *byte == 0)
     }
@@ -18,7 +17,6 @@ impl SegmentInfo {
 
 impl Manifest {
     /// The number of segments before the placeholders.
-    #[doc(hidden)]
     pub fn real_segments(&self) -> usize {
         self.segments.partition_point(|segment| !segment.is_placeholder())
     }

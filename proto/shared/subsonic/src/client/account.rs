@@ -56,7 +56,6 @@ impl Account {
     }
 
     /// The user's name and the server's URL, which together identify the account.
-    #[doc(hidden)]
     pub fn identity(&self) -> String {
         format!("{} {}", self.user, self.base)
     }

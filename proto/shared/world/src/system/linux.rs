@@ -112,7 +112,6 @@ impl FolderWatches {
     }
 
     /// As [`Self::add`]. Returns the number of the watch, which stays when the folder is renamed.
-    #[doc(hidden)]
     pub fn watch(&self, folder: &Path) -> io::Result<i32> {
         let names = WatchFlags::CREATE | WatchFlags::DELETE | WatchFlags::MOVE;
         Ok(inotify::add_watch(&self.0, folder, names | WatchFlags::MODIFY | WatchFlags::ATTRIB)?)
@@ -128,7 +127,6 @@ impl FolderWatches {
     /// Passes each change since the last call to `report`: the watch, the entry's name, and whether
     /// the entry is a folder. Without a name, the watched folder itself has changed. Returns false
     /// if some were lost. Does not block.
-    #[doc(hidden)]
     pub fn take_events(&self, mut report: impl FnMut(i32, Option<&OsStr>, bool)) -> bool {
         /// The default length of the kernel's queue. A busy writer must not keep the caller here.
         const EVENTS_MAX: usize = 16_384;

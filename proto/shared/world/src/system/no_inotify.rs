@@ -25,13 +25,11 @@ impl FolderWatches {
     }
 
     /// As on Linux.
-    #[doc(hidden)]
     pub fn watch(&self, _folder: &Path) -> io::Result<i32> {
         match self.0 {}
     }
 
     /// As on Linux.
-    #[doc(hidden)]
     pub fn take_events(&self, _report: impl FnMut(i32, Option<&OsStr>, bool)) -> bool {
         match self.0 {}
     }

@@ -10,7 +10,6 @@ pub fn mounts_around(_folder: &Path) -> io::Result<Vec<u8>> {
 }
 
 /// Always `None` on this system.
-#[doc(hidden)]
 pub fn relaying_file_system(_folder: &Path) -> Option<String> {
     None
 }

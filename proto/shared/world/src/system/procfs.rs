@@ -43,7 +43,6 @@ fn select_mounts(table: &[u8], folder: &Path) -> Vec<u8> {
 /// The type of a file system at or below a folder whose files can change without this kernel, as
 /// those of sshfs or of a virtual machine's host do. The folder's path must have no links. Mounts
 /// in hidden folders below it do not count.
-#[doc(hidden)]
 pub fn relaying_file_system(folder: &Path) -> Option<String> {
     find_relaying(&fs::read("/proc/self/mountinfo").ok()?, folder)
 }

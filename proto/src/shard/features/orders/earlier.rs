@@ -96,7 +96,6 @@ impl RoomOrders {
     }
 
     /// Whether the room still has what its list or its radio has replaced.
-    #[doc(hidden)]
     pub fn can_undo_start(&self, code: &RoomCode) -> bool {
         self.cleared.get(code).is_some_and(|kept| kept.is_replaced)
     }

@@ -70,7 +70,6 @@ impl Order {
 
     /// If a song of the list follows the playing announcement, pins it as a request, so that a
     /// shuffle leaves it there.
-    #[doc(hidden)]
     pub fn pin_song_after_announcement(&mut self, level: FeatureLevel) {
         if level < FeatureLevel::DOORBELL || !self.is_at_announcement() {
             return;

@@ -16,7 +16,6 @@ use crate::shard::features::{Unreachable, View};
 
 impl Playlists {
     /// A playlist that a person may read. The refusal does not reveal whether the playlist exists.
-    #[doc(hidden)]
     pub fn playlist_for(
         &self,
         view: View<'_>,
@@ -34,7 +33,6 @@ impl Playlists {
     }
 
     /// A playlist that a viewer of the library may read.
-    #[doc(hidden)]
     pub fn playlist_seen_by(
         &self,
         view: View<'_>,
@@ -47,7 +45,6 @@ impl Playlists {
 
     /// The playlists that a person finds without having their ids: those that they own, edit or
     /// follow, and the public ones.
-    #[doc(hidden)]
     pub fn playlists_listed_for(&self, view: View<'_>, user: &User) -> Vec<&Arc<Playlist>> {
         self.iter()
             .filter(|list| !list.is_likes && self.is_listed_for(view.core, user, list))
@@ -57,7 +54,6 @@ impl Playlists {
 
     /// The playlists that a person owns, edits or follows, and the mirrors of the sources that they
     /// see.
-    #[doc(hidden)]
     pub fn playlists_shown_to(&self, view: View<'_>, user: &User) -> Vec<&Arc<Playlist>> {
         let own = self.of(user).into_iter().filter(|list| list.source.is_none());
         let mirrors = self.iter().filter(|list| {

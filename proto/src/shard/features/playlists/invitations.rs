@@ -61,7 +61,6 @@ impl Offer {
 
 impl Playlists {
     /// Whether its recipient can still accept an invitation.
-    #[doc(hidden)]
     pub fn is_invitation_open(
         &self,
         view: View<'_>,

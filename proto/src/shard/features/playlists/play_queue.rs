@@ -12,7 +12,6 @@ use crate::wire::v1::SavedPlayQueue;
 
 impl Playlists {
     /// A person's saved queue. It gives no access to its songs, and does not keep them.
-    #[doc(hidden)]
     pub fn play_queue_of(&self, user: &User) -> Option<&SavedPlayQueue> {
         self.play_queues.get(user).map(AsRef::as_ref)
     }

@@ -13,7 +13,6 @@ use crate::wire::log::v1 as log;
 impl Playlists {
     /// A person's own and imported ratings, under the current ids of renamed albums and artists.
     /// This looks at each album and artist among them.
-    #[doc(hidden)]
     pub fn ratings_of(&self, core: &Core, user: &User) -> Ratings {
         let mut ratings = self.stored_ratings(user);
         ratings.follow_renames(&core.library);

@@ -26,7 +26,6 @@ const CLUSTER_LIMITS: Usage =
 
 impl Playlists {
     /// A deleted playlist, which only its owner may read, restore and erase.
-    #[doc(hidden)]
     pub fn deleted_playlist_for(
         &self,
         user: &User,

@@ -30,7 +30,6 @@ const REASON_BYTES_MAX: usize = 4 * NOTE_CHARS_MAX;
 impl Radio {
     /// The viewer with which a room's automatic songs are chosen. It sees what the person who
     /// started the room's radio may play there, or else what the room's owner may.
-    #[doc(hidden)]
     pub fn radio_viewer(&self, view: View<'_>, code: &RoomCode) -> Option<Viewer> {
         let person = match &self.room(code)?.station {
             Some(station) => &station.by,

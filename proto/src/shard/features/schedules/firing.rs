@@ -35,10 +35,8 @@ const TOO_LATE: &str =
 
 impl FireTime {
     /// An occurrence that is later than this does not fire, unless it closes the room.
-    #[doc(hidden)]
     pub const LATE_SECS_MAX: i64 = 10 * 60;
     /// The `date` of the occurrence with which a snoozed alarm rings again.
-    #[doc(hidden)]
     pub const SNOOZE_DATE: i32 = 0;
 }
 

@@ -51,11 +51,9 @@ impl Action {
 
 impl WeeklyTime {
     /// The value of `list` that means the first daily mix of the day on which the time fires.
-    #[doc(hidden)]
     pub const DAILY_MIX: &'static str = "daily-mix";
 
     /// Whether its `list` is a station or the daily mix. Both need [`FeatureLevel::SCHEDULED`].
-    #[doc(hidden)]
     pub fn has_station_or_mix(&self) -> bool {
         self.station().is_some() || self.list == Self::DAILY_MIX
     }
@@ -136,7 +134,6 @@ impl StoredTime {
     }
 
     /// Whether an occurrence has yet to fire, or to be reported as missed.
-    #[doc(hidden)]
     pub fn is_pending(&self, date: i32, due_unix: i64) -> bool {
         if date == FireTime::SNOOZE_DATE && self.snoozed_until_unix != 0 {
             return due_unix == self.snoozed_until_unix;

@@ -27,7 +27,6 @@ const GRACE_PERIOD: Flicks = Flicks::from_secs(10 * 60);
 
 impl Speakers {
     /// When a person's sleep timer ends, as far as that is known at `now`.
-    #[doc(hidden)]
     pub fn sleep_ends_at(
         &self,
         core: &Core,

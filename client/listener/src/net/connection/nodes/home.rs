@@ -103,7 +103,6 @@ impl NodeDirectory {
     }
 
     /// Resolves at the first change of the home node after this call.
-    #[doc(hidden)]
     pub fn home_changed(&self) -> impl Future<Output = ()> + use<> {
         let mut home = self.home.subscribe();
         async move {

@@ -16,7 +16,6 @@ use crate::wire::v1::Speaker;
 impl Speakers {
     /// The room that a borrowed speaker may hear now, and its borrower. `run` counts only with the
     /// speaker's own login.
-    #[doc(hidden)]
     pub fn borrowed_room<'a>(
         &self,
         core: &'a Core,
@@ -29,7 +28,6 @@ impl Speakers {
 
     /// The room that a speaker knows by an alias, from its current or its last loan. This grants no
     /// access: [`Self::borrowed_room`] decides that.
-    #[doc(hidden)]
     pub fn aliased_room(
         &self,
         core: &Core,
@@ -44,7 +42,6 @@ impl Speakers {
     }
 
     /// Whether a track is in the room that a borrowed speaker may hear now.
-    #[doc(hidden)]
     pub fn may_borrowed_hear(
         &self,
         core: &Core,
@@ -58,7 +55,6 @@ impl Speakers {
 
     /// The borrower and the interval, in ms of shared time, of a speaker's last loan for a room
     /// that began by `at_ms`. That loan may have ended, because the final plays arrive afterwards.
-    #[doc(hidden)]
     pub fn borrowed_time<'a>(
         &self,
         core: &'a Core,
@@ -78,14 +74,12 @@ impl Speakers {
     }
 
     /// Whether a house speaker is borrowed by somebody who may still use it.
-    #[doc(hidden)]
     pub fn is_lent(&self, core: &Core, id: &str) -> bool {
         self.house.get(id).is_some_and(|record| self.loan_in_force(core, record).is_some())
     }
 
     /// The person whose list contains the speaker that `person` names from the login `device`. Only
     /// a borrowed speaker's own login can name it by its run.
-    #[doc(hidden)]
     pub fn speaker_holder(
         &self,
         core: &Core,
@@ -103,7 +97,6 @@ impl Speakers {
     }
 
     /// The id of the house speaker that a person names, by that id or by a run in their own list.
-    #[doc(hidden)]
     pub fn house_id(&self, person: PersonId, speaker: &str) -> Option<String> {
         let listed = self.of(person).and_then(|account| account.get(speaker));
         let id = listed.map_or(speaker, |listed| listed.house.as_str());

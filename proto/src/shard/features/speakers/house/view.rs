@@ -16,7 +16,6 @@ const TAKEOVER_SHOWN_MS: i64 = 3_600_000;
 impl Speakers {
     /// The list for one running speaker, which asks with its own login. A borrowed speaker gets
     /// only those parts of its borrower's list that a hand-off needs.
-    #[doc(hidden)]
     pub fn speaker_list_for(
         &self,
         core: &Core,
