@@ -39,7 +39,7 @@ fn complaint(commits: &[(u64, &str)]) -> Option<String> {
 #[test]
 fn titles_have_an_area_and_fit_a_line() {
     assert_eq!(complaint(&[(SINCE, "client: play on")]), None);
-    assert_eq!(complaint(&[(SINCE, "proto/shared/media, client: play on")]), None);
+    assert_eq!(complaint(&[(SINCE, "proto/media, client: play on")]), None);
     let long = format!("client: play {}", "on ".repeat(21));
     for wrong in ["play on", "Client: play on", "client:play on", "wip", long.trim_end()] {
         let said = complaint(&[(SINCE, "client: play on"), (SINCE, wrong)]).expect("it is wrong");
