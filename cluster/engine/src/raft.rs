@@ -50,7 +50,6 @@ pub(crate) mod store_error;
 pub mod stored_snapshot;
 mod ticks;
 pub(crate) mod transfers;
-pub(crate) mod type_config;
 pub mod types;
 pub(crate) mod unfinished;
 pub mod vote_file;

@@ -11,7 +11,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use jam_engine::raft::handle::Handle;
 use jam_engine::raft::journal::FILE_BYTES;
 use jam_engine::raft::log::Log;
 use jam_engine::raft::machine::Machine;
@@ -29,10 +28,6 @@ use openraft::type_config::TypeConfigExt;
 use openraft::{EntryPayload, RaftLogReader, StorageError};
 
 type TestResult = Result<(), Box<dyn std::error::Error>>;
-
-// Released programs may name the runtime and the type of a handle's Raft.
-const _: fn() -> openraft::TokioInstant = Types::now;
-const _: fn(&Handle) -> &openraft::Raft<Types, Machine> = |handle| &handle.raft;
 
 struct NoSink;
 

@@ -14,7 +14,6 @@ use openraft::raft::{
 };
 use tonic::Status;
 
-use super::type_config::TypeConfig;
 use super::types::{LogId, SnapshotMeta, Types, Vote, after};
 
 /// How far a term may be above a node's own: more elections than a cluster holds in centuries.
@@ -94,28 +93,13 @@ impl Bounds {
 
     /// Checks a candidate's vote request.
     pub fn candidate(&self, request: &VoteRequest<Types>) -> Result<(), OutOfBounds> {
-        self.check_candidate(request)
-    }
-
-    pub(super) fn check_candidate<C: TypeConfig>(
-        &self,
-        request: &VoteRequest<C>,
-    ) -> Result<(), OutOfBounds> {
         self.candidate_vote(&request.vote)?;
         request.last_log_id.map_or(Ok(()), |last| self.log_id(last, &request.vote))
     }
 
-    /// Checks a leader's log entries, or its heartbeat.
-    pub fn append(&self, request: &AppendEntriesRequest<Types>) -> Result<(), OutOfBounds> {
-        self.check_append(request)
-    }
-
     /// Checks a leader's vote and all log ids of its request. The entries must have consecutive
     /// indexes, and terms that do not decrease.
-    pub(super) fn check_append<C: TypeConfig>(
-        &self,
-        request: &AppendEntriesRequest<C>,
-    ) -> Result<(), OutOfBounds> {
+    pub fn append(&self, request: &AppendEntriesRequest<Types>) -> Result<(), OutOfBounds> {
         self.leader_vote(&request.vote)?;
         let ids = request.entries.iter().map(|entry| entry.log_id);
         for id in request.prev_log_id.into_iter().chain(ids.clone()) {
@@ -154,13 +138,6 @@ impl Bounds {
 
     /// Checks a request to transfer leadership.
     pub fn transfer(&self, request: &TransferLeaderRequest<Types>) -> Result<(), OutOfBounds> {
-        self.check_transfer(request)
-    }
-
-    pub(super) fn check_transfer<C: TypeConfig>(
-        &self,
-        request: &TransferLeaderRequest<C>,
-    ) -> Result<(), OutOfBounds> {
         self.leader_vote(request.from_leader())?;
         request.last_log_id().map_or(Ok(()), |last| self.log_id(*last, request.from_leader()))
     }
@@ -222,19 +199,19 @@ pub trait TellsTerm {
     fn term(&self) -> Option<u64>;
 }
 
-impl<C: TypeConfig> TellsTerm for VoteResponse<C> {
+impl TellsTerm for VoteResponse<Types> {
     fn term(&self) -> Option<u64> {
         Some(self.vote.leader_id.term)
     }
 }
 
-impl<C: TypeConfig> TellsTerm for SnapshotResponse<C> {
+impl TellsTerm for SnapshotResponse<Types> {
     fn term(&self) -> Option<u64> {
         Some(self.vote.leader_id.term)
     }
 }
 
-impl<C: TypeConfig> TellsTerm for AppendEntriesResponse<C> {
+impl TellsTerm for AppendEntriesResponse<Types> {
     fn term(&self) -> Option<u64> {
         match self {
             Self::HigherVote(vote) => Some(vote.leader_id.term),
@@ -243,7 +220,7 @@ impl<C: TypeConfig> TellsTerm for AppendEntriesResponse<C> {
     }
 }
 
-impl<C: TypeConfig> TellsTerm for StreamAppendResult<C> {
+impl TellsTerm for StreamAppendResult<Types> {
     fn term(&self) -> Option<u64> {
         match self {
             Err(StreamAppendError::HigherVote(vote)) => Some(vote.leader_id.term),
@@ -252,7 +229,7 @@ impl<C: TypeConfig> TellsTerm for StreamAppendResult<C> {
     }
 }
 
-impl<C: TypeConfig> TellsTerm for TransferLeaderResponse<C> {
+impl TellsTerm for TransferLeaderResponse<Types> {
     fn term(&self) -> Option<u64> {
         match self {
             Err(TransferLeaderError::VoteChanged { actual, .. }) => Some(actual.leader_id.term),

@@ -8,13 +8,12 @@ use openraft::async_runtime::WatchReceiver;
 use tonic::Status;
 
 use super::handle::Handle;
-use super::type_config::TypeConfig;
 use super::types::{PeerNode, StoredMembership};
 
 /// The timeout of one membership change. The joining node retries.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 
-impl<C: TypeConfig> Handle<C> {
+impl Handle {
     /// Commits a change that was chosen for the membership `before`. It relies on `holders`, which
     /// are Raft ids, each with the log index at which that node held all essential songs. Returns
     /// false, and changes nothing, if the choice is outdated.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jam_proto::level::FeatureLevel;
 use openraft::async_runtime::WatchReceiver;
-use openraft::{Config, RaftNetworkFactory, SnapshotPolicy};
+use openraft::{Config, SnapshotPolicy};
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -19,13 +19,12 @@ use super::incoming_snapshot::{IncomingSnapshots, SNAPSHOT_TIMEOUT};
 use super::journal::FILE_BYTES;
 use super::link::RaftChannels;
 use super::machine::{Machine, SharedState};
-use super::network::{Network, PacedNetwork, Peer};
+use super::network::Network;
 use super::observer::ApplyObserver;
 use super::reach::{self, Reach};
 use super::runtime::paced;
 use super::store::Store;
 use super::transfers::Transfers;
-use super::type_config::{PacedTypes, TypeConfig};
 use super::types::{PeerNode, Types};
 use crate::disk::identity::Identity;
 
@@ -118,9 +117,9 @@ impl Timing {
 }
 
 /// A running Raft instance.
-pub struct Handle<C: TypeConfig = Types> {
+pub struct Handle {
     /// Openraft's handle.
-    pub raft: openraft::Raft<C, Machine<C>>,
+    pub raft: openraft::Raft<Types, Machine>,
     /// The applied state.
     pub state: SharedState,
     /// The store of the log and the snapshots.
@@ -156,9 +155,6 @@ pub struct Handle<C: TypeConfig = Types> {
     pub(crate) address_hints: AddressHints,
 }
 
-/// A node's Raft, whose timeouts follow the measured round trips.
-pub(crate) type PacedHandle = Handle<PacedTypes>;
-
 /// The feature levels of a node.
 #[derive(Clone, Copy, Debug)]
 pub struct Levels {
@@ -186,43 +182,10 @@ impl Handle {
         observer: Arc<dyn ApplyObserver>,
         snapshots: IncomingSnapshots,
     ) -> Result<Self, String> {
-        let machine = Machine::new(store.snapshots(), observer, levels.known);
-        Self::launch(own, store, links, timing, levels, machine, snapshots, |network| network).await
-    }
-}
-
-impl PacedHandle {
-    /// Like [`Handle::start`], with timeouts that follow the measured round trips.
-    pub(crate) async fn start_paced(
-        own: Identity,
-        store: Store,
-        links: RaftChannels,
-        timing: Timing,
-        levels: Levels,
-        observer: Arc<dyn ApplyObserver>,
-        snapshots: IncomingSnapshots,
-    ) -> Result<Self, String> {
-        let machine = Machine::new(store.snapshots(), observer, levels.known).retyped();
-        Self::launch(own, store, links, timing, levels, machine, snapshots, PacedNetwork).await
-    }
-}
-
-impl<C: TypeConfig> Handle<C> {
-    /// Starts openraft on the store and the state machine. `adapt` may wrap the network first.
-    #[expect(clippy::too_many_arguments, reason = "each is a separate part of a node")]
-    async fn launch<N: RaftNetworkFactory<C, Network = Peer<C>>>(
-        own: Identity,
-        store: Store,
-        links: RaftChannels,
-        timing: Timing,
-        levels: Levels,
-        machine: Machine<C>,
-        snapshots: IncomingSnapshots,
-        adapt: fn(Network) -> N,
-    ) -> Result<Self, String> {
         let config = Arc::new(timing.config(&own)?);
         let node = own.node.ok_or("this folder belongs to no cluster yet")?;
 
+        let machine = Machine::new(store.snapshots(), observer, levels.known);
         let state = machine.state();
         let stored = store.clone();
         let own_term = Arc::new(move || stored.term());
@@ -239,9 +202,8 @@ impl<C: TypeConfig> Handle<C> {
 
         let pace = links.pace().clone();
         pace.configure(Duration::from_millis(timing.election_ms_min), timing.lease());
-        let network = adapt(network);
 
-        let log = store.log().retyped();
+        let log = store.log();
         let started = paced(pace, openraft::Raft::new(node, config, network, log, machine)).await;
         let raft = started.map_err(|error| match state.newer() {
             Some(newer) => newer.to_owned(),

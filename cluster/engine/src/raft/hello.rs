@@ -11,12 +11,11 @@ use tonic::Status;
 use super::handle::Handle;
 use super::link::Traffic;
 use super::status::Member;
-use super::type_config::TypeConfig;
 
 /// A member that could take over as the leader responds well within this time.
 const DRAINED_TIMEOUT: Duration = Duration::from_millis(200);
 
-impl<C: TypeConfig> Handle<C> {
+impl Handle {
     /// Sends `Hello` to the node at `address`, whichever node that is.
     pub(super) async fn hello(&self, address: &str, ttl: Duration) -> Result<HelloReply, Status> {
         let incarnation = self.own.incarnation.0.to_vec().into();

@@ -21,8 +21,7 @@ use super::incoming_snapshot::{Part, check_content};
 use super::link;
 use super::network::{SnapshotHead, decode, encode};
 use super::runtime::paced;
-use super::type_config::TypeConfig;
-use super::types::Snapshot;
+use super::types::{Snapshot, Types};
 
 /// Keeps a sender that repeats a refused message from flooding the log.
 const REFUSAL_LOGGED_EVERY: Duration = Duration::from_secs(60);
@@ -44,7 +43,7 @@ impl Refusals {
     }
 }
 
-impl<C: TypeConfig> Handle<C> {
+impl Handle {
     /// Returns the header that identifies the caller, if that node may call this one.
     pub fn caller(&self, metadata: &MetadataMap) -> Result<PeerHeader, Status> {
         let header = link::check(metadata, &self.own, |id| self.node(id))?;
@@ -109,7 +108,7 @@ impl<C: TypeConfig> Handle<C> {
 
     /// Records that a leader was heard, unless it has no lease or another one has been elected
     /// since. In both cases it no longer leads.
-    fn note_leader(&self, request: &AppendEntriesRequest<C>, lacks_lease: bool) {
+    fn note_leader(&self, request: &AppendEntriesRequest<Types>, lacks_lease: bool) {
         let known = self.raft.server_metrics().borrow_watched().vote.leader_id.term;
         if request.vote.leader_id.term >= known && !lacks_lease {
             let committed = request.leader_commit.map_or(0, |committed| committed.index);
@@ -123,8 +122,8 @@ impl<C: TypeConfig> Handle<C> {
         from: &PeerHeader,
         request: &RaftMessage,
     ) -> Result<RaftMessage, Status> {
-        let mut request: VoteRequest<C> = decode(request)?;
-        self.check(from, |bounds| bounds.check_candidate(&request))?;
+        let mut request: VoteRequest<Types> = decode(request)?;
+        self.check(from, |bounds| bounds.candidate(&request))?;
         // A candidate that the leader did not name gets a vote like any other: only once the lease
         // has expired.
         request.leadership_transfer = request.leadership_transfer
@@ -138,8 +137,8 @@ impl<C: TypeConfig> Handle<C> {
         from: &PeerHeader,
         request: &RaftMessage,
     ) -> Result<RaftMessage, Status> {
-        let request: VoteRequest<C> = decode(request)?;
-        self.check(from, |bounds| bounds.check_candidate(&request))?;
+        let request: VoteRequest<Types> = decode(request)?;
+        self.check(from, |bounds| bounds.candidate(&request))?;
         encode(&self.raft.pre_vote(request).await.map_err(stopped)?)
     }
 
@@ -150,8 +149,8 @@ impl<C: TypeConfig> Handle<C> {
         request: &RaftMessage,
     ) -> Result<RaftMessage, Status> {
         let lacks_lease = request.leader_lacks_lease;
-        let request: AppendEntriesRequest<C> = decode(request)?;
-        self.check(from, |bounds| bounds.check_append(&request))?;
+        let request: AppendEntriesRequest<Types> = decode(request)?;
+        self.check(from, |bounds| bounds.append(&request))?;
         self.note_leader(&request, lacks_lease);
         encode(&self.raft.append_entries(request).await.map_err(stopped)?)
     }
@@ -169,8 +168,8 @@ impl<C: TypeConfig> Handle<C> {
         let checked = requests.scan((), move |(), request| {
             let lacks_lease = request.leader_lacks_lease;
             let lease_ms = request.lease_ms;
-            let request = decode::<AppendEntriesRequest<C>>(&request).and_then(|request| {
-                this.check(&from, |bounds| bounds.check_append(&request))?;
+            let request = decode::<AppendEntriesRequest<Types>>(&request).and_then(|request| {
+                this.check(&from, |bounds| bounds.append(&request))?;
                 this.note_leader(&request, lacks_lease);
                 this.pace().promise(lease_ms, Instant::now());
                 Ok(request)
@@ -183,7 +182,8 @@ impl<C: TypeConfig> Handle<C> {
 
         let answers = self.raft.stream_append(checked);
         let answers = answers.map(|answer| -> Result<RaftMessage, Status> {
-            Ok(RaftMessage { grants_lease: C::IS_PACED, ..encode(&answer.map_err(stopped)?)? })
+            // A leader of level 24 extends its lease only for a follower that says this.
+            Ok(RaftMessage { grants_lease: true, ..encode(&answer.map_err(stopped)?)? })
         });
         let last = stream::once(async move {
             reason.lock().unwrap_or_else(PoisonError::into_inner).take().map(Err)
@@ -226,14 +226,14 @@ impl<C: TypeConfig> Handle<C> {
         from: &PeerHeader,
         request: &RaftMessage,
     ) -> Result<RaftMessage, Status> {
-        let request: TransferLeaderRequest<C> = decode(request)?;
-        self.check(from, |bounds| bounds.check_transfer(&request))?;
+        let request: TransferLeaderRequest<Types> = decode(request)?;
+        self.check(from, |bounds| bounds.transfer(&request))?;
         self.announce_transfer(&request);
         let answer = paced(self.pace().clone(), self.raft.handle_transfer_leader(request)).await;
         encode(&answer.map_err(stopped)?)
     }
 
-    fn announce_transfer(&self, request: &TransferLeaderRequest<C>) {
+    fn announce_transfer(&self, request: &TransferLeaderRequest<Types>) {
         let leader = *request.from_leader();
         if self.raft.metrics().borrow_watched().vote == leader {
             let lasts = self.election_max() * ELECTIONS_PER_TRANSFER;

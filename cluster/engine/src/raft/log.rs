@@ -6,7 +6,6 @@
 
 use std::fmt::Debug;
 use std::io;
-use std::marker::PhantomData;
 use std::ops::{Bound, RangeBounds};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard};
@@ -18,7 +17,6 @@ use tokio::sync::oneshot;
 use super::layout;
 use super::memory::{Memory, lock, size};
 use super::shared::Shared;
-use super::type_config::TypeConfig;
 use super::types::{Entry, LogId, Types, Vote, after};
 use super::writer::Op;
 
@@ -27,24 +25,16 @@ const READ_BYTES_MAX: usize = 1 << 20;
 
 /// The log storage that openraft uses. Clones share it.
 #[derive(Clone)]
-pub struct Log<C = Types> {
+pub struct Log {
     shared: Arc<Shared>,
-    config: PhantomData<C>,
 }
 
 impl Log {
     /// Returns the log of an open store.
     pub fn new(shared: Arc<Shared>) -> Self {
-        Self { shared, config: PhantomData }
+        Self { shared }
     }
 
-    /// Converts the log to another runtime's type configuration.
-    pub(super) fn retyped<C>(self) -> Log<C> {
-        Log { shared: self.shared, config: PhantomData }
-    }
-}
-
-impl<C: TypeConfig> Log<C> {
     fn memory(&self) -> MutexGuard<'_, Memory> {
         lock(&self.shared.memory)
     }
@@ -57,10 +47,10 @@ impl<C: TypeConfig> Log<C> {
     }
 }
 
-impl<C: TypeConfig> RaftLogStorage<C> for Log<C> {
+impl RaftLogStorage<Types> for Log {
     type LogReader = Self;
 
-    async fn get_log_state(&mut self) -> Result<LogState<C>, io::Error> {
+    async fn get_log_state(&mut self) -> Result<LogState<Types>, io::Error> {
         let memory = self.memory();
         Ok(LogState { last_purged_log_id: memory.purged, last_log_id: memory.last })
     }
@@ -87,7 +77,7 @@ impl<C: TypeConfig> RaftLogStorage<C> for Log<C> {
         Ok(self.memory().committed)
     }
 
-    async fn append<I>(&mut self, entries: I, callback: IOFlushed<C>) -> Result<(), io::Error>
+    async fn append<I>(&mut self, entries: I, callback: IOFlushed<Types>) -> Result<(), io::Error>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
@@ -128,7 +118,7 @@ impl<C: TypeConfig> RaftLogStorage<C> for Log<C> {
     }
 }
 
-impl<C: TypeConfig> RaftLogReader<C> for Log<C> {
+impl RaftLogReader<Types> for Log {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
@@ -168,7 +158,7 @@ impl<C: TypeConfig> RaftLogReader<C> for Log<C> {
     }
 }
 
-impl<C: TypeConfig> Log<C> {
+impl Log {
     /// Reads the entries of `first..=last` that the log holds, without gaps. A read from disk stops
     /// after `budget` bytes.
     ///

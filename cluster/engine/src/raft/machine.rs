@@ -1,7 +1,6 @@
 //! The state machine: the shard in memory, rebuilt from snapshot and log.
 
 use std::io;
-use std::marker::PhantomData;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
@@ -18,7 +17,6 @@ use prost::Message;
 use super::observer::{AppliedEntry, ApplyObserver, Payload, SongChange};
 use super::snapshot_pace::SnapshotPace;
 use super::snapshots::Snapshots;
-use super::type_config::TypeConfig;
 use super::types::{Answer, LogId, Proposal, Snapshot, SnapshotMeta, StoredMembership, Types};
 
 /// The state that results from the applied log.
@@ -76,13 +74,12 @@ impl SharedState {
 }
 
 /// The state machine that openraft uses.
-pub struct Machine<C = Types> {
+pub struct Machine {
     state: SharedState,
     snapshots: Snapshots,
     observer: Arc<dyn ApplyObserver>,
     known: FeatureLevel,
     pace: SnapshotPace,
-    config: PhantomData<C>,
 }
 
 impl Machine {
@@ -99,18 +96,9 @@ impl Machine {
             observer,
             known,
             pace: SnapshotPace::default(),
-            config: PhantomData,
         }
     }
 
-    /// Converts the state machine to another runtime's type configuration.
-    pub(super) fn retyped<C>(self) -> Machine<C> {
-        let Self { state, snapshots, observer, known, pace, .. } = self;
-        Machine { state, snapshots, observer, known, pace, config: PhantomData }
-    }
-}
-
-impl<C: TypeConfig> Machine<C> {
     /// Decodes the entries of a proposal. The node stops before an entry that this build can't
     /// apply, because skipping it would make this node's rooms diverge from the others'.
     fn decode(&self, index: u64, proposal: &Proposal) -> io::Result<Vec<LogEntry>> {
@@ -128,9 +116,9 @@ impl<C: TypeConfig> Machine<C> {
     }
 }
 
-impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
+impl RaftStateMachine<Types> for Machine {
     type SnapshotData = Bytes;
-    type SnapshotBuilder = Builder<C>;
+    type SnapshotBuilder = Builder;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), io::Error> {
         let state = self.state.read();
@@ -141,7 +129,7 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
     /// while the state is still locked.
     async fn apply<S>(&mut self, mut entries: S) -> Result<(), io::Error>
     where
-        S: Stream<Item = Result<EntryResponder<C>, io::Error>> + Unpin + OptionalSend,
+        S: Stream<Item = Result<EntryResponder<Types>, io::Error>> + Unpin + OptionalSend,
     {
         while let Some((entry, responder)) = entries.try_next().await? {
             let (term, index) = term_and_index(entry.log_id());
@@ -187,7 +175,7 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
         Ok(())
     }
 
-    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<Builder<C>> {
+    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<Builder> {
         let is_demanded = self.state.is_snapshot_demanded.swap(false, Ordering::AcqRel);
         if !force && !is_demanded && self.pace.postpones(self.snapshots.bytes()) {
             return None;
@@ -196,9 +184,9 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
         Some(self.get_snapshot_builder().await)
     }
 
-    async fn get_snapshot_builder(&mut self) -> Builder<C> {
+    async fn get_snapshot_builder(&mut self) -> Builder {
         let state = Some(self.state.read().clone());
-        Builder { state, snapshots: self.snapshots.clone(), config: PhantomData }
+        Builder { state, snapshots: self.snapshots.clone() }
     }
 
     /// Decodes and saves a leader's snapshot, and then replaces the state with it. The old state is
@@ -251,13 +239,12 @@ fn term_and_index(id: LogId) -> (u64, u64) {
 }
 
 /// A frozen copy of the state, from which one snapshot is built.
-pub struct Builder<C = Types> {
+pub struct Builder {
     state: Option<State>,
     snapshots: Snapshots,
-    config: PhantomData<C>,
 }
 
-impl<C: TypeConfig> RaftSnapshotBuilder<C> for Builder<C> {
+impl RaftSnapshotBuilder<Types> for Builder {
     type SnapshotData = Bytes;
 
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {

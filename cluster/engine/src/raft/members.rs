@@ -12,11 +12,10 @@ use tokio::sync::watch;
 use tonic::Status;
 
 use super::addresses::Addresses;
-use super::handle::{Handle, PacedHandle};
+use super::handle::Handle;
 use super::status::{GroupStatus, Member};
 use super::ticks::Ticks;
-use super::type_config::TypeConfig;
-use super::types::{PeerNode, StoredMembership};
+use super::types::{PeerNode, StoredMembership, Types};
 use crate::disk::identity::{Folder, Id, Stage, Step};
 use crate::error::api_error::ApiError;
 use crate::task::poll;
@@ -29,7 +28,7 @@ const ALIVE_WITHIN: Duration = Duration::from_secs(1);
 const ALONE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Derives the group's status from openraft's metrics.
-pub fn status(metrics: &RaftMetrics<impl TypeConfig>, lease: Duration) -> GroupStatus {
+pub fn status(metrics: &RaftMetrics<Types>, lease: Duration) -> GroupStatus {
     let leads = metrics.current_leader == Some(metrics.id) && metrics.state.is_leader();
     let membership = metrics.membership_config.membership();
     let voters: BTreeSet<u64> = membership.voter_ids().collect();
@@ -51,7 +50,7 @@ pub fn status(metrics: &RaftMetrics<impl TypeConfig>, lease: Duration) -> GroupS
 }
 
 /// As [`status`], without the members.
-pub(super) fn brief_status(metrics: &RaftMetrics<impl TypeConfig>, lease: Duration) -> GroupStatus {
+pub(super) fn brief_status(metrics: &RaftMetrics<Types>, lease: Duration) -> GroupStatus {
     let leads = metrics.current_leader == Some(metrics.id) && metrics.state.is_leader();
     let voters: BTreeSet<u64> = metrics.membership_config.membership().voter_ids().collect();
     GroupStatus {
@@ -68,11 +67,7 @@ pub(super) fn brief_status(metrics: &RaftMetrics<impl TypeConfig>, lease: Durati
 }
 
 /// Whether a leader heard a majority within `age`.
-pub fn heard_within(
-    metrics: &RaftMetrics<impl TypeConfig>,
-    voters: &BTreeSet<u64>,
-    age: Duration,
-) -> bool {
+pub fn heard_within(metrics: &RaftMetrics<Types>, voters: &BTreeSet<u64>, age: Duration) -> bool {
     let alone = voters.len() == 1 && voters.contains(&metrics.id);
     alone || metrics.last_quorum_acked.is_some_and(|at| at.elapsed() < age)
 }
@@ -80,7 +75,7 @@ pub fn heard_within(
 /// Publishes the group's status whenever more than its progress changes. Also records in the data
 /// folder that the log has started.
 pub(crate) async fn follow_status(
-    handle: Arc<PacedHandle>,
+    handle: Arc<Handle>,
     folder: Arc<Folder>,
     changes: watch::Sender<GroupStatus>,
 ) {
@@ -154,7 +149,7 @@ fn is_same_except_progress(one: &GroupStatus, other: &GroupStatus) -> bool {
         && one.members.iter().zip(&other.members).all(|(a, b)| member(a, b))
 }
 
-impl<C: TypeConfig> Handle<C> {
+impl Handle {
     /// Stops Raft permanently and records the reason. The node no longer votes or acknowledges
     /// anything.
     pub async fn give_up(&self, reason: String) {
@@ -272,7 +267,11 @@ impl<C: TypeConfig> Handle<C> {
 
     /// Finds another learner that has caught up. Returns its Raft id and the log index at which it
     /// held the songs.
-    fn partner_for(&self, request: &JoinRequest, metrics: &RaftMetrics<C>) -> Option<(u64, u64)> {
+    fn partner_for(
+        &self,
+        request: &JoinRequest,
+        metrics: &RaftMetrics<Types>,
+    ) -> Option<(u64, u64)> {
         let ready = self.admissions.ready_besides(request.node, request.holds_at);
         self.status(metrics).members.into_iter().find_map(|member| {
             let state = self.state.read();
@@ -333,13 +332,8 @@ impl<C: TypeConfig> Handle<C> {
         if !stale.is_empty() {
             self.change(ChangeMembers::RemoveNodes(stale)).await?;
         }
-        // The record with two addresses is used only once all builds can read it.
-        let clients = match self.state.read().shard.level() >= FeatureLevel::DOORS {
-            true => request.client_address.as_str(),
-            false => "",
-        };
         let node = PeerNode {
-            addresses: Addresses::told(clients, &request.address),
+            addresses: Addresses::told(&request.client_address, &request.address),
             place: request.place,
             incarnation: incarnation.0,
         };
@@ -391,11 +385,7 @@ fn check_level(request: &JoinRequest, in_force: FeatureLevel) -> Result<(), Stat
 
 /// Returns what a new node still lacks before it may vote, if anything. For `required`, see
 /// [`super::admission::Admissions`].
-fn missing(
-    metrics: &RaftMetrics<impl TypeConfig>,
-    request: &JoinRequest,
-    required: u64,
-) -> Option<String> {
+fn missing(metrics: &RaftMetrics<Types>, request: &JoinRequest, required: u64) -> Option<String> {
     let matched =
         metrics.replication.as_ref().and_then(|nodes| nodes.get(&request.node)).copied().flatten();
     let last = metrics.last_log_index.unwrap_or(0);

@@ -12,7 +12,6 @@ mod progress;
 mod revocable;
 
 use std::future::Future;
-use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,9 +39,7 @@ use super::format::Format;
 use super::link::{Link, Traffic};
 use super::open::InFlight;
 use super::reach::Reach;
-use super::type_config::TypeConfig;
 use super::types::{Snapshot, Types, Vote};
-pub(super) use factory::PacedNetwork;
 pub use factory::{Network, OwnTerm};
 use heartbeats::{HeartbeatStream, QUEUED_HEARTBEATS_MAX};
 use messages::encode_append;
@@ -55,7 +52,7 @@ const CHUNK_BYTES: usize = 64 << 10;
 const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Raft's client for one other node.
-pub struct Peer<C = Types> {
+pub struct Peer {
     link: Link,
     lane: Traffic,
     id: u64,
@@ -65,11 +62,10 @@ pub struct Peer<C = Types> {
     lease: Lease,
     /// The stream of heartbeats, while it works.
     heartbeats: Option<HeartbeatStream>,
-    config: PhantomData<C>,
 }
 
-impl<C: TypeConfig> Peer<C> {
-    fn failed(&self, status: &Status, action: RPCTypes, ttl: Duration) -> RPCError<C> {
+impl Peer {
+    fn failed(&self, status: &Status, action: RPCTypes, ttl: Duration) -> RPCError<Types> {
         self.link.log_refusal(status);
         match status.code() {
             Code::DeadlineExceeded | Code::Cancelled => self.timeout(action, ttl),
@@ -92,7 +88,7 @@ impl<C: TypeConfig> Peer<C> {
         Ok(answer)
     }
 
-    fn timeout(&self, action: RPCTypes, timeout: Duration) -> RPCError<C> {
+    fn timeout(&self, action: RPCTypes, timeout: Duration) -> RPCError<Types> {
         RPCError::Timeout(Timeout { action, id: self.id, target: self.target, timeout })
     }
 
@@ -103,7 +99,7 @@ impl<C: TypeConfig> Peer<C> {
         method: Method,
         request: &Q,
         ttl: Duration,
-    ) -> Result<A, RPCError<C>> {
+    ) -> Result<A, RPCError<Types>> {
         let ttl = self.link.pace().call_timeout(self.target, ttl);
         let call = async {
             let request = self.link.request(encode(request)?, Some(ttl));
@@ -130,9 +126,12 @@ impl<C: TypeConfig> Peer<C> {
         &self,
         mut input: S,
         setup: Duration,
-    ) -> Result<BoxStream<'static, Result<StreamAppendResult<C>, RPCError<C>>>, RPCError<C>>
+    ) -> Result<
+        BoxStream<'static, Result<StreamAppendResult<Types>, RPCError<Types>>>,
+        RPCError<Types>,
+    >
     where
-        S: Stream<Item = AppendEntriesRequest<C>> + OptionalSend + Unpin + 'static,
+        S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
     {
         // Openraft's backoff after a failure is part of `input`, before its first request.
         // Connecting any earlier would call a node that is down in a tight loop.
@@ -202,9 +201,9 @@ impl<C: TypeConfig> Peer<C> {
     /// Sends one heartbeat and waits for its response, within `ttl`.
     async fn heartbeat(
         &mut self,
-        request: &AppendEntriesRequest<C>,
+        request: &AppendEntriesRequest<Types>,
         ttl: Duration,
-    ) -> Result<StreamAppendResult<C>, RPCError<C>> {
+    ) -> Result<StreamAppendResult<Types>, RPCError<Types>> {
         let ttl = self.link.pace().call_timeout(self.target, ttl);
         let exchange = async {
             if self.heartbeats.is_none() {
@@ -216,8 +215,8 @@ impl<C: TypeConfig> Peer<C> {
             let until = Instant::now() + Duration::from_millis(lease_ms.into());
             let message = RaftMessage { lease_ms, ..encode_append(request, &self.lease)? };
             let answer = heartbeats.send(message).await?;
-            let result: StreamAppendResult<C> = self.read(&answer)?;
-            if lease_ms > 0 && answer.grants_lease && result.is_ok() {
+            let result: StreamAppendResult<Types> = self.read(&answer)?;
+            if lease_ms > 0 && result.is_ok() {
                 self.link.pace().note_grant(self.target, request.vote.leader_id.term, until);
             }
             Ok::<_, Status>(result)
@@ -247,7 +246,7 @@ impl<C: TypeConfig> Peer<C> {
         vote: Vote,
         snapshot: Snapshot,
         progress: Arc<Notify>,
-    ) -> Result<SnapshotResponse<C>, Status> {
+    ) -> Result<SnapshotResponse<Types>, Status> {
         let Snapshot { meta, snapshot: body } = snapshot;
         let head = postcard::to_stdvec(&SnapshotHead { vote, meta, bytes: body.len() as u64 });
         let head = head.map_err(|error| Status::internal(error.to_string()))?;
@@ -274,14 +273,14 @@ enum Method {
     TransferLeader,
 }
 
-impl<C: TypeConfig> RaftNetworkV2<C> for Peer<C> {
+impl RaftNetworkV2<Types> for Peer {
     type SnapshotData = Bytes;
 
     async fn append_entries(
         &mut self,
-        request: AppendEntriesRequest<C>,
+        request: AppendEntriesRequest<Types>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<C>, RPCError<C>> {
+    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
         self.call(RPCTypes::AppendEntries, Method::Append, &request, option.hard_ttl()).await
     }
 
@@ -289,9 +288,12 @@ impl<C: TypeConfig> RaftNetworkV2<C> for Peer<C> {
         &'s mut self,
         mut input: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<C>, RPCError<C>>>, RPCError<C>>>
+    ) -> BoxFuture<
+        's,
+        Result<BoxStream<'s, Result<StreamAppendResult<Types>, RPCError<Types>>>, RPCError<Types>>,
+    >
     where
-        S: Stream<Item = AppendEntriesRequest<C>> + OptionalSend + Unpin + 'static,
+        S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
     {
         match self.lane {
             // A heartbeat is one request and one response.
@@ -313,17 +315,17 @@ impl<C: TypeConfig> RaftNetworkV2<C> for Peer<C> {
 
     async fn vote(
         &mut self,
-        request: VoteRequest<C>,
+        request: VoteRequest<Types>,
         option: RPCOption,
-    ) -> Result<VoteResponse<C>, RPCError<C>> {
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
         self.call(RPCTypes::Vote, Method::Vote, &request, option.hard_ttl()).await
     }
 
     async fn pre_vote(
         &mut self,
-        request: VoteRequest<C>,
+        request: VoteRequest<Types>,
         option: RPCOption,
-    ) -> Result<VoteResponse<C>, RPCError<C>> {
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
         self.call(RPCTypes::Vote, Method::PreVote, &request, option.hard_ttl()).await
     }
 
@@ -333,7 +335,7 @@ impl<C: TypeConfig> RaftNetworkV2<C> for Peer<C> {
         snapshot: Snapshot,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         option: RPCOption,
-    ) -> Result<SnapshotResponse<C>, StreamingError<C>> {
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         let ttl = option.hard_ttl();
         let progress = Arc::new(Notify::new());
         let sending = self.send_snapshot(vote, snapshot, progress.clone());
@@ -350,15 +352,15 @@ impl<C: TypeConfig> RaftNetworkV2<C> for Peer<C> {
 
     async fn transfer_leader(
         &mut self,
-        request: TransferLeaderRequest<C>,
+        request: TransferLeaderRequest<Types>,
         option: RPCOption,
-    ) -> Result<TransferLeaderResponse<C>, RPCError<C>> {
+    ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
         self.call(RPCTypes::TransferLeader, Method::TransferLeader, &request, option.hard_ttl())
             .await
     }
 }
 
-fn streaming<C: TypeConfig>(error: RPCError<C>) -> StreamingError<C> {
+fn streaming(error: RPCError<Types>) -> StreamingError<Types> {
     match error {
         RPCError::Timeout(error) => StreamingError::Timeout(error),
         RPCError::Unreachable(error) => StreamingError::Unreachable(error),

@@ -42,7 +42,7 @@ impl<'a> AppliedEntry<'a> {
 
 /// A change in which song data the log needs.
 #[derive(Clone, Debug)]
-#[expect(clippy::large_enum_variant, reason = "the types of its variants are released")]
+#[expect(clippy::large_enum_variant, reason = "a change is handled at once, and never stored")]
 pub enum SongChange {
     /// This track's data is needed, and so is the data derived from it.
     Needed(Track),

@@ -12,8 +12,7 @@ use std::sync::{Arc, Mutex};
 
 use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
 
-use super::type_config::TypeConfig;
-use super::types::LogId;
+use super::types::{LogId, Types};
 use crate::task::lock;
 
 /// The last log id of each request in flight, in order. Clones share them.
@@ -22,14 +21,14 @@ pub struct InFlight(Arc<Mutex<VecDeque<Option<LogId>>>>);
 
 impl InFlight {
     /// Records that a request is being sent.
-    pub fn record_request(&self, request: &AppendEntriesRequest<impl TypeConfig>) {
+    pub fn record_request(&self, request: &AppendEntriesRequest<Types>) {
         let last = request.entries.last().map(|entry| entry.log_id);
         lock(&self.0).push_back(last.or(request.prev_log_id));
     }
 
     /// Records the response to the oldest request, and returns whether it may be passed to
     /// openraft.
-    pub fn record_response<C: TypeConfig>(&self, answer: &StreamAppendResult<C>) -> bool {
+    pub fn record_response(&self, answer: &StreamAppendResult<Types>) -> bool {
         let mut requests = lock(&self.0);
         requests.pop_front();
         match answer {
@@ -73,10 +72,10 @@ mod tests {
         in_flight.record_request(&request(4, 7));
         in_flight.record_request(&request(7, 7));
         in_flight.record_request(&request(7, 9));
-        assert!(!in_flight.record_response::<Types>(&Ok(Some(at(7)))), "the empty one is open");
-        assert!(in_flight.record_response::<Types>(&Ok(Some(at(7)))));
+        assert!(!in_flight.record_response(&Ok(Some(at(7)))), "the empty one is open");
+        assert!(in_flight.record_response(&Ok(Some(at(7)))));
         assert!(!in_flight.is_empty());
-        assert!(in_flight.record_response::<Types>(&Ok(Some(at(9)))));
+        assert!(in_flight.record_response(&Ok(Some(at(9)))));
         assert!(in_flight.is_empty());
     }
 
@@ -85,9 +84,6 @@ mod tests {
         let in_flight = InFlight::default();
         in_flight.record_request(&request(7, 7));
         in_flight.record_request(&request(7, 7));
-        assert!(
-            in_flight
-                .record_response::<Types>(&Err(StreamAppendError::HigherVote(Vote::new(2, 2))))
-        );
+        assert!(in_flight.record_response(&Err(StreamAppendError::HigherVote(Vote::new(2, 2)))));
     }
 }

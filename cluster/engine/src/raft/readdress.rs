@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_proto::level::FeatureLevel;
 use jam_proto::wire::peer::v1::{ReaddressReply, ReaddressRequest};
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
@@ -12,7 +11,6 @@ use tonic::Status;
 
 use super::addresses::Addresses;
 use super::handle::Handle;
-use super::type_config::TypeConfig;
 use super::types::PeerNode;
 use crate::disk::identity::Id;
 use crate::error::api_error::ApiError;
@@ -20,7 +18,7 @@ use crate::error::api_error::ApiError;
 /// How long a node may take to respond at its new address.
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
 
-impl<C: TypeConfig> Handle<C> {
+impl Handle {
     /// Commits a member's new addresses, if this node leads and the member responds there. A wrong
     /// address would cut it off.
     pub async fn readdress(
@@ -51,9 +49,6 @@ impl<C: TypeConfig> Handle<C> {
             let waiting_for = what.to_owned();
             Ok(ReaddressReply { waiting_for, ..ReaddressReply::default() })
         };
-        if self.state.read().shard.level() < FeatureLevel::DOORS {
-            return waits("all nodes to run this build");
-        }
         if membership.get_joint_config().len() > 1 {
             return waits("a change of members that is under way");
         }

@@ -12,7 +12,6 @@ use tokio::time::{Instant, sleep};
 
 use super::handle::Handle;
 use super::pace::{CALL_TIMEOUT, Pace};
-use super::type_config::TypeConfig;
 
 const INTERVAL: Duration = Duration::from_secs(5);
 /// The interval while timeouts are stretched, so that they shrink soon after an overload.
@@ -21,7 +20,7 @@ const INTERVAL_MIN: Duration = Duration::from_millis(100);
 /// Assumed for edges, which are not measured because they may be many.
 const EDGE_ROUND_TRIP: Duration = Duration::from_millis(300);
 
-impl<C: TypeConfig> Handle<C> {
+impl Handle {
     pub(crate) fn pace(&self) -> &Arc<Pace> {
         self.links.pace()
     }

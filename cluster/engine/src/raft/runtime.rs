@@ -35,7 +35,7 @@ fn factor() -> u32 {
 
 /// A real instant, whose distance to others is measured at the current task's pace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct PacedInstant(Instant);
+pub struct PacedInstant(Instant);
 
 impl Add<Duration> for PacedInstant {
     type Output = Self;
@@ -81,7 +81,7 @@ impl openraft::Instant for PacedInstant {
 
 /// Openraft's runtime.
 #[derive(Debug)]
-pub(crate) struct PacedRuntime(TokioRuntime);
+pub struct PacedRuntime(TokioRuntime);
 
 impl AsyncRuntime for PacedRuntime {
     type JoinError = tokio::task::JoinError;

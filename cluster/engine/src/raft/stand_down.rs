@@ -12,20 +12,20 @@ use tokio::time::Instant;
 use super::handle::Handle;
 use super::members::{brief_status, status};
 use super::status::GroupStatus;
-use super::type_config::TypeConfig;
+use super::types::Types;
 
-impl<C: TypeConfig> Handle<C> {
+impl Handle {
     /// Returns the group's status, based on Raft's metrics.
-    pub fn status(&self, metrics: &RaftMetrics<C>) -> GroupStatus {
+    pub fn status(&self, metrics: &RaftMetrics<Types>) -> GroupStatus {
         self.corrected(status(metrics, self.timing.lease()), metrics)
     }
 
     /// As [`Self::status`], without the members.
-    pub(crate) fn brief_status(&self, metrics: &RaftMetrics<C>) -> GroupStatus {
+    pub(crate) fn brief_status(&self, metrics: &RaftMetrics<Types>) -> GroupStatus {
         self.corrected(brief_status(metrics, self.timing.lease()), metrics)
     }
 
-    fn corrected(&self, mut status: GroupStatus, metrics: &RaftMetrics<C>) -> GroupStatus {
+    fn corrected(&self, mut status: GroupStatus, metrics: &RaftMetrics<Types>) -> GroupStatus {
         status.leads_with_lease = status.leads_with_lease || self.has_granted_lease(metrics);
         match status.leader == Some(status.id) && self.has_stood_down(status.term) {
             true => GroupStatus { leader: None, leads_with_lease: false, ..status },
@@ -35,7 +35,7 @@ impl<C: TypeConfig> Handle<C> {
 
     /// Whether this node leads by a lease that is longer than the configured one. A transfer
     /// releases the followers from it.
-    fn has_granted_lease(&self, metrics: &RaftMetrics<C>) -> bool {
+    fn has_granted_lease(&self, metrics: &RaftMetrics<Types>) -> bool {
         let term = metrics.current_term;
         let now = Instant::now();
         let voters = metrics.membership_config.membership().get_joint_config();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::contact::Silence;
-use super::handle::PacedHandle;
+use super::handle::Handle;
 
 /// The state of that timer.
 #[derive(Default)]
@@ -17,7 +17,7 @@ pub(super) struct Ticks {
 impl Ticks {
     /// Pauses or resumes the timer, and returns the time until the next call. No election is due
     /// before the configured lease ends.
-    pub fn adjust(&mut self, handle: &PacedHandle, leads: bool) -> Duration {
+    pub fn adjust(&mut self, handle: &Handle, leads: bool) -> Duration {
         let now = Instant::now();
         let lease = handle.timing.lease();
         let silent = match handle.heard.silent_for(now) {

@@ -9,15 +9,18 @@ use prost::Message;
 use serde::{Deserialize, Serialize};
 
 use super::addresses::Addresses;
+use super::runtime::PacedRuntime;
 
 openraft::declare_raft_types!(
-    /// Standard Raft: at most one leader in a term, so that a term names its leader.
+    /// Standard Raft: at most one leader in a term, so that a term names its leader. Its
+    /// timeouts follow the measured round trips.
     pub Types:
         D = Proposal,
         R = Answer,
         NodeId = u64,
         Node = PeerNode,
         LeaderId = openraft::impls::leader_id_std::LeaderId<Self::Term, Self::NodeId>,
+        AsyncRuntime = PacedRuntime,
 );
 
 /// A log entry with its id.

@@ -16,15 +16,14 @@ use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver;
 use tonic::Status;
 
-use super::handle::{Handle, PacedHandle};
-use super::type_config::TypeConfig;
+use super::handle::Handle;
 use super::types::LogId;
 use crate::task::poll;
 
 /// A leader that finishes its own change takes far less between the two entries.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-impl<C: TypeConfig> Handle<C> {
+impl Handle {
     /// Removes the members whose `--id` is vacant from the membership. Only the leader can do this.
     pub async fn finish_removals(self: &Arc<Self>) -> Result<(), Status> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
@@ -65,7 +64,7 @@ impl<C: TypeConfig> Handle<C> {
 }
 
 /// Finishes interrupted changes and pending removals, for as long as the node runs.
-pub async fn finish_changes(handle: Weak<PacedHandle>) {
+pub async fn finish_changes(handle: Weak<Handle>) {
     let mut seen = None;
     while let Some(handle) = handle.upgrade() {
         let unfinished = handle.unfinished();

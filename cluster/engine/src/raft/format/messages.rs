@@ -9,8 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{EntryRecord, Format, VoteRecord};
 use crate::raft::format;
-use crate::raft::type_config::TypeConfig;
-use crate::raft::types::{Entry, LogId, Vote};
+use crate::raft::types::{Entry, LogId, Types, Vote};
 
 /// A leader's entries, or its heartbeat.
 #[derive(Serialize, Deserialize)]
@@ -24,7 +23,7 @@ pub struct Append {
     committed: Option<LogId>,
 }
 
-impl<C: TypeConfig> Format for AppendEntriesRequest<C> {
+impl Format for AppendEntriesRequest<Types> {
     type Record = Append;
 
     fn to_record(&self) -> Append {
@@ -51,7 +50,7 @@ pub enum Appended {
     HigherVote(#[serde(with = "format")] Vote),
 }
 
-impl<C: TypeConfig> Format for AppendEntriesResponse<C> {
+impl Format for AppendEntriesResponse<Types> {
     type Record = Appended;
 
     fn to_record(&self) -> Appended {
@@ -87,7 +86,7 @@ pub enum StreamRefusal {
     HigherVote(#[serde(with = "format")] Vote),
 }
 
-impl<C: TypeConfig> Format for StreamAppendResult<C> {
+impl Format for StreamAppendResult<Types> {
     type Record = Streamed;
 
     fn to_record(&self) -> Streamed {
@@ -120,7 +119,7 @@ pub struct Candidacy {
     is_heir: bool,
 }
 
-impl<C: TypeConfig> Format for VoteRequest<C> {
+impl Format for VoteRequest<Types> {
     type Record = Candidacy;
 
     fn to_record(&self) -> Candidacy {
@@ -142,7 +141,7 @@ pub struct Ballot {
     last: Option<LogId>,
 }
 
-impl<C: TypeConfig> Format for VoteResponse<C> {
+impl Format for VoteResponse<Types> {
     type Record = Ballot;
 
     fn to_record(&self) -> Ballot {
@@ -155,7 +154,7 @@ impl<C: TypeConfig> Format for VoteResponse<C> {
 }
 
 /// The response to a snapshot is the vote of the node that received it.
-impl<C: TypeConfig> Format for SnapshotResponse<C> {
+impl Format for SnapshotResponse<Types> {
     type Record = VoteRecord;
 
     fn to_record(&self) -> VoteRecord {
@@ -177,7 +176,7 @@ pub struct Transfer {
     last: Option<LogId>,
 }
 
-impl<C: TypeConfig> Format for TransferLeaderRequest<C> {
+impl Format for TransferLeaderRequest<Types> {
     type Record = Transfer;
 
     fn to_record(&self) -> Transfer {
@@ -214,7 +213,7 @@ pub enum TransferRefusal {
     },
 }
 
-impl<C: TypeConfig> Format for TransferLeaderResponse<C> {
+impl Format for TransferLeaderResponse<Types> {
     type Record = Transferred;
 
     fn to_record(&self) -> Transferred {

@@ -16,22 +16,22 @@ use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
 use tokio::time::Instant;
 
 use super::{APPEND_TIMEOUT, Peer};
-use crate::raft::type_config::TypeConfig;
+use crate::raft::types::Types;
 
 /// How long an edge may take to store what is committed.
 const LAG_MAX: Duration = Duration::from_secs(10);
 
-type Answers<C> = BoxStream<'static, Result<StreamAppendResult<C>, RPCError<C>>>;
+type Answers = BoxStream<'static, Result<StreamAppendResult<Types>, RPCError<Types>>>;
 
-impl<C: TypeConfig> Peer<C> {
+impl Peer {
     /// Opens a stream of log entries, and applies the lag limit if the target is an edge.
-    pub(super) async fn open_log_stream<S>(&self, input: S) -> Result<Answers<C>, RPCError<C>>
+    pub(super) async fn open_log_stream<S>(&self, input: S) -> Result<Answers, RPCError<Types>>
     where
-        S: Stream<Item = AppendEntriesRequest<C>> + Send + Unpin + 'static,
+        S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
     {
         let mut lag = EdgeLag::new(Instant::now());
         let committed = lag.committed.clone();
-        let input = input.map(move |request: AppendEntriesRequest<C>| {
+        let input = input.map(move |request: AppendEntriesRequest<Types>| {
             committed.store(request.leader_commit.map_or(0, |id| id.index), Ordering::Relaxed);
             request
         });
@@ -40,7 +40,7 @@ impl<C: TypeConfig> Peer<C> {
             return Ok(answers);
         }
         let late = self.timeout(RPCTypes::AppendEntries, LAG_MAX);
-        let limited: Answers<C> = Box::pin(answers.map(move |answer| match answer {
+        let limited: Answers = Box::pin(answers.map(move |answer| match answer {
             Ok(Ok(Some(stored))) if lag.is_exceeded(stored.index, Instant::now()) => {
                 Err(late.clone())
             }

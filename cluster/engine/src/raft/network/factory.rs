@@ -1,6 +1,5 @@
 //! Creates a [`Peer`] for each node and kind of traffic.
 
-use std::marker::PhantomData;
 use std::sync::Arc;
 
 use openraft::RaftNetworkFactory;
@@ -10,7 +9,6 @@ use crate::disk::identity::Identity;
 use crate::raft::contact::Lease;
 use crate::raft::link::{Link, RaftChannels, Traffic};
 use crate::raft::reach::Reach;
-use crate::raft::type_config::PacedTypes;
 use crate::raft::types::{PeerNode, Types};
 
 /// Creates this node's clients for the other nodes.
@@ -46,43 +44,14 @@ impl RaftNetworkFactory<Types> for Network {
     }
 }
 
-/// [`Network`] for a node's own runtime.
-pub(in crate::raft) struct PacedNetwork(pub Network);
-
-impl RaftNetworkFactory<PacedTypes> for PacedNetwork {
-    type Network = Peer<PacedTypes>;
-
-    async fn new_client(&mut self, target: u64, node: &PeerNode) -> Self::Network {
-        self.0.peer(target, node, Traffic::Log)
-    }
-
-    async fn new_heartbeat_client(&mut self, target: u64, node: &PeerNode) -> Self::Network {
-        self.0.peer(target, node, Traffic::Quick)
-    }
-
-    async fn new_snapshot_client(&mut self, target: u64, node: &PeerNode) -> Self::Network {
-        self.0.peer(target, node, Traffic::Bulk)
-    }
-}
-
 impl Network {
-    fn peer<C>(&self, target: u64, node: &PeerNode, lane: Traffic) -> Peer<C> {
+    fn peer(&self, target: u64, node: &PeerNode, lane: Traffic) -> Peer {
         let link = Link::new(self.links.clone(), &self.own, target, node);
         // The Raft id 0 stands for none.
         let id = self.own.node.unwrap_or(0);
         let own_term = self.own_term.clone();
         let reach = self.reach.clone();
         let lease = self.lease.clone();
-        Peer {
-            link,
-            lane,
-            id,
-            target,
-            own_term,
-            reach,
-            lease,
-            heartbeats: None,
-            config: PhantomData,
-        }
+        Peer { link, lane, id, target, own_term, reach, lease, heartbeats: None }
     }
 }

@@ -8,7 +8,7 @@ use tonic::Status;
 use super::super::contact::Lease;
 use super::super::format::{self, Format};
 use super::super::types::{SnapshotMeta, Vote};
-use crate::raft::type_config::TypeConfig;
+use crate::raft::types::Types;
 
 /// The header of a snapshot transfer, which is its first message.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -43,7 +43,7 @@ pub fn encode<T: Format>(message: &T) -> Result<RaftMessage, Status> {
 
 /// Encodes a leader's heartbeat or log entries, with a flag that says whether it lacks a lease.
 pub fn encode_append(
-    request: &AppendEntriesRequest<impl TypeConfig>,
+    request: &AppendEntriesRequest<Types>,
     lease: &Lease,
 ) -> Result<RaftMessage, Status> {
     Ok(RaftMessage { leader_lacks_lease: lease.is_lost(), ..encode(request)? })
