@@ -1,11 +1,6 @@
-//! Restrictions that apply in addition to credentials: those for a proxy in front of an open node,
-//! and those of legacy mode.
+//! Recognizes requests that a proxy has passed to an open node.
 
 use http::HeaderMap;
-use jam_proto::people::rights::Principal;
-
-use super::client::Credential;
-use crate::calls::{Call, Legacy};
 
 /// Marks a request that needs credentials because it came through a proxy.
 #[derive(Clone, Copy, Debug)]
@@ -17,13 +12,4 @@ pub fn has_forwarding_header(headers: &HeaderMap) -> bool {
         ["forwarded", "via", "x-real-ip", "cf-connecting-ip", "true-client-ip"];
     let mut names = headers.keys().map(|name| name.as_str());
     names.any(|name| name.starts_with("x-forwarded-") || NAMES.contains(&name))
-}
-
-/// Whether a client may make a call in legacy mode.
-pub(super) fn legacy_mode_allows(call: &Call, credential: Credential) -> bool {
-    match call.legacy {
-        Legacy::Allowed => true,
-        Legacy::AdminToken => credential == Credential::Own(Principal::Admin),
-        Legacy::Refused => false,
-    }
 }

@@ -55,8 +55,6 @@ pub enum PeerRule {
     TokenOrNone,
     /// The call must come from this machine. The node listens on loopback and has no peer tokens.
     Loopback,
-    /// The client token, from any machine: the node is in legacy mode.
-    ClientToken,
     /// Nothing is enough: the node requires credentials, and has none for nodes.
     Closed,
 }
@@ -162,8 +160,8 @@ fn authorize_node(rule: PeerRule, facts: RequestFacts) -> Result<(), &'static st
         (PeerRule::TokenOrNone, PeerToken::Missing) if facts.has_token => Ok(()),
         (PeerRule::Token | PeerRule::TokenOrNone, PeerToken::Missing) => Err(MISSING),
         (PeerRule::Loopback, _) if !facts.from_loopback => Err(NOT_LOOPBACK),
-        (PeerRule::Loopback | PeerRule::ClientToken, _) if facts.has_token => Ok(()),
-        (PeerRule::Loopback | PeerRule::ClientToken, _) => Err(NO_CLIENT_TOKEN),
+        (PeerRule::Loopback, _) if facts.has_token => Ok(()),
+        (PeerRule::Loopback, _) => Err(NO_CLIENT_TOKEN),
         (PeerRule::Closed, _) => Err(EXPOSED),
     }
 }
