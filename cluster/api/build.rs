@@ -129,14 +129,13 @@ impl Declaration {
         let json_path = self.flag("json").then(|| self.json_path());
         format!(
             "GrpcCall {{ method: {:?}, json_path: {json_path:?}, call: Call {{ path: {path:?}, rights: Rights::{}, \
-             needs_quorum: {}, is_on_any_port: {}, cost: {}, legacy: Legacy::{}, is_refused_when_drained: {}, \
+             needs_quorum: {}, is_on_any_port: {}, cost: {}, is_refused_when_drained: {}, \
              is_diagnostic: {} }} }}",
             self.method.name(),
             self.variant("rights"),
             self.flag("quorum"),
             self.flag("any_port"),
             self.value("cost").as_u32().unwrap_or_default().max(1),
-            self.variant("legacy"),
             self.flag("refused_when_drained"),
             self.flag("diagnostic"),
         )

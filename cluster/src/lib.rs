@@ -19,7 +19,7 @@
 //!
 //! ```
 //! use clap::Parser;
-//! use jam_api::config::Args;
+//! use jam_api::config::CommandLine;
 //! use jam_cluster::node;
 //! use jam_cluster::node::observer::NodeObserver;
 //! use jam_world::World;
@@ -29,10 +29,11 @@
 //! let folder = tempfile::tempdir()?;
 //! let data = format!("--data={}", folder.path().display());
 //! let flags = ["jamd", "--id=1", "--listen=127.0.0.1:0", "--peers=1=127.0.0.1:7701", &data];
-//! let config = Args::try_parse_from(flags)?.check()?;
+//! let world = World::real();
+//! let startup = CommandLine::try_parse_from(flags)?.check(world.disk.as_ref())?;
 //! // `node::terminated()` waits for SIGTERM; this node is told to stop right away.
 //! let stop = Box::pin(std::future::ready(()));
-//! node::run(config, World::real(), NodeObserver::default(), None, stop).await
+//! node::run(startup, world, NodeObserver::default(), None, None, stop).await
 //! # }
 //! ```
 //!

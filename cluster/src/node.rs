@@ -17,6 +17,7 @@ pub mod record;
 pub(crate) mod routing;
 pub(crate) mod scheduled_backups;
 mod services;
+mod serving_tasks;
 mod stamps;
 
 use std::sync::Arc;
@@ -49,23 +50,11 @@ use crate::node::routing::Served;
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// Runs a node until `stop` resolves, or until it fails. `lost_lines` counts the log lines that
-/// could not be written.
+/// could not be written. The certificates are reloaded at each of the `hangups`.
 ///
 /// Both futures are boxed, so that all that a node awaits (most of openraft and tonic) is compiled
 /// with this crate, and not again with each one that runs a node.
 pub fn run(
-    config: Config,
-    world: World,
-    observer: NodeObserver,
-    lost_lines: Option<LostLines>,
-    stop: BoxFuture<'static, ()>,
-) -> BoxFuture<'static, anyhow::Result<()>> {
-    let hangups = None;
-    run_with_reload(config.into(), world, observer, lost_lines, hangups, stop)
-}
-
-/// As [`run`], and reloads the certificates at each of the `hangups`.
-pub fn run_with_reload(
     startup: Startup,
     world: World,
     observer: NodeObserver,
@@ -75,10 +64,8 @@ pub fn run_with_reload(
 ) -> BoxFuture<'static, anyhow::Result<()>> {
     let machine = world.clone();
     let data = startup.config.data.clone();
-    let is_managed = startup.managed.is_some();
 
-    let ended = run_until(startup, world, observer, lost_lines, hangups, stop)
-        .map_err(move |error| if is_managed { managed::advise(error) } else { error });
+    let ended = run_until(startup, world, observer, lost_lines, hangups, stop);
     let advised = ended.map_err(move |error| match space::advice_if_full(&machine, &data) {
         Some(advice) => error.context(advice),
         None => error,
@@ -127,7 +114,7 @@ async fn run_until(
     mut stop: BoxFuture<'static, ()>,
 ) -> anyhow::Result<()> {
     let (managed, certificates) = set_up(&world, &mut startup).await?;
-    let Startup { config, exceptions, .. } = &startup;
+    let config = &startup.config;
     let credential = credential(config)?;
     let _reloading = hangups.map(|signal| certificates.clone().reload_on(signal, world.clone()));
     // This encrypts the connections to other nodes. The fetcher has its own TLS.
@@ -135,7 +122,7 @@ async fn run_until(
 
     let (mut local, clock_saver) = tokio::select! {
         biased;
-        opened = folder::open(&world, group_config(config, credential.clone()), exceptions.legacy) => opened?,
+        opened = folder::open(&world, group_config(config, credential.clone())) => opened?,
         () = &mut stop => return Ok(()),
     };
     local.is_managed = managed.is_some();
@@ -213,7 +200,6 @@ async fn run_until(
 fn apply_startup(parts: &mut Parts, startup: &Startup, managed: Option<&ManagedNode>) {
     const BYTES_PER_MB: u64 = 1_000_000;
 
-    parts.is_legacy = startup.exceptions.is_legacy();
     parts.watchers_max = parts.watchers_max.max(startup.max_connections);
     parts.songs_cache_bytes = startup.songs_cache_mb.saturating_mul(BYTES_PER_MB);
     parts.fits_packs_to_disk = startup.fits_packs_to_disk;

@@ -125,7 +125,14 @@ impl Round {
             };
             let no_shutdown = Box::pin(std::future::pending());
             let world = self.world.clone();
-            jam_cluster::node::run(config, world, NodeObserver::default(), None, no_shutdown)
+            jam_cluster::node::run(
+                config.into(),
+                world,
+                NodeObserver::default(),
+                None,
+                None,
+                no_shutdown,
+            )
         };
 
         let addresses: Vec<String> = peers.values().cloned().collect();

@@ -190,7 +190,7 @@ impl SimNode {
             startup = store.attach(startup, self.node_id);
         }
 
-        let result = jam_cluster::node::run_with_reload(
+        let result = jam_cluster::node::run(
             startup,
             self.machine.world(),
             observer.into_node_observer(),

@@ -26,9 +26,8 @@ pub struct Call {
     pub is_on_any_port: bool,
     /// How many requests it counts for in a connection's rate limit.
     pub cost: u32,
-    pub legacy: Legacy,
     pub is_refused_when_drained: bool,
-    /// Whether an outdated edge still answers it.
+    /// Whether an outdated edge, or a node below the floor, still answers it.
     pub is_diagnostic: bool,
 }
 
@@ -41,14 +40,6 @@ pub enum Rights {
     Operator,
     JoiningNode,
     Node,
-}
-
-/// What a node in legacy mode does with a client's call.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Legacy {
-    Allowed,
-    AdminToken,
-    Refused,
 }
 
 /// A gRPC service, as the build script declares it.
@@ -128,7 +119,6 @@ impl Call {
             needs_quorum: false,
             is_on_any_port: false,
             cost: 1,
-            legacy: Legacy::Allowed,
             is_refused_when_drained: false,
             is_diagnostic: false,
         }
@@ -146,7 +136,7 @@ impl Call {
         // A method of a later release is admitted like the most restricted one of its service, and
         // is then answered as unimplemented.
         let calls = calls.iter().map(|declared| declared.call);
-        let strictest = calls.max_by_key(|call| (call.rights, call.needs_quorum, call.legacy))?;
+        let strictest = calls.max_by_key(|call| (call.rights, call.needs_quorum))?;
         Some(Self { path: UNKNOWN_PATH, ..strictest })
     }
 

@@ -8,7 +8,6 @@ mod exposure;
 mod file;
 mod help;
 mod join_token;
-pub mod legacy;
 pub mod managed;
 mod music;
 pub mod node_file;
@@ -36,19 +35,17 @@ pub use access::{Access, AccessFlags};
 pub use backups::{BackupFlags, BackupSchedule};
 pub use file::FileFlags;
 pub use join_token::JoinToken;
-pub use legacy::refuse_legacy_mode;
 pub use managed::implied_flags;
 pub use music::AddedMusic;
 pub(crate) use startup::Exceptions;
-use startup::Waivers;
 pub use startup::{CommandLine, Startup};
 use tls::ListenAddresses;
 pub use tls::{NodeTlsFiles, PairFiles, PeerTls, TlsFiles, TlsFlags};
 pub use values::{ElectionMs, Ladder, Peers};
-use values::{address, admin_address, ladder, resolve, time_span};
+use values::{address, admin_address, ladder, resolve, served_level, time_span};
 
 /// The default of `--packs-mb`.
-pub const PACKS_MB_DEFAULT: u64 = 8192;
+const PACKS_MB_DEFAULT: u64 = 8192;
 const BYTES_PER_MB: u64 = 1_000_000;
 const DEFAULT_WORKERS_MAX: usize = 4;
 
@@ -115,8 +112,8 @@ pub struct Args {
     pub election_ms: ElectionMs,
     /// The highest feature level that this node lets the cluster rise to, to delay an upgrade
     /// [default: the highest that this build supports]
-    #[arg(long, value_name = "LEVEL")]
-    pub level_max: Option<u32>,
+    #[arg(long, value_name = "LEVEL", value_parser = served_level)]
+    pub level_max: Option<FeatureLevel>,
     /// The number of log entries between snapshots
     #[arg(long, value_name = "ENTRIES", default_value_t = 20_000, value_parser = clap::value_parser!(u64).range(10..))]
     pub snapshot_every: u64,
@@ -146,10 +143,10 @@ pub struct Args {
     /// The Opus bitrates in kbit/s that songs are transcoded to, for slow connections; or none
     #[arg(long, value_name = "24,96,…|none", default_value = "24,96,160,320", value_parser = ladder)]
     pub renditions: Ladder,
-    /// The maximum size of the cache of song segments on the disk, in megabytes. The default
-    /// shrinks to a twentieth of the free space
-    #[arg(long, value_name = "MB", default_value_t = PACKS_MB_DEFAULT, value_parser = clap::value_parser!(u64).range(1..))]
-    pub packs_mb: u64,
+    /// The maximum size of the cache of song segments on the disk, in megabytes [default:
+    /// 8192, or a twentieth of the free space if that is less]
+    #[arg(long, value_name = "MB", value_parser = clap::value_parser!(u64).range(1..))]
+    pub packs_mb: Option<u64>,
     /// The maximum size of the cache of song segments in memory, in megabytes
     #[arg(long, value_name = "MB", default_value_t = 64, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub hot_mb: u64,
@@ -170,7 +167,7 @@ pub struct Args {
     #[arg(long, value_name = "FILE", hide = true)]
     pub record: Option<PathBuf>,
     /// How long a room plays without a listener before it is paused, in milliseconds
-    #[arg(long, alias = "unheard-ms", hide = true, default_value_t = 60_000)]
+    #[arg(long, hide = true, default_value_t = 60_000)]
     pub pause_idle_ms: u64,
 }
 
@@ -266,12 +263,7 @@ pub enum ConfigError {
 
 impl Args {
     /// Validates the flags against each other, and reads the token files.
-    pub fn check(self) -> Result<Config, ConfigError> {
-        self.check_with(Waivers::default())
-    }
-
-    /// Checks the flags against each other, and turns them into the node's configuration.
-    fn check_with(self, waivers: Waivers) -> Result<Config, ConfigError> {
+    fn check(self, exceptions: Exceptions) -> Result<Config, ConfigError> {
         let usage = |message: String| Err(ConfigError::Usage(message));
         let Some(own_address) = self.peers.0.get(&self.id) else {
             return usage(format!(
@@ -289,7 +281,7 @@ impl Args {
 
         let (advertise, peer_advertise) = self.advertised(own_address, addresses)?;
         check_distinct(addresses)?;
-        let access = self.check_access(addresses, &advertise, waivers)?;
+        let access = self.check_access(addresses, &advertise, exceptions)?;
 
         Ok(Config {
             place: self.id,
@@ -310,14 +302,12 @@ impl Args {
                 ..Timing::default()
             },
             // A level that this build does not know would stop every node of its release.
-            level_max: self.level_max.map_or(FeatureLevel::CURRENT, |level| {
-                FeatureLevel(level).min(FeatureLevel::CURRENT)
-            }),
+            level_max: self.level_max.unwrap_or(FeatureLevel::CURRENT).min(FeatureLevel::CURRENT),
             workers: self.workers.map_or_else(default_workers, usize::from),
             pause_idle_ms: self.pause_idle_ms,
             scrub_mb_per_s: self.scrub_mb_per_s,
             renditions: self.renditions.0.clone(),
-            packs_bytes: self.packs_mb.saturating_mul(BYTES_PER_MB),
+            packs_bytes: self.packs_mb.unwrap_or(PACKS_MB_DEFAULT).saturating_mul(BYTES_PER_MB),
             hot_bytes: self.hot_mb * BYTES_PER_MB,
             forget_after: self.forget_after,
             expire_rooms_after: self.expire_rooms_after,
@@ -342,9 +332,9 @@ impl Args {
         &self,
         addresses: ListenAddresses,
         advertise: &str,
-        waivers: Waivers,
+        exceptions: Exceptions,
     ) -> Result<Access, ConfigError> {
-        let needs_peer_token = self.tls.peer_cert.is_none() && !waivers.peer_token;
+        let needs_peer_token = self.tls.peer_cert.is_none();
         let port = |flag, address| Port { flag, address, needs_peer_token, allows_proxies: false };
 
         let mut ports = vec![Port { allows_proxies: true, ..port("--listen", addresses.clients) }];
@@ -357,7 +347,7 @@ impl Args {
 
         let names = [Some(self.listen.as_str()), Some(advertise), self.admin_listen.as_deref()];
         let mut access =
-            self.access.check(names.into_iter().flatten(), ports, waivers.open_access)?;
+            self.access.check(names.into_iter().flatten(), ports, exceptions.open_access)?;
         access.tls = self.tls.check(addresses, access.peer_tokens.is_some())?;
         access.web_origins.is_tls = access.tls.clients.is_some();
         Ok(access)

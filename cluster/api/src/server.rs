@@ -73,8 +73,10 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 pub type Handler = Arc<dyn Fn(Request<Body>, Caller) -> BoxFuture<'static, Response> + Send + Sync>;
 
 /// The rules for the connections of one port.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Rules {
+    /// The limit on client connections.
+    pub clients_max: usize,
     /// The maximum number of unauthenticated connections that one address may have open. `None`
     /// selects the default.
     pub strangers_per_address: Option<usize>,
@@ -82,6 +84,17 @@ pub struct Rules {
     pub proxies: Proxies,
     /// The TLS acceptor, if the port is encrypted.
     pub tls: Option<Arc<Acceptor>>,
+}
+
+impl Default for Rules {
+    fn default() -> Self {
+        Self {
+            clients_max: CLIENTS_MAX,
+            strangers_per_address: None,
+            proxies: Proxies::default(),
+            tls: None,
+        }
+    }
 }
 
 /// Serves connections until `stop` is set, and then lets the requests in progress finish. `budgets`
@@ -92,23 +105,10 @@ pub async fn serve(
     budgets: Arc<Lines>,
     rules: Rules,
     clock: Arc<dyn Clock>,
-    stop: watch::Receiver<bool>,
-) {
-    serve_up_to(CLIENTS_MAX, listener, handler, budgets, rules, clock, stop).await;
-}
-
-/// Like [`serve`], but with a custom limit on client connections.
-pub async fn serve_up_to(
-    clients_max: usize,
-    listener: Box<dyn Listener>,
-    handler: Handler,
-    budgets: Arc<Lines>,
-    rules: Rules,
-    clock: Arc<dyn Clock>,
     mut stop: watch::Receiver<bool>,
 ) {
     let limiter = Arc::new(Limiter::new(rules.strangers_per_address, rules.proxies.clone()));
-    limiter.limit_clients(clients_max);
+    limiter.limit_clients(rules.clients_max);
     let shares = Arc::new(Shares::new(clock));
     let server =
         Arc::new(Server { handler, budgets, rules, shares, refusals: LogLimit::default() });

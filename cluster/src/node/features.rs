@@ -32,10 +32,10 @@ use jam_features::downloads::OfflineService;
 use jam_features::podcasts::PodcastsService;
 use jam_features::radio::Recommender;
 use jam_proto::limits::REQUEST_BYTES_MAX;
-use tokio::task::JoinSet;
 
 use super::Parts;
 use super::joined::Joined;
+use super::serving_tasks::ServingTasks;
 
 impl Parts {
     /// Creates every feature's services in the order of their dependencies, adds them to `routes`,
@@ -47,7 +47,7 @@ impl Parts {
         accounts: AccountsService,
         keys: Arc<Keys>,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) {
         let changes = self.changes(joined);
         let blobs = &joined.blobs;

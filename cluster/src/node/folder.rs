@@ -3,7 +3,6 @@
 use std::future::ready;
 
 use anyhow::Context;
-use jam_api::config::legacy::LegacyMode;
 use jam_engine::disk::space::{DiskRoom, make_room_to_start};
 use jam_engine::disk::wait::DiskWait;
 use jam_engine::group::formation::{GroupConfig, Local};
@@ -13,11 +12,7 @@ use jam_world::World;
 
 /// Opens the folder and its saved clock, and checks that its songs can be listed. Waits for a disk
 /// that is full or fails.
-pub async fn open(
-    world: &World,
-    config: GroupConfig,
-    legacy: LegacyMode,
-) -> anyhow::Result<(Local, ClockSaver)> {
+pub async fn open(world: &World, config: GroupConfig) -> anyhow::Result<(Local, ClockSaver)> {
     let wait = DiskWait::default();
     let data = config.data.as_path();
 
@@ -28,9 +23,6 @@ pub async fn open(
     let local = wait
         .retry_on_disk_fault(world, data, |_| ready(Local::open(world, config.clone())))
         .await?;
-    let recorded =
-        wait.retry_on_disk_fault(world, data, |_| ready(legacy.record(world.disk.as_ref(), data)));
-    recorded.await.with_context(|| format!("can't record legacy mode in {}", data.display()))?;
 
     // This is checked before Raft starts: a leader that waited for its songs would serve nobody,
     // and keep the others from leading.

@@ -21,12 +21,8 @@ use jam_api::services::enrollment::issuer::Issuer;
 use jam_engine::disk::identity::{FolderError, LOCK};
 use jam_engine::group::shard::Group;
 use jam_engine::group::split;
-use jam_engine::group::unique::evidence::Unfit;
 use jam_engine::raft::addresses::Addresses;
 use jam_engine::task::poll;
-use jam_proto::level::FeatureLevel;
-use jam_proto::limits::PLACE_MAX;
-use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::Machine;
 use jam_world::{World, make_lasting_folder};
 use tokio::sync::watch;
@@ -185,16 +181,15 @@ impl ManagedNode {
         }
     }
 
-    /// Gives this machine an authority once the cluster allows it, and renews its certificate.
+    /// Gives this machine an authority once the node serves, and renews its certificate.
     async fn keep_certificate(
         &mut self,
         group: &Group,
         certificates: &Arc<Certificates>,
     ) -> anyhow::Result<()> {
-        let may_have_authority = group.read(Shard::level) >= FeatureLevel::MACHINES;
         let may_ask_founder = self.retry_at.is_none_or(|at| at <= Instant::now());
 
-        if may_have_authority && !self.keys.has_authority() {
+        if group.serves() && !self.keys.has_authority() {
             self.keys.make_authority(certificates).await?;
         } else if self.keys.is_due() && (self.keys.has_authority() || may_ask_founder) {
             self.keys.renew(&self.file, &self.settings).await?;
@@ -222,22 +217,6 @@ async fn join(files: &Files, settings: &Managed, file: &mut NodeFile) -> anyhow:
 
 async fn save_file(files: &Files, file: &NodeFile) -> anyhow::Result<()> {
     files.save(NODE, serde_json::to_string_pretty(file)?).await
-}
-
-/// Replaces the advice to a removed node, which is meant for clusters with `--peers`.
-pub(super) fn advise(error: anyhow::Error) -> anyhow::Error {
-    // Raft keeps only the text of the reason for which it stopped.
-    let message = error.to_string();
-    let Some(place) =
-        (1..=PLACE_MAX).find(|&place| Unfit::Removed { place }.to_string() == message)
-    else {
-        return error;
-    };
-
-    anyhow::anyhow!(
-        "node {place} was removed from its cluster, and its data must never be used again. To join again, get a new token with \
-         `jam cluster invite` and pass it to --join; the old data is then kept aside"
-    )
 }
 
 /// Decides whether this node founds or joins, and creates the authority of a founder. The flags

@@ -54,6 +54,7 @@ use tokio::task::JoinSet;
 
 use super::applied::Applied;
 use super::joined::Joined;
+use super::serving_tasks::ServingTasks;
 use super::stamps::LeaderStamps;
 use crate::node::observer::NodeObserver;
 use crate::node::routing::Served;
@@ -106,7 +107,6 @@ pub(super) struct Parts {
     pub people: jam_people::Settings,
     /// This process founds the cluster.
     pub is_founder: bool,
-    pub is_legacy: bool,
     /// Counts the log lines that could not be written.
     pub lost_lines: Option<LostLines>,
 }
@@ -175,7 +175,6 @@ impl Parts {
             certificates: Arc::default(),
             people: config.access.people.clone(),
             is_founder: false,
-            is_legacy: false,
             lost_lines: None,
         }
     }
@@ -264,18 +263,15 @@ impl Parts {
             Voters { group: group.clone(), links: self.links.clone(), clock: self.clock.clone() };
         tasks.spawn_on(open_leaderships(voters, self.presence.clone()), runtime);
         tasks.spawn(log_leadership(group.clone()));
-        tasks.spawn(self.leader(group).repeat(MarkTime::default()));
 
         let leader_changes = self.leader_changes.clone();
         let counted_group = group.clone();
         tasks.spawn(async move { leader_changes.count(counted_group).await });
 
+        // This also runs below the floor, where nobody can listen.
         let pausing =
             PauseIdleRooms { presence: self.presence.clone(), unheard: self.pause_idle_after };
         tasks.spawn(self.leader(group).repeat(pausing));
-        tasks.spawn(self.leader(group).repeat(ForgetUnused(self.forget_after)));
-        let expiring = ExpireRooms { expiry: self.expiry, presence: self.presence.clone() };
-        tasks.spawn(self.leader(group).repeat(expiring));
 
         let follower = Follower {
             group: group.clone(),
@@ -285,11 +281,19 @@ impl Parts {
             cluster_id: group.cluster_id().0.to_vec(),
         };
         tasks.spawn_on(follower.run(), runtime);
+
+        let mut tasks = ServingTasks { group, tasks };
+        tasks.spawn(self.leader(group).repeat(MarkTime::default()));
+        tasks.spawn(self.leader(group).repeat(ForgetUnused(self.forget_after)));
+        let expiring = ExpireRooms { expiry: self.expiry, presence: self.presence.clone() };
+        tasks.spawn(self.leader(group).repeat(expiring));
     }
 
     /// Starts the tasks that replicate, measure and transcode songs.
     fn start_song_tasks(&self, group: &Group, blobs: &Arc<Blobs>, tasks: &mut JoinSet<()>) {
         tasks.spawn(blobs.clone().run());
+
+        let mut tasks = ServingTasks { group, tasks };
         tasks.spawn(blobs.clone().run_cache(group.clone(), self.songs_cache_bytes));
         tasks.spawn(self.leader(group).repeat(MarkLostSongs(blobs.clone())));
         tasks.spawn(self.leader(group).repeat(MeasureLoudness::new(blobs.clone())));
@@ -333,7 +337,7 @@ impl Parts {
 
         let founder = self.is_founder.then(|| self.observer.claim.clone());
         tasks.spawn(jam_people::keep_files(people.clone(), founder));
-        tasks.spawn(self.applied.erasure().run(group.clone()));
+        ServingTasks { group, tasks }.spawn(self.applied.erasure().run(group.clone()));
         people
     }
 

@@ -51,8 +51,7 @@ impl Ports {
         let serve = |listener, serves: Serves, rules| {
             let routes =
                 routing::routes(local, served, Admission::new(access, serves, *exceptions));
-            server::serve_up_to(
-                if serves.clients { *max_connections } else { server::CLIENTS_MAX },
+            server::serve(
                 listener,
                 routes,
                 lines.clone(),
@@ -61,7 +60,8 @@ impl Ports {
                 stops.clone(),
             )
         };
-        let rules = |proxies, tls| Rules {
+        let rules = |clients_max, proxies, tls| Rules {
+            clients_max,
             strangers_per_address: access.strangers_per_address,
             proxies,
             tls,
@@ -74,14 +74,14 @@ impl Ports {
             nodes: config.peer_listen.is_none(),
             operators: config.admin_listen.is_none(),
         };
-        let for_clients = rules(access.proxies.clone(), tls.for_clients());
+        let for_clients = rules(*max_connections, access.proxies.clone(), tls.for_clients());
         ports.serving.spawn(serve(listener, serves, for_clients));
 
         if let Some(at) = config.admin_listen {
             let listener = listen(world.clone(), at, /* local_ipv6 */ false).await?;
             // A metrics scraper on this machine needs no certificate.
             let tls = if at.ip().is_loopback() { None } else { tls.for_clients() };
-            let for_operators = rules(Proxies::default(), tls);
+            let for_operators = rules(server::CLIENTS_MAX, Proxies::default(), tls);
             ports.serving.spawn(serve(listener, Serves::OPERATORS, for_operators));
         }
 
@@ -89,7 +89,7 @@ impl Ports {
             let apart = world.apart("jam-nodes").context("can't start a thread for nodes")?;
             let listener = run(apart.handle(), listen(world.clone(), at, *local_ipv6)).await?;
             // Nodes reach each other without a proxy.
-            let for_nodes = rules(Proxies::default(), tls.for_nodes());
+            let for_nodes = rules(server::CLIENTS_MAX, Proxies::default(), tls.for_nodes());
             ports.serving.spawn_on(serve(listener, Serves::NODES, for_nodes), apart.handle());
             ports.apart = Some(apart);
         }

@@ -1,6 +1,8 @@
 //! Routes a node's requests. Raft calls are served at once, so that a cluster can form. All others
-//! are served once the node belongs to a cluster.
+//! are served once the node belongs to a cluster. Below the floor of feature levels, it serves only
+//! other nodes and the calls with which an operator repairs a cluster.
 
+use std::convert::Infallible;
 use std::future::ready;
 use std::sync::{Arc, OnceLock};
 
@@ -9,6 +11,7 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, Either};
 use http::StatusCode;
 use jam_api::calls::http_error::HttpError;
 use jam_api::config::origins::has_grpc_content;
@@ -27,6 +30,7 @@ use tokio::sync::watch;
 use tonic::Status;
 use tonic::service::Routes;
 use tower::ServiceExt;
+use tower::util::Oneshot;
 
 /// The services that become available once the node belongs to a cluster.
 #[derive(Default)]
@@ -48,6 +52,24 @@ pub struct Services {
     pub pages: Arc<Pages>,
 }
 
+/// The response to a request, of which only the routed ones are not boxed.
+type Responding =
+    Either<BoxFuture<'static, Result<Response, Infallible>>, Oneshot<Router, Request>>;
+
+impl Services {
+    fn serve(&self, request: Request) -> Responding {
+        if is_segment_fetch(&request) {
+            let response = segment(State(self.pages.clone()), request);
+            return response.map(Ok).boxed().left_future();
+        }
+        if upgrade::is_requested(&request) {
+            let response = upgraded::accept(self.router.clone(), request);
+            return ready(Ok(response)).boxed().left_future();
+        }
+        self.router.clone().oneshot(request).right_future()
+    }
+}
+
 /// Returns the handler for all requests of a port, guarded by `admission`.
 pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
     let raft = Routes::new(local.peer_service()).into_axum_router();
@@ -65,26 +87,34 @@ pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
         let is_client = || request.extensions().get() != Some(&Who::Node);
         let is_outdated = || main.get().is_some_and(|services| services.pages.group.is_outdated());
         let is_drained = || *intake.borrow() == Intake::Drained;
+        let needs_floor = || !call.is_diagnostic && !call.is_for_nodes() && is_client();
 
         let router = match request.uri().path() {
             path if path.starts_with(RAFT_PATHS) => &raft,
             _ if !call.is_diagnostic && is_outdated() && is_client() => &outdated,
             _ if call.is_refused_when_drained && is_drained() && is_client() => &drained,
             _ => match main.get() {
-                Some(main) if is_segment_fetch(&request) => {
-                    let response = segment(State(main.pages.clone()), request);
-                    return response.map(Ok).boxed().left_future();
-                }
-                Some(main) if upgrade::is_requested(&request) => {
-                    let response = upgraded::accept(main.router.clone(), request);
-                    return ready(Ok(response)).boxed().left_future();
-                }
-                Some(main) => &main.router,
                 None => &waiting,
+                Some(services) if !needs_floor() || services.pages.group.serves() => {
+                    return services.serve(request);
+                }
+                Some(_) => return serve_at_floor(main.clone(), request).boxed().left_future(),
             },
         };
         router.clone().oneshot(request).right_future()
     })
+}
+
+/// Serves a request if the feature level is about to reach the floor, and otherwise says why not.
+async fn serve_at_floor(
+    main: Arc<OnceLock<Services>>,
+    request: Request,
+) -> Result<Response, Infallible> {
+    let services = main.get().expect("the caller has found the services");
+    match services.pages.group.expect_serving().await {
+        Ok(()) => services.serve(request).await,
+        Err(refusal) => Ok(refuse(&request, refusal)),
+    }
 }
 
 fn refuse(request: &Request, refusal: ApiError) -> Response {

@@ -50,6 +50,7 @@ use tokio::task::JoinSet;
 
 use super::Parts;
 use super::joined::Joined;
+use super::serving_tasks::ServingTasks;
 use crate::node::routing::Services;
 use crate::node::scheduled_backups::{MakeBackups, ScheduledBackups};
 
@@ -69,6 +70,7 @@ impl Parts {
     pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> io::Result<Services> {
         let Joined { group, forwarder, blobs, people, .. } = joined;
         self.control_intake(joined, tasks);
+        let tasks = &mut ServingTasks { group, tasks };
         if people.settings.cdn_url.is_some() {
             tasks.spawn(people.clone().keep_key_published());
         }
@@ -195,7 +197,7 @@ impl Parts {
     fn open_failover(
         &self,
         cluster: &ClusterService,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) -> FailoverServer<FailoverService> {
         let rebalancer = cluster.rebalancer();
         let own_record = watch::Sender::new(self.machine.clone());
@@ -213,7 +215,11 @@ impl Parts {
         EnrollmentService { cluster: cluster.clone(), setup: self.setup.clone(), is_https }
     }
 
-    fn schedule_backups(&self, source: &ClusterService, tasks: &mut JoinSet<()>) -> io::Result<()> {
+    fn schedule_backups(
+        &self,
+        source: &ClusterService,
+        tasks: &mut ServingTasks<'_>,
+    ) -> io::Result<()> {
         if let Some(schedule) = self.backups.clone() {
             let leader = self.leader(&source.group);
             let source = source.clone();
@@ -236,7 +242,6 @@ impl Parts {
             disk_check: Arc::default(),
             backups: Arc::default(),
             cluster_id: joined.cluster_id.clone(),
-            is_legacy: self.is_legacy,
         }
     }
 

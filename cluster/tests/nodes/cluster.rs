@@ -5,13 +5,12 @@ use std::net::TcpStream;
 use std::path::PathBuf;
 
 use jam_link::{Address, Options};
+use jam_proto::wire::v1::AddRequest;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
-use jam_proto::wire::v1::{AddRequest, RaiseLevelRequest};
 use jam_testkit::{Nodes, program};
 use jam_world::World;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
-use tonic::Status;
 use tonic::transport::Channel;
 
 pub use crate::calls::{Session, TIMEOUT, create, wait};
@@ -150,12 +149,6 @@ impl Cluster {
 
     pub fn up(&self) -> Vec<usize> {
         self.nodes.running().collect()
-    }
-
-    /// `jam cluster raise`
-    pub async fn raise(&self, node: usize, force: bool) -> Result<u32, Status> {
-        let mut client = ClusterClient::new(self.channel(node));
-        Ok(client.raise_level(RaiseLevelRequest { force }).await?.into_inner().level)
     }
 
     /// Waits until every running node says that it is ready.

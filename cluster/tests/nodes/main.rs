@@ -29,7 +29,6 @@ mod hosted_files;
 mod hosting;
 mod jam;
 mod joining;
-mod legacy_mode;
 mod limits;
 mod listening;
 #[cfg(unix)]

@@ -1,18 +1,17 @@
-//! A data folder of an earlier build opens with the same rooms and songs, and rises to this build's
-//! feature level.
+//! A data folder of an earlier build is backed up, raised and then served, with the same rooms and
+//! songs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process;
 
-use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::segments_client::SegmentsClient;
 use jam_proto::wire::v1::{Entry, ListRoomsRequest, ManifestsRequest, StatusRequest};
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, Session, create, wait};
+use crate::cluster::{Cluster, wait};
 use crate::jam::Jam;
 
 /// The folders of release 0.1, and of the build before the code was renamed.
@@ -41,11 +40,6 @@ async fn opens(fixture: &str) {
         assert_eq!(names(&data.join("packs")), packs, "no song was cut again");
     }
 
-    wait("the feature level to rise", async || {
-        let level = cluster.status(1).await.ok()?.level;
-        (level == FeatureLevel::CURRENT.0).then_some(())
-    })
-    .await;
     // The same holds for a snapshot and a log that contain both levels.
     cluster.kill(1);
     cluster.run(1);
@@ -55,29 +49,58 @@ async fn opens(fixture: &str) {
 }
 
 #[tokio::test]
-async fn an_operator_holds_the_level_back() {
-    let mut cluster = Cluster::of_nodes(1, &["--level-max", "0"]);
+async fn a_raise_waits_for_its_backup_which_then_restores_whole() {
+    let mut cluster = Cluster::of_nodes(1, &["--renditions", "none"]);
+    let data = cluster.data(1);
+    unpack("data-of-level-3.tar.gz", &data);
+    let backups = data.join("backups");
+    std::fs::write(&backups, "a file is in the way").expect("a file");
     cluster.run(1);
-    cluster.leader().await;
-    let refusal = cluster.raise(1, false).await.expect_err("it is held back");
-    assert!(refusal.message().contains("feature level 0"), "{refusal}");
-    assert_eq!(cluster.status(1).await.expect("it runs").level, 0);
-    let (_, advice) = Jam::at(&cluster, &[1]).refusal(&["cluster", "feature-level", "hold"]);
-    assert!(advice.contains("--level-max 0"), "{advice}");
 
-    let mut session = Session::open(&cluster, 1, 1).await;
-    let room = create(&cluster, &mut session, 1).await;
-    let shuffle = Command::Shuffle { seed: 1 };
-    let refusal = session.once(&cluster, 1, &room, shuffle).await.expect_err("it is not known yet");
-    assert_eq!(ErrorCode::of(&refusal), Some(ErrorCode::LevelNeeded));
-    assert!(refusal.message().contains("does not know `shuffle` yet"), "{refusal}");
+    let advice = "can't write the backup that comes before a raise";
+    wait("the reason in the log", async || cluster.log(1).contains(advice).then_some(())).await;
+    let refusal = cluster.rooms(1).list_rooms(ListRoomsRequest {}).await.expect_err("no service");
+    assert_eq!(ErrorCode::of(&refusal), Some(ErrorCode::Unavailable));
+    assert!(refusal.message().contains(advice), "{refusal}");
+    assert!(cluster.page(1, "/readyz?verbose").contains(advice));
+    let jam = Jam::at(&cluster, &[1]);
+    let found = jam.lines(&["cluster", "check"]);
+    assert!(found.iter().any(|it| it["kind"] == "not_serving"), "{found:?}");
+    assert!(jam.refusal(&["cluster", "feature-level", "raise"]).1.contains(advice));
+    assert_eq!(cluster.status(1).await.expect("it runs").level, 3);
+
+    std::fs::remove_file(&backups).expect("the file");
+    cluster.leader().await;
+    let before = rooms(&cluster).await;
+    cluster.kill(1);
+
+    let backup = backups.join(names(&backups).first().expect("a backup"));
+    let contents = jam_backup::check(&backup).expect("an intact backup");
+    assert_eq!(contents.state.shard.level(), FeatureLevel(3));
+    assert!(contents.state.shard.tracks().count() > 0);
+    let mut restored = Cluster::of_nodes(1, &["--renditions", "none"]);
+    let restore = ["cluster", "restore", &backup.to_string_lossy(), "--data"];
+    jam.done(&[&restore[..], &[&restored.data(1).to_string_lossy()]].concat()).await;
+    restored.run(1);
+    restored.leader().await;
+
+    let queues = |rooms: &Value| -> Vec<Value> {
+        rooms.as_array().expect("rooms").iter().map(|room| room["queue"].clone()).collect()
+    };
+    assert_eq!(queues(&rooms(&restored).await), queues(&before));
+    let songs = std::fs::read(data.join("songs.json")).expect("the manifests");
+    let mut songs: Manifests = serde_json::from_slice(&songs).expect("JSON");
+    // Renditions can be made again, so the backup has only the originals.
+    for manifests in songs.values_mut() {
+        manifests.retain(|kbps, _| kbps == "0");
+    }
+    assert_manifests(&restored, &songs).await;
 }
 
 #[tokio::test]
 async fn a_hold_is_shown_until_it_ends() {
     let cluster = Cluster::start(1, &[]).await;
     let jam = Jam::at(&cluster, &[1]);
-    wait("the level", async || (cluster.status(1).await.ok()?.level > 0).then_some(())).await;
     for (verb, is_held) in [("hold", true), ("raise", false)] {
         let expected = json!({"level": FeatureLevel::CURRENT.0, "held": is_held});
         assert_eq!(jam.done(&["cluster", "feature-level", verb]).await, expected);
@@ -153,5 +176,6 @@ async fn a_new_cluster_asks_for_no_upgrade() {
         jam.done(&["create", "Friday"]).await;
         let ran = jam.run(command);
         assert_eq!(ran.code, 0, "{ran:?}");
+        assert!(!cluster.data(1).join("backups").exists(), "it has nothing to back up");
     }
 }

@@ -20,8 +20,6 @@ use crate::testbed::Testbed;
 
 const IDENTITY: &str = "data/cluster/identity.pem";
 const CHAIN: &str = "data/cluster/ca.pem";
-/// Keeps a node as it was in the last release in which only the founder had an authority.
-const EARLIER: &str = "--level-max=21";
 
 async fn three(flags: &[&str]) -> [Machine; 3] {
     let flags = [flags, &["--machine-name=laptop"]].concat();
@@ -145,39 +143,6 @@ async fn a_removed_founder_admits_no_node_and_poses_as_none() {
     first.join(&second, &[]).await;
     expect_voters(&second, &[2, 3, 4]).await;
     assert!(first.read("data/removed-1/cluster/ca-key.pem").contains("PRIVATE KEY"));
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_cluster_whose_founder_is_long_gone_grows_again_after_an_upgrade() {
-    let [mut first, mut second, mut third] = three(&[EARLIER]).await;
-    first.kill();
-    expect_commit(&second).await;
-    let invite = "cluster invite --token-file ~/data/admin-token";
-    let (_, refusal) = second.jam.refusal(invite).await;
-    assert!(refusal.contains("jam cluster remove 1"), "{refusal}");
-
-    let removed = second.jam.run("cluster remove 1 --token-file ~/data/admin-token").await;
-    assert!(removed.code == 0 && removed.stderr.contains("no machine can join"), "{removed:?}");
-    let (_, refusal) = second.jam.refusal(invite).await;
-    assert!(refusal.contains("upgrade all machines"), "{refusal}");
-
-    // Their certificates have expired.
-    for machine in [&mut second, &mut third] {
-        machine.kill();
-        machine.shift_date(800);
-    }
-    tokio::join!(second.start(&[]), third.start(&[]));
-    expect_commit(&second).await;
-
-    let mut fourth = third.neighbor();
-    fourth.shift_date(800);
-    fourth.join(&third, &[]).await;
-    expect_voters(&second, &[2, 3, 4]).await;
-    // A node reads the others' keys from its log once a second.
-    wait("the refusal of the founder's word for node 3", async || {
-        call_as(&first, 3, &second).await.err()
-    })
-    .await;
 }
 
 #[tokio::test(start_paused = true)]

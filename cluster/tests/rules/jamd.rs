@@ -110,8 +110,7 @@ impl Process {
         };
         let stop = async move { self.stop.notified().await }.boxed();
 
-        let running =
-            jam_cluster::node::run_with_reload(startup, world, observer, None, None, stop);
+        let running = jam_cluster::node::run(startup, world, observer, None, None, stop);
         running.await.map_err(|error| format!("{error:#}"))
     }
 

@@ -24,7 +24,7 @@ use tower::{ServiceExt, service_fn};
 
 pub(super) const DESCRIPTION: &str = "Each simulated listener holds the four connections of a settled `jam join`: the room's watch; \
 clock probes at the client's rate for a quiet network, with a report each second; probes to a spare; and HTTP/2 for calls, with the \
-watch of presence. A fifth fetches one segment, and closes. With --grpc, it is a released `jam join`: all is gRPC, both watches share \
+watch of presence. A fifth fetches one segment, and closes. With --grpc, it is a `jam join` behind a proxy: all is gRPC, both watches share \
 a connection, and the one for sound stays open. There are no logins and no TLS. \
 Fewer than 1.7 probes/s mean that the machine is overloaded, and that the row understates the cost.\n";
 
@@ -51,7 +51,7 @@ pub(super) struct Plan {
     pub leader: usize,
     pub room: String,
     pub track: Vec<u8>,
-    /// The listeners are those of the release before the upgraded streams.
+    /// The listeners use only gRPC, as they do behind a proxy that passes no upgrade.
     pub is_grpc: bool,
     /// The numbers of this process's listeners.
     pub numbers: Range<usize>,

@@ -183,14 +183,7 @@ impl Party {
 
         let run = async move {
             let no_shutdown = Box::pin(std::future::pending());
-            let node = jam_cluster::node::run_with_reload(
-                startup,
-                world,
-                observer,
-                None,
-                None,
-                no_shutdown,
-            );
+            let node = jam_cluster::node::run(startup, world, observer, None, None, no_shutdown);
             let ended = node.await;
             tracing::warn!(?ended, "the node ended");
         };

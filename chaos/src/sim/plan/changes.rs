@@ -14,7 +14,7 @@ const LARGE_CLUSTER_NODES: u64 = 5;
 pub enum Change {
     /// Nodes are removed and added again: one of three, or two of five
     Members,
-    /// One node after the other is upgraded from an earlier feature level
+    /// One node after the other is restarted, and then allows every feature level
     Upgrade,
     /// Backups are taken all the time, and each one is restored into a new cluster
     Backups,
@@ -65,14 +65,10 @@ impl Plan {
         }
     }
 
-    /// Starts the cluster at an earlier feature level, and upgrades one node after the other.
+    /// Starts the cluster at any feature level that it serves, and upgrades one node after the other.
     fn add_rolling_upgrade(&mut self, draws: &mut Stream) {
-        let levels = i64::from(FeatureLevel::ORDERED.0)..=i64::from(FeatureLevel::CURRENT.0) - 1;
-        let level = draws.within(levels) as u32;
-        self.level = Some(level);
-        if level < FeatureLevel::RULES.0 {
-            self.people = false;
-        }
+        let levels = i64::from(FeatureLevel::FLOOR.0)..=i64::from(FeatureLevel::CURRENT.0);
+        self.level = Some(draws.within(levels) as u32);
 
         let first = draws.below(self.nodes);
         let turn_ms = (self.liveness_ms - QUIET_MS) / (self.nodes + 1);

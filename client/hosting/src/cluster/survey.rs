@@ -192,8 +192,7 @@ impl Survey {
         }
 
         let is_possible = self.reports.iter().all(|report| report.level_known > level);
-        let is_capped =
-            self.reports.iter().any(|report| report.level_allowed <= level && !report.is_legacy);
+        let is_capped = self.reports.iter().any(|report| report.level_allowed <= level);
         (is_possible && is_capped).then(|| LevelHold {
             what: format!(
                 "--level-max holds the feature level at {level}, so newer features are off."

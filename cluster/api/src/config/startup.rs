@@ -1,23 +1,20 @@
-//! The whole command line of `jamd`. Callers build [`Args`] and [`Config`] with literals, so newer
-//! settings are added here.
+//! The whole command line of `jamd`: [`Args`], and the flags that add to it or fill it in.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use clap::parser::ValueSource;
-use clap::{ArgMatches, Command, FromArgMatches, Parser};
+use clap::Parser;
 use jam_features::library::sources::MusicFolder;
 use jam_songs::blobs::MirrorStore;
 use jam_world::Disk;
 
 use super::domain::{Domain, DomainFlags};
-use super::legacy::{self, LegacyMode};
 use super::managed::{Managed, ManagedFlags};
 use super::music::{AddedMusic, MusicFlags};
 use super::oidc::{Oidc, OidcFlags};
 use super::values::resolve;
-use super::{Access, Args, Config, ConfigError, PACKS_MB_DEFAULT};
-use crate::server::{CLIENTS_MAX, Proxies, check_descriptors};
+use super::{Access, Args, Config, ConfigError};
+use crate::server::{CLIENTS_MAX, check_descriptors};
 
 /// The default of `--songs-cache-mb`.
 const SONGS_CACHE_MB: u64 = 8192;
@@ -28,11 +25,7 @@ const DNS_LABEL_BYTES_MAX: usize = 63;
 #[allow(missing_docs)]
 #[derive(Clone, Debug, Parser)]
 #[command(name = "jamd")]
-#[non_exhaustive]
 pub struct CommandLine {
-    // This must come before `args`, which takes its values out of the matches.
-    #[command(flatten)]
-    packs: PacksSource,
     /// The flags that make up a [`Config`].
     #[command(flatten)]
     pub args: Args,
@@ -78,33 +71,6 @@ pub struct CommandLine {
     oidc: OidcFlags,
 }
 
-/// Whether `--packs-mb` was left out, which its value does not show. It adds no flag.
-#[derive(Clone, Copy, Debug)]
-struct PacksSource {
-    is_default: bool,
-}
-
-impl FromArgMatches for PacksSource {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        Ok(Self { is_default: matches.value_source("packs_mb") == Some(ValueSource::DefaultValue) })
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        *self = Self::from_arg_matches(matches)?;
-        Ok(())
-    }
-}
-
-impl clap::Args for PacksSource {
-    fn augment_args(command: Command) -> Command {
-        command
-    }
-
-    fn augment_args_for_update(command: Command) -> Command {
-        command
-    }
-}
-
 /// A validated [`CommandLine`].
 #[derive(Clone, Debug)]
 pub struct Startup {
@@ -137,15 +103,8 @@ pub struct Startup {
 pub struct Exceptions {
     /// Requests are served without credentials even if they show signs of a proxy.
     pub open_access: bool,
-    pub legacy: LegacyMode,
     /// The certificates of removed nodes are refused, because their ids are never reused.
     pub refuses_removed: bool,
-}
-
-impl Exceptions {
-    pub fn is_legacy(self) -> bool {
-        self.legacy == LegacyMode::Active
-    }
 }
 
 impl Startup {
@@ -206,7 +165,6 @@ impl CommandLine {
     /// Validates the flags against each other and against the data folder. Changes nothing.
     pub fn check(self, disk: &dyn Disk) -> Result<Startup, ConfigError> {
         let Self {
-            packs,
             mut args,
             managed,
             acme,
@@ -231,7 +189,7 @@ impl CommandLine {
             ));
         }
 
-        let fits_packs_to_disk = packs.is_default && args.packs_mb == PACKS_MB_DEFAULT;
+        let fits_packs_to_disk = args.packs_mb.is_none();
         let added_music = music.for_added();
         let music = music.check().map_err(ConfigError::Usage)?;
         let max_connections = check_max_connections(max_connections)?;
@@ -243,10 +201,8 @@ impl CommandLine {
         let expects_edge = managed.edge;
         let managed = managed.apply(&mut args, local_ipv6, disk)?;
 
-        let is_old = is_old_command_line(&args)?;
-        let legacy = legacy_mode(&args, is_old, disk)?;
-        let exceptions = Exceptions { open_access, legacy, refuses_removed: managed.is_some() };
-        let mut config = check_args(args, exceptions, is_old)?;
+        let exceptions = Exceptions { open_access, refuses_removed: managed.is_some() };
+        let mut config = args.check(exceptions)?;
         add_host_names(&mut config.access, mdns.as_deref(), disk);
         if open_access && needs_credentials(&config.access) {
             return Err(ConfigError::Usage(
@@ -276,50 +232,11 @@ impl CommandLine {
     }
 }
 
-/// The checks that [`Args::check_with`] leaves out.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Waivers {
-    /// A public URL needs no logins.
-    pub open_access: bool,
-    /// A network address needs no peer token.
-    pub peer_token: bool,
-}
-
 /// Returns the limit on client connections. A given one must fit the limit on open files.
 fn check_max_connections(given: Option<u32>) -> Result<usize, ConfigError> {
     let Some(count) = given else { return Ok(CLIENTS_MAX) };
     check_descriptors(count as usize).map_err(ConfigError::Usage)?;
     Ok(count as usize)
-}
-
-fn legacy_mode(
-    args: &Args,
-    is_old_command_line: bool,
-    disk: &dyn Disk,
-) -> Result<LegacyMode, ConfigError> {
-    let has_peer_credentials =
-        args.access.peer_token_file.is_some() || args.tls.peer_cert.is_some();
-    LegacyMode::of(disk, &args.data, is_old_command_line, has_peer_credentials).map_err(|error| {
-        ConfigError::File(format!("can't use the data folder {}: {error}", args.data.display()))
-    })
-}
-
-/// Validates `args`, with the waivers and the limit on the feature level that the exceptions imply.
-fn check_args(
-    mut args: Args,
-    exceptions: Exceptions,
-    is_old_command_line: bool,
-) -> Result<Config, ConfigError> {
-    // A node of the first release keeps its command line, which has neither TLS nor a peer token.
-    let is_exempt = is_old_command_line && exceptions.is_legacy();
-    args.tls.insecure_listen |= is_exempt;
-    let waivers = Waivers { open_access: exceptions.open_access, peer_token: is_exempt };
-
-    let mut config = args.check_with(waivers)?;
-    if exceptions.is_legacy() {
-        config.level_max = config.level_max.min(legacy::LEVEL_MAX);
-    }
-    Ok(config)
 }
 
 /// Allows requests under the name of `--mdns`, and under the machine's own names.
@@ -358,19 +275,6 @@ fn dns_label(name: &str) -> Result<String, &'static str> {
         return Err("must be 1 to 63 letters, digits or hyphens, without .local");
     }
     Ok(name.to_owned())
-}
-
-/// Whether the command line is one of the first release: a single port that is not on loopback, the
-/// client token, and none of the later access flags.
-fn is_old_command_line(args: &Args) -> Result<bool, ConfigError> {
-    let access = &args.access;
-    Ok(access.token_file.is_some()
-        && !access.require_login
-        && !access.open_registration
-        && access.trusted_proxies == Proxies::default()
-        && args.peer_listen.is_none()
-        && args.admin_listen.is_none()
-        && !resolve("--listen", &args.listen)?.ip().is_loopback())
 }
 
 #[cfg(test)]

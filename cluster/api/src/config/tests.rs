@@ -10,7 +10,7 @@ const VALID: &str = "--id 2 --data d --listen 127.0.0.1:0 --peers 1=a:1,2=b:2,3=
 
 #[test]
 fn omitted_flags_get_their_defaults() {
-    let config = parse(VALID).expect("flags").check().expect("they fit");
+    let config = parse(VALID).expect("flags").check(Exceptions::default()).expect("they fit");
     assert_eq!(config.advertise, "b:2");
     assert_eq!(
         (config.timing.election_ms_min, config.timing.election_ms_max, config.timing.heartbeat_ms),
@@ -24,25 +24,22 @@ fn omitted_flags_get_their_defaults() {
 fn a_node_allows_no_level_that_its_build_does_not_know() {
     for (flag, allowed) in [
         ("", FeatureLevel::CURRENT),
-        ("--level-max 0", FeatureLevel::FIRST),
+        ("--level-max 24", FeatureLevel::FLOOR),
         ("--level-max 99", FeatureLevel::CURRENT),
     ] {
-        let config = parse(&format!("{VALID} {flag}")).expect("flags").check().expect("they fit");
+        let config = parse(&format!("{VALID} {flag}"))
+            .expect("flags")
+            .check(Exceptions::default())
+            .expect("they fit");
         assert_eq!(config.level_max, allowed, "{flag}");
     }
 }
 
 #[test]
-fn a_renamed_flag_keeps_its_old_name() {
-    for (flag, ms) in [("", 60_000), ("--pause-idle-ms 300", 300), ("--unheard-ms 300", 300)] {
-        let config = parse(&format!("{VALID} {flag}")).expect("flags").check();
-        assert_eq!(config.expect("they fit").pause_idle_ms, ms, "{flag}");
-    }
-}
-
-#[test]
 fn each_port_has_an_advertised_address() {
-    let checked = |flags: &str| parse(&format!("{VALID} {flags}")).expect("flags").check();
+    let checked = |flags: &str| {
+        parse(&format!("{VALID} {flags}")).expect("flags").check(Exceptions::default())
+    };
     let advertised = |flags: &str| {
         let config = checked(flags).expect("they fit");
         (config.advertise, config.peer_advertise)
@@ -73,6 +70,7 @@ fn wrong_flags_are_named() {
         (format!("{VALID} --forget-after ä"), "7d, 12h or 30m"),
         (format!("{VALID} --scrub-mb-per-s 0"), "1..=10000"),
         (format!("{VALID} --renditions 24,5"), "6 to 510"),
+        (format!("{VALID} --level-max 23"), "run the earlier build"),
         (format!("{VALID} --packs-mb 0"), "1.."),
         (format!("{VALID} --hot-mb x"), "x"),
         (format!("{VALID} --songs-store /srv/songs"), "file:///folder"),
@@ -83,6 +81,7 @@ fn wrong_flags_are_named() {
     }
 
     assert!(parse(&VALID.replace("--id 2", "--id 100")).is_err(), "ids above are replacements'");
-    let unlisted = parse(&VALID.replace("--id 2", "--id 9")).expect("flags").check();
+    let unlisted =
+        parse(&VALID.replace("--id 2", "--id 9")).expect("flags").check(Exceptions::default());
     assert!(unlisted.expect_err("not a peer").to_string().contains("node 9"));
 }

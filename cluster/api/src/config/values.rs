@@ -7,6 +7,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use jam_link::Address;
+use jam_proto::level::FeatureLevel;
 use jam_proto::limits::PLACE_MAX;
 
 use super::ConfigError;
@@ -134,4 +135,18 @@ pub(super) fn ladder(text: &str) -> Result<Ladder, String> {
         return Err(format!("a song may have at most {RENDITIONS_MAX} renditions"));
     }
     Ok(Ladder(bitrates))
+}
+
+/// Parses `--level-max`. A lower level than the floor is refused before the data is touched, because
+/// an operator who passes it wants to keep the way back.
+pub(super) fn served_level(text: &str) -> Result<FeatureLevel, String> {
+    let level = FeatureLevel(text.parse().map_err(|_| "must be a whole number")?);
+    let floor = FeatureLevel::FLOOR;
+    if level < floor {
+        return Err(format!(
+            "this build serves from feature level {floor} on. Leave the flag out, and the cluster is \
+             backed up and raised; to stay at level {level}, run the earlier build"
+        ));
+    }
+    Ok(level)
 }

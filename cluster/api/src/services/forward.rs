@@ -94,7 +94,7 @@ impl Forward for ForwardService {
 impl ForwardService {
     /// Proposes an operation, if it is one that another node may forward.
     async fn propose_forwarded(&self, op: Op, deadline: Instant) -> Result<Outcome, ApiError> {
-        allowed::check(&op, self.rooms.group.read(Shard::level))?;
+        allowed::check(&op)?;
         self.forwarder.propose_here(op, deadline).await
     }
 

@@ -6,8 +6,6 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, LeaderEndpoint, RequestKind};
 use jam_engine::group::shard::RaiseError;
 use jam_engine::net::peers::{classify, is_forwarded};
-use jam_proto::level::FeatureLevel;
-use jam_proto::shard::Shard;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::{HoldLevelReply, HoldLevelRequest, RaiseLevelReply, RaiseLevelRequest};
 use tokio::time::Instant;
@@ -47,6 +45,7 @@ impl ClusterService {
         match self.group.raise_level(force).await {
             Ok(level) => Ok(RaiseLevelReply { level: level.0 }),
             Err(RaiseError::Held(held)) => Err(ApiError::LevelHeld(held.to_string())),
+            Err(RaiseError::Backup(why)) => Err(ApiError::LevelHeld(why)),
             // If the outcome is unknown, the next attempt finds it out.
             Err(RaiseError::Propose(error)) => Err(error.into()),
         }
@@ -67,16 +66,6 @@ impl ClusterService {
     }
 
     async fn hold_here(&self) -> Result<HoldLevelReply, ApiError> {
-        self.group.read_barrier(RAISE_TIMEOUT).await?;
-        let in_force = self.group.read(Shard::level);
-        if in_force < FeatureLevel::HOLD {
-            return Err(ApiError::LevelHeld(format!(
-                "the log can hold a feature level from level {} on; to stay at level {in_force}, start the nodes with --level-max \
-                 {in_force}",
-                FeatureLevel::HOLD
-            )));
-        }
-
         let level = self.group.hold_level(true).await?;
         tracing::info!(%level, "an operator holds the feature level");
         Ok(HoldLevelReply { level: level.0 })

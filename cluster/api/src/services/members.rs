@@ -9,7 +9,6 @@ use jam_engine::group::shard::Member;
 use jam_engine::refuse;
 use jam_link::Address;
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard, VACANT};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{AddNode, RemoveNode};
@@ -28,10 +27,7 @@ impl ClusterService {
     /// Reserves a node id for a new node in the log. That node then joins as a replacement does.
     pub(super) async fn add_here(&self, request: AddRequest) -> Result<AddReply, ApiError> {
         let AddRequest { node: node_id, address, is_edge } = request;
-        self.expect_current(node_id, "cluster add").await?;
-        if is_edge {
-            self.expect_edge_level().await?;
-        }
+        self.expect_current(node_id).await?;
 
         let members = self.group.status().members;
         let peers = if address.is_empty() {
@@ -70,15 +66,6 @@ impl ClusterService {
         }
     }
 
-    /// Checks that no voter runs a build that would promote an edge.
-    pub(super) async fn expect_edge_level(&self) -> Result<(), ApiError> {
-        ApiError::expect_level(
-            self.group.settled_level().await,
-            FeatureLevel::LIBRARY,
-            "jamd --edge",
-        )
-    }
-
     /// Commits a new address for a node.
     pub(super) async fn move_here(&self, request: MoveRequest) -> Result<MoveReply, ApiError> {
         let MoveRequest { node: node_id, address } = request;
@@ -100,7 +87,7 @@ impl ClusterService {
         request: RemoveRequest,
     ) -> Result<RemoveReply, ApiError> {
         let node_id = request.node;
-        self.expect_current(node_id, "cluster remove").await?;
+        self.expect_current(node_id).await?;
 
         let members = self.group.status().members;
         let first = members.iter().find(|member| member.place == node_id).map(|member| member.id);
@@ -158,13 +145,11 @@ impl ClusterService {
         Ok(RemoveReply { voters: voters.map(|member| member.place).collect(), lacking, lost })
     }
 
-    /// Checks that this node leads, has applied all that was acknowledged, and that the cluster
-    /// knows the command.
-    async fn expect_current(&self, node_id: u64, command: &'static str) -> Result<(), ApiError> {
+    /// Checks that this node leads and has applied all that was acknowledged.
+    async fn expect_current(&self, node_id: u64) -> Result<(), ApiError> {
         check_node_id(node_id)?;
         self.group.read_barrier(TIMEOUT).await?;
-
-        ApiError::expect_level(self.group.settled_level().await, FeatureLevel::MEMBERS, command)
+        Ok(())
     }
 
     /// Checks that the cluster can do without a voter. Returns the reports of the voters that stay

@@ -57,8 +57,6 @@ pub struct Reporter {
     pub backups: Arc<BackupWatch>,
     /// The cluster's id, by which `jam host` names its backups.
     pub cluster_id: Vec<u8>,
-    /// Whether the node runs in legacy mode.
-    pub is_legacy: bool,
 }
 
 impl Reporter {
@@ -103,7 +101,7 @@ impl Reporter {
             clock_error_max_ns: Some(continued_bound_ns_max(self.group.distance().round_trip())),
             election_ms: u64::try_from(self.group.election_max().as_millis()).ok(),
             stall: self.group.stall(),
-            is_legacy: self.is_legacy,
+            why_not_serving: self.group.why_not_serving(),
             store_problem: self.blobs.store_problem(),
             is_outdated: self.group.is_outdated(),
             backups: self.automatic_backups(),

@@ -38,7 +38,7 @@ use crate::group::unique::evidence::Unfit;
 use crate::group::unique::{Asker, Unique};
 use crate::raft::addresses::Addresses;
 pub use crate::raft::config::GroupConfig;
-use crate::raft::handle::PacedHandle;
+use crate::raft::handle::Handle;
 use crate::raft::incoming_snapshot::IncomingSnapshots;
 use crate::raft::link::{MESSAGE_BYTES_MAX, RaftChannels, Traffic};
 use crate::raft::observer::ApplyObserver;
@@ -118,7 +118,7 @@ pub struct Local {
     config: GroupConfig,
     folder: Arc<Folder>,
     links: RaftChannels,
-    running: Arc<OnceLock<Arc<PacedHandle>>>,
+    running: Arc<OnceLock<Arc<Handle>>>,
     unique: Arc<Unique>,
     /// Whether the data folder holds a backup to bootstrap the cluster from.
     has_seed: bool,
@@ -205,7 +205,7 @@ impl Local {
         if self.running.set(handle.clone()).is_err() {
             return Err(StartError::Raft("this node was started twice".to_owned()));
         }
-        let group = Group::new(handle.clone(), self.folder.clone(), stamper);
+        let group = Group::new(self.world.clone(), handle.clone(), self.folder.clone(), stamper);
 
         if own.stage == Stage::Forming && is_new {
             let founded = self.found(&own, &handle).await;
@@ -221,7 +221,7 @@ impl Local {
         tokio::spawn(group.clone().stand_aside_while_stalled());
         tokio::spawn(raise_when_allowed(group.clone()));
         tokio::spawn(finish_changes(Arc::downgrade(&handle)));
-        tokio::spawn(asker.keep_asking_with(Arc::downgrade(&handle)));
+        tokio::spawn(asker.keep_asking(Arc::downgrade(&handle)));
         moved::follow(self, &own, &handle);
 
         if own.node != Some(own.place) {
@@ -245,7 +245,7 @@ impl Local {
         own: &Identity,
         seed: Option<Bytes>,
         observer: Arc<dyn ApplyObserver>,
-    ) -> Result<(Arc<PacedHandle>, bool), StartError> {
+    ) -> Result<(Arc<Handle>, bool), StartError> {
         let GroupConfig { timing, levels, .. } = self.config;
         let world = &self.world;
         let raft = &self.folder.raft_path();
@@ -271,16 +271,9 @@ impl Local {
 
         observer.joined(own.node.unwrap_or(own.place));
         let links = self.links.clone();
-        let started = PacedHandle::start_paced(
-            own.clone(),
-            store.clone(),
-            links,
-            timing,
-            levels,
-            observer,
-            incoming,
-        )
-        .await;
+        let started =
+            Handle::start(own.clone(), store.clone(), links, timing, levels, observer, incoming)
+                .await;
         match started {
             Ok(handle) => Ok((Arc::new(handle), is_new)),
             Err(error) => {
@@ -295,7 +288,7 @@ impl Local {
         let unique = self.unique.clone();
         let config = self.config.clone();
         let links = self.links.clone();
-        Asker { unique, config, links, own: own.clone() }
+        Asker { unique, config, links, own: own.clone(), is_managed: self.is_managed }
     }
 
     async fn incoming_snapshots(&self) -> Result<IncomingSnapshots, StoreError> {

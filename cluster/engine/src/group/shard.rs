@@ -4,37 +4,42 @@
 mod clip_lead;
 mod edge_lease;
 pub(crate) mod electorate;
+mod floor;
 mod holders;
 mod idle_backoff;
 mod inspect;
 mod propose;
 mod raise;
+mod raise_backup;
 mod reads;
 mod stall;
 mod transfer;
 mod voters;
 mod whole_log;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 pub(crate) use edge_lease::EdgeLease;
+use floor::Obstacle;
 pub use holders::TooFewCopies;
 pub use idle_backoff::IdleBackoff;
 use jam_proto::author::Author;
 use jam_proto::ids::{PersonId, RoomCode};
+use jam_proto::level::FeatureLevel;
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::place;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
+use jam_world::World;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::ForwardToLeader;
 use propose::{Leading, Phase, Proposals};
 pub use raise::{RaiseError, raise_when_allowed};
 use reads::Reads;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout};
 use tonic::Status;
 use tonic::metadata::MetadataMap;
@@ -46,11 +51,11 @@ use crate::disk::space::DiskRoom;
 use crate::error::api_error::ApiError;
 use crate::net::peers::Distance;
 use crate::raft::contact::{self, Contact};
-use crate::raft::handle::PacedHandle;
+use crate::raft::handle::Handle;
 use crate::raft::link;
 use crate::raft::members::follow_status;
 pub use crate::raft::status::{GroupStatus, Member};
-use crate::raft::type_config::PacedTypes;
+use crate::raft::types::Types;
 use crate::task::opaque::Opaque;
 use crate::task::poll;
 
@@ -125,6 +130,14 @@ pub enum ProposeError {
         /// The operation's encoded size.
         bytes: usize,
     },
+    /// The operation needs a higher feature level than the one in force. Never applied.
+    #[error("this needs feature level {needed}, and level {in_force} is in force")]
+    LevelNeeded {
+        /// The level that the operation needs.
+        needed: FeatureLevel,
+        /// The level that the cluster has.
+        in_force: FeatureLevel,
+    },
     /// The deadline passed; it may still be applied.
     #[error("the outcome is unknown: it was not committed in time and may still be")]
     Unknown,
@@ -139,6 +152,9 @@ impl From<ProposeError> for ApiError {
             ProposeError::Stopped(_) | ProposeError::Stalled(_) => {
                 Self::Unavailable(error.to_string())
             }
+            ProposeError::LevelNeeded { needed, in_force } => {
+                Self::LevelNeeded { command: "this", needed, in_force }
+            }
             ProposeError::Unknown => Self::Unknown,
             ProposeError::TooLarge { .. } => Self::Limit(error.to_string()),
         }
@@ -152,21 +168,25 @@ pub struct Group {
 }
 
 struct Inner {
-    handle: Arc<PacedHandle>,
+    handle: Arc<Handle>,
     leading: Arc<Leading>,
     proposals: Proposals,
     folder: Arc<Folder>,
     statuses: watch::Receiver<GroupStatus>,
     reads: Reads,
     edge_lease: watch::Sender<Option<EdgeLease>>,
-    /// The deadline until which requests wait for the first rise of the feature level.
-    first_raise: OnceLock<tokio::time::Instant>,
+    world: World,
+    /// Held during a raise, so that two backups never write the same folder.
+    raising: Mutex<()>,
+    /// What kept the level from rising at the last attempt.
+    obstacle: watch::Sender<Option<Obstacle>>,
 }
 
 impl Group {
     /// Wraps a running Raft instance and spawns its background tasks.
     pub(crate) fn new(
-        handle: Arc<PacedHandle>,
+        world: World,
+        handle: Arc<Handle>,
         folder: Arc<Folder>,
         stamper: Arc<dyn Stamper>,
     ) -> Self {
@@ -190,7 +210,9 @@ impl Group {
                 statuses,
                 reads,
                 edge_lease: watch::Sender::default(),
-                first_raise: OnceLock::new(),
+                world,
+                raising: Mutex::default(),
+                obstacle: watch::Sender::default(),
             })
             .into(),
         }
@@ -433,7 +455,7 @@ impl Group {
     }
 }
 
-fn not_leader(forward: ForwardToLeader<PacedTypes>) -> ProposeError {
+fn not_leader(forward: ForwardToLeader<Types>) -> ProposeError {
     ProposeError::NotLeader {
         leader: forward.leader_id.zip(forward.leader_node.map(|node| node.addresses.peers)),
     }

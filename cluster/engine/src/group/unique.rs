@@ -26,7 +26,6 @@ use crate::disk::identity::{Id, Identity, Stage};
 use crate::raft::config::GroupConfig;
 use crate::raft::handle::Handle;
 use crate::raft::link::{RaftChannels, Traffic};
-use crate::raft::type_config::TypeConfig;
 use crate::task::poll;
 use callers::{Callers, PROCESSES_MAX, Process, Word};
 use evidence::{Evidence, Unfit};
@@ -89,7 +88,7 @@ impl Unique {
     pub(super) fn answer_with(
         &self,
         request: &HelloRequest,
-        raft: Option<&Arc<Handle<impl TypeConfig>>>,
+        raft: Option<&Arc<Handle>>,
         reply: &mut HelloReply,
     ) {
         reply.process = self.process.0.to_vec().into();
@@ -172,6 +171,8 @@ pub struct Asker {
     pub links: RaftChannels,
     /// The node's identity.
     pub own: Identity,
+    /// Whether the node was started with `--found` or `--join`.
+    pub is_managed: bool,
 }
 
 impl Asker {
@@ -186,15 +187,9 @@ impl Asker {
         }
     }
 
-    /// Queries the peers periodically for as long as Raft runs. Stops Raft if this node must not
-    /// continue.
-    pub async fn keep_asking(self, raft: Weak<Handle>) {
-        self.keep_asking_with(raft).await;
-    }
-
     /// Announces this process to its peers in rounds, until Raft has stopped. If their replies show
     /// that this node must not run, it stops the node.
-    pub(super) async fn keep_asking_with(self, raft: Weak<Handle<impl TypeConfig>>) {
+    pub(super) async fn keep_asking(self, raft: Weak<Handle>) {
         let mut pause = FIRST_ROUND_AFTER;
         loop {
             // The jitter keeps nodes that started together from querying at the same time.
@@ -223,7 +218,7 @@ impl Asker {
 
     /// Returns when the log has superseded this node and the leader has stopped calling. Until the
     /// peers confirm the removal, it looks like a lost quorum.
-    async fn until_cut_off(&self, raft: &Weak<Handle<impl TypeConfig>>) {
+    async fn until_cut_off(&self, raft: &Weak<Handle>) {
         let node = self.own.node.unwrap_or(self.own.place);
         loop {
             let is_alone = raft.upgrade().is_some_and(|handle| handle.heard.is_alone());
@@ -236,7 +231,7 @@ impl Asker {
         }
     }
 
-    fn addresses_known_to(&self, raft: &Weak<Handle<impl TypeConfig>>) -> Option<BTreeSet<String>> {
+    fn addresses_known_to(&self, raft: &Weak<Handle>) -> Option<BTreeSet<String>> {
         Some(self.addresses(raft.upgrade()?.addresses()))
     }
 
@@ -258,7 +253,10 @@ impl Asker {
         )
         .await;
         let node = self.own.node.unwrap_or(self.own.place);
-        self.unique.lock().evidence.conclude(self.unique.process, node, self.own.place)
+        match self.unique.lock().evidence.conclude(self.unique.process, node, self.own.place)? {
+            Unfit::Removed { place } if self.is_managed => Some(Unfit::RemovedMachine { place }),
+            unfit => Some(unfit),
+        }
     }
 
     async fn ask(&self, address: &str, time_limit: Duration) {

@@ -10,7 +10,6 @@ use openraft::async_runtime::WatchReceiver;
 use tonic::Status;
 
 use super::handle::Handle;
-use super::type_config::TypeConfig;
 use super::types::PeerNode;
 
 /// The timeout of one member's response.
@@ -43,7 +42,7 @@ pub enum Held {
     },
     /// Members that don't answer may run an older build.
     #[error(
-        "{} answer, and may run an older build: start them, or raise the level with --force if they are permanently lost",
+        "{} answer, and may run an older build: start them, or run `jam cluster feature-level raise --force` if they are permanently lost",
         silent_nodes(.0)
     )]
     Silent(Vec<u64>),
@@ -81,7 +80,7 @@ pub fn decide(
     Ok(lowest)
 }
 
-impl<C: TypeConfig> Handle<C> {
+impl Handle {
     /// Asks each member, this node included, which feature level it allows. Edges do not count, nor
     /// do personal machines that are away.
     pub async fn member_levels(&self) -> Vec<MemberLevel> {
@@ -148,7 +147,7 @@ mod tests {
     fn the_error_message_says_what_to_do() {
         assert_eq!(
             Held::Silent(vec![2, 3]).to_string(),
-            "nodes 2, 3 do not answer, and may run an older build: start them, or raise the level with --force if they \
+            "nodes 2, 3 do not answer, and may run an older build: start them, or run `jam cluster feature-level raise --force` if they \
              are permanently lost"
         );
     }

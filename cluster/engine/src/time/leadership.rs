@@ -88,6 +88,7 @@ async fn open(
     // The last timestamp and the current epoch must include all that earlier leaders have
     // committed.
     group.read_barrier(ATTEMPT_TIMEOUT).await?;
+    group.raise_before_epoch().await;
     let shard = group.read(Shard::clone);
     let succession = shard.succession();
     let last_stamp = shard.last_stamp();
@@ -102,7 +103,7 @@ async fn open(
     let mut opened = clock.open(succession, last_stamp, (term, id), &others, clock.raw_ns());
     let gap = Gap::find(&shard, clock, &opened);
     if let Some(gap) = &gap {
-        opened = gap.declare(group, clock, opened).await;
+        opened = gap.declare(group, clock, opened);
     }
     group.propose_epoch(Op::ClockEpoch(opened), ATTEMPT_TIMEOUT).await?;
     let (succession, stopped_at) = group.read(|shard| (*shard.succession(), shard.outage()));
@@ -110,6 +111,7 @@ async fn open(
         // Another node is already the leader.
         return Err(ProposeError::NotLeader { leader: None });
     }
+    group.raise_if_new().await?;
     let outage = stopped_at.map(|at| Outage::begin(at, gap, clock.clone(), presence));
     // The idle pause runs on another thread, and may look as soon as the clock leads.
     presence.forget_idle_times();

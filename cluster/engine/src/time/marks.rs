@@ -6,7 +6,6 @@
 
 use std::time::Duration;
 
-use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::TimeMark;
@@ -60,15 +59,14 @@ fn is_due(shard: &Shard, now: SharedTime) -> bool {
         let mut sounding = shard.rooms().map(|(_, room)| room.at(now));
         sounding.any(|sounding| sounding.playing && sounding.entry.is_some())
     };
-    shard.level() >= FeatureLevel::GUARDED
-        && (silent >= IDLE_EVERY || (silent >= PLAYING_EVERY && plays()))
+    silent >= IDLE_EVERY || (silent >= PLAYING_EVERY && plays())
 }
 
 #[cfg(test)]
 mod tests {
     use jam_proto::command::{Command, RoomCommand};
     use jam_proto::ids::{EntryId, RoomCode, SessionId, TrackId};
-    use jam_proto::level;
+    use jam_proto::level::{self, FeatureLevel};
     use jam_proto::wire::log::v1 as log;
     use jam_proto::wire::v1::Track;
 
@@ -87,8 +85,9 @@ mod tests {
     }
 
     /// A room with a song of a minute, stamped at 10 s.
-    fn with_room(level: u32) -> Shard {
+    fn with_room() -> Shard {
         let mut shard = Shard::default();
+        let level = FeatureLevel::CURRENT.0;
         apply(&mut shard, 10, Op::RaiseLevel(log::RaiseLevel { level }));
         let session = SessionId([1; 16]);
         let track = TrackId([2; 32]);
@@ -116,7 +115,7 @@ mod tests {
 
     #[test]
     fn a_mark_is_due_every_ten_seconds_while_playing_and_otherwise_hourly() {
-        let shard = with_room(1);
+        let shard = with_room();
         assert!(!is_due(&shard, at(19)));
         assert!(is_due(&shard, at(21)));
         // The song has ended, and the room waits for the next one.
@@ -126,10 +125,5 @@ mod tests {
         let mut marked = shard;
         apply(&mut marked, 21, Op::TimeMark(TimeMark {}));
         assert!(!is_due(&marked, at(30)));
-    }
-
-    #[test]
-    fn never_below_level_1() {
-        assert!(!is_due(&with_room(0), at(9_000)));
     }
 }

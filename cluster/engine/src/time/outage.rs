@@ -66,23 +66,10 @@ impl Gap {
     }
 
     /// Returns the `ClockEpoch` to propose instead of `opened`.
-    pub async fn declare(
-        &self,
-        group: &Group,
-        clock: &NodeClock,
-        opened: ClockEpoch,
-    ) -> ClockEpoch {
-        let knows_outages = || group.read(Shard::level) >= FeatureLevel::RESUME;
-        // An upgrade is a likely reason for an outage.
-        if !knows_outages()
-            && !group.read(Shard::is_level_held)
-            && let Err(error) = group.raise_level_before_epoch().await
-        {
-            tracing::debug!(%error, "the feature level does not rise before the rooms resume");
-        }
+    pub fn declare(&self, group: &Group, clock: &NodeClock, opened: ClockEpoch) -> ClockEpoch {
         let (committed, last_stamp) = group.read(|it| (it.succession().epoch, it.last_stamp()));
-        if !knows_outages() {
-            // Older rules resume all rooms where a new epoch begins.
+        if group.read(Shard::level) < FeatureLevel::RESUME {
+            // The raise has to wait. Older rules resume all rooms where a new epoch begins.
             return clock.open_at(opened, committed, self.stopped_at.max(last_stamp));
         }
         // Listeners that played on find the time where they expect it.

@@ -129,7 +129,7 @@ fn run(command_line: CommandLine, log: &LogLines) -> Result<(), Failure> {
     let runtime = runtime(config.workers).context("can't start")?;
     let hangups = runtime.block_on(async { system::hangups() });
     let hangups = hangups.context("can't handle SIGHUP")?;
-    let running = node::run_with_reload(startup, world, observer, Some(log.lost()), hangups, stop);
+    let running = node::run(startup, world, observer, Some(log.lost()), hangups, stop);
     let ended = runtime.block_on(running);
 
     // Remaining tasks, such as decoding a song or calling a silent peer, must not delay the exit.

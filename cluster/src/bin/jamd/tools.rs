@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use clap::{Parser, Subcommand};
-use jam_api::config::refuse_legacy_mode;
 use jam_cli::Program;
 use jam_engine::disk::identity::{Folder, place_of};
 use jam_engine::raft::compact::compact;
@@ -83,7 +82,6 @@ fn expect_own(world: &World, data: &Path) -> anyhow::Result<u64> {
 fn make_claim(world: &World, data: &Path) -> anyhow::Result<()> {
     expect_own(world, data)?;
     let disk = world.disk.as_ref();
-    refuse_legacy_mode(disk, data)?;
 
     let mut secret = propose_claim(disk, data)?;
     // A node that has just founded its cluster writes a code of its own, which may have replaced

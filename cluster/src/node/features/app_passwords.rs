@@ -7,13 +7,14 @@ use jam_features::app_passwords::{AppPasswords, Keys};
 use jam_features::changes::Changes;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::app_keys_server::AppKeysServer;
-use tokio::task::JoinSet;
+
+use crate::node::serving_tasks::ServingTasks;
 
 pub(super) fn open(
     changes: &Changes,
     keys: Arc<Keys>,
     routes: &mut Routes,
-    tasks: &mut JoinSet<()>,
+    tasks: &mut ServingTasks<'_>,
 ) -> Arc<AppPasswords> {
     let passwords = AppPasswords::new(changes, keys);
     tasks.spawn(passwords.keys.clone().follow());

@@ -7,9 +7,9 @@ use jam_features::bridges::BridgesService;
 use jam_features::changes::Changes;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::bridge_relay_server::BridgeRelayServer;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     /// Serves bridges to clients and to other nodes, and starts the task that expires silent ones.
@@ -17,7 +17,7 @@ impl Parts {
         &self,
         changes: &Changes,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) -> Arc<BridgesService> {
         let bridges = Arc::new(BridgesService::new(
             changes.group.clone(),

@@ -15,18 +15,18 @@ use jam_features::library::queueing::Queueing;
 use jam_features::library::sources::{MarkSourcesOffline, SettleProvisional, Sources};
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_songs::blobs::Blobs;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
 use crate::node::joined::Joined;
+use crate::node::serving_tasks::ServingTasks;
 
-/// The default of tonic, which released programs may rely on for `Catalog`.
+/// The default of tonic. Clients of level 24 may send `Catalog` that much.
 const CATALOG_REQUEST_BYTES_MAX: usize = 4 << 20;
 
 pub(super) fn open_catalog(
     changes: &Changes,
     routes: &mut Routes,
-    tasks: &mut JoinSet<()>,
+    tasks: &mut ServingTasks<'_>,
 ) -> Arc<CatalogService> {
     let catalog = CatalogService::new(changes.clone());
     tasks.spawn(catalog.clone().follow());
@@ -43,7 +43,7 @@ impl Parts {
         changes: &Changes,
         blobs: &Arc<Blobs>,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) -> Arc<Sources> {
         let added = self.added_music.clone();
         let sources = Sources::new(changes.clone(), blobs.clone(), &self.music, added, &self.data);
@@ -69,7 +69,7 @@ impl Parts {
         &self,
         joined: &Joined,
         sources: &Arc<Sources>,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) {
         let settling = SettleProvisional::new(sources.clone(), self.presence.clone());
         tasks.spawn(self.leader(joined.group).repeat(settling));
@@ -86,7 +86,7 @@ impl Parts {
         changes: &Changes,
         sources: &Arc<Sources>,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) -> Arc<RelayService> {
         tasks.spawn(sources.clone().close_idle_songs());
 
@@ -121,7 +121,7 @@ impl Parts {
         queueing: &Queueing,
         blobs: &Arc<Blobs>,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) {
         let leader = self.leader(&queueing.changes.group);
         tasks.spawn(Copies { queueing: queueing.clone(), blobs: blobs.clone(), leader }.run());

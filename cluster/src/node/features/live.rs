@@ -11,9 +11,9 @@ use jam_features::live::watchdog::Watchdog;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::live_relay_server::LiveRelayServer;
 use jam_proto::wire::v1::live_chunks_server::LiveChunksServer;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     /// Serves live sound and its chunks, starts the leader's watchdog, and returns the relay of
@@ -22,7 +22,7 @@ impl Parts {
         &self,
         changes: &Changes,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) -> Arc<Relay> {
         let relay = Arc::new(Relay::new(changes.clone()));
         let watchdog = Watchdog::new(relay.clone(), self.presence.clone());

@@ -7,9 +7,9 @@ use jam_features::changes::Changes;
 use jam_features::library::sources::Sources;
 use jam_features::lyrics_lookup::{LookUpLyrics, LyricsLookupService};
 use jam_proto::limits::REQUEST_BYTES_MAX;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     /// Serves the operator's calls, and starts the leader's job that looks up lyrics.
@@ -18,7 +18,7 @@ impl Parts {
         changes: &Changes,
         sources: &Arc<Sources>,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) {
         let job = LookUpLyrics::new(changes.clone(), sources.clone(), self.fetcher.clone());
         tasks.spawn(self.leader(&changes.group).repeat(job));

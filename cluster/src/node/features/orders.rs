@@ -8,16 +8,16 @@ use jam_features::library::queueing::Queueing;
 use jam_features::orders::OrderService;
 use jam_features::orders::fill::FillOrders;
 use jam_proto::limits::REQUEST_BYTES_MAX;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     pub(super) fn open_orders(
         &self,
         queueing: &Queueing,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) {
         let leader = self.leader(&queueing.changes.group);
         tasks.spawn(leader.clone().repeat(RefillCursors::new(queueing.clone())));

@@ -8,9 +8,9 @@ use jam_features::plays::PlaysService;
 use jam_features::plays::retention::FoldOldPlays;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_songs::blobs::Blobs;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     pub(super) fn open_plays(
@@ -18,7 +18,7 @@ impl Parts {
         changes: &Changes,
         blobs: &Arc<Blobs>,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) -> Arc<PlaysService> {
         tasks.spawn(self.leader(&changes.group).repeat(FoldOldPlays::new(changes.clone())));
         let service = Arc::new(PlaysService::new(changes.clone(), blobs.clone()));

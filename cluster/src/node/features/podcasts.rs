@@ -7,9 +7,9 @@ use jam_features::changes::Changes;
 use jam_features::podcasts::{PodcastsService, ResumeEntries};
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_songs::blobs::Blobs;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     pub(super) fn open_podcasts(
@@ -17,7 +17,7 @@ impl Parts {
         changes: &Changes,
         blobs: &Arc<Blobs>,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) {
         tasks.spawn(self.leader(&changes.group).repeat(ResumeEntries(changes.clone())));
         let service = Arc::new(PodcastsService { changes: changes.clone(), blobs: blobs.clone() });

@@ -8,10 +8,10 @@ use jam_features::radio::Recommender;
 use jam_features::radio::autoplay::PickSongs;
 use jam_features::radio::features::AnalyzeSongs;
 use jam_proto::limits::REQUEST_BYTES_MAX;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
 use crate::node::joined::Joined;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     pub(super) fn open_radio(
@@ -20,7 +20,7 @@ impl Parts {
         changes: &Changes,
         recommender: &Recommender,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) {
         let picking = PickSongs::new(recommender.clone(), self.presence.clone());
         tasks.spawn(self.leader(joined.group).repeat(picking));

@@ -10,9 +10,9 @@ use jam_features::schedules::ScheduleService;
 use jam_features::schedules::music::ScheduledMusic;
 use jam_features::schedules::run::RunSchedules;
 use jam_proto::limits::REQUEST_BYTES_MAX;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     pub(super) fn open_schedules(
@@ -21,7 +21,7 @@ impl Parts {
         recommender: &Recommender,
         relay: Arc<Relay>,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) {
         let music = ScheduledMusic {
             queueing: queueing.clone(),

@@ -9,9 +9,9 @@ use jam_features::scrobbling::{
     AnnounceSongs, Budget, NowPlaying, ScrobbleClient, ScrobblingService, SendListens,
 };
 use jam_proto::limits::REQUEST_BYTES_MAX;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     /// Serves scrobbling, and starts the leader's jobs that send listens. Returns the handle for
@@ -21,7 +21,7 @@ impl Parts {
         changes: &Changes,
         passwords: &Arc<AppPasswords>,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) -> NowPlaying {
         let client = ScrobbleClient {
             changes: changes.clone(),

@@ -10,9 +10,9 @@ use jam_features::speakers::heartbeats::{DropDeadSpeakers, Liveness};
 use jam_features::speakers::sleep::EndSleepTimers;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::heartbeats_server::HeartbeatsServer;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     pub(super) fn open_speakers(
@@ -20,7 +20,7 @@ impl Parts {
         changes: &Changes,
         bridges: Arc<BridgesService>,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) {
         let liveness = Arc::<Liveness>::default();
         let leader = self.leader(&changes.group);

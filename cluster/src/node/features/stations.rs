@@ -8,9 +8,9 @@ use jam_features::live::relay::Relay;
 use jam_features::stations::StationService;
 use jam_features::stations::streams::FetchStations;
 use jam_proto::limits::REQUEST_BYTES_MAX;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     pub(super) fn open_stations(
@@ -18,7 +18,7 @@ impl Parts {
         changes: &Changes,
         relay: Arc<Relay>,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) -> Arc<StationService> {
         let fetching = FetchStations::new(changes.clone(), self.fetcher.clone(), relay);
         tasks.spawn(self.leader(&changes.group).repeat(fetching));

@@ -8,9 +8,9 @@ use jam_features::changes::Changes;
 use jam_features::subscriptions::{FeedClient, RefreshFeeds, SubscriptionService};
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_songs::blobs::Blobs;
-use tokio::task::JoinSet;
 
 use crate::node::Parts;
+use crate::node::serving_tasks::ServingTasks;
 
 impl Parts {
     pub(super) fn open_subscriptions(
@@ -19,7 +19,7 @@ impl Parts {
         blobs: &Arc<Blobs>,
         passwords: &AppPasswords,
         routes: &mut Routes,
-        tasks: &mut JoinSet<()>,
+        tasks: &mut ServingTasks<'_>,
     ) -> Arc<SubscriptionService> {
         let keys = passwords.feed_keys.clone();
         let client = FeedClient::new(changes.clone(), blobs.clone(), self.fetcher.clone(), keys);

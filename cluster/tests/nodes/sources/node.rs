@@ -48,9 +48,7 @@ impl Node {
         };
         let (world, never) =
             (World { disk: disk.clone(), ..World::real() }, Box::pin(std::future::pending()));
-        tokio::spawn(jam_cluster::node::run_with_reload(
-            startup, world, observer, None, None, never,
-        ));
+        tokio::spawn(jam_cluster::node::run(startup, world, observer, None, None, never));
         let group = wait("a started node", async || started.get().cloned()).await;
         Self { address, disk, group, _data: data }
     }

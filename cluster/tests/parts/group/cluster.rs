@@ -7,7 +7,6 @@ use jam_engine::raft::handle::{Levels, Timing};
 use jam_engine::raft::observer::{AppliedEntry, ApplyObserver};
 use jam_engine::raft::store::StoreError;
 use jam_proto::ids::{RoomCode, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -85,12 +84,10 @@ impl Node {
         status.leads_with_lease && opened
     }
 
-    /// The registration of a track that all voters hold, as the feature level in force has it.
+    /// The registration of a track that all voters hold.
     pub fn register(&self, number: u32) -> Op {
         let mut op = register(number);
-        if let Op::RegisterTrack(registered) = &mut op
-            && self.group.read(Shard::level) >= FeatureLevel::GUARDED
-        {
+        if let Op::RegisterTrack(registered) = &mut op {
             let members = self.group.status().members;
             let voters = members.into_iter().filter(|member| member.voter);
             registered.holders = voters.map(|member| member.id).collect();

@@ -2,7 +2,7 @@
 //! entries that it does not know. All nodes that replay the log reach the same state.
 
 use jam_engine::group::formation::StartError;
-use jam_engine::group::shard::RaiseError;
+use jam_engine::group::shard::{ProposeError, RaiseError};
 use jam_engine::raft::handle::Levels;
 use jam_engine::raft::levels::Held;
 use jam_proto::level::FeatureLevel;
@@ -12,8 +12,9 @@ use jam_proto::wire::log::v1::{AddNode, Machine, ShardSnapshot};
 
 use crate::group::cluster::{CALL_TIMEOUT, Cluster, Options, start, start_with, wait};
 
-/// The levels of the previous release.
-const OLD: Levels = Levels { known: FeatureLevel::FIRST, allowed: FeatureLevel::FIRST };
+/// The level of an earlier release, which is below the floor.
+const OLD_LEVEL: FeatureLevel = FeatureLevel(21);
+const OLD: Levels = Levels { known: OLD_LEVEL, allowed: OLD_LEVEL };
 
 impl Cluster {
     /// Starts two nodes of this build and the third one with another.
@@ -33,6 +34,36 @@ impl Cluster {
 
     fn level(&self, place: u64) -> FeatureLevel {
         self.nodes[&place].group.read(Shard::level)
+    }
+
+    /// Starts three nodes of the earlier release, and stores some tracks.
+    fn of_old_nodes() -> Self {
+        let mut cluster = Self::new(3);
+        cluster.start_with(OLD, 1..=3).expect("they form");
+        cluster.register(0..3);
+        cluster.all_have(3);
+        cluster
+    }
+
+    fn all_say(&self, advice: &str) {
+        wait(advice, || {
+            let mut reasons = self.nodes.values().map(|node| node.group.why_not_serving());
+            reasons.all(|why| why.is_some_and(|why| why.contains(advice)))
+        });
+    }
+
+    /// Waits until all running nodes serve, and checks the backup that one of them has made.
+    fn all_serve_after_a_backup(&self) {
+        wait("nodes that serve", || self.nodes.values().all(|node| node.group.serves()));
+        let folders = self.nodes.keys().map(|&place| self.data(place).join("backups"));
+        let backups: Vec<_> = folders.flat_map(std::fs::read_dir).flatten().flatten().collect();
+        assert!(!backups.is_empty());
+
+        for backup in backups {
+            let shard = jam_backup::check(&backup.path()).expect("an intact backup").state.shard;
+            assert_eq!(shard.level(), OLD_LEVEL);
+            assert_eq!(shard.tracks().count(), 3);
+        }
     }
 
     fn state(&self, place: u64) -> (u64, ShardSnapshot) {
@@ -55,10 +86,10 @@ fn one_log_of_two_levels_gives_one_state_to_a_mixed_trio() {
     cluster.register(0..10);
     // The old build holds the level back, and so does a node that does not answer.
     let held = cluster.raise(false).expect_err("an old build is there");
-    let below = Held::Below { place: 3, allowed: FeatureLevel::FIRST };
+    let below = Held::Below { place: 3, allowed: OLD_LEVEL };
     assert!(matches!(&held, RaiseError::Held(why) if *why == below), "{held}");
     assert!(cluster.raise(true).is_err(), "what answers can't be passed over");
-    assert_eq!(cluster.level(1), FeatureLevel::FIRST);
+    assert_eq!(cluster.level(1), OLD_LEVEL);
     cluster.kill(3);
     let held = cluster.raise(false).expect_err("nobody knows what runs there");
     assert!(matches!(&held, RaiseError::Held(Held::Silent(places)) if places == &[3]), "{held}");
@@ -94,6 +125,44 @@ fn one_log_of_two_levels_gives_one_state_to_a_mixed_trio() {
 }
 
 #[test]
+fn a_cluster_that_is_held_below_the_floor_says_how_to_end_the_hold() {
+    let mut cluster = Cluster::of_old_nodes();
+    let leader = &cluster.nodes[&cluster.leader()];
+    assert_eq!(leader.block_on(leader.group.hold_level(true)), Ok(OLD_LEVEL));
+    for place in 1..=3 {
+        cluster.kill(place);
+        cluster.start([place]).expect("it resumes");
+    }
+
+    cluster.all_say("Run `jam cluster feature-level raise` to end the hold");
+    wait("the raise", || cluster.raise(false) == Ok(FeatureLevel::CURRENT));
+    cluster.all_serve_after_a_backup();
+}
+
+#[test]
+fn a_cluster_below_the_floor_names_the_members_that_it_waits_for() {
+    let mut cluster = Cluster::of_old_nodes();
+    for place in 1..=2 {
+        cluster.kill(place);
+    }
+    cluster.start([1, 2]).expect("they resume");
+    let old = cluster.nodes.remove(&3);
+    cluster.all_say("node 3 allows feature level 21 only: upgrade it");
+
+    drop(old);
+    cluster.all_say("node 3 does not answer");
+    wait("the refusal of an operation of a higher level", || {
+        let leader = &cluster.nodes[&cluster.leader()];
+        let op = Op::SetHosting(Default::default());
+        let refusal = leader.block_on(leader.group.propose(op, CALL_TIMEOUT));
+        matches!(refusal, Err(ProposeError::LevelNeeded { .. }))
+    });
+
+    wait("the raise", || cluster.raise(true) == Ok(FeatureLevel::CURRENT));
+    cluster.all_serve_after_a_backup();
+}
+
+#[test]
 fn a_node_that_was_passed_over_stops_when_the_entry_comes() {
     let mut cluster = Cluster::new(3);
     cluster.start_mixed(OLD);
@@ -105,7 +174,7 @@ fn a_node_that_was_passed_over_stops_when_the_entry_comes() {
     let node = &cluster.nodes[&3];
     let sentence = node.block_on(node.group.failed());
     assert!(sentence.contains("newer build"), "{sentence}");
-    assert_eq!(cluster.level(3), FeatureLevel::FIRST);
+    assert_eq!(cluster.level(3), OLD_LEVEL);
 }
 
 #[test]

@@ -192,8 +192,8 @@ fn a_new_node_that_held_all_songs_of_an_older_state_does_not_vote() {
 #[test]
 fn the_leader_counts_the_holders_of_a_song() {
     let mut cluster = Cluster::new(3);
-    let held_back = Levels { allowed: FeatureLevel::FIRST, ..Levels::default() };
-    cluster.start_with(held_back, 1..=3).expect("they form");
+    cluster.start(1..=3).expect("they form");
+    cluster.register(0..1);
     let held_by = |number, holders: &[u64]| {
         let Op::RegisterTrack(one) = register(number) else { panic!("it registers a track") };
         Op::RegisterTrack(RegisterTrack { holders: holders.to_vec(), ..one })
@@ -202,10 +202,6 @@ fn the_leader_counts_the_holders_of_a_song() {
         let leader = &cluster.nodes[&cluster.leader()];
         leader.block_on(leader.group.propose(op, TIMEOUT))
     };
-    // Nodes of the previous release do not list the holders.
-    assert!(matches!(propose(register(0)), Ok(Outcome::Track(_))));
-    let raise = RaiseLevel { level: FeatureLevel::GUARDED.0 };
-    assert!(matches!(propose(Op::RaiseLevel(raise)), Ok(Outcome::Level(FeatureLevel::GUARDED))));
     for holders in [&[][..], &[2], &[1, 4, 100]] {
         let refused = propose(held_by(1, holders)).expect_err("no majority");
         assert!(matches!(refused, ProposeError::TooFewCopies(_)), "{refused}");

@@ -17,6 +17,7 @@
 mod download;
 mod error;
 pub mod frames;
+mod irreplaceable;
 mod links;
 mod read;
 mod restore;
@@ -28,6 +29,7 @@ mod write;
 
 pub use download::Download;
 pub use error::{BackupError, Flaw};
+pub use irreplaceable::{files_of, irreplaceable, irreplaceable_tracks};
 pub use links::{link_songs, retain_songs};
 pub use read::{Contents, check, check_from, read_head, read_state};
 pub use restore::{SEED, UNFINISHED_SEED, expect_empty, restore, restore_from, seed_writer};
@@ -37,4 +39,4 @@ pub use stored::{BackupName, BackupStore, Maker, Pruned, Upload};
 pub use write::Writer;
 
 /// The file with the state, in a backup that is a folder.
-const STATE_FILE: &str = "state.jam";
+pub const STATE_FILE: &str = "state.jam";

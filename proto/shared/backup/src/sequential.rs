@@ -17,7 +17,6 @@ use crate::state::{State, state_pieces};
 /// Writes one backup file. Unlike a [`Writer`](crate::Writer), it cannot resume, and its caller
 /// makes the bytes durable.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct SequentialWriter<W> {
     output: W,
     /// Used in errors.

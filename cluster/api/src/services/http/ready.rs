@@ -82,13 +82,14 @@ pub(super) async fn ready(
 }
 
 /// Evaluates all conditions. `epoch` is the clock epoch in the replicated state.
-fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 7] {
+fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 8] {
     let intake = *pages.intake.borrow();
     let contact = pages.group.contact();
     let is_outdated = pages.group.is_outdated();
     let stall = pages.group.stall();
     let is_member = !pages.group.read(|shard| shard.is_superseded(status.id));
     let has_time = epoch > 0 && pages.clock.epoch() == epoch;
+    let why_not_serving = pages.group.why_not_serving();
     let has_quorum = contact.is_live();
     let quorum_problem = no_quorum(&pages.group, contact, status);
 
@@ -100,6 +101,7 @@ fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 7] {
     let stalled = "it can't write its log";
     let no_leader = "it has no contact with a leader that has a majority";
     let behind = "it has not applied what was committed when it started";
+    let below_floor = "its feature level has yet to rise";
 
     [
         Check::new("running", intake != Intake::Stopping, "it is stopping"),
@@ -109,6 +111,8 @@ fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 7] {
             .with_reason(format!("{stalled}: {}", stall.unwrap_or_default())),
         Check::new("quorum", has_quorum, no_leader).with_reason(quorum_problem),
         Check::new("caught up", pages.group.has_caught_up(), behind),
+        Check::new("level", why_not_serving.is_none(), below_floor)
+            .with_reason(why_not_serving.unwrap_or_default()),
         Check::new("clock", has_time, "it has no shared time yet"),
     ]
 }

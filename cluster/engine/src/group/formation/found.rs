@@ -9,17 +9,13 @@ use tonic::Code;
 use super::{ASK_TIMEOUT, Local, ROUND_EVERY, StartError};
 use crate::disk::identity::{Id, Identity};
 use crate::raft::addresses::Addresses;
-use crate::raft::handle::PacedHandle;
+use crate::raft::handle::Handle;
 use crate::raft::link::Traffic;
 use crate::raft::types::PeerNode;
 
 impl Local {
     /// Adopts all peers and initializes the log.
-    pub(super) async fn found(
-        &self,
-        own: &Identity,
-        handle: &PacedHandle,
-    ) -> Result<(), StartError> {
+    pub(super) async fn found(&self, own: &Identity, handle: &Handle) -> Result<(), StartError> {
         handle.found(self.adopt_all(own).await?).await.map_err(StartError::Raft)?;
         tracing::info!(cluster = ?own.cluster.map(String::from), "formed a new cluster");
         Ok(())
@@ -32,23 +28,17 @@ impl Local {
     ) -> Result<BTreeMap<u64, PeerNode>, StartError> {
         let mut members = BTreeMap::new();
         let own_addresses = self.config.addresses.clone();
-        members.insert(own.place, (Some(own_addresses), own.incarnation));
+        let member = |place, addresses, incarnation: Id| PeerNode {
+            addresses,
+            place,
+            incarnation: incarnation.0,
+        };
+        members.insert(own.place, member(own.place, own_addresses, own.incarnation));
         for (place, address) in self.others() {
             let (incarnation, clients) = self.adopt(own, place, address).await?;
-            // An older build with a single port reports no client address.
-            let addresses = (!clients.is_empty()).then(|| Addresses::told(&clients, address));
-            members.insert(place, (addresses, incarnation));
+            members.insert(place, member(place, Addresses::told(&clients, address), incarnation));
         }
-        // Such a build can't read a membership record with two addresses either.
-        let all_support_two_addresses = members.values().all(|(addresses, _)| addresses.is_some());
-        let members = members.into_iter().map(|(place, (addresses, incarnation))| {
-            let addresses = match addresses {
-                Some(addresses) if all_support_two_addresses => addresses,
-                _ => Addresses::one(self.config.peers[&place].clone()),
-            };
-            (place, PeerNode { addresses, place, incarnation: incarnation.0 })
-        });
-        Ok(members.collect())
+        Ok(members)
     }
 
     /// Adopts one peer, retrying until it answers. Returns its incarnation and its client address.

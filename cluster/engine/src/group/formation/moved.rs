@@ -14,7 +14,7 @@ use super::seek::Seeker;
 use super::{GroupConfig, Local};
 use crate::disk::identity::Identity;
 use crate::raft::addresses::Addresses;
-use crate::raft::handle::PacedHandle;
+use crate::raft::handle::Handle;
 use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::types::PeerNode;
 use crate::task::poll;
@@ -30,7 +30,7 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// Spawns the tasks that report this node's address changes and search for moved peers. They run
 /// for as long as Raft does.
-pub(super) fn follow(local: &Local, own: &Identity, raft: &Arc<PacedHandle>) {
+pub(super) fn follow(local: &Local, own: &Identity, raft: &Arc<Handle>) {
     let config = local.config.clone();
     let own = own.clone();
     let links = local.links.clone();
@@ -57,7 +57,7 @@ struct AddressReporter {
 impl AddressReporter {
     /// Compares the advertised addresses with the membership until Raft has stopped, and reports
     /// any difference. A failure is logged only if its reason is new.
-    async fn run(mut self, raft: Weak<PacedHandle>, advertised: watch::Receiver<Addresses>) {
+    async fn run(mut self, raft: Weak<Handle>, advertised: watch::Receiver<Addresses>) {
         let mut last_logged = String::new();
         let began = Instant::now();
         while let Some(handle) = raft.upgrade() {
@@ -88,7 +88,7 @@ impl AddressReporter {
 
     /// Tries this node and then the others, until the leader has answered. The error says why the
     /// change is not committed yet.
-    async fn report(&self, handle: &Arc<PacedHandle>) -> Result<(), String> {
+    async fn report(&self, handle: &Arc<Handle>) -> Result<(), String> {
         let mut why = "no leader is reachable".to_owned();
         let mut answer = handle.readdress(&self.request()).await;
 

@@ -21,7 +21,7 @@ use tokio::time::{Instant, timeout};
 
 use super::GroupConfig;
 use crate::disk::identity::Identity;
-use crate::raft::handle::PacedHandle;
+use crate::raft::handle::Handle;
 use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::types::PeerNode;
 use crate::raft::{contact, reach};
@@ -42,7 +42,7 @@ pub(super) struct Seeker {
 }
 
 impl Seeker {
-    pub(super) async fn run(self, raft: Weak<PacedHandle>) {
+    pub(super) async fn run(self, raft: Weak<Handle>) {
         while let Some(handle) = raft.upgrade() {
             let candidates = self.candidates(&handle);
             let announce_to = self.announcement_targets(&handle);
@@ -60,7 +60,7 @@ impl Seeker {
 
     /// Returns the other members that may be at a new address, and consumes the addresses that they
     /// have claimed. The address in `--peers` is tried only while this node hears no leader.
-    fn candidates(&self, handle: &PacedHandle) -> Vec<AddressCandidate> {
+    fn candidates(&self, handle: &Handle) -> Vec<AddressCandidate> {
         let claims = std::mem::take(&mut handle.address_hints.lock().claims);
         // Hearing a majority is not enough: it may consist of a node that has found this one, and
         // whose log is too short to lead.
@@ -80,7 +80,7 @@ impl Seeker {
         candidates.collect()
     }
 
-    fn announcement_targets(&self, handle: &PacedHandle) -> BTreeSet<String> {
+    fn announcement_targets(&self, handle: &Handle) -> BTreeSet<String> {
         let contact =
             contact::classify(handle.heard.silent_for(Instant::now()), handle.election_max());
         if !self.announces || contact.is_live() {

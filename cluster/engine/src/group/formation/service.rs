@@ -19,7 +19,7 @@ use crate::disk::identity::{Folder, Id, Stage, Step};
 use crate::group::unique::Unique;
 use crate::net::credential::{CERTIFIED_PLACE_KEY, LogLimit};
 use crate::raft::addresses::Addresses;
-use crate::raft::handle::PacedHandle;
+use crate::raft::handle::Handle;
 use crate::raft::incoming_snapshot::Part;
 
 /// The `Peer` service.
@@ -29,7 +29,7 @@ pub struct PeerService {
     /// The lowest node id among the peers. Only that node may bootstrap a cluster.
     founder: u64,
     /// Set once Raft runs on this node.
-    running: Arc<OnceLock<Arc<PacedHandle>>>,
+    running: Arc<OnceLock<Arc<Handle>>>,
     unique: Arc<Unique>,
     /// The addresses at which this node is reached.
     addresses: Addresses,
@@ -43,7 +43,7 @@ impl PeerService {
     pub(super) fn new(
         folder: Arc<Folder>,
         founder: u64,
-        running: Arc<OnceLock<Arc<PacedHandle>>>,
+        running: Arc<OnceLock<Arc<Handle>>>,
         unique: Arc<Unique>,
         addresses: Addresses,
     ) -> Self {
@@ -51,12 +51,12 @@ impl PeerService {
         Self { folder, founder, running, unique, addresses, refusals }
     }
 
-    fn running(&self) -> Result<&Arc<PacedHandle>, Status> {
+    fn running(&self) -> Result<&Arc<Handle>, Status> {
         self.running.get().ok_or_else(|| Status::unavailable("this node is starting"))
     }
 
     /// Checks that a call is meant for this node. Returns the Raft handle and the caller's header.
-    fn authorize(&self, metadata: &MetadataMap) -> Result<(&Arc<PacedHandle>, PeerHeader), Status> {
+    fn authorize(&self, metadata: &MetadataMap) -> Result<(&Arc<Handle>, PeerHeader), Status> {
         let handle = self.running()?;
         let caller = handle.caller(metadata).inspect_err(|refusal| {
             if self.refusals.allows(Instant::now()) {

@@ -4,7 +4,6 @@
 use jam_proto::command::RoomCommand;
 use jam_proto::convert::{Malformed, check_track, session_user};
 use jam_proto::ids::{DeviceId, SessionId};
-use jam_proto::level::{self, FeatureLevel};
 use jam_proto::limits::{PLACE_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
 use jam_proto::op_info;
 use jam_proto::people::{IdentityRequest, Request};
@@ -14,21 +13,14 @@ use jam_proto::wire::v1::Track;
 
 use crate::error::api_error::ApiError;
 
-/// Checks an operation that another node forwarded to the leader. `in_force` is the cluster's
-/// feature level.
+/// Checks an operation that another node forwarded to the leader.
 ///
 /// # Errors
 /// Any error means that the operation was not accepted and will never be applied.
-pub fn check(op: &Op, in_force: FeatureLevel) -> Result<(), ApiError> {
+pub fn check(op: &Op) -> Result<(), ApiError> {
     if let Some(name) = op_info::leader_only_name(op) {
         let sentence = format!("{name} comes from the leader itself, never from another node");
         return Err(ApiError::bad_caller(sentence));
-    }
-    let needed = level::needed(op);
-    if needed > in_force {
-        let sentence =
-            format!("this needs feature level {needed}, and level {in_force} is in force");
-        return Err(ApiError::Unavailable(sentence));
     }
     Ok(parse(op)?)
 }
@@ -120,8 +112,8 @@ mod tests {
         Op::RegisterTrack(RegisterTrack { track: Some(track), ..RegisterTrack::default() })
     }
 
-    fn code(op: &Op, in_force: FeatureLevel) -> String {
-        check(op, in_force).map_or_else(|refusal| refusal.code().to_string(), |()| "ok".to_owned())
+    fn code(op: &Op) -> String {
+        check(op).map_or_else(|refusal| refusal.code().to_string(), |()| "ok".to_owned())
     }
 
     #[test]
@@ -140,8 +132,8 @@ mod tests {
             (Op::EndOutage(Default::default()), "EndOutage"),
             (Op::MarkLost(MarkLost::default()), "MarkLost"),
         ] {
-            assert_eq!(code(&op, FeatureLevel::CURRENT), "forbidden", "{name}");
-            let Err(refusal) = check(&op, FeatureLevel::CURRENT) else {
+            assert_eq!(code(&op), "forbidden", "{name}");
+            let Err(refusal) = check(&op) else {
                 panic!("{name} is refused");
             };
             assert!(refusal.to_string().starts_with(name), "{refusal}");
@@ -167,14 +159,7 @@ mod tests {
             (Op::ReplaceNode(ReplaceNode { node: 3, holder: 3 }), "ok"),
             (Op::ReplaceNode(ReplaceNode { node: 0, holder: 3 }), "invalid"),
         ] {
-            assert_eq!(code(&op, FeatureLevel::FIRST), wanted, "{op:?}");
+            assert_eq!(code(&op), wanted, "{op:?}");
         }
-    }
-
-    #[test]
-    fn operations_above_the_level_in_force_are_refused() {
-        let op = open(16, "ann", &[1; 8]);
-        assert_eq!(code(&op, FeatureLevel::FIRST), "unavailable");
-        assert_eq!(code(&op, FeatureLevel::GUARDED), "ok");
     }
 }

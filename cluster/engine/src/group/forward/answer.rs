@@ -50,17 +50,7 @@ pub fn to_wire(proposed: Result<Outcome, ApiError>) -> Answer {
 }
 
 /// Decodes the leader's answer. A malformed answer leaves the outcome unknown.
-pub fn from_wire(mut answer: Answer) -> Result<Outcome, ApiError> {
-    match &mut answer.answer {
-        Some(Wire::Refused(refused)) => refused.phrase.clear(),
-        Some(Wire::Command(reply)) => reply.rejection.iter_mut().for_each(|it| it.phrase.clear()),
-        _ => {}
-    }
-    from_wire_phrased(answer)
-}
-
-/// Like [`from_wire`], but an error or a rejection keeps its phrase.
-pub(super) fn from_wire_phrased(answer: Answer) -> Result<Outcome, ApiError> {
+pub fn from_wire(answer: Answer) -> Result<Outcome, ApiError> {
     Ok(match answer.answer.ok_or(ApiError::Unknown)? {
         Wire::SessionOpened(_) => Outcome::SessionOpened { existed: None },
         Wire::Session(SessionAnswer { existed, full: 0 }) => {
@@ -105,19 +95,12 @@ mod tests {
         for code in [ErrorCode::Forbidden, ErrorCode::Unavailable] {
             let message = jam_proto::phrase!(blocked, "ask {name}", name = "Tom and Ann");
             let sent = ApiError::phrased(code.clone(), message.clone());
-            let received = from_wire_phrased(to_wire(Err(sent))).expect_err("a refusal");
+            let received = from_wire(to_wire(Err(sent))).expect_err("a refusal");
 
             assert_eq!(received.code(), code);
             assert_eq!(received.to_string(), "ask Tom and Ann");
             assert_eq!(Phrase::of(&Status::from(received)), Some(message.phrase));
         }
-    }
-
-    #[test]
-    fn the_released_decoder_returns_the_released_variant() {
-        let sent = crate::refuse!(Unavailable::song_begins, "try again");
-        let expected = ApiError::Unavailable("try again".to_owned());
-        assert_eq!(from_wire(to_wire(Err(sent))), Err(expected));
     }
 
     #[test]

@@ -145,7 +145,7 @@ impl BatchSink for ForwardSink {
                     let replies = reply.into_inner().answers;
                     for (caller, answer) in answers.into_iter().zip(replies) {
                         // The caller may have timed out.
-                        let _ = caller.send(answer::from_wire_phrased(answer));
+                        let _ = caller.send(answer::from_wire(answer));
                     }
                 }
                 Ok(Err(status)) => {

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use jam_proto::ids::{EntryId, RoomCode};
-use jam_proto::level::{self, FeatureLevel};
+use jam_proto::level;
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::op_info;
 use jam_proto::people;
@@ -31,12 +31,11 @@ use tracing::field::display;
 
 use super::{GroupStatus, ProposeError, Stamper, clip_lead, electorate, holders, not_leader};
 use crate::metrics::labels::OpLabels;
-use crate::raft::handle::PacedHandle;
+use crate::raft::handle::Handle;
 use crate::raft::link::MESSAGE_BYTES_MAX;
 use crate::raft::members::heard_within;
 use crate::raft::song_fence::SongPermit;
-use crate::raft::type_config::PacedTypes;
-use crate::raft::types::{LogId, Proposal};
+use crate::raft::types::{LogId, Proposal, Types};
 use crate::task::batches::{BatchSink, Limits, run_batches};
 use crate::task::fair::Sender;
 use crate::task::request::{self, RequestId};
@@ -53,7 +52,7 @@ const FETCHED_WITHIN: Flicks = Flicks::from_secs(1);
 
 /// Checks whether this node may accept proposals.
 pub struct Leading {
-    pub handle: Arc<PacedHandle>,
+    pub handle: Arc<Handle>,
     pub stopping: AtomicBool,
 }
 
@@ -91,16 +90,12 @@ impl Leading {
     }
 
     /// Checks that a majority of the voters holds a song that is being registered or confirmed. A
-    /// voter that is being replaced will lose its vote, so its copy does not count. Below the
-    /// required feature level, operations do not list the holders.
+    /// voter that is being replaced will lose its vote, so its copy does not count.
     fn check_holders(&self, op: &Op) -> Result<(), ProposeError> {
         let Some(claimed) = op_info::claimed_holders(op) else { return Ok(()) };
         let metrics = self.handle.raft.metrics();
         let membership = metrics.borrow_watched().membership_config.clone();
         let state = self.handle.state.read();
-        if state.shard.level() < FeatureLevel::GUARDED {
-            return Ok(());
-        }
         let is_replaced = |id: &u64| {
             let latest = |place| state.shard.replacement(place).unwrap_or(*id);
             membership.get_node(id).is_some_and(|node| latest(node.place) != *id)
@@ -109,7 +104,17 @@ impl Leading {
         Ok(holders::check(&holders, membership.membership().get_joint_config())?)
     }
 
-    pub fn check_running(&self, metrics: &RaftMetrics<PacedTypes>) -> Result<(), ProposeError> {
+    /// Checks that the level in force has an operation. A member's build may know no higher one.
+    fn check_level(&self, op: &Op) -> Result<(), ProposeError> {
+        let needed = level::needed(op);
+        let in_force = self.handle.state.read().shard.level();
+        if needed > in_force && !matches!(op, Op::RaiseLevel(_)) {
+            return Err(ProposeError::LevelNeeded { needed, in_force });
+        }
+        Ok(())
+    }
+
+    pub fn check_running(&self, metrics: &RaftMetrics<Types>) -> Result<(), ProposeError> {
         if self.stopping.load(Ordering::Acquire) {
             return Err(ProposeError::Stopped("shutdown was requested".to_owned()));
         }
@@ -119,7 +124,7 @@ impl Leading {
         }
     }
 
-    pub fn stopped(&self, fatal: &Fatal<PacedTypes>) -> ProposeError {
+    pub fn stopped(&self, fatal: &Fatal<Types>) -> ProposeError {
         let fault = self.handle.store.failure();
         ProposeError::Stopped(fault.unwrap_or_else(|| fatal.to_string()))
     }
@@ -169,6 +174,7 @@ impl Proposals {
         let deadline = Instant::now() + timeout;
         statuses.mark_unchanged();
         self.leading.term(phase)?;
+        self.leading.check_level(&op)?;
         if let Some(stall) = self.leading.handle.store.stall() {
             return Err(ProposeError::Stalled(stall));
         }

@@ -6,16 +6,16 @@ use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{HoldLevel, RaiseLevel};
-use tokio::time::{Instant, sleep};
+use tokio::sync::MutexGuard;
 
+use super::floor::Obstacle;
+use super::propose::Phase;
 use super::{Group, ProposeError};
 use crate::raft::levels::{Held, decide};
 use crate::task::poll;
 
 /// The interval between checks of which level the members allow.
 const ASK_EVERY: Duration = Duration::from_secs(1);
-const FIRST_RAISE_TIMEOUT: Duration = Duration::from_secs(5);
-const LEVEL_POLL_INTERVAL: Duration = Duration::from_millis(20);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Why the level did not rise.
@@ -24,28 +24,15 @@ pub enum RaiseError {
     /// The members don't allow it.
     #[error(transparent)]
     Held(#[from] Held),
+    /// The backup before the raise failed. The message says what to do.
+    #[error("{0}")]
+    Backup(String),
     /// The proposal failed, or its outcome is unknown.
     #[error(transparent)]
     Propose(#[from] ProposeError),
 }
 
 impl Group {
-    /// The level in force. A new cluster raises its level within a second or two, and this waits
-    /// for that.
-    pub async fn settled_level(&self) -> FeatureLevel {
-        let may_rise = self.inner.handle.levels.allowed > FeatureLevel::FIRST;
-        // One deadline for all requests, so that a cluster with an old member still refuses
-        // clearly.
-        let deadline = *self.inner.first_raise.get_or_init(|| Instant::now() + FIRST_RAISE_TIMEOUT);
-        loop {
-            let level = self.read(Shard::level);
-            if level > FeatureLevel::FIRST || !may_rise || Instant::now() >= deadline {
-                return level;
-            }
-            sleep(LEVEL_POLL_INTERVAL).await;
-        }
-    }
-
     /// Asks all members which level they allow, raises the cluster to that level, and ends any
     /// hold. Leader only.
     ///
@@ -57,28 +44,45 @@ impl Group {
             Err(RaiseError::Held(Held::AtTop(level))) if is_held => level,
             allowed => allowed?,
         };
+
+        let _only_raise = self.prepare_raise(level, Phase::Open).await?;
         if !is_held {
-            return Ok(self.raise_to(level).await?);
+            return Ok(self.commit_raise(level, Phase::Open).await?);
         }
         self.hold_level(/* is_held */ false).await?;
         // The hold has ended, so the level will rise. No error may say that it won't.
-        Ok(self.raise_to(level).await.map_err(|_| ProposeError::Unknown)?)
+        Ok(self.commit_raise(level, Phase::Open).await.map_err(|_| ProposeError::Unknown)?)
     }
 
     /// Holds the level where it is, or lets it rise again. Returns the level in force. Leader only.
     pub async fn hold_level(&self, is_held: bool) -> Result<FeatureLevel, ProposeError> {
-        self.propose_level(Op::HoldLevel(HoldLevel { is_held })).await
+        self.propose_level(Op::HoldLevel(HoldLevel { is_held }), Phase::Open).await
     }
 
-    /// Raises the level ahead of this leader's `ClockEpoch`, if all members allow that now.
-    pub(crate) async fn raise_level_before_epoch(&self) -> Result<(), RaiseError> {
-        let level = self.unanimous_level().await?;
-        self.propose_epoch(Op::RaiseLevel(RaiseLevel { level: level.0 }), PROPOSE_TIMEOUT).await?;
+    /// Raises stored data to the floor ahead of this leader's `ClockEpoch`, if nothing is in the
+    /// way. The rooms then resume from the upgrade's outage by today's rules.
+    pub(crate) async fn raise_before_epoch(&self) {
+        if self.serves() || self.read(|shard| is_new(shard) || shard.is_level_held()) {
+            return;
+        }
+        if let Err(error) = self.raise_if_unanimous(Phase::Opening).await {
+            tracing::debug!(%error, "the feature level does not rise before the clock epoch");
+        }
+    }
+
+    /// Raises a new cluster to the floor. No member is asked: an older build has no data to lose,
+    /// and a member that fails now must not keep the others from serving.
+    pub(crate) async fn raise_if_new(&self) -> Result<(), ProposeError> {
+        if self.read(is_new) {
+            self.commit_raise(FeatureLevel::FLOOR, Phase::Opening).await?;
+        }
         Ok(())
     }
 
-    async fn unanimous_level(&self) -> Result<FeatureLevel, RaiseError> {
-        self.allowed_level(false).await
+    async fn raise_if_unanimous(&self, phase: Phase) -> Result<FeatureLevel, RaiseError> {
+        let level = self.allowed_level(/* force */ false).await?;
+        let _only_raise = self.prepare_raise(level, phase).await?;
+        Ok(self.commit_raise(level, phase).await?)
     }
 
     async fn allowed_level(&self, force: bool) -> Result<FeatureLevel, RaiseError> {
@@ -89,37 +93,85 @@ impl Group {
         Ok(decide(self.read(Shard::level), &members, force)?)
     }
 
-    async fn raise_to(&self, level: FeatureLevel) -> Result<FeatureLevel, ProposeError> {
-        self.propose_level(Op::RaiseLevel(RaiseLevel { level: level.0 })).await
+    /// Backs up what is stored. No other raise begins until the guard is dropped.
+    async fn prepare_raise(
+        &self,
+        level: FeatureLevel,
+        phase: Phase,
+    ) -> Result<MutexGuard<'_, ()>, RaiseError> {
+        let only_raise = self.inner.raising.lock().await;
+        // A leader that may propose has applied all that was acknowledged.
+        self.inner.leading.term(phase)?;
+
+        if self.read(|shard| shard.level() < level && !is_new(shard)) {
+            self.back_up_before(level).await.map_err(RaiseError::Backup)?;
+        }
+        Ok(only_raise)
     }
 
-    async fn propose_level(&self, op: Op) -> Result<FeatureLevel, ProposeError> {
-        match self.propose(op, PROPOSE_TIMEOUT).await? {
+    /// Returns the level in force afterwards, which a hold keeps where it was.
+    async fn commit_raise(
+        &self,
+        level: FeatureLevel,
+        phase: Phase,
+    ) -> Result<FeatureLevel, ProposeError> {
+        let before = self.read(Shard::level);
+        let level =
+            self.propose_level(Op::RaiseLevel(RaiseLevel { level: level.0 }), phase).await?;
+        if level > before {
+            tracing::info!(%level, "the cluster's feature level rises");
+        }
+        Ok(level)
+    }
+
+    async fn propose_level(&self, op: Op, phase: Phase) -> Result<FeatureLevel, ProposeError> {
+        let proposals = &self.inner.proposals;
+        match proposals.submit(op, PROPOSE_TIMEOUT, phase, self.status_changes()).await? {
             Outcome::Level(level) => Ok(level),
             _ => Err(ProposeError::Unknown),
         }
     }
+
+    /// Tries to raise the level as the leader, and returns what is in the way.
+    async fn raise_or_obstacle(&self) -> Option<Obstacle> {
+        if self.read(Shard::is_level_held) {
+            return Some(Obstacle::Hold);
+        }
+        match self.raise_if_unanimous(Phase::Open).await.err()? {
+            RaiseError::Held(held) => Some(Obstacle::Members(held)),
+            RaiseError::Backup(why) => Some(Obstacle::Backup(why)),
+            RaiseError::Propose(error) => {
+                tracing::debug!(%error, "the cluster's feature level does not rise");
+                None
+            }
+        }
+    }
 }
 
-/// Raises the level whenever all members allow it, for as long as the group runs. Only the leader
-/// queries the members, and only while its own build allows a higher level.
+/// Whether nothing is stored. Rooms and songs are all that the first level can store.
+fn is_new(shard: &Shard) -> bool {
+    shard.level() == FeatureLevel::FIRST
+        && shard.rooms().next().is_none()
+        && shard.tracks().next().is_none()
+}
+
+/// Raises the level whenever all members allow it, for as long as the group runs. It does nothing
+/// once the level is the highest that this node allows.
 pub async fn raise_when_allowed(group: Group) {
     let allowed = group.inner.handle.levels.allowed;
-    let mut last_logged = None;
     while !group.is_stopped() {
         poll::pause(ASK_EVERY).await;
-        let may_rise = group.read(|shard| shard.level() < allowed && !shard.is_level_held());
-        if !may_rise || !group.status().leads_with_lease {
+        if group.read(Shard::level) >= allowed {
             continue;
         }
-        let raised = async { Ok(group.raise_to(group.unanimous_level().await?).await?) };
-        match raised.await {
-            Ok(level) => tracing::info!(%level, "the cluster's feature level rises"),
-            Err(RaiseError::Held(held)) if last_logged.as_ref() != Some(&held) => {
-                tracing::info!(reason = %held, "the cluster's feature level can't rise yet");
-                last_logged = Some(held);
-            }
-            Err(error) => tracing::debug!(%error, "the cluster's feature level does not rise"),
-        }
+
+        let obstacle = if group.status().leads_with_lease {
+            group.raise_or_obstacle().await
+        } else if group.serves() || group.read(is_new) {
+            None
+        } else {
+            group.obstacle_seen_by_follower().await
+        };
+        group.note_obstacle(obstacle);
     }
 }

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::{Group, Member, ProposeError};
-use crate::raft::type_config::PacedTypes;
+use crate::raft::types::Types;
 
 /// The target must answer a heartbeat within this time, or the transfer does not start.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -90,7 +90,7 @@ impl Group {
     /// Whether `node` acknowledges a heartbeat that this leader sends after this call.
     async fn acknowledges_heartbeat(&self, node: u64) -> bool {
         let mut metrics = self.inner.handle.raft.metrics();
-        let began = InstantOf::<PacedTypes>::now();
+        let began = InstantOf::<Types>::now();
         let heard = async {
             loop {
                 {

@@ -28,6 +28,15 @@ pub enum Unfit {
         /// This node's `--id`.
         place: u64,
     },
+    /// An operator has removed this node from a cluster that grows by tokens.
+    #[error(
+        "node {place} was removed from its cluster, and its data must never be used again. To join again, get a new token with \
+         `jam cluster invite` and pass it to --join; the old data is then kept aside"
+    )]
+    RemovedMachine {
+        /// This node's `--id`.
+        place: u64,
+    },
     /// Another process runs with the same data folder.
     #[error(
         "another process, which started earlier, runs as node {}{}: this data folder or that one is a copy of the other. \

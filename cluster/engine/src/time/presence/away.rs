@@ -3,7 +3,6 @@
 
 use jam_proto::author::Author;
 use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use tokio::time::Instant;
@@ -23,15 +22,13 @@ impl Presence {
         now: Instant,
     ) -> Vec<&'a Author> {
         let Some(room) = state.room(code) else { return Vec::new() };
-        // At an earlier level, a guest who has never listened may be a wall.
-        let knows_walls = state.level() >= FeatureLevel::PARTY;
         let was_here = |member: &&Author| {
             let Some(id) = member.id() else { return false };
             let has_left_lately = self.lock().left.contains_key(&(code.clone(), id));
             let was_connected = self.was_connected(id, RECENT, now);
 
-            let is_recent = has_left_lately
-                || (knows_walls && is_recent_guest(state, id, shared_now, was_connected));
+            let is_recent =
+                has_left_lately || is_recent_guest(state, id, shared_now, was_connected);
             is_recent && !state.people().is_wall(id, code)
         };
         let members = room.members().into_iter().map(|(member, _)| member);

@@ -1,0 +1,94 @@
+//! The backup that a leader makes before it raises the feature level. A raise cannot be undone, so
+//! this is the only way back to the earlier build.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use jam_backup::{STATE_FILE, SequentialWriter, State, irreplaceable, link_songs};
+use jam_proto::level::FeatureLevel;
+use jam_proto::wire::v1::BackupHead;
+use jam_world::{World, make_lasting_folder, replace_secret};
+
+use super::Group;
+use crate::disk::space::{DiskRoom, START_BYTES};
+
+/// The folder of backups in a data folder.
+const BACKUPS: &str = "backups";
+
+impl Group {
+    /// Backs up the applied state into a folder that `jam cluster restore` takes. A repeated
+    /// attempt replaces the state in it.
+    ///
+    /// # Errors
+    /// A sentence that says what to do.
+    pub(super) async fn back_up_before(&self, level: FeatureLevel) -> Result<(), String> {
+        let world = self.inner.world.clone();
+        let cluster = self.cluster_id();
+        let data = self.inner.folder.path().to_owned();
+        let name = format!("before-level-{level}-{:.8}", cluster.to_string());
+        let folder = data.join(BACKUPS).join(name);
+
+        let (index, shard) = self.read_at(|index, shard| (index, shard.clone()));
+        let head = BackupHead {
+            cluster_id: cluster.0.to_vec(),
+            place: self.place(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            taken_unix: world.clock.unix_secs(),
+            index,
+            ..BackupHead::default()
+        };
+
+        let target = Target { world: world.clone(), room: self.disk_room(), data, folder };
+        let shown = target.folder.display().to_string();
+        let write = move || target.write(State::of(head, shard.without_live_sound()));
+        if let Err(error) = world.try_blocking(write).await {
+            return Err(format!(
+                "node {} can't write the backup that comes before a raise ({error}). Free space in \
+                 its data folder, and check that it may write to the folder `{BACKUPS}` there",
+                self.place()
+            ));
+        }
+
+        tracing::info!(
+            backup = shown,
+            "made a backup for the earlier build; delete it once you trust this build"
+        );
+        Ok(())
+    }
+}
+
+struct Target {
+    world: World,
+    room: DiskRoom,
+    /// The node's data folder, which has the songs.
+    data: PathBuf,
+    folder: PathBuf,
+}
+
+impl Target {
+    /// Writes the songs and then the state, whose file completes the backup. Blocks.
+    fn write(&self, state: State) -> io::Result<()> {
+        let disk = self.world.disk.as_ref();
+        let songs = irreplaceable(&state);
+        let file = self.folder.join(STATE_FILE);
+        let bytes = encode(state, &file)?;
+
+        // The log needs space too, to record the raise.
+        let reserved = self.room.promise_above(START_BYTES, bytes.len() as u64);
+        let _reserved = reserved.map_err(io::Error::other)?;
+
+        make_lasting_folder(disk, &self.folder)?;
+        // Only the operating system's disk has hard links.
+        if disk.is_native() {
+            link_songs(&self.data, &self.folder, songs).map_err(io::Error::other)?;
+        }
+        replace_secret(disk, &file, &bytes)
+    }
+}
+
+fn encode(state: State, file: &Path) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    let writer = SequentialWriter::new(&mut bytes, file).map_err(io::Error::other)?;
+    writer.finish(state).map_err(io::Error::other)?;
+    Ok(bytes)
+}
