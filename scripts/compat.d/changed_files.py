@@ -130,11 +130,14 @@ def retag(songs: list[Song], name: str) -> None:
     songs[-1].tags["title"] = f"{name} Encore"
     for song in songs:
         song.tags |= {"album": f"{name} Sessions", "artist": f"{name} Quartet"}
-
-        # A scan must not see the file half written.
-        path = song.path
-        song.path = LOST_FOLDER / path.name
-        song.write()
-        os.utime(song.path, (RETAGGED_UNIX, RETAGGED_UNIX))
-        move(song, path)
+        rewrite(song)
     move(songs[-1], songs[-1].path.with_stem(f"{name} Encore"))
+
+
+def rewrite(song: Song) -> None:
+    """Replaces the file at once, so that no scan sees it half written."""
+    path = song.path
+    song.path = LOST_FOLDER / path.name
+    song.write()
+    os.utime(song.path, (RETAGGED_UNIX, RETAGGED_UNIX))
+    move(song, path)

@@ -1,4 +1,4 @@
-"""A radio station and both kinds of scrobbling service, on loopback in a party's namespace.
+"""A radio station, podcasts, lyrics and both kinds of scrobbling service, on loopback in a party's namespace.
 
 The release tests run this file too. It takes a listen only with the recorded secrets, which
 shows that a later build can still decrypt them.
@@ -27,6 +27,8 @@ class Services(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", PORT), Handler)
         self.station_mp3 = station_mp3
         self.takes_listens = True
+        # Feeds and episodes, by the path and query of their URL.
+        self.files: dict[str, bytes] = {}
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -35,6 +37,10 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         if self.path.endswith("/validate-token"):
             self.answer({"valid": self.has_token(), "user_name": "ann-at-listenbrainz"})
+        elif self.path.startswith("/lrclib/"):
+            self.look_up_lyrics(dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(self.path).query)))
+        elif self.path in self.server.files:
+            self.send_file(self.server.files[self.path])
         else:
             self.play_station()
 
@@ -59,6 +65,18 @@ class Handler(BaseHTTPRequestHandler):
         with suppress(ConnectionError):
             while self.server.station_mp3:
                 self.wfile.write(self.server.station_mp3)
+
+    def look_up_lyrics(self, query: dict[str, str]) -> None:
+        if query["track_name"].startswith("Sung"):
+            self.answer({"duration": int(query["duration"]), "instrumental": False, "syncedLyrics": "[00:01.00]La la"})
+        else:
+            self.answer({"name": "TrackNotFound"}, HTTPStatus.NOT_FOUND)
+
+    def send_file(self, contents: bytes) -> None:
+        self.send_response(HTTPStatus.OK)
+        self.send_header("Content-Length", str(len(contents)))
+        self.end_headers()
+        self.wfile.write(contents)
 
     def has_token(self) -> bool:
         return self.headers["Authorization"] == f"Token {LISTENBRAINZ_TOKEN}"

@@ -13,15 +13,18 @@ import tempfile
 import threading
 import time
 import urllib.request
+from contextlib import ExitStack
 from functools import partial
 from http.server import HTTPServer, SimpleHTTPRequestHandler
 from pathlib import Path
 
+import everyday_data
 import house_data
 import venue_data
 from cargo_build import Json
 from changed_files import ChangedFiles
 from party_commands import ADDRESS, ROOT, admit_guest, browser, host, jam, run, write_silence
+from recordings_data import Recordings
 from stored_data import wait_for
 
 RANDOM = Path("/proc/sys/kernel/random")
@@ -148,9 +151,11 @@ def play_half(room: str, songs: list[Json], is_shuffled: bool) -> Json:
     return {"room": room, "is_shuffled": is_shuffled, "left": left}
 
 
-def populate(party: str, house: house_data.House, venue: venue_data.Venue) -> Json:
+def populate(party: str, house: house_data.House, venue: venue_data.Venue, everyday: everyday_data.Everyday) -> Json:
     """Leaves a snapshot with log entries after it."""
     changed_files = ChangedFiles()
+    recordings = Recordings()
+    everyday.prepare()
     collect()
     password = jam("ann", "app-password create phone")[-1]["password"]
     rate(password)
@@ -164,11 +169,19 @@ def populate(party: str, house: house_data.House, venue: venue_data.Venue) -> Js
     jam("ann", f"add {album} --find 'Long Night'")
     house.store_before_snapshot(password)
     changed_files.store("Early")
+    recordings.store("Early", everyday_data.RESIDENTS["Early"])
+    everyday.store("Early")
+    everyday.set_alarms()
     venue.store("Early")
-    jam("ann", "cluster snapshot")
+    with everyday.interruptions():
+        jam("ann", "cluster snapshot")
     early_snapshot_bytes = snapshot_bytes()
     house.store_after_snapshot(password)
     changed_files.store("Late")
+    recordings.store("Late", everyday_data.RESIDENTS["Late"])
+    everyday.store("Late")
+    everyday_data.join_and_remove_machine()
+    everyday_data.download_episodes()
     venue.store("Late")
     # A shuffle of the library also plays the songs that were added after it began.
     lists[0]["left"] += [it["title"] for it in jam("ann", "songs") if it["source"] != "Music"]
@@ -190,6 +203,7 @@ def populate(party: str, house: house_data.House, venue: venue_data.Venue) -> Js
     facts = {"app_password": password, "plays": jam("ann", "recent"), "lists": lists, "answers": answers}
     facts |= {"daily": daily_facts(party, requests), "house": house.facts()}
     facts |= {"venue": venue.facts(), "changed_files": changed_files.facts()}
+    facts |= {"recordings": recordings.facts(), "everyday": everyday.facts()}
     # A deletion can make a node write a snapshot by itself.
     if snapshot_bytes() != early_snapshot_bytes:
         sys.exit("compat: the node has written a later snapshot, so its log lacks the second half of the data")
@@ -225,10 +239,11 @@ def main(folder: Path) -> None:
         wait_for("the daily backup", lambda: any(Path("ann/.local/share/jam/host/backups").glob("000001-*.jam")))
         token = jam("ann", "cluster invite")[-1]["token"]
         friend = f"--join={token} --listen={ADDRESS}:7710 --output=none {house_data.REMEMBERED_BY_BOTH}"
-        with host("bob", friend) as bob:
-            facts = populate(ann["room"], house, venue)
-    # This play stays on the device, unreported.
-    jam("ann", "listen --offline 'Night 07' --output=virtual --for=40")
+        with host("bob", friend) as bob, ExitStack() as players:
+            facts = populate(ann["room"], house, venue, everyday_data.Everyday(house.services, players))
+    with everyday_data.hear_episode_offline():
+        # This play stays on the device, unreported.
+        jam("ann", "listen --offline 'Night 07' --output=virtual --for=40")
     venue.expect_open_starts()
     facts |= {"token": token, "links": {"ann": ann["link"], "bob": bob["link"]}, "recorded_unix": int(time.time())}
     subprocess.run(["tar", "--sort=name", "--exclude=jamd.log", "-cJf", folder / "party.tar.xz", "."], check=True)

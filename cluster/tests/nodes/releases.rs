@@ -19,8 +19,8 @@ use crate::jam::Ran;
 use crate::ports::free_ports;
 
 const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/releases");
-const OLDER: [&str; 5] = ["d1efb77", "3465e7e", "2e14079f", "dfd377b9", "328c39aa"];
-const NEWEST: &str = "2f6c14b3";
+const OLDER: [&str; 6] = ["d1efb77", "3465e7e", "2e14079f", "dfd377b9", "328c39aa", "2f6c14b3"];
+const NEWEST: &str = "38bf09b4c";
 /// The node's address in the stored data. `--connect-to` maps it to a free port.
 const ADDRESS: &str = "jam.invalid:7701";
 /// These fields must exist, but a restart, a rewording or another hash changes their values.
@@ -37,6 +37,22 @@ async fn older_data_folders_and_client_state_open_whole() {
     for name in releases().iter().filter(|name| *name != NEWEST) {
         assert_opens_whole(name).await;
     }
+}
+
+#[tokio::test]
+async fn the_first_data_folder_opens_on_a_network_with_a_peer_token() {
+    // `jamd` treats this as a network address, but no other machine can reach it.
+    const NETWORK: &str = "[::ffff:127.0.0.1]";
+    const TOKEN: &str = "--token-file=token";
+
+    let mut release = Release::unpack("d1efb77");
+    for file in ["token", "peers"] {
+        fs::write(release.path(file), format!("the-{file}-of-this-test")).expect("a file");
+    }
+
+    release.start(NETWORK, &[TOKEN, "--peer-token-file=peers", "--insecure-listen"]).await;
+    release.wait_for_level(FeatureLevel::CURRENT, &[TOKEN]).await;
+    release.assert_answers(&[TOKEN]);
 }
 
 #[tokio::test]
@@ -63,8 +79,8 @@ async fn backups_restore_whole() {
 async fn assert_opens_whole(name: &str) {
     let mut release = Release::unpack(name);
     release.start("127.0.0.1", &[]).await;
-    release.assert_answers(&[]);
     release.wait_for_level(FeatureLevel::CURRENT, &[]).await;
+    release.assert_answers(&[]);
 
     // The log now has entries of both releases.
     release.start("127.0.0.1", &[]).await;

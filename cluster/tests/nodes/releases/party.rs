@@ -3,7 +3,10 @@
 
 mod browser;
 mod changed_files;
+mod everyday;
 mod house;
+mod queries;
+mod recordings;
 mod venue;
 
 use std::collections::BTreeMap;
@@ -50,6 +53,7 @@ async fn a_hosted_party_resumes_whole() {
         party.assert_daily_state().await;
         venue::assert_resumed(&party);
         changed_files::assert_marks(&party);
+        everyday::assert_resumed(&party);
         // It verifies the two songs, and fetches only the one that Bob added later.
         let mut fetched = party.jam("ann", "download");
         assert_eq!(fetched.pop().expect("the list")["downloaded"], 3);
@@ -90,6 +94,7 @@ async fn the_backup_of_a_party_restores_whole() {
         party.assert_restored_accounts();
         party.assert_restored_requests();
         changed_files::assert_marks(&party);
+        everyday::assert_restored(&party).await;
         venue::assert_restored(&party);
         house::assert_restored(&party).await;
         for list in &party.facts.lists {
@@ -148,6 +153,9 @@ struct Facts {
     /// These two from feature level 21 on.
     venue: Option<venue::Facts>,
     changed_files: Option<changed_files::Facts>,
+    /// These two from feature level 24 on.
+    everyday: Option<everyday::Facts>,
+    recordings: Option<recordings::Facts>,
 }
 
 /// What releases from feature level 13 on have stored besides.
@@ -190,9 +198,15 @@ impl Party {
         let lan = Lan::new();
         let facts = fs::read(format!("{RELEASES}/{name}/party.json")).expect("a file");
         let facts: Facts = serde_json::from_slice(&facts).expect("facts");
-        let has_all_parts =
-            facts.house.is_some() && facts.venue.is_some() && facts.changed_files.is_some();
-        assert!(name != NEWEST || has_all_parts, "{name} lacks a part that the tests check");
+        let has_parts = [
+            facts.house.is_some(),
+            facts.venue.is_some(),
+            facts.changed_files.is_some(),
+            facts.everyday.is_some(),
+            facts.recordings.is_some(),
+        ];
+        let is_complete = !has_parts.contains(&false);
+        assert!(name != NEWEST || is_complete, "{name} lacks a part that the tests check");
         let archive = format!("{RELEASES}/{name}/party.tar.xz");
         fs::copy(archive, lan.folder.path().join("party.tar.xz")).expect("a copy");
         // libfaketime leaves files in /dev/shm when a process is killed.
@@ -222,6 +236,11 @@ impl Party {
     fn jam(&self, user: &str, words: &str) -> Vec<Value> {
         let printed = self.lan.done(MACHINE, &self.script(user, &format!("jam --json {words}")));
         printed.lines().map(|line| line.parse().expect("JSON")).collect()
+    }
+
+    /// Runs a command that must succeed in the recorded folder.
+    fn shell(&self, command: &str) {
+        self.lan.done(MACHINE, &format!("cd /var/lib; {command}"));
     }
 
     fn last(&self, user: &str, words: &str) -> Value {

@@ -4,7 +4,7 @@
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{MACHINE, Party};
+use super::Party;
 use crate::releases::{Answer, includes};
 
 /// The field `changed_files` of `party.json`.
@@ -32,7 +32,7 @@ pub(super) fn assert_marks(party: &Party) {
 pub(super) fn assert_songs_return(party: &Party) {
     let Some(facts) = &party.facts.changed_files else { return };
 
-    party.lan.done(MACHINE, "cd /var/lib; mv lost ann/Attic/Found");
+    party.shell("mv lost ann/Attic/Found");
     party.jam("ann", "library scan Attic --wait");
     for Round { hidden, .. } in &facts.rounds {
         party.jam("ann", &format!("library restore {hidden}"));

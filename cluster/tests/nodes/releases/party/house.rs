@@ -9,11 +9,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::browser::Browser;
+use super::queries::Queries;
 use super::{ANN, MACHINE, Party, RESTORED, parties, stop};
 use crate::cluster::wait;
 use crate::hosting::host::text;
 use crate::jam::Running;
-use crate::releases::{Answer, assert_includes, includes};
+use crate::releases::includes;
 
 /// The recorder's scrobbling services, which take a listen only with the recorded secrets.
 const SERVICES: &str = include_str!("../../../../../scripts/compat.d/mock_services.py");
@@ -25,12 +26,12 @@ async fn the_house_resumes_whole() {
         let house = House { party: &party, facts };
 
         // Only a host that remembers its second backup folder fills it again.
-        house.shell("rm -r usb/*");
+        party.shell("rm -r usb/*");
         let hosts = party.resume().await;
         house.assert_resumed_state();
         house.assert_listens_wait("delayed");
         hosts.into_iter().rev().for_each(stop);
-        house.shell("ls usb/*/latest-*.jam");
+        party.shell("ls usb/*/latest-*.jam");
 
         // The log now has entries of both releases. The services start first, because a node
         // waits longer after each failure.
@@ -71,12 +72,6 @@ pub(super) struct Facts {
     scrobbling: Vec<Value>,
 }
 
-#[derive(Deserialize)]
-struct Queries {
-    answers: Vec<Answer>,
-    calls: Vec<Call>,
-}
-
 /// The state that was made on one side of the snapshot.
 #[derive(Deserialize)]
 struct Round {
@@ -91,15 +86,6 @@ struct Round {
     sleep_timer: Value,
 }
 
-/// A call of the web API, and some fields of the release's reply.
-#[derive(Deserialize)]
-struct Call {
-    user: String,
-    method: String,
-    request: Value,
-    reply: Value,
-}
-
 struct House<'a> {
     party: &'a Party,
     facts: &'a Facts,
@@ -108,7 +94,7 @@ struct House<'a> {
 impl House<'_> {
     fn assert_resumed_state(&self) {
         self.assert_backed_up_state(ANN);
-        self.assert_queries(&self.facts.not_in_backup, ANN);
+        self.facts.not_in_backup.assert_same_answers(self.party, ANN);
 
         for Round { sleeper, sleep_timer, .. } in &self.facts.rounds {
             let export = self.party.export(sleeper);
@@ -118,21 +104,12 @@ impl House<'_> {
     }
 
     fn assert_backed_up_state(&self, node: &str) {
-        self.assert_queries(&self.facts.in_backup, node);
+        self.facts.in_backup.assert_same_answers(self.party, node);
 
         for Round { speaker, .. } in &self.facts.rounds {
             let rows = self.speaker_rows(speaker);
             let is_shared = |row: &Value| row["house"]["shared_with"] == json!(["bob"]);
             assert!(rows.iter().any(is_shared), "{speaker}: {rows:?}");
-        }
-    }
-
-    fn assert_queries(&self, queries: &Queries, node: &str) {
-        queries.answers.iter().for_each(|it| self.party.assert_answer(it));
-
-        for Call { user, method, request, reply } in &queries.calls {
-            let now = Browser::log_in(self.party, node, user).call(method, request);
-            assert_includes(&now, reply, &format!("{user}: {method}"));
         }
     }
 
@@ -171,7 +148,7 @@ impl House<'_> {
 
     /// Without the client's record of the first import, a second one would remove no song.
     fn assert_import_is_remembered(&self) {
-        self.shell("sed -i '/Dawn 02/d' Imported.m3u8");
+        self.party.shell("sed -i '/Dawn 02/d' Imported.m3u8");
         self.party.jam("ann", "playlist import Imported.m3u8");
 
         let songs = self.party.jam("ann", "playlist show Imported");
@@ -239,10 +216,5 @@ impl House<'_> {
         let mut rows = self.party.jam("ann", "speakers");
         rows.retain(|row| row["name"] == name);
         rows
-    }
-
-    /// Runs a command that must succeed in the recorded folder.
-    fn shell(&self, command: &str) {
-        self.party.lan.done(MACHINE, &format!("cd /var/lib; {command}"));
     }
 }
