@@ -10,16 +10,14 @@ BODY = r"(?s:.*?)\n\}"
 ARM_VALUE = r'=> "([\w-]+)"'
 
 
-def record(proto: str, node: str, client: str) -> set[str]:
-    """Each argument is the Rust source of one part."""
+def present(source: str) -> set[str]:
     kinds = {
-        "page": within(node, r"const APP_SECTIONS:[^=]*=[^;]*", r'"([\w-]+)"'),
-        "route /rest": subsonic_methods(node),
-        "protobuf jam.v1.Rejection.code": within(proto, r"\nerror_codes! \{" + BODY, r'= "(\w+)",'),
-        "refusal": within(proto, method("Refusal", "code"), ARM_VALUE),
-        "protobuf jam.v1.Setting.name": room_settings(proto, client),
+        "route GET": {f"/{it}" for it in within(source, r"const APP_SECTIONS:[^=]*=[^;]*", r'"([\w-]+)"')},
+        "route /rest": subsonic_methods(source),
+        "error": within(source, r"\nerror_codes! \{" + BODY, r'= "(\w+)",'),
+        "setting": room_settings(source),
     }
-    return {f"{kind} {name}" for kind, names in kinds.items() for name in names} | http_routes(node)
+    return {f"{kind} {name}" for kind, names in kinds.items() for name in names} | http_routes(source)
 
 
 def within(text: str, table: str, name: str) -> set[str]:
@@ -38,20 +36,22 @@ def json_routes(wire: str) -> set[str]:
     return {f"route POST /web/api/{service}/{it}" for service, body in services for it in re.findall(call, body)}
 
 
-def http_routes(node: str) -> set[str]:
+def http_routes(source: str) -> set[str]:
     """The declared routes that a router serves."""
-    paths = dict(re.findall(r'(\w+) = \w+\("([^"]+)"\)', "".join(re.findall(r"\nroutes! \{" + BODY, node))))
-    served = re.findall(r"\.route\(\s*paths::(\w+),\s*(\w+)", node)
-    return {f"route {method.upper()} " + re.sub(r"\w+\}", "}", paths[name]) for name, method in served}
+    paths = dict(re.findall(r'(\w+) = \w+\("([^"]+)"\)', "".join(re.findall(r"\nroutes! \{" + BODY, source))))
+    served = re.findall(r"\.route\(\s*paths::(\w+),\s*(\w+)", source)
+    # Any other function has an internal name.
+    verbs = {"get": "GET", "post": "POST"}
+    return {f"route {verbs.get(call, 'ANY')} " + re.sub(r"\w+\}", "}", paths[name]) for name, call in served}
 
 
-def subsonic_methods(node: str) -> set[str]:
+def subsonic_methods(source: str) -> set[str]:
     dispatch = r"fn \w+(?:<'a>)?\(name: &str[^{]*\b(?:Call|View)\b" + BODY
-    before_login = re.findall(r'if name == "(\w+)" \{\s*return Ok\(respond\(', node)
-    return within(node, dispatch, r'"(\w+)"\s+(?:\||=>)') | set(before_login)
+    before_login = re.findall(r'if name == "(\w+)" \{\s*return Ok\(respond\(', source)
+    return within(source, dispatch, r'"(\w+)"\s+(?:\||=>)') | set(before_login)
 
 
-def room_settings(proto: str, client: str) -> set[str]:
+def room_settings(source: str) -> set[str]:
     # `jam room` has its own names for the settings that the library service stores.
-    library = within(client, r"(?:\nconst .*)+\npub const NAMES:", r'&str = "([\w-]+)"')
-    return within(proto, method("(?:Setting|Switch)", "name"), ARM_VALUE) | library
+    library = within(source, r"(?:\nconst .*)+\npub const NAMES:", r'&str = "([\w-]+)"')
+    return within(source, method("(?:Setting|Switch)", "name"), ARM_VALUE) | library

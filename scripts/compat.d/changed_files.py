@@ -8,10 +8,10 @@ import os
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from cargo_build import Json
 from house_data import answer, report_play
 from party_commands import jam, write_silence
 from stored_data import wait_for
+from web_login import Json
 
 FOLDER = Path("ann/Attic")
 # The files of the missing songs, which the tests put back.

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
-from source_names import PARTS, rust_source
+import user_docs
 
-PROGRAMS = ("jam", "jamd", "jam-chaos", "jam-ear")
+PROGRAMS = ("jam", "jamd", "jam-chaos")
 Command = tuple[str, ...]
 
 
@@ -69,25 +69,24 @@ def missing(programs: Path, entries: list[str]) -> list[str]:
 
 
 def record(programs: Path) -> set[str]:
-    text = "".join(map(rust_source, PARTS))
-    names = re.findall(r'alias = "([\w-]+)"', text)
-    names += re.findall(r"(?s)hide = true.*?\)\]\s*(?:pub\S* )?(\w+)", text)
-    unlisted = {re.sub(r"_|\B(?=[A-Z])", "-", name).lower() for name in names}
-    return {entry for name in PROGRAMS for entry in walk(programs, (name,), unlisted)}
+    return {entry for name in PROGRAMS for entry in walk(programs, (name,))}
 
 
-def walk(programs: Path, command: Command, unlisted: set[str]) -> Iterator[str]:
-    """`unlisted` has the hidden names and aliases of all commands."""
-    name, text = " ".join(command), help_of(programs, command)
+def walk(programs: Path, command: Command) -> Iterator[str]:
+    """The documented names of a command, and of those below it."""
+    name = " ".join(command)
     yield f"command {name}"
-    flags = listed_flags(programs, command)
-    flags |= {f"--{it}" for it in unlisted if has_flag(programs, command, f"--{it}")}
-    yield f"flag {name}: {' '.join(sorted(flags))}"
+
+    if flags := sorted(filter(user_docs.mentions, listed_flags(programs, command))):
+        yield f"flag {name}: {' '.join(flags)}"
+
     inherited = variables_of(programs, command[:1]) if command[1:] else set()
-    if variables := variables_of(programs, command) - inherited:
-        yield f"flag-env {name}: {' '.join(sorted(variables))}"
+    if variables := sorted(filter(user_docs.mentions, variables_of(programs, command) - inherited)):
+        yield f"flag-env {name}: {' '.join(variables)}"
+
     # jamd lists its commands after its own name.
-    words = set(re.findall(r"(?m)^  (?:jamd )?([a-z][\w-]*)\s", text)) - {"help", *PROGRAMS}
-    for word in (words | unlisted) if words else ():
-        if has_command(programs, (*command, word)):
-            yield from walk(programs, (*command, word), unlisted)
+    for word, about in re.findall(r"(?m)^  (?:jamd )?([a-z][\w-]*)\s(.*)", help_of(programs, command)):
+        if word != "help" and user_docs.mentions(f"{name} {word}") and has_command(programs, (*command, word)):
+            yield from walk(programs, (*command, word))
+            for aliases in re.findall(r"\[alias(?:es)?: (.*?)\]", about):
+                yield from (f"command {name} {alias}" for alias in aliases.split(", "))

@@ -17,12 +17,11 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import mock_services
-from cargo_build import Json
 from house_data import SERVICES_URL, WEEKDAYS, WEEKLY_TIMES_AHEAD, answer, call, create_room, write_tone
 from party_commands import ADDRESS, admit_guest, host, jam, run, start, write_silence
 from stored_data import PASSWORD_TEXT, wait_for
 from venue_data import ALARM_NOTICE, register
-from web_login import Browser
+from web_login import Browser, Json
 
 # Each round has an ordinary account of its own.
 RESIDENTS = {"Early": "early-resident", "Late": "late-resident"}

@@ -17,9 +17,9 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import mock_services
-from cargo_build import Json
 from party_commands import ADDRESS, admit_guest, browser, jam, run, start
 from stored_data import wait_for
+from web_login import Json
 
 SERVICES_URL = f"http://{mock_services.HOST}"
 SECOND_BACKUP_FOLDER = Path("usb")

@@ -12,9 +12,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from cargo_build import Json
 from stored_data import wait_for
-from web_login import Browser
+from web_login import Browser, Json
 
 ROOT = Path("/var/lib")
 ADDRESS = "192.0.2.1"

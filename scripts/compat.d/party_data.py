@@ -21,11 +21,11 @@ from pathlib import Path
 import everyday_data
 import house_data
 import venue_data
-from cargo_build import Json
 from changed_files import ChangedFiles
 from party_commands import ADDRESS, ROOT, admit_guest, browser, host, jam, run, write_silence
 from recordings_data import Recordings
 from stored_data import wait_for
+from web_login import Json
 
 RANDOM = Path("/proc/sys/kernel/random")
 FEED_PORT = 8000

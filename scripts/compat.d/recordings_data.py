@@ -8,11 +8,11 @@ import shutil
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from cargo_build import Json
 from changed_files import SONG_FIELDS, Song, move, rewrite
 from house_data import answer
 from party_commands import jam
 from stored_data import wait_for
+from web_login import Json
 
 OPEN_FOLDER = Path("ann/Shelf")
 RESTRICTED_FOLDER = Path("ann/Vault")

@@ -1,6 +1,6 @@
 """Routes, metrics, variables, protobuf numbers and script flags, read from the source.
 
-No entry names a Rust file, so files can move.
+No entry names a Rust file or folder, so code can move.
 """
 
 import os
@@ -11,43 +11,36 @@ from pathlib import Path
 
 import api_names
 
-PARTS = ("proto", "cluster", "client", "chaos")
+PARTS = ("proto", "cluster", "client")
 STRING = r'r#".*?"#|"(?:\\.|[^"\\])*"' + r"|'(?:\\.|[^'\\])'"
 VARIABLE = r'"((?:JAM|XDG|AWS|OTEL)_[A-Z_]+|HOME|USER|LOGNAME|NO_COLOR|(?:COLOR)?TERM)"'
 
 
 @cache
-def rust_source(part: str) -> str:
-    """The Rust code below a top-level folder, without tests and comments."""
+def rust_source() -> str:
+    """The product's Rust code, without tests and comments."""
     texts = []
-    for file in sorted([*Path(part).glob("src/**/*.rs"), *Path(part).glob("*/src/**/*.rs"), *Path(part).glob("shared/*/src/**/*.rs")]):
-        if not {"tests", "tests.rs", "fuzz"} & set(file.parts):
+    for file in sorted(file for part in PARTS for file in Path(part).rglob("*.rs")):
+        if "src" in file.parts and not {"tests", "tests.rs", "target"} & set(file.parts):
             text = re.sub(r"(?ms)^#\[cfg\(test\)\]\nmod \w+ \{.*?^\}", "", file.read_text())
             texts.append(re.sub(rf"(?s)({STRING})|//[^\n]*", r"\1", text))
     return "\n".join(texts)
 
 
 def missing(entries: set[str]) -> list[str]:
-    return sorted(entries - record())
+    return sorted(entries - present())
 
 
-def record() -> set[str]:
-    node = rust_source("cluster")
-    entries = {f"metric {it}" for it in re.findall(r'"((?:jam|process)_\w+)"', node)}
+def present() -> set[str]:
+    source = rust_source()
+    entries = {f"env {it}" for it in re.findall(VARIABLE, source)}
+
+    entries |= {f"metric {it}" for it in re.findall(r'"((?:jam|process)_\w+)"', source)}
     # A function may put one prefix before each name of a table.
-    for function in node.split("fn "):
+    for function in source.split("fn "):
         for prefix in re.findall(r'"(jam_\w+)\{name\}"', function):
             entries |= {f"metric {prefix}{it}" for it in re.findall(r'\(\s*"(\w+)",', function)}
-    # A variable whose name differs between systems is read through a constant, as HOME is by `jam_folder`.
-    constants = re.findall(r"pub const (\w+_VARIABLES?):.*= (.*);", rust_source("proto"))
-    for part in PARTS:
-        source = rust_source(part)
-        named = source.replace("jam_folder(", "HOME_VARIABLE")
-        used = "".join(value for name, value in constants if name in named)
-        entries |= {f"env {part} {it}" for it in re.findall(VARIABLE, source) + re.findall(r'"(\w+)"', used)}
-        # The pulseaudio crate reads this variable to find the server.
-        if "pulseaudio::socket_path_from_env(" in source:
-            entries.add(f"env {part} XDG_RUNTIME_DIR")
+
     for file in Path("proto/wire").rglob("*.proto"):
         entries.update(protobuf(file.read_text()), api_names.json_routes(file.read_text()))
     for file in Path("scripts").iterdir():
@@ -55,7 +48,7 @@ def record() -> set[str]:
             usage = "".join(re.findall(r"\A(?:#.*\n)+", file.read_text()))
             words = re.findall(r"--[a-z][a-z-]*|JAM_[A-Z_]+", usage)
             entries |= {f"script {file.name}", *(f"script {file.name} {it}" for it in words)}
-    return entries | api_names.record(rust_source("proto"), node, rust_source("client"))
+    return entries | api_names.present(source)
 
 
 def protobuf(text: str) -> Iterator[str]:

@@ -16,8 +16,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 import web_login
-from cargo_build import Json
 from command_lines import has_command
+from web_login import Json
 
 # The address in the stored data. --connect-to maps it to a free port.
 ADDRESS = "jam.invalid:7701"

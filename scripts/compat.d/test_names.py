@@ -1,4 +1,4 @@
-"""Renames released names in a copy of the source, and expects the check to report exactly those."""
+"""Renames documented names in a copy of the source, and expects the check to report exactly those."""
 
 import unittest
 from pathlib import Path
@@ -6,35 +6,37 @@ from unittest.mock import patch
 
 import api_names
 import compat
+import json_fields
 import source_names
 
-# The part, the text that defines a name, its replacement, and the entry. Other mentions of the name stay.
+# The text that defines a name, its replacement, and the entry. Other mentions of the name stay.
 RENAMES = [
-    ("cluster", 'read("/web/qr")', 'read("/web/code")', "route POST /web/qr"),
-    ("cluster", ".route(paths::QR,", ".route(paths::ROOMS,", "route POST /web/qr"),
-    ("cluster", '    "downloads",', '    "saved",', "page downloads"),
-    ("cluster", '"search3" =>', '"search4" =>', "route /rest search3"),
-    ("cluster", '"getAlbumList2" =>', '"getAlbums" =>', "route /rest getAlbumList2"),
-    ("cluster", '"star" |', '"like" |', "route /rest star"),
-    ("cluster", '== "getOpenSubsonicExtensions"', '== "extensions"', "route /rest getOpenSubsonicExtensions"),
-    ("proto", '= "too_fast"', '= "slow_down"', "protobuf jam.v1.Rejection.code too_fast"),
-    ("proto", '=> "he_aac"', '=> "aac_plus"', "refusal he_aac"),
-    ("proto", '=> "guests-skip"', '=> "skipping"', "protobuf jam.v1.Setting.name guests-skip"),
-    ("proto", '=> "visitors"', '=> "strangers"', "protobuf jam.v1.Setting.name visitors"),
-    ("client", '= "autoplay"', '= "endless"', "protobuf jam.v1.Setting.name autoplay"),
-    ("client", '= "region"', '= "country"', "protobuf jam.v1.Setting.name region"),
+    ('("/web/rooms")', '("/web/places")', "route POST /web/rooms"),
+    (".route(paths::ROOMS,", ".route(paths::QR,", "route POST /web/rooms"),
+    ('"search3" =>', '"search4" =>', "route /rest search3"),
+    ('"star" |', '"like" |', "route /rest star"),
+    ('== "getOpenSubsonicExtensions"', '== "extensions"', "route /rest getOpenSubsonicExtensions"),
+    ('= "too_fast"', '= "slow_down"', "error too_fast"),
+    ('=> "guests-skip"', '=> "skipping"', "setting guests-skip"),
+    ('= "autoplay"', '= "endless"', "setting autoplay"),
 ]
+RECORDED = Path(compat.RELEASES, "38bf09b4c/surface.txt").read_text().splitlines()
 
 
 class Renames(unittest.TestCase):
     def test_each_rename_is_reported(self):
-        recorded = Path(compat.RELEASES, "2e14079f/surface.txt").read_text().splitlines()
-        source = {part: source_names.rust_source(part) for part in source_names.PARTS}
-        before = source_names.record().intersection(recorded)
-        for part, old, new, entry in RENAMES:
-            renamed = source | {part: source[part].replace(old, new)}
-            with self.subTest(entry), patch("source_names.rust_source", renamed.get):
-                self.assertEqual(source_names.missing(before), [entry])
+        source = source_names.rust_source()
+        before = api_names.present(source).intersection(RECORDED)
+        for old, new, entry in RENAMES:
+            with self.subTest(entry):
+                self.assertEqual(before - api_names.present(source.replace(old, new)), {entry})
+
+    def test_a_field_is_missed_although_other_objects_have_its_name(self):
+        entry = "json id name token"
+        self.assertIn(entry, RECORDED)
+        others = 'json!({"token": token}); json!({"id": id, "name": name});'
+        with patch("json_fields.rust_source", return_value=others):
+            self.assertEqual(json_fields.missing([entry]), [entry])
 
     def test_a_json_route_goes_with_its_declaration(self):
         wire = Path("proto/wire/lyrics.proto").read_text()

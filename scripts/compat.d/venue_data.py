@@ -15,10 +15,10 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import mock_services
-from cargo_build import Json
 from house_data import WEEKDAYS, answer, create_room, write_tone
 from party_commands import ADDRESS, admit_guest, browser, jam, start
 from stored_data import PASSWORD_TEXT, wait_for
+from web_login import Json
 
 # A flag of `jam host` that later runs remember.
 REMEMBERED_BY_ANN = "--encrypt-to=none"

@@ -11,8 +11,9 @@ import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
+from typing import Any
 
-from cargo_build import Json
+Json = dict[str, Any]
 
 CLIENT_ID = "jam"
 CLIENT_SECRET = "only for this fixture, and long enough for HS256"

@@ -22,7 +22,7 @@ debian_packages() {
     case $1 in
     check) npm_debs; pip_debs; unless_found git git; unless_found shellcheck shellcheck ;;
     page) say ffmpeg; node_debs ;;
-    compat | signatures | fuzz-targets) say python3 ;;
+    compat | fuzz-targets) say python3 ;;
     unit | compute) say ffmpeg lame python3; fault_debs; node_debs ;;
     changed) say ffmpeg lame ;;
     journeys) say curl ffmpeg python3 ;;

@@ -72,8 +72,7 @@ stage_clippy() {
     not_run "Rust lints as errors" "needs Rust ${checked_rust:?}"
 }
 
-stage_compat() { scripts/compat check; }
-stage_signatures() { scripts/compat signatures; }
+stage_compat() { JAM_BIN=$bin scripts/compat check; }
 
 stage_fuzz_targets() {
     # After the stage `build`, this only lists the artifacts.

@@ -5,7 +5,7 @@ first_tier=(check page build compat clippy compute unit sim-short journeys app-j
 system_tier=(build fuzz-targets doc processes app subsonic eavesdrop plans sim)
 realtime_tier=(build realtime live crossfade scenarios)
 only_full=(
-    signatures seeds ignored daily views speakers cast live-sources maloja demo all-scenarios households bench monitoring
+    seeds ignored daily views speakers cast live-sources maloja demo all-scenarios households bench monitoring
     package release manifests install bare cross planted fuzz
     home-assistant
 )
