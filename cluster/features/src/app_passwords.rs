@@ -130,8 +130,7 @@ impl AppPasswords {
     /// Creates a password with a random salt, and returns its short id.
     async fn create(&self, who: &Requester, caller: Caller, name: &str) -> Result<u64, ApiError> {
         check_text("an app password's name", USER_NAME_BYTES_MAX, name)?;
-        // This checks the feature level. Before it is in force, other nodes may not accept keys.
-        self.changes.current().await?;
+        self.changes.people.catch_up().await?;
         let key = self.keys.replicated_key().await?;
 
         let salt: [u8; 16] = rand::random();

@@ -14,7 +14,6 @@ use jam_engine::task::poll;
 use jam_people::Requester;
 use jam_proto::author::Author;
 use jam_proto::ids::{PersonId, RoomCode, check_user_name};
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::Denial;
 use jam_proto::wire::peer::v1::bridge_relay_client::BridgeRelayClient;
 use jam_proto::wire::peer::v1::bridge_relay_server::BridgeRelay;
@@ -83,7 +82,7 @@ impl BridgesService {
         let call = self.group.read(|state| {
             let room = state.personal_room(person).filter(|room| room.is_sounding())?;
             let author = &state.people().get(person)?.author;
-            (state.level() >= FeatureLevel::CONTROLS).then(|| BridgeCall {
+            Some(BridgeCall {
                 person: author.id_to_wire().into(),
                 name: author.name().to_owned(),
                 room: room.code().to_string(),

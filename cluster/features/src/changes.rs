@@ -10,7 +10,7 @@ use jam_engine::time::clock::NodeClock;
 use jam_people::{Directory, Requester};
 use jam_proto::author::Author;
 use jam_proto::ids::{RoomCode, check_text, check_user_name};
-use jam_proto::level::{self, FeatureLevel};
+use jam_proto::level;
 use jam_proto::library::Viewer;
 use jam_proto::people::Actor;
 use jam_proto::shard::{Answer, Outcome, Shard};
@@ -52,11 +52,7 @@ impl Changes {
     /// The state with all acknowledged changes, for a request that goes on to change it.
     pub async fn current(&self) -> Result<Shard, ApiError> {
         self.people.catch_up().await?;
-        self.group.settled_level().await;
-        let state = self.group.read(Shard::clone);
-
-        ApiError::expect_level(state.level(), FeatureLevel::LIBRARY, "library")?;
-        Ok(state)
+        Ok(self.group.read(Shard::clone))
     }
 
     /// Runs a computation that may look at every item, off the threads that serve clients.

@@ -28,7 +28,6 @@
 //! | `playlists` | Playlists, likes, ratings, follows and inboxes |
 //! | `radio` | Radios, autoplay, similar songs and mixes |
 //! | `orders` | All that a room will play, and the copying of its next songs |
-//! | `cursors` | The predecessor of orders, used at feature level 11 |
 //! | `library` | Music folders, copies, search, and queueing from the catalog |
 //! | `fetching` | Checks that a caller may make a node fetch an address |
 //! | `changes` | Reads the replicated state, and commits changes |
@@ -38,7 +37,6 @@
 pub mod app_passwords;
 pub mod bridges;
 pub mod changes;
-pub mod cursors;
 pub mod downloads;
 mod fetching;
 pub mod library;

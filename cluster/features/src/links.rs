@@ -2,16 +2,14 @@
 //!
 //! The page, `jam host`, each wall and the sender of a ban all ask for the standing link. The first
 //! makes it, and the others get its secret. The log holds that secret encrypted, with a key that
-//! only the nodes have. Below [`FeatureLevel::PARTY`] it stays in the memory of one node.
+//! only the nodes have.
 
 mod short_code;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::ids::{InviteId, RoomCode};
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Purpose, Role};
 use jam_proto::settings::Cap;
@@ -42,8 +40,8 @@ pub struct NewLink {
 pub struct Links {
     changes: Changes,
     keys: Arc<Keys>,
-    /// The standing links that the log cannot hold yet. Locked while any standing link is made.
-    standing: Mutex<BTreeMap<RoomCode, InviteSecret>>,
+    /// Locked while any standing link is made.
+    making_standing: Mutex<()>,
 }
 
 impl NewLink {
@@ -73,10 +71,10 @@ impl NewLink {
 
 impl Links {
     pub fn new(changes: &Changes, keys: Arc<Keys>) -> Self {
-        Self { changes: changes.clone(), keys, standing: Mutex::default() }
+        Self { changes: changes.clone(), keys, making_standing: Mutex::default() }
     }
 
-    /// Makes a link that can be shown again. A cluster that stores no labels yet makes it without.
+    /// Makes a link that can be shown again.
     pub async fn create(&self, actor: Actor, link: &NewLink) -> Result<(), ApiError> {
         let invite = self.labelled(actor, link).await?;
         self.changes.people.change(actor, Kind::Invite(invite)).await
@@ -85,9 +83,6 @@ impl Links {
     async fn labelled(&self, actor: Actor, link: &NewLink) -> Result<NewInvite, ApiError> {
         // Encrypting involves the other nodes, so it waits until the right is checked.
         self.changes.people.try_out(actor, &Kind::Invite(link.unlabelled())).await?;
-        if self.level() < FeatureLevel::PARTY {
-            return Ok(link.unlabelled());
-        }
 
         let secret = self.keys.seal(&link.secret.reveal(), SEALING_CONTEXT).await?;
         let label =
@@ -109,27 +104,8 @@ impl Links {
         link.uses = link.uses.min(uses_max as u32);
         directory.try_out(actor, &Kind::Invite(link.unlabelled())).await?;
 
-        let mut given_out = self.standing.lock().await;
-        if self.level() >= FeatureLevel::PARTY {
-            return self.stored_standing_or(actor, &link).await;
-        }
-
-        let existing =
-            given_out.get(&link.room).copied().filter(|secret| self.is_usable(secret.id()));
-        let secret = match existing {
-            Some(secret) => secret,
-            None => {
-                self.create(actor, &link).await?;
-                link.secret
-            }
-        };
-
-        // Below these levels a ban may leave the link open, and above them the log has it.
-        if (FeatureLevel::CONTROLS..FeatureLevel::PARTY).contains(&self.level()) {
-            self.changes.group.read(|state| given_out.retain(|code, _| state.room(code).is_some()));
-            given_out.insert(link.room, secret);
-        }
-        Ok(secret)
+        let _making = self.making_standing.lock().await;
+        self.stored_standing_or(actor, &link).await
     }
 
     /// Tries again whenever another node has made a standing link first.
@@ -145,9 +121,7 @@ impl Links {
             }
 
             let mut invite = self.labelled(actor, link).await?;
-            if self.level() >= FeatureLevel::FIRST_LINK {
-                invite.replaces = Some(seen.map(InviteId::to_wire).unwrap_or_default());
-            }
+            invite.replaces = Some(seen.map(InviteId::to_wire).unwrap_or_default());
             self.changes.people.change(actor, Kind::Invite(invite)).await?;
 
             let standing = self.standing_id(&link.room);
@@ -176,13 +150,8 @@ impl Links {
     }
 
     /// Whether the room's standing link was withdrawn, was used up or has expired.
-    pub async fn has_standing_link_lapsed(&self, room: &RoomCode) -> bool {
-        let id = if self.level() >= FeatureLevel::PARTY {
-            self.standing_id(room)
-        } else {
-            self.standing.lock().await.get(room).map(InviteSecret::id)
-        };
-        let Some(id) = id else { return false };
+    pub fn has_standing_link_lapsed(&self, room: &RoomCode) -> bool {
+        let Some(id) = self.standing_id(room) else { return false };
 
         let uses_at_ban = self.changes.group.read(|state| state.people().invite_uses_at_ban(id));
         !self.changes.people.is_invite_open(id) && uses_at_ban == 0
@@ -198,9 +167,5 @@ impl Links {
     fn is_usable(&self, id: InviteId) -> bool {
         self.changes.people.is_invite_open(id)
             && self.changes.group.read(|state| state.is_invite_backed(id))
-    }
-
-    fn level(&self) -> FeatureLevel {
-        self.changes.group.read(Shard::level)
     }
 }

@@ -14,7 +14,6 @@ use jam_people::Requester;
 use jam_proto::author::User;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
-use jam_proto::level::FeatureLevel;
 use jam_proto::live::Kind;
 use jam_proto::phrase;
 use jam_proto::phrase::Phrased;
@@ -52,7 +51,7 @@ impl Live for LiveService {
         let change =
             ChangeLive { room, stream, kind: Some(Change::End(true)), ..Default::default() };
 
-        let caller = caller(&self.changes, "live", &who, &user, request).await?;
+        let caller = caller(&self.changes, &who, &user, request).await?;
         let answer = self.changes.commit(live_operation(caller, change)).await?;
         let ended = answer.decode::<Option<EntryId>>().is_some();
         Ok(Response::new(wire::EndLiveReply { ended }))
@@ -69,9 +68,7 @@ impl Live for LiveService {
         let clip = PlayClip { track, title: title.trim().to_owned() };
         let change = ChangeLive { room, kind: Some(Change::PlayClip(clip)), ..Default::default() };
 
-        let caller = caller(&self.changes, "announce", &who, &user, request).await?;
-        let in_force = self.changes.group.read(|state| state.level());
-        ApiError::expect_level(in_force, FeatureLevel::DOORBELL, "announce --now")?;
+        let caller = caller(&self.changes, &who, &user, request).await?;
         self.changes.commit(live_operation(caller, change)).await?;
         Ok(Response::new(wire::AnnounceNowReply {}))
     }
@@ -108,7 +105,7 @@ async fn start(
     };
     let mut start = StartLive { kind, name, url, delay_ms };
 
-    let caller = caller(changes, "live", who, &user, request).await?;
+    let caller = caller(changes, who, &user, request).await?;
     let operation_for = |start: StartLive| {
         let change = ChangeLive {
             room: room.clone(),
@@ -148,11 +145,9 @@ pub(crate) fn unplayable(why: Phrased) -> ApiError {
     ApiError::phrased(ErrorCode::FetchFailed, message.because(why))
 }
 
-/// Counts the request against the caller's limit, and checks that the cluster knows live sound.
-/// `command` names the feature in a refusal.
+/// Counts the request against the caller's limit, and catches up with the log.
 pub(crate) async fn caller(
     changes: &Changes,
-    command: &'static str,
     who: &Requester,
     user: &str,
     mut request: String,
@@ -163,11 +158,7 @@ pub(crate) async fn caller(
     }
     let caller = changes.caller(who, user, &request)?;
 
-    let needed = FeatureLevel::LIVE;
-    let in_force = changes.current().await?.level();
-    if in_force < needed {
-        return Err(ApiError::LevelNeeded { command, needed, in_force });
-    }
+    changes.people.catch_up().await?;
     Ok(caller)
 }
 

@@ -9,7 +9,6 @@ use jam_fetch::{Fetcher, address};
 use jam_people::Requester;
 use jam_proto::command::Rejection;
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{LOOKED_UP_LYRICS, Selection};
 use jam_proto::people::Denial;
 use jam_proto::shard::Shard;
@@ -128,16 +127,10 @@ impl LyricsLookup for LyricsLookupService {
 }
 
 impl LyricsLookupService {
-    /// The current state, if the caller may change the lookup and the feature level allows it.
+    /// The current state, if the caller may change the lookup.
     async fn state_to_change(&self, who: &Requester) -> Result<Shard, ApiError> {
         let state = self.changes.current().await?;
         expect_operator(&state, who)?;
-
-        let needed = FeatureLevel::LYRICS_LOOKUP;
-        let in_force = state.level();
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "library lyrics", needed, in_force });
-        }
         Ok(state)
     }
 

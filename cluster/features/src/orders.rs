@@ -16,7 +16,6 @@ use jam_proto::author::User;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::ItemId;
 use jam_proto::order::RowId;
 use jam_proto::shard::{Answer, Shard};
@@ -136,8 +135,6 @@ impl OrderService {
         room: &str,
         user: &str,
     ) -> Result<View, ApiError> {
-        ApiError::expect_level(state.level(), FeatureLevel::LISTS, "the play order")?;
-
         let code = RoomCode::parse(room)?;
         let viewer = viewer(&state, who, room)?;
         let user = User::new(who.person(), user);
@@ -201,11 +198,6 @@ fn prepare(
     let row = row_id(&view, &asked.row)?;
     let before = row_id(&view, &asked.before)?;
     let kind = action(asked, row, before)?;
-    let in_force = view.state.level();
-    if matches!(kind, Kind::RemoveRequests(_)) && in_force < FeatureLevel::PARTY {
-        let needed = FeatureLevel::PARTY;
-        return Err(ApiError::LevelNeeded { command: "removing all requests", needed, in_force });
-    }
 
     // The state holds only an excerpt of the list. A new shuffle needs a new one, and so does an
     // edit that names songs of the list.
@@ -221,8 +213,7 @@ fn prepare(
 
     let plays = matches!(kind, Kind::Play(_));
     let is_undo = matches!(kind, Kind::UndoClear(_) | Kind::UndoList(_));
-    let is_checked = is_undo && view.state.level() >= FeatureLevel::CONTROLS;
-    let undoes = if is_checked { asked.undoes } else { 0 };
+    let undoes = if is_undo { asked.undoes } else { 0 };
     let change = ChangeOrder { room: asked.room.clone(), excerpt, undoes, kind: Some(kind) };
 
     // The dry run comes first, so that somebody who may not play the song causes no copy.

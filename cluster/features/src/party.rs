@@ -10,9 +10,7 @@ use jam_people::Requester;
 use jam_proto::answer::{Count, Decode, Effect, Id};
 use jam_proto::author::User;
 use jam_proto::ids::{RoomCode, check_user_name};
-use jam_proto::level::FeatureLevel;
 use jam_proto::playing::listed;
-use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_party::Kind;
 use jam_proto::wire::log::v1::{ChangeParty, WishIds, library_change};
 use jam_proto::wire::v1 as wire;
@@ -92,7 +90,6 @@ impl Party for PartyService {
         let asked = request.into_inner();
         let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
         let state = self.changes.read().await;
-        expect_level(&state)?;
 
         let viewer = viewer(&state, &who, "")?;
         let user = User::new(who.person(), &asked.user);
@@ -116,7 +113,6 @@ impl Party for PartyService {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
         let state = self.changes.read().await;
-        expect_level(&state)?;
         let wishes = views::wishes(&state, &User::new(who.person(), &asked.user));
         Ok(Response::new(wire::WishList { wishes }))
     }
@@ -135,12 +131,10 @@ impl Party for PartyService {
 }
 
 impl PartyService {
-    /// Checks that the room exists and the caller may enter it, and that the feature level
-    /// suffices.
+    /// Checks that the room exists and the caller may enter it.
     async fn expect_inside(&self, who: &Requester, room: &str) -> Result<(), ApiError> {
         let code = RoomCode::parse(room)?;
         who.expect_enter(&code).await?;
-        self.changes.group.read(expect_level)?;
         let is_known = self.changes.group.read(|state| state.room(&code).is_some());
         if is_known { Ok(()) } else { Err(ApiError::RoomUnknown(code)) }
     }
@@ -159,7 +153,7 @@ impl PartyService {
             request = hex::encode(rand::random::<[u8; 16]>());
         }
         let caller = self.changes.caller(who, user, &request)?;
-        expect_level(&self.changes.current().await?)?;
+        self.changes.people.catch_up().await?;
 
         let change =
             ChangeParty { room, now_unix: self.changes.people.now_unix(), kind: Some(kind) };
@@ -167,12 +161,4 @@ impl PartyService {
         let answer = self.changes.commit(op).await?;
         Ok(answer.decode())
     }
-}
-
-fn expect_level(state: &Shard) -> Result<(), ApiError> {
-    ApiError::expect_level(
-        state.level(),
-        FeatureLevel::DAILY,
-        "last songs, recaps, wishes and reactions",
-    )
 }

@@ -14,7 +14,6 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::phrase::Phrased;
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -87,9 +86,7 @@ impl PlaysService {
             None => who.expect_enter(&code).await?,
         }
 
-        let is_kept = |state: &Shard| {
-            state.level() >= FeatureLevel::LIBRARY && state.plays().privacy(&person).history
-        };
+        let is_kept = |state: &Shard| state.plays().privacy(&person).history;
         // With the history off, not even the log may hold the plays. This node may be behind, so it
         // catches up before it drops them.
         if !changes.group.read(is_kept) && !is_kept(&changes.current().await?) {

@@ -137,11 +137,6 @@ impl PodcastsService {
         let state = changes.current().await?;
         who.expect_hear(id).await?;
 
-        // Older nodes would drop the field, and their state would differ.
-        if state.level() < jam_proto::level::FeatureLevel::HOUSEHOLD {
-            new.subscribed_on.clear();
-        }
-
         let track = state.track(&id).cloned().ok_or(Denial::TrackGone)?;
         let absent = || {
             ApiError::Unavailable("this node does not have the episode yet; try again".to_owned())

@@ -15,7 +15,6 @@ use jam_proto::answer::Id;
 use jam_proto::author::{Author, User};
 use jam_proto::command::Rejection;
 use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
 use jam_proto::playlists::LIKES;
 use jam_proto::shard::Shard;
@@ -58,7 +57,6 @@ impl Schedule for ScheduleService {
         let asked = request.into_inner();
         let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
         let state = self.queueing.changes.read().await;
-        expect_level(&state)?;
         let reader = author(&who, &asked.user)?;
         let schedule = self.view(&state, &code, &reader).await?;
         Ok(Response::new(schedule))
@@ -146,7 +144,7 @@ impl Schedule for ScheduleService {
 }
 
 impl ScheduleService {
-    /// Identifies the caller of a change, and checks that the cluster knows schedules.
+    /// Identifies the caller of a change, and catches up with the log.
     async fn begin(
         &self,
         who: &Requester,
@@ -160,7 +158,7 @@ impl ScheduleService {
         }
 
         let caller = self.queueing.changes.caller(who, user, &request)?;
-        expect_level(&self.queueing.changes.current().await?)?;
+        self.queueing.changes.people.catch_up().await?;
         Ok(Edit { caller, by: author(who, user)?, code: RoomCode::parse(room)? })
     }
 
@@ -220,13 +218,4 @@ fn former_owners_music(state: &Shard, code: &RoomCode, id: u64) -> Result<String
 
 fn author(who: &Requester, user: &str) -> Result<Author, ApiError> {
     Ok(who.author()?.unwrap_or_else(|| Author::from(user)))
-}
-
-fn expect_level(state: &Shard) -> Result<(), ApiError> {
-    let needed = FeatureLevel::HOUSE;
-    let in_force = state.level();
-    if in_force < needed {
-        return Err(ApiError::LevelNeeded { command: "schedule", needed, in_force });
-    }
-    Ok(())
 }

@@ -22,7 +22,6 @@ use jam_people::Requester;
 use jam_proto::answer::Id;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::PersonId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::plays::scrobbling::{LASTFM_URL, LISTENBRAINZ_URL, Scrobbler};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::scrobbling_change::Kind;
@@ -136,9 +135,7 @@ impl ScrobblingService {
         expect_may_fetch(who)?;
         changes.people.limits.account.take(Some(who.account()?))?;
 
-        let state = changes.current().await?;
-        ApiError::expect_level(state.level(), FeatureLevel::COLLECTION, "scrobble")?;
-        Ok(state)
+        changes.current().await
     }
 
     async fn list_of(&self, person: PersonId) -> ScrobblerList {

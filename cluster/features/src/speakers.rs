@@ -9,7 +9,6 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_people::{Requester, names};
 use jam_proto::ids::{DeviceId, PersonId, RoomCode};
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::Denial;
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
@@ -193,11 +192,7 @@ impl Speakers for SpeakersService {
     }
 
     async fn attach(&self, request: Request<wire::AttachSpeakerRequest>) -> Reply<SpeakerList> {
-        // Until the cluster's upgrade is complete, it is an ordinary speaker.
-        let is_house = request.get_ref().is_house
-            && self.changes.current().await?.level() >= FeatureLevel::HOUSE;
-        self.change(request, |asked| Kind::Attach(wire::AttachSpeakerRequest { is_house, ..asked }))
-            .await
+        self.change(request, Kind::Attach).await
     }
 
     async fn detach(&self, request: Request<wire::DetachSpeakerRequest>) -> Reply<SpeakerList> {
@@ -219,11 +214,6 @@ impl Speakers for SpeakersService {
     async fn share(&self, request: Request<wire::ShareSpeakerRequest>) -> Reply<SpeakerList> {
         Requester::of(request.extensions()).account()?;
         let state = self.changes.current().await?;
-        let in_force = state.level();
-        if in_force < FeatureLevel::HOUSE {
-            let needed = FeatureLevel::HOUSE;
-            return Err(ApiError::LevelNeeded { command: "share", needed, in_force }.into());
-        }
 
         let person = match request.get_ref().account.as_str() {
             "" => Vec::new(),
@@ -243,11 +233,6 @@ impl Speakers for SpeakersService {
     }
 
     async fn set_sleep(&self, request: Request<wire::SetSleepRequest>) -> Reply<SpeakerList> {
-        let in_force = self.changes.current().await?.level();
-        if in_force < FeatureLevel::HOUSE {
-            let needed = FeatureLevel::HOUSE;
-            return Err(ApiError::LevelNeeded { command: "a sleep timer", needed, in_force }.into());
-        }
         self.change(request, Kind::SetSleep).await
     }
 

@@ -53,7 +53,7 @@ impl Stations for StationService {
     ) -> Reply<wire::SaveStationReply> {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
-        let caller = caller(&self.changes, "stations", &who, &asked.user, asked.request).await?;
+        let caller = caller(&self.changes, &who, &asked.user, asked.request).await?;
         let url = address::parse(&asked.url).map_err(refusal)?;
 
         // A station that does not play is saved anyway, with a warning.
@@ -91,7 +91,7 @@ impl Stations for StationService {
     ) -> Reply<wire::ImportStationsReply> {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
-        let caller = caller(&self.changes, "stations", &who, &asked.user, asked.request).await?;
+        let caller = caller(&self.changes, &who, &asked.user, asked.request).await?;
 
         let bytes = STANDARD
             .decode(&asked.file)
@@ -124,7 +124,7 @@ impl Stations for StationService {
     ) -> Reply<wire::EditStationReply> {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
-        let caller = caller(&self.changes, "stations", &who, &asked.user, asked.request).await?;
+        let caller = caller(&self.changes, &who, &asked.user, asked.request).await?;
         let url = asked.url.as_deref().map(address::parse).transpose().map_err(refusal)?;
         let edit = StationEdit {
             id: number(&asked.id),
@@ -142,7 +142,7 @@ impl Stations for StationService {
     ) -> Reply<wire::RemoveStationReply> {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
-        let caller = caller(&self.changes, "stations", &who, &asked.user, asked.request).await?;
+        let caller = caller(&self.changes, &who, &asked.user, asked.request).await?;
         self.commit(caller, Kind::Remove(number(&asked.id))).await?;
         Ok(Response::new(wire::RemoveStationReply {}))
     }

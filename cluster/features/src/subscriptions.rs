@@ -26,7 +26,6 @@ use jam_podcasts::opml::{self, Outline};
 use jam_podcasts::subscription::Subscription;
 use jam_proto::answer::Count;
 use jam_proto::author::User;
-use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_subscription::Kind;
 use jam_proto::wire::log::v1::{
@@ -194,11 +193,6 @@ impl SubscriptionService {
         let caller = changes.caller(who, user, &hex::encode(rand::random::<[u8; 16]>()))?;
 
         let state = changes.current().await?;
-        let needed = FeatureLevel::SUBSCRIPTIONS;
-        let in_force = state.level();
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "podcast", needed, in_force });
-        }
         Ok(Admitted { owner, caller, state })
     }
 

@@ -18,7 +18,6 @@ use jam_engine::group::shard::Group;
 use jam_engine::metrics::{Page, counters};
 use jam_engine::time::clock::NodeClock;
 use jam_proto::ids::{InviteId, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::rights::{Circumstances, LEEWAY_SECS, Need, Principal};
 use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
 use jam_proto::people::{Actor, Change, Denial, People, Person, Request};
@@ -221,7 +220,7 @@ impl Directory {
         // nothing.
         self.passwords.expect_room(is_guessing)?;
         self.limits.expect_turn(from)?;
-        self.expect_level().await?;
+        self.catch_up().await?;
 
         // The queue may have filled meanwhile. A password that is never checked must not count as a
         // failed attempt.
@@ -248,22 +247,10 @@ impl Directory {
         self.forwarder.catch_up(LEADER_TIMEOUT).await
     }
 
-    /// Catches up, and checks that the feature level in force has accounts.
-    async fn expect_level(&self) -> Result<(), ApiError> {
-        self.catch_up().await?;
-
-        ApiError::expect_level(self.group.settled_level().await, FeatureLevel::PEOPLE, "accounts")
-    }
-
-    /// Checks that [`FeatureLevel::DAILY`] is in force. `command` names the feature in the error.
-    pub async fn expect_daily(&self, command: &'static str) -> Result<(), ApiError> {
-        ApiError::expect_level(self.group.settled_level().await, FeatureLevel::DAILY, command)
-    }
-
     /// A dry run: checks whether the log would accept a change now.
     pub async fn try_out(&self, actor: Actor, kind: &Kind) -> Result<(), ApiError> {
         let request = Request::from_wire(&actor.asks(kind.clone()))?;
-        self.expect_level().await?;
+        self.catch_up().await?;
         Ok(self.group.read(Shard::clone).check_proposal(request, self.now_unix())?)
     }
 
@@ -285,16 +272,12 @@ impl Directory {
         };
 
         let mut asked = actor.asks(kind);
-        if let Some(Kind::Invite(invite)) = &asked.kind
-            && self.group.read(Shard::level) >= FeatureLevel::GUESTS
-        {
+        if let Some(Kind::Invite(invite)) = &asked.kind {
             asked.expires_unix = self.now_unix() + i64::from(invite.lifetime_secs);
         }
-        if self.group.read(Shard::level) >= FeatureLevel::HOUSEHOLD {
-            asked.now_unix = self.now_unix();
-            if asked.admin && matches!(asked.kind, Some(Kind::Invite(_))) {
-                asked.hosting = self.hosting().await?;
-            }
+        asked.now_unix = self.now_unix();
+        if asked.admin && matches!(asked.kind, Some(Kind::Invite(_))) {
+            asked.hosting = self.hosting().await?;
         }
 
         let Request { change, .. } = Request::from_wire(&asked)?;

@@ -11,10 +11,8 @@
 //! outlasts the removal of the node that granted it.
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::Denial;
 use jam_proto::people::secrets::RefreshToken;
-use jam_proto::shard::Shard;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::Login;
 
@@ -71,10 +69,7 @@ impl Directory {
         let grant = self.verify(login.access_token.as_bytes())?.payload.grant;
         let sign = self.signer_for(renewal_audience(self.group.cluster_id())).await?;
         let signed = sign(grant, self.now_unix() + RENEWAL_SECS);
-
-        // Nodes of earlier releases can't read a proof.
-        let has_proof = self.group.read(Shard::level) >= FeatureLevel::MACHINES;
-        Ok(with_proof(signed, has_proof.then(|| token.successor([0; 32]))))
+        Ok(with_proof(signed, Some(token.successor([0; 32]))))
     }
 
     /// Exchanges a renewal credential for a new access token. Also returns the credential signed by

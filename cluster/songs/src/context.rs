@@ -8,7 +8,6 @@ use jam_engine::group::forward::Forwarder;
 use jam_engine::group::shard::{Group, Member};
 use jam_engine::refuse;
 use jam_proto::ids::{ContentHash, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -107,19 +106,7 @@ impl NodeContext for SongCluster {
         self.group.read(|shard| shard.is_lost(id))
     }
 
-    async fn register(&self, mut track: Track, mut holders: Vec<u64>) -> Result<Track, Status> {
-        // Leave out the fields that the feature level in force does not have.
-        let level = self.group.read(Shard::level);
-        if level < FeatureLevel::GUARDED {
-            holders.clear();
-        }
-        if level < FeatureLevel::NAMED {
-            track.album_artist.clear();
-        }
-        if level < FeatureLevel::LIBRARY {
-            track.explicit = false;
-        }
-
+    async fn register(&self, track: Track, holders: Vec<u64>) -> Result<Track, Status> {
         let op = Op::RegisterTrack(RegisterTrack { track: Some(track), holders });
         match self.forwarder.propose(op, REGISTER_TIMEOUT).await? {
             Outcome::Track(track) => Ok(track),

@@ -16,7 +16,6 @@ use jam_engine::time::presence::Presence;
 use jam_proto::crossfade::{self, Fade, Neighbours, Step};
 use jam_proto::event::Entry;
 use jam_proto::ids::{RoomCode, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::room::Room;
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
@@ -147,12 +146,10 @@ fn queued_songs(shard: &Shard, room: &Room, now: SharedTime) -> Vec<TrackId> {
 }
 
 /// The rooms that a sleep timer pauses at the end of their song. That song plays to its end, as the
-/// last one of a queue does. A muting timer leaves the fade to the other listeners, if the feature
-/// level lets it wait for the tail.
+/// last one of a queue does. A muting timer leaves the fade to the other listeners.
 fn rooms_that_stop_after_their_song(shard: &Shard) -> BTreeSet<&str> {
     let timers = shard.speakers().accounts().filter_map(|(_, account)| account.sleep.as_ref());
-    let waits_for_tail = shard.level() >= FeatureLevel::FADED_SLEEP;
-    let stopping = timers.filter(|timer| timer.after_song && !(timer.mutes && waits_for_tail));
+    let stopping = timers.filter(|timer| timer.after_song && !timer.mutes);
     stopping.map(|timer| timer.room.as_str()).collect()
 }
 

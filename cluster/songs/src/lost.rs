@@ -8,7 +8,6 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::group::shard::Group;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::ids::{ContentHash, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::settings::SONGS_HOME;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -33,10 +32,6 @@ impl Job for MarkLostSongs {
     }
 
     async fn run(&mut self, Leader { group, .. }: &Leader) {
-        if group.read(Shard::level) < FeatureLevel::GUARDED {
-            return;
-        }
-
         let blobs = &self.0;
         release_store(group, blobs).await;
 
@@ -88,15 +83,9 @@ async fn release_store(group: &Group, blobs: &Blobs) {
 /// Marks a song as lost at an operator's request, even if some nodes do not answer.
 ///
 /// # Errors
-/// If there is no such song, this node has it, or the feature level does not know of lost songs.
+/// If there is no such song, or this node has it.
 pub async fn mark_for_operator(group: &Group, blobs: &Blobs, id: &TrackId) -> Result<(), ApiError> {
-    let (level, is_known) = group.read(|shard| (shard.level(), shard.track(id).is_some()));
-    if level < FeatureLevel::GUARDED {
-        let needed = FeatureLevel::GUARDED;
-        return Err(ApiError::Unavailable(format!(
-            "songs can be marked as lost from feature level {needed} on, and level {level} is in force; upgrade all the nodes"
-        )));
-    }
+    let is_known = group.read(|shard| shard.track(id).is_some());
     if !is_known {
         return Err(ApiError::bad_request(format!("the cluster has no song {id}")));
     }

@@ -224,10 +224,6 @@ impl Rendering {
         };
         self.blobs.make_derived_durable(&made).await?;
 
-        // A new feature level may have dropped renditions meanwhile.
-        let listed = self.group.read(|shard| shard.track(&id).map(|track| track.derived.clone()));
-        let listed = listed.unwrap_or_default();
-        derived.retain(|file| !is_rendition(file) || listed.contains(file));
         let count = made.len();
         derived.extend(made);
 

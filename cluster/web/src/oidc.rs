@@ -84,7 +84,6 @@ pub(super) async fn begin(
     headers: &HeaderMap,
     secret: [u8; 32],
 ) -> Result<Response, ApiError> {
-    web.accounts.directory.expect_daily("single sign-on").await?;
     let oidc = configured(web)?;
     let attempt = attempt_of(web, headers, secret)?;
     let url = oidc.provider.begin(attempt).await.map_err(|error| report(web, &error))?;

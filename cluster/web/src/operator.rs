@@ -23,9 +23,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_features::library::sources::MusicFolder;
 use jam_people::Requester;
 use jam_people::hosted::HostFolder;
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::Denial;
-use jam_proto::shard::Shard;
 use jam_proto::wire::v1::InviteMachineRequest;
 use jam_proto::wire::v1::machines_server::Machines;
 use serde_json::{Value, json};
@@ -98,7 +96,8 @@ async fn installation(
     let id = cluster.cluster_id.clone();
     let host = directory.in_folder(move |disk, data| HostFolder::read(disk, data, &id)).await;
     let mut reply = operator.settings.clone();
-    reply["needs_founder"] = json!(cluster.group.read(Shard::level) < FeatureLevel::MACHINES);
+    // Without this field, the page warns that no machine can join once the founder is removed.
+    reply["needs_founder"] = json!(false);
     reply["host"] = json!(host.map_err(unavailable)?);
     Ok(respond(&reply))
 }
@@ -116,10 +115,8 @@ async fn join_token(
     let request = call(&extensions, InviteMachineRequest { lifetime_secs });
     let reply = machines.invite(request).await?.into_inner();
 
-    // Below this level, the joining machine may be too old to read a room in its token.
-    let names_room = !reply.room.is_empty()
-        && machines.cluster.group.read(Shard::level) >= FeatureLevel::HOUSEHOLD;
-    let token = if names_room { format!("{}.{}", reply.token, reply.room) } else { reply.token };
+    let token =
+        if reply.room.is_empty() { reply.token } else { format!("{}.{}", reply.token, reply.room) };
     let accounts = reply.accounts.iter().map(|account| {
         json!({
             "id": hex::encode(&account.id),

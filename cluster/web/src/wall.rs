@@ -3,8 +3,8 @@
 //! A wall is only a listener, and may not ask for the room's standing link. So its owner makes a
 //! permit for it: an invite whose secret is a keyed hash of the minute in which it was made. The
 //! wall and its owner share the key, which finds that invite but gives no right to make one. While
-//! its permit is open, a wall gets the standing link. Where the cluster does not store that yet,
-//! the permit itself is the guest link.
+//! its permit is open, a wall gets the standing link. A permit without a label was stored
+//! before there were standing links, and is itself the guest link.
 //!
 //! A ban ends the permit too. The wall then gets a new one, for as long as the first would have
 //! lasted and its maker may invite.
@@ -24,7 +24,6 @@ use jam_features::links::NewLink;
 use jam_people::{Directory, Requester};
 use jam_proto::author::User;
 use jam_proto::ids::{InviteId, RoomCode};
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Purpose, Role};
 use jam_proto::settings::Cap;
@@ -189,7 +188,7 @@ async fn replace_unless_lapsed(
     link: NewLink,
 ) -> Result<Option<InviteSecret>, ApiError> {
     let links = &web.accounts.links;
-    if links.has_standing_link_lapsed(&link.room).await {
+    if links.has_standing_link_lapsed(&link.room) {
         return Ok(None);
     }
 
@@ -221,9 +220,6 @@ async fn create_link(
             kind: LinkKind::Wall,
         };
         links.create(actor, &permit).await?;
-        if web.rooms.group.read(Shard::level) < FeatureLevel::PARTY {
-            return Ok(permit.secret);
-        }
     }
 
     let secret = InviteSecret(rand::random());
@@ -245,14 +241,8 @@ async fn link_after_ban(
         return Ok(None);
     };
 
-    // Below this level the link is not stored, and its secret must be one that the wall finds
-    // again.
-    let mut link = NewLink::standing(room.clone(), unused, terms.lifetime_secs, terms.uses);
-    if web.rooms.group.read(Shard::level) < FeatureLevel::PARTY {
-        return replace_unless_lapsed(web, terms.maker, link).await;
-    }
-
     // The owner can withdraw only an open permit, so the wall gets a new one.
+    let mut link = NewLink::standing(room.clone(), unused, terms.lifetime_secs, terms.uses);
     link.kind = LinkKind::Wall;
     match web.accounts.links.create(terms.maker, &link).await {
         Err(ApiError::Denied(_)) => return Ok(None),

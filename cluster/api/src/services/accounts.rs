@@ -11,7 +11,6 @@ use jam_engine::refuse;
 use jam_features::links::Links;
 use jam_people::{Directory, Requester, names};
 use jam_proto::ids::{InviteId, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Denial, Invite, Person, Purpose};
 use jam_proto::shard::Shard;
@@ -126,11 +125,6 @@ impl Accounts for AccountsService {
 
     async fn set_operator(&self, request: Request<wire::SetOperatorRequest>) -> Reply<Done> {
         let (who, request) = self.rate_limit(request)?;
-        ApiError::expect_level(
-            self.directory.group.settled_level().await,
-            FeatureLevel::OPERATORS,
-            "changing operators",
-        )?;
         self.change(&who, Kind::SetOperator(request)).await
     }
 

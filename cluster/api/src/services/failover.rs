@@ -10,7 +10,6 @@ use std::time::Duration;
 use futures_util::future::join;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::shard::IdleBackoff;
-use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::Machine;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -185,11 +184,8 @@ impl FailoverService {
         let alone = || done("This machine is the only voter, so it can start alone.".to_owned());
 
         // A sole voter's record would only keep learners from getting a vote. So it is not
-        // committed if there are no learners, or if the feature level does not have such records.
-        let group = &self.rebalancer.group;
-        let members = group.status().members;
-        let lacks_level = group.read(Shard::level) < FeatureLevel::HOUSEHOLD;
-        if members.iter().filter(|member| member.voter || !lacks_level).count() == 1 {
+        // committed if there are no learners.
+        if self.rebalancer.group.status().members.len() == 1 {
             return alone();
         }
 
@@ -210,16 +206,6 @@ impl FailoverService {
         is_enough: impl Fn(&RebalanceReply) -> bool,
     ) -> Result<RebalanceReply, ApiError> {
         let deadline = Instant::now() + LEAVE_TIMEOUT;
-        let group = &self.rebalancer.group;
-        if group.settled_level().await < FeatureLevel::HOUSEHOLD {
-            return Ok(RebalanceReply {
-                voters: group.voter_sets().into_iter().flatten().collect(),
-                kept_because:
-                    "votes move only once all machines are upgraded and the feature level is raised"
-                        .to_owned(),
-                is_waiting: false,
-            });
-        }
 
         let mut last_result = Err(ApiError::Unknown);
         while let Ok(result) = timeout_at(deadline, self.settle_once()).await {
@@ -268,8 +254,7 @@ impl FailoverService {
             let known = shard.machine(node);
             let own =
                 Machine { node, revision: known.map_or(0, |machine| machine.revision), ..own };
-            let may_record = shard.level() >= FeatureLevel::HOUSEHOLD && !shard.is_superseded(node);
-            if !may_record || known == Some(&own) {
+            if shard.is_superseded(node) || known == Some(&own) {
                 return None;
             }
             Some(Machine { revision: own.revision.saturating_add(1), ..own })

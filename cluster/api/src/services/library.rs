@@ -14,7 +14,6 @@ use jam_people::{Requester, names};
 use jam_proto::answer::Count;
 use jam_proto::command::Rejection;
 use jam_proto::ids::{RoomCode, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Cursor, GroupKind, ItemId, Selection, Viewer};
 use jam_proto::order::RowId;
 use jam_proto::people::Denial;
@@ -104,12 +103,6 @@ impl Library for LibraryService {
         let changes = self.changes();
 
         if let Some(sources) = open_sources {
-            ApiError::expect_level(
-                changes.current().await?.level(),
-                FeatureLevel::HOUSEHOLD,
-                "open-sources",
-            )?;
-
             let open =
                 Kind::OpenSources(log::OpenSources { room: room.clone(), names: sources.names });
             let caller = changes.caller(&who, &user, "")?;
@@ -293,9 +286,7 @@ impl LibraryService {
             || ApiError::Unavailable("this node does not have the song yet; try again".to_owned());
         let file = self.blobs.file(&id.into()).await.ok_or_else(absent)?;
         let read_details = move || details::of_upload_at(file, &track, &folder, &path);
-        let from_file = changes.compute(read_details).await?;
-        // The upload has no item yet.
-        let details = Some(details::albums::for_log(&state, from_file));
+        let details = Some(changes.compute(read_details).await?);
 
         let keep =
             log::KeepUpload { track: id.to_wire(), details, now_unix: changes.people.now_unix() };

@@ -9,7 +9,6 @@ use std::net::IpAddr;
 
 use jam_engine::net::prefix::Prefix;
 use jam_proto::ids::Origin;
-use jam_proto::level::FeatureLevel;
 use tonic::Request;
 
 use crate::server::RemoteAddress;
@@ -19,16 +18,9 @@ const CONTEXT: &str = "jam 2026-11-30 where a session's client came from";
 /// The length of a /64 prefix, which is what one subscriber gets.
 const IPV6_PREFIX_BYTES: usize = 8;
 
-/// The bytes of an OpenSession's `origin`. Empty while the feature level in force does not have it,
-/// and for a request that came over no connection.
-pub fn of_request<T>(request: &Request<T>, cluster_id: &[u8], level: FeatureLevel) -> Vec<u8> {
-    let remote = request.extensions().get::<RemoteAddress>();
-    match remote {
-        Some(RemoteAddress(address)) if level >= FeatureLevel::GUARDED => {
-            digest(address.ip(), cluster_id).to_wire()
-        }
-        _ => Vec::new(),
-    }
+/// The bytes of an OpenSession's `origin`. Empty for a request that came over no connection.
+pub fn for_log<T>(request: &Request<T>, cluster_id: &[u8]) -> Vec<u8> {
+    of_request(request, cluster_id).map(|origin| origin.to_wire()).unwrap_or_default()
 }
 
 /// The address of a request's sender, reduced to the prefix by which this node's rate limits
@@ -38,9 +30,8 @@ pub fn address_prefix<T>(request: &Request<T>) -> Option<IpAddr> {
     Some(Prefix::of(address.ip()).address())
 }
 
-/// The origin of a stream's client. It is not written to the log, and so needs no feature level. It
-/// is `None` for a request that came over no connection.
-pub fn of_stream<T>(request: &Request<T>, cluster_id: &[u8]) -> Option<Origin> {
+/// The origin of a request's sender, or `None` if it came over no connection.
+pub fn of_request<T>(request: &Request<T>, cluster_id: &[u8]) -> Option<Origin> {
     let RemoteAddress(address) = request.extensions().get()?;
     Some(digest(address.ip(), cluster_id))
 }
@@ -79,14 +70,12 @@ mod tests {
     }
 
     #[test]
-    fn the_origin_is_logged_only_from_its_feature_level_on() {
+    fn the_origin_is_logged_only_for_a_request_with_a_connection() {
         let address: SocketAddr = "192.0.2.1:80".parse().expect("an address");
         let mut request = Request::new(());
-        assert_eq!(of_request(&request, b"a", FeatureLevel::GUARDED), b"", "over no connection");
+        assert_eq!(for_log(&request, b"a"), b"");
 
         request.extensions_mut().insert(RemoteAddress(address));
-        assert_eq!(of_request(&request, b"a", FeatureLevel::FIRST), b"");
-        let origin = of_request(&request, b"a", FeatureLevel::GUARDED);
-        assert_eq!(origin, of("192.0.2.1", b"a").to_wire());
+        assert_eq!(for_log(&request, b"a"), of("192.0.2.1", b"a").to_wire());
     }
 }

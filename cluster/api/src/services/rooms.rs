@@ -8,7 +8,6 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::group::drain::Intake;
 use jam_engine::group::forward::Forwarder;
 use jam_engine::group::shard::Group;
-use jam_engine::metrics::labels::OpLabels;
 use jam_engine::net::peers::is_forwarded;
 use jam_engine::net::responses::attach;
 use jam_engine::net::send_budget::{Line, Lines};
@@ -24,7 +23,7 @@ use jam_proto::command::{Command, RoomCommand};
 use jam_proto::command_info::{CommandInfo, Cost};
 use jam_proto::convert::session_user;
 use jam_proto::ids::RoomCode;
-use jam_proto::level::{self, FeatureLevel};
+use jam_proto::level::FeatureLevel;
 use jam_proto::people::Actor;
 use jam_proto::rules::MemberChange;
 use jam_proto::shard::{Outcome, Shard};
@@ -101,8 +100,7 @@ impl Rooms for RoomsService {
         &self,
         request: Request<OpenSessionRequest>,
     ) -> Result<Response<OpenSessionReply>, Status> {
-        let level = self.group.read(Shard::level);
-        let origin = origin::of_request(&request, &self.cluster_id, level);
+        let origin = origin::for_log(&request, &self.cluster_id);
         let who = Requester::of(request.extensions());
         who.take_turn()?;
 
@@ -268,19 +266,7 @@ impl RoomsService {
             Some(Kind::Enqueue(enqueue)) => enqueue.album_gain,
             _ => None,
         };
-        if album_gain.is_some() {
-            // A new cluster would drop the gain until its feature level has risen.
-            self.group.settled_level().await;
-        }
-        let op = match self.operation(who.actor(), &mut command, album_gain) {
-            // A new cluster raises its feature level within moments, so wait for that and try
-            // again.
-            Err(ApiError::LevelNeeded { .. }) => {
-                self.group.settled_level().await;
-                self.operation(who.actor(), &mut command, album_gain)?
-            }
-            op => op?,
-        };
+        let op = self.operation(who.actor(), &command, album_gain)?;
 
         let allowed = who.expect_send(&command, self.clock.now()).await;
         allowed.map_err(|error| named_person::explain(error, &command.command))?;
@@ -347,47 +333,29 @@ impl RoomsService {
         }
     }
 
-    /// Builds the log operation for a command, if the feature level and the session's rate limit
-    /// allow it.
+    /// Builds the log operation for a command, if the session's rate limit allows it.
     fn operation(
         &self,
         actor: Actor,
-        command: &mut RoomCommand,
+        command: &RoomCommand,
         album_gain: Option<i32>,
     ) -> Result<Op, ApiError> {
-        // Fields that the feature level in force does not have are left out.
-        let in_force = self.group.read(Shard::level);
-        if let Command::Enqueue { title, .. } = &mut command.command
-            && in_force < FeatureLevel::NAMED
-        {
-            title.clear();
-        }
         let mut logged = command.to_wire();
         if let Some(Kind::Enqueue(enqueue)) =
             logged.command.as_mut().and_then(|message| message.kind.as_mut())
         {
-            enqueue.album_gain = if in_force >= FeatureLevel::MASTERED { album_gain } else { None };
+            enqueue.album_gain = album_gain;
         }
         if let Actor::Device(device) = actor {
             logged.device = device.to_wire();
-            logged.private = self.makes_private_rooms
-                && in_force >= FeatureLevel::RULES
-                && matches!(command.command, Command::Create { .. });
+            logged.private =
+                self.makes_private_rooms && matches!(command.command, Command::Create { .. });
         }
 
         let cost = CommandInfo::of_message(logged.command.as_ref()).map(|info| info.cost);
-        let op = Op::Command(logged);
-        let needed = level::needed(&op);
-        if needed > in_force {
-            let name = match &command.command {
-                Command::Configure(setting) => setting.name(),
-                _ => OpLabels::op(&op).what,
-            };
-            return Err(ApiError::LevelNeeded { command: name, needed, in_force });
-        }
 
         self.rates.take(command.session, self.work_of(command, cost), Instant::now())?;
-        Ok(op)
+        Ok(Op::Command(logged))
     }
 
     /// How many ordinary commands this one counts as. Some commands visit each entry of the queue.

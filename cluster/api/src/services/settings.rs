@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::level::FeatureLevel;
 use jam_proto::settings::{Cap, SONGS_HOME, Settings};
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::ClusterSetting;
@@ -36,7 +35,7 @@ impl ClusterService {
     /// Validates and commits a setting, and waits until this node has applied it. A change of the
     /// songs' home first prepares that home, which also decides the stored value.
     async fn change_setting(&self, mut setting: ClusterSetting) -> Result<(), ApiError> {
-        let after = self.check_change(&setting).await?;
+        let after = self.check_change(&setting)?;
         if setting.name == SONGS_HOME {
             // The stored value has a store's id after a colon, which only nodes may append.
             if setting.value.contains(':') {
@@ -59,13 +58,7 @@ impl ClusterService {
     }
 
     /// Validates a change, and returns the settings that it leads to.
-    async fn check_change(&self, setting: &ClusterSetting) -> Result<Settings, ApiError> {
-        ApiError::expect_level(
-            self.group.settled_level().await,
-            FeatureLevel::LIBRARY,
-            "cluster settings",
-        )?;
-
+    fn check_change(&self, setting: &ClusterSetting) -> Result<Settings, ApiError> {
         let before = self.group.read(|shard| *shard.settings());
         let after = before.with(&setting.name, &setting.value);
         after.map_err(|invalid| ApiError::bad_request(invalid.to_string()))

@@ -15,7 +15,6 @@ use jam_people::Requester;
 use jam_proto::answer::Count;
 use jam_proto::command::Rejection;
 use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Group, GroupKind, Selection};
 use jam_proto::people::Denial;
 use jam_proto::shard::{Answer, Shard};
@@ -145,11 +144,6 @@ impl sources_server::Sources for SourcesService {
         let source = request.into_inner().source;
         let state = self.state_for_operator(&who).await?;
         let (id, _) = state.library().source_named(&source).ok_or_else(unknown_source)?;
-
-        // Below this level, no song keeps a restriction.
-        if state.level() < FeatureLevel::HOUSEHOLD {
-            return Ok(Response::new(MovedSongs { source, songs: 0 }));
-        }
 
         let answer = self.change(&who, Kind::UnrestrictMoved(id.0)).await?;
         let songs = answer.decode::<Count>().0;

@@ -61,7 +61,7 @@ impl Time for TimeService {
         &self,
         request: Request<Streaming<TimeProbe>>,
     ) -> Result<Response<Self::SyncStream>, Status> {
-        let origin = origin::of_stream(&request, &self.cluster_id);
+        let origin = origin::of_request(&request, &self.cluster_id);
         let stream = ProbeStream {
             exchange: Exchange::new(self.clone(), Requester::of(request.extensions()), origin),
             probes: request.into_inner(),

@@ -4,7 +4,6 @@
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
 use jam_people::Requester;
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::secrets::{API_TOKEN_PREFIX, api_token_id, shown_api_token_id};
 use jam_proto::wire::log::v1::StoredApiToken;
 use jam_proto::wire::log::v1::library_change::Kind;
@@ -31,7 +30,6 @@ impl AppPasswords {
         match (asked.create, asked.revoke) {
             (None, None) => {}
             (Some(name), None) => {
-                ApiError::expect_level(state.level(), FeatureLevel::API_TOKENS, "api-token")?;
                 reply.token = token_of(&asked.secret)?;
                 let id = api_token_id(reply.token.as_bytes());
                 reply.id = shown_api_token_id(id);

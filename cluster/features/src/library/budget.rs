@@ -16,7 +16,6 @@ use jam_engine::task::poll;
 use jam_engine::time::leader_jobs::{Leader, Needs};
 use jam_proto::answer::Count;
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Item, ItemId, ItemState};
 use jam_proto::shard::Shard;
 use jam_proto::time::{Flicks, SharedTime};
@@ -116,11 +115,7 @@ impl Copies {
             !library.has_copy_budget() && fitting < library.copy_budget_bytes();
         // If songs are kept in a song store, this disk is only a cache.
         let keeps_songs = !self.blobs.fetches_on_demand();
-        if is_leader
-            && keeps_songs
-            && is_default_too_large
-            && state.level() >= FeatureLevel::COLLECTION
-        {
+        if is_leader && keeps_songs && is_default_too_large {
             // An upgrade must not evict the copies that an earlier release has made.
             let copied = state.copied_bytes().next_multiple_of(GIB);
             return self.set_budget(fitting.max(copied).min(library.copy_budget_bytes())).await;

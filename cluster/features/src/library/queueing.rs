@@ -18,16 +18,15 @@ use jam_people::Requester;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
-use jam_proto::level::FeatureLevel;
-use jam_proto::library::{GroupKind, Item, ItemId, ItemState, Selection, Viewer, in_play_order};
+use jam_proto::library::{GroupKind, Item, ItemId, ItemState, Selection, Viewer};
 use jam_proto::phrase;
 use jam_proto::phrase::Phrased;
 use jam_proto::playlists::{LIKES, User};
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::QueueItem;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::log::v1::{CursorPlan, QueueItem};
 use jam_proto::wire::v1::{QueueReply, QueueRequest};
 use tokio::time::Instant;
 
@@ -273,7 +272,7 @@ fn still_copying() -> ApiError {
 }
 
 impl Start {
-    /// Plans how a request begins, in the form that the cluster's feature level allows.
+    /// Plans how a request begins.
     pub fn of(
         state: &Shard,
         members: &Members,
@@ -289,16 +288,6 @@ impl Start {
         };
         let queue = QueueItem { room: request.room.clone(), next, now, ..QueueItem::default() };
 
-        let in_force = state.level();
-        if request.arrangement.is_some() && in_force < FeatureLevel::DAILY {
-            let command = "a sorted or filtered list";
-            return Err(ApiError::LevelNeeded { command, needed: FeatureLevel::DAILY, in_force });
-        }
-        if !request.ids.is_empty() && in_force < FeatureLevel::LISTS {
-            let command = "a list of chosen songs";
-            return Err(ApiError::LevelNeeded { command, needed: FeatureLevel::LISTS, in_force });
-        }
-
         let one = |queue| Self { attempts: vec![Attempt::of(queue)], ..Self::default() };
         let several = || several::start(state, members, viewer, request, &queue, now_unix);
         if !request.ids.is_empty() {
@@ -311,79 +300,9 @@ impl Start {
                 expect_playable(state, item)?;
                 Ok(one(QueueItem { item: item.id.0, ..queue }))
             }
-            _ if in_force >= FeatureLevel::LISTS => several(),
-            selection => Self::with_cursor(state, viewer, request, selection, &queue),
+            _ => several(),
         }
     }
-
-    /// Plans several songs at feature level 11, where a room plays them through a cursor.
-    fn with_cursor(
-        state: &Shard,
-        viewer: &Viewer,
-        request: &QueueRequest,
-        selection: Selection,
-        queue: &QueueItem,
-    ) -> Result<Self, ApiError> {
-        let members = state.members_to_play(viewer, selection, request.shuffle);
-        let wanted = ItemId::parse(&request.first).and_then(|id| state.library().item(id));
-        let first =
-            members.iter().find(|member| wanted.is_some_and(|item| item.id == member.item.id));
-        if first.is_none() && !request.first.is_empty() {
-            return Err(not_in(state, viewer, wanted.map(|item| item.id), Some(selection)).into());
-        }
-
-        let any_member = members.first().ok_or_else(|| no_songs(state, viewer, Some(selection)))?;
-        let plan = CursorPlan {
-            selection: selection.to_string(),
-            title: title(state, viewer, selection, any_member.item).english,
-            seed: if request.shuffle { seed(&request.request) } else { 0 },
-            first: first.map_or(0, |member| member.key),
-            background: starts_list(request, Some(selection)),
-        };
-
-        let members = in_play_order(&plan, members);
-        let with_state = |wanted: fn(ItemState) -> bool| {
-            members.iter().filter(move |member| wanted(state.state_of(member.item)))
-        };
-        let attempts_with = |wanted| {
-            with_state(wanted)
-                .map(|member| QueueItem {
-                    item: member.item.id.0,
-                    member: member.key,
-                    plan: Some(plan.clone()),
-                    ..queue.clone()
-                })
-                .map(Attempt::of)
-        };
-
-        let attempts: Vec<_> = attempts_with(ItemState::is_playable).take(ATTEMPTS_MAX).collect();
-        if attempts.is_empty() {
-            expect_first_playable(state, members[0].item, members.len())?;
-        }
-        let fallback = if request.shuffle {
-            attempts_with(|state| state == ItemState::Copied).next()
-        } else {
-            None
-        };
-
-        Ok(Self {
-            attempts,
-            fallback,
-            is_list: plan.background,
-            reply: QueueReply {
-                following: members.len() as u32 - 1,
-                unavailable: with_state(|state| !state.is_playable()).count() as u32,
-                title: plan.title.clone(),
-                title_kind: rows::kind_of_title(state, &plan.selection).to_owned(),
-                ..QueueReply::default()
-            },
-        })
-    }
-}
-
-/// Whether several songs become the room's list, rather than requests.
-fn starts_list(request: &QueueRequest, selection: Option<Selection>) -> bool {
-    matches!(request.when.as_str(), "now" | "list") || selection == Some(Selection::Library)
 }
 
 /// The reason why a viewer gets no songs from a selection. `selection` is `None` for songs that the

@@ -46,7 +46,7 @@ mod walk;
 mod writing;
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use futures_util::future::join_all;
 use jam_engine::task::lock;
@@ -55,7 +55,6 @@ use jam_proto::library::{ItemId, SourceId};
 use jam_songs::blobs::Blobs;
 use jam_songs::progress::Preparations;
 use tokio::sync::watch;
-use tokio::time::Instant;
 
 pub use self::batch::folder_change;
 pub(crate) use self::copy::is_temporary;
@@ -88,7 +87,6 @@ pub struct Sources {
     cuts: provisional::Cuts,
     sounds: relay::OpenSounds,
     thumbnails: covers::Thumbnails,
-    upgrade_deadline: OnceLock<Instant>,
 }
 
 impl Sources {
@@ -111,7 +109,6 @@ impl Sources {
             cuts: provisional::Cuts::default(),
             sounds: relay::OpenSounds::default(),
             thumbnails: covers::Thumbnails::default(),
-            upgrade_deadline: OnceLock::new(),
             regrouper: Arc::new(Regrouper::new(changes.clone(), data)),
             changes,
             blobs,

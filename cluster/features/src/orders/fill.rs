@@ -10,7 +10,6 @@ use futures_util::future::BoxFuture;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::ids::{EntryId, Revision, RoomCode};
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, ItemState};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
@@ -97,9 +96,6 @@ impl Job for FillOrders {
     async fn run(&mut self, leader: &Leader) {
         let state = leader.group.read(Shard::clone);
         let now = leader.clock.now();
-        if state.level() < FeatureLevel::LISTS {
-            return;
-        }
 
         if self.library_read_at.elapsed() >= LIBRARY_INTERVAL {
             self.library_generation = self.queueing.members.generation(state.library());

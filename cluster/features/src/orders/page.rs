@@ -9,7 +9,6 @@ use jam_proto::author::{Author, User};
 use jam_proto::crossfade::{Outline, Starts};
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemState, Viewer};
 use jam_proto::order::{List, Order, Row, RowId};
 use jam_proto::playing::Kind;
@@ -88,8 +87,8 @@ impl View {
                 .unwrap_or_default(),
             radio_kind: station.map_or("", |it| kind_of_title(&self.state, &it.seed)).into(),
             can_undo_clear: self.state.evenings().can_undo_clear(self.state.orders(), code),
-            can_restore_requests: self.state.owns_requests(),
-            can_restore_lists: self.state.level() >= FeatureLevel::CONTROLS,
+            can_restore_requests: true,
+            can_restore_lists: true,
             removed: removed::requests_of(&self.state, code, &self.user),
             requests_closed: self.state.evenings().are_requests_closed(code),
             wall_text: schedule.map(|schedule| schedule.wall_text.clone()).unwrap_or_default(),
@@ -223,8 +222,7 @@ impl View {
         };
         let group = self.order.groups.iter().find(|group| group.id == row.group);
         // A plain queue does not keep the order in which its songs were requested.
-        let can_move_back = self.state.level() >= FeatureLevel::CONTROLS
-            && self.state.orders().stored_order(self.room.code()).is_some();
+        let can_move_back = self.state.orders().stored_order(self.room.code()).is_some();
         let deferred = self.state.live().deferred_song(self.room.code());
         let resumes = deferred.zip(entry).is_some_and(|(song, entry)| {
             song.row == row.id.to_string() && song.track == entry.track.to_wire()

@@ -2,7 +2,6 @@
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::command::Rejection;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{PlaylistId, Selection};
 use jam_proto::playlists::{BATCH_MAX, LIKES, User};
 use jam_proto::time::SharedTime;
@@ -59,9 +58,7 @@ impl Change for wire::SaveSmartPlaylistRequest {
         (&self.user, &self.request)
     }
 
-    fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
-        ApiError::expect_level(reader.state.level(), FeatureLevel::COLLECTION, "a smart playlist")?;
-
+    fn for_log(self: Box<Self>, _: &Reader, _: SharedTime) -> ForLog {
         let Self { playlist, name, description, visibility, rules, .. } = *self;
         let rules = rules.ok_or_else(|| ApiError::bad_request("a smart playlist needs `rules`"))?;
         check_rules(&rules)?;

@@ -2,7 +2,6 @@
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::command::Rejection;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, PlaylistId, Selection};
 use jam_proto::playlists::{Mark, Ratings, Subject};
 use jam_proto::time::SharedTime;
@@ -21,7 +20,6 @@ impl Change for wire::RateRequest {
     }
 
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
-        expect_level(reader, "rate")?;
         let ratings = reader.state.playlists().ratings_of(reader.state.core(), &reader.user);
         let id = rated(reader, &ratings, &self.id)?.to_string();
         Ok((PlaylistId(0), Kind::Rate(SetRating { id, rating: self.rating })))
@@ -34,7 +32,6 @@ impl Change for wire::ImportRatingsRequest {
     }
 
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
-        expect_level(reader, "import")?;
         let mut batch = Self { user: String::new(), ..*self };
         let ratings = reader.state.playlists().ratings_of(reader.state.core(), &reader.user);
         for record in &mut batch.records {
@@ -143,8 +140,4 @@ fn subject(reader: &Reader, id: &str) -> Result<Subject, ApiError> {
 
     let subject = Subject::parse(id).map(|subject| subject.current(library));
     subject.ok_or_else(|| not_an_id(id, "a song, an album or an artist"))
-}
-
-fn expect_level(reader: &Reader, command: &'static str) -> Result<(), ApiError> {
-    ApiError::expect_level(reader.state.level(), FeatureLevel::HOUSEHOLD, command)
 }

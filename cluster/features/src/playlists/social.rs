@@ -12,7 +12,6 @@ use std::sync::Arc;
 use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
 use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{PlaylistId, Selection};
 use jam_proto::people::Denial;
 use jam_proto::playlists::User;
@@ -89,10 +88,7 @@ impl wire::social_server::Social for SocialService {
     }
 
     async fn inbox(&self, request: Request<wire::InboxRequest>) -> Reply<wire::InboxPage> {
-        self.query(request, |reader, asked, now| {
-            expect_level(reader).map(|()| inbox::page(reader, &asked.version, now))
-        })
-        .await
+        self.query(request, |reader, asked, now| Ok(inbox::page(reader, &asked.version, now))).await
     }
 
     async fn mark_read(&self, request: Request<wire::InboxPosition>) -> Reply<wire::SocialReply> {
@@ -127,8 +123,6 @@ impl Change for Kind {
     }
 
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
-        expect_level(reader)?;
-
         let mut kind = *self;
         match &mut kind {
             Self::Invite(asked) => {
@@ -165,8 +159,4 @@ fn link(reader: &Reader, id: &str) -> wire::Link {
 fn expect_account(who: &Requester) -> Result<(), ApiError> {
     who.person().ok_or(Denial::NeedsLogin)?;
     if who.is_guest()? { Err(Denial::NeedsAccount.into()) } else { Ok(()) }
-}
-
-fn expect_level(reader: &Reader) -> Result<(), ApiError> {
-    ApiError::expect_level(reader.state.level(), FeatureLevel::DAILY, "inbox")
 }

@@ -2,7 +2,6 @@
 
 use jam_engine::error::api_error::ApiError;
 use jam_people::{Directory, Requester};
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::PlaylistId;
 use jam_proto::playlists::trash::{Deleted, KEEP_DAYS};
 use jam_proto::time::SharedTime;
@@ -26,12 +25,7 @@ impl Change for TrashChange {
         (&self.asked.user, &self.asked.request)
     }
 
-    fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
-        ApiError::expect_level(
-            reader.state.level(),
-            FeatureLevel::TRASH,
-            "keeping deleted playlists",
-        )?;
+    fn for_log(self: Box<Self>, _: &Reader, _: SharedTime) -> ForLog {
         let id = playlist_id(&self.asked.playlist)?;
         Ok((id, self.kind))
     }
@@ -105,7 +99,7 @@ fn list_deleted(
     wire::TrashListing {
         playlists: playlists.collect(),
         total: own.len() as u32,
-        keep_days: if state.level() < FeatureLevel::TRASH { 0 } else { KEEP_DAYS },
+        keep_days: KEEP_DAYS,
     }
 }
 

@@ -1,9 +1,7 @@
 //! Stops and snoozes the caller's alarm. These calls name no room, because alarms are in the
 //! personal one.
 
-use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
-use jam_proto::level::FeatureLevel;
 use jam_proto::wire::log::v1::change_schedule::Kind;
 use jam_proto::wire::v1::AlarmReply;
 use tonic::Response;
@@ -22,11 +20,6 @@ impl ScheduleService {
         let changes = &self.queueing.changes;
         let state = changes.current().await?;
 
-        let needed = FeatureLevel::SNOOZE;
-        let in_force = state.level();
-        if in_force < needed {
-            return Err(ApiError::LevelNeeded { command: "alarm", needed, in_force }.into());
-        }
         let Some(code) = state.personal_room(person).map(|room| room.code().to_string()) else {
             return Ok(Response::new(AlarmReply::default()));
         };

@@ -8,7 +8,6 @@ use jam_fetch::{Fetcher, address};
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
 use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
 use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
@@ -44,12 +43,6 @@ impl ScheduledMusic {
         time: &mut WeeklyTime,
     ) -> Result<(), ApiError> {
         let state = self.queueing.changes.group.read(Shard::clone);
-        let needed = FeatureLevel::SCHEDULED;
-        let in_force = state.level();
-        if time.has_station_or_mix() && in_force < needed {
-            let command = "a station or a mix in a schedule";
-            return Err(ApiError::LevelNeeded { command, needed, in_force });
-        }
         if let Some(Selection::Mix(_)) = Selection::parse(&time.list) {
             return Err(refuse!(
                 Invalid::not_schedulable,

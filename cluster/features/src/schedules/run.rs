@@ -10,7 +10,6 @@ use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_engine::time::presence::Presence;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::RoomCode;
-use jam_proto::level::FeatureLevel;
 use jam_proto::phrase;
 use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
@@ -21,7 +20,7 @@ use jam_proto::wire::log::v1::{
 };
 use jam_proto::wire::v1::WeeklyTime;
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::sleep;
 
 use super::calendar::{self, Occurrence};
 use super::follow::open_start_steps;
@@ -34,13 +33,6 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a failure that may be temporary.
 const BACKOFF: Duration = Duration::from_secs(5);
 const MARK_TIMEOUT: Duration = Duration::from_secs(2);
-/// A time that is found later than this was due while the cluster had no leader.
-const PUNCTUAL_SECS: i64 = 5;
-/// This long after an outage, the speakers are back, and those that did not outlast it have left
-/// their lists.
-const SPEAKERS_RETURN_SECS: i64 = 20;
-/// The same wait for a borrowed speaker, which stays listed for 30 s without a heartbeat.
-const BORROWED_RETURN_SECS: i64 = 36;
 
 /// Each room fires in a task of its own, one time after the other, so that a slow source holds up
 /// no other room.
@@ -52,8 +44,6 @@ pub struct RunSchedules {
     running: BTreeMap<RoomCode, AbortHandle>,
     /// When the times were last checked. They become due only at full minutes.
     checked: Option<Checked>,
-    /// The last term in which this node has led.
-    leadership: Option<Leadership>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -61,12 +51,6 @@ struct Checked {
     term: u64,
     /// Minutes since 1970.
     minute: i64,
-}
-
-struct Leadership {
-    term: u64,
-    /// When this node began to lead in this term.
-    since: Instant,
 }
 
 impl RunSchedules {
@@ -78,14 +62,7 @@ impl RunSchedules {
             tasks: JoinSet::new(),
             running: BTreeMap::new(),
             checked: None,
-            leadership: None,
         }
-    }
-
-    /// Returns since when this node leads in `term`. The first call in a term records that time.
-    fn note_leadership(&mut self, term: u64) -> Instant {
-        self.leadership.take_if(|last| last.term != term);
-        self.leadership.get_or_insert_with(|| Leadership { term, since: Instant::now() }).since
     }
 }
 
@@ -108,7 +85,6 @@ impl Job for RunSchedules {
     /// Then proposes the next steps of scheduled starts, and the announcements that are due.
     async fn run(&mut self, leader: &Leader) {
         let term = leader.group.status().term;
-        let leading_since = self.note_leadership(term);
         let state = leader.group.read(Shard::clone);
         if state.schedules().iter().next().is_none() {
             return;
@@ -130,9 +106,7 @@ impl Job for RunSchedules {
             for firing in due {
                 let tasks = &mut self.tasks;
                 let running = self.running.entry(firing.room.clone());
-                running.or_insert_with(|| {
-                    tasks.spawn(firing.run_backlog(leader.clone(), leading_since))
-                });
+                running.or_insert_with(|| tasks.spawn(firing.run_backlog(leader.clone())));
             }
         }
 
@@ -205,9 +179,9 @@ impl Firing {
 
     /// Fires this occurrence, and then at once the room's later ones that are due. After an outage,
     /// the room would otherwise play on until its closing time is handled.
-    async fn run_backlog(mut self, leader: Leader, leading_since: Instant) {
+    async fn run_backlog(mut self, leader: Leader) {
         loop {
-            self.clone().run(leader.clone(), leading_since).await;
+            self.clone().run(leader.clone()).await;
             let state = leader.group.read(Shard::clone);
             let now_unix = self.queueing.changes.people.now_unix();
             match Self::earliest(&self.music, &self.presence, &state, &self.room, now_unix) {
@@ -219,11 +193,7 @@ impl Firing {
 
     /// Tries to fire until it succeeds, fails for good, or is too late. A failure is recorded as a
     /// miss.
-    async fn run(self, leader: Leader, leading_since: Instant) {
-        if !self.follows_starts() {
-            self.wait_for_speakers(leading_since).await;
-        }
-
+    async fn run(self, leader: Leader) {
         // While this is empty, the log gives "too late" as the reason of the miss.
         let mut failure = Phrased::default();
         while self.late_secs() <= FireTime::LATE_SECS_MAX {
@@ -253,28 +223,6 @@ impl Firing {
             sleep(BACKOFF).await;
         }
         self.give_up(failure).await;
-    }
-
-    /// Whether speakers can join a start later.
-    fn follows_starts(&self) -> bool {
-        self.queueing.changes.group.read(Shard::level) >= FeatureLevel::ALARMS
-    }
-
-    /// Just after an outage, the lists lack speakers that are on, and still have some that are off.
-    async fn wait_for_speakers(&self, leading_since: Instant) {
-        let speakers = &self.time.speakers;
-        let group = &self.queueing.changes.group;
-        let is_lent = group.read(|state| {
-            speakers.iter().any(|speaker| state.speakers().is_lent(state.core(), &speaker.id))
-        });
-        let wait_secs = if is_lent { BORROWED_RETURN_SECS } else { SPEAKERS_RETURN_SECS };
-        let late_secs = self.late_secs();
-        if speakers.is_empty() || late_secs >= FireTime::LATE_SECS_MAX - 2 * wait_secs {
-            return;
-        }
-
-        let outage_end = if late_secs < PUNCTUAL_SECS { leading_since } else { Instant::now() };
-        sleep_until(outage_end + Duration::from_secs(wait_secs.unsigned_abs())).await;
     }
 
     async fn attempt(&self) -> Result<(), ApiError> {
@@ -322,7 +270,7 @@ impl Firing {
             failure_phrase: failure.phrase.to_stored(changes.group.read(Shard::level)),
             failure: failure.english,
             list,
-            is_deserted: self.follows_starts() && !self.presence.has_listeners(&self.room),
+            is_deserted: !self.presence.has_listeners(&self.room),
         };
         change(changes, &self.room, Kind::Fire(fire))
     }

@@ -63,8 +63,6 @@ impl Directory {
 
     /// Applies a step to the leader's table.
     pub async fn step_approval(&self, step: ApprovalStep) -> Result<Approval, ApiError> {
-        self.expect_daily("login by code").await?;
-
         let deadline = Instant::now() + self.group.distance().extend_timeout(LEADER_TIMEOUT);
         let step = &step;
         let attempt = |leader: Leader| async move {

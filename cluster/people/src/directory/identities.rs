@@ -57,7 +57,6 @@ impl Directory {
         let change = actor.asks(kind);
 
         self.catch_up().await?;
-        self.expect_daily("single sign-on").await?;
         if let Some(request) = IdentityRequest::from_wire(&change)? {
             self.group.read(Shard::clone).check_identity(&request)?;
         }

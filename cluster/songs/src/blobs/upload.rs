@@ -10,7 +10,6 @@ use jam_engine::task::on_runtime::in_own_task;
 use jam_engine::task::request;
 use jam_media::Cover;
 use jam_proto::ids::{ContentHash, TrackId};
-use jam_proto::level::FeatureLevel;
 use jam_proto::limits::{CHUNK_BYTES_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1::{FetchRequest, Track};
@@ -235,9 +234,6 @@ impl Blobs {
             if let Some(place) = &mut track.album_place {
                 album_place::add_details(place, &details);
             }
-        }
-        if self.cluster.state().is_none_or(|state| state.level() < FeatureLevel::ALBUM_PLACES) {
-            track.album_place = None;
         }
 
         let missing_frames = extracted.missing_frames;

@@ -8,7 +8,6 @@ use jam_engine::disk::temp_file::TempFile;
 use jam_engine::task::on_runtime::in_own_task;
 use jam_engine::task::request;
 use jam_proto::ids::ContentHash;
-use jam_proto::level::FeatureLevel;
 use jam_world::{File, Open};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -187,17 +186,12 @@ impl Blobs {
         self.world.awaited(inspect).await?.map(Some)
     }
 
-    /// Inspects a long song without decoding all of it, if the cluster can correct its loudness
-    /// later.
+    /// Inspects a long song without decoding all of it. Its loudness is corrected later.
     async fn estimate(
         &self,
         start: &Received,
         file: Arc<dyn File>,
     ) -> Result<Option<Inspected>, SongError> {
-        if self.cluster.state().is_none_or(|state| state.level() < FeatureLevel::MASTERED) {
-            return Ok(None);
-        }
-
         let file = self.preparations.begin(start.id).watch(Stage::ESTIMATE, file);
         let Received { id, bytes, file_name, .. } = start.clone();
         let estimate = move || ingest::estimate(file, id, bytes, &file_name);

@@ -49,7 +49,6 @@ impl Parts {
         let sources = Sources::new(changes.clone(), blobs.clone(), &self.music, added, &self.data);
         tasks.spawn(sources.clone().run());
         tasks.spawn(self.leader(&changes.group).repeat(MarkSourcesOffline::default()));
-        tasks.spawn(sources.clone().rescan_after_upgrade());
         let regrouping = RegroupAlbums::new(sources.regrouper.clone(), blobs.clone());
         tasks.spawn(self.leader(&changes.group).repeat(regrouping));
 

@@ -1,9 +1,8 @@
-//! Wires the service for orders, and starts the leader's jobs that fill queues.
+//! Wires the service for orders, and starts the leader's job that fills queues.
 
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
-use jam_features::cursors::RefillCursors;
 use jam_features::library::queueing::Queueing;
 use jam_features::orders::OrderService;
 use jam_features::orders::fill::FillOrders;
@@ -20,7 +19,6 @@ impl Parts {
         tasks: &mut JoinSet<()>,
     ) {
         let leader = self.leader(&queueing.changes.group);
-        tasks.spawn(leader.clone().repeat(RefillCursors::new(queueing.clone())));
         tasks.spawn(leader.repeat(FillOrders::new(queueing.clone())));
         routes.add_order(&Arc::new(OrderService::new(queueing.clone())), REQUEST_BYTES_MAX);
     }

@@ -129,9 +129,6 @@ impl EnrollmentService {
                 "this version of Jam is too old for the cluster; install the one that the other machines run",
             ));
         }
-        if request.is_edge {
-            self.cluster.expect_edge_level().await?;
-        }
 
         let node =
             Enrolled { id: self.unused_id(ledger)?, raft_id: None, is_edge: request.is_edge };

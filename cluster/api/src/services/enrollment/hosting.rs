@@ -1,8 +1,6 @@
 //! The record of who runs `jam host` on which machine, and what a new machine may take over.
 
-use jam_engine::error::api_error::ApiError;
 use jam_proto::ids::{PersonId, RoomCode};
-use jam_proto::level::FeatureLevel;
 use jam_proto::people::{Kind, Person};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::Hosting;
@@ -20,7 +18,6 @@ impl EnrollmentService {
         request: RecordHostingRequest,
     ) -> Result<RecordHostingReply, Status> {
         let group = &self.cluster.group;
-        ApiError::expect_level(group.read(Shard::level), FeatureLevel::MACHINES, "host")?;
 
         let hosted = self.issuer()?.hosted().await?;
         let hosted = hosted.ok_or_else(|| invalid("`jam host` does not run this node"))?;

@@ -4,7 +4,6 @@ use jam_engine::error::api_error::ApiError;
 use jam_features::library::queueing::parse_id;
 use jam_features::library::rows;
 use jam_proto::command::Rejection;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Item, Selection};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ConfigureLibrary;
@@ -27,8 +26,6 @@ pub(super) fn page(state: &Shard, offset: usize) -> HiddenSongs {
 
 /// The operation that restores these songs.
 pub(super) fn restoration(state: &Shard, ids: &[String]) -> Result<ConfigureLibrary, ApiError> {
-    ApiError::expect_level(state.level(), FeatureLevel::OPERATORS, "restoring a song")?;
-
     let mut restore_items = Vec::new();
     for id in ids {
         let Selection::Song(song) = parse_id(id)? else {

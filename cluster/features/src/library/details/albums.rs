@@ -18,7 +18,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{DETAILS_BYTES_MAX, Item, ItemId, Library};
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::shard::Shard;
@@ -45,7 +44,7 @@ const TITLES_PER_STEP: usize = 200;
 /// Regroups the artists and albums whose songs have changed since `earlier`.
 pub async fn regroup(changes: &Changes, earlier: Library) -> Result<(), ApiError> {
     let state = changes.group.read(Shard::clone);
-    if state.level() < FeatureLevel::HOUSEHOLD || state.library().revision() == earlier.revision() {
+    if state.library().revision() == earlier.revision() {
         return Ok(());
     }
 
@@ -75,28 +74,12 @@ async fn correct(
     Ok(())
 }
 
-/// Prepares a file's new entry for the log.
-pub fn for_log(state: &Shard, mut new: ItemDetails) -> ItemDetails {
-    // Older nodes would drop these fields, and their state would differ.
-    if state.level() < FeatureLevel::RECORDINGS {
-        new.lacks_artist_tag = false;
-    }
-    if state.level() < FeatureLevel::COLLECTION {
-        new.bpm = 0;
-    }
-    if state.level() < FeatureLevel::HOUSEHOLD {
-        return ItemDetails { grouping: None, composer: String::new(), replay_gain: None, ..new };
-    }
-    new
-}
-
-/// Like [`for_log`], for a file that may have an item. The item stays in the album that it was
-/// grouped into, unless the file now implies another one.
+/// Prepares a file's new entry for the log. If the file has an item, that stays in the album that it
+/// was grouped into, unless the file now implies another one.
 pub fn update_for_log(state: &Shard, id: Option<ItemId>, new: ItemDetails) -> ItemDetails {
-    let new = for_log(state, new);
     match id.and_then(|id| state.library().item(id)).map(|item| item.details()) {
         Some(ItemDetails { grouping, album_key, disc, encoding, .. })
-            if state.level() >= FeatureLevel::HOUSEHOLD && grouping == new.grouping =>
+            if grouping == new.grouping =>
         {
             ItemDetails { album_key, disc, encoding, ..new }
         }

@@ -1,4 +1,4 @@
-//! Plans how several songs begin from feature level 12 on: as the room's list, or as requests.
+//! Plans how several songs begin: as the room's list, or as requests.
 
 mod filtered;
 

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Item, ItemId, Library, Likeness, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
@@ -49,10 +48,6 @@ impl Arrivals {
         library: Library,
         to: SourceId,
     ) -> Result<Self, ApiError> {
-        if state.level() < FeatureLevel::HOUSEHOLD {
-            return Ok(Self::default());
-        }
-
         let absent = sources.absent_sources(state);
         let nearby: BTreeSet<_> = library
             .sources()

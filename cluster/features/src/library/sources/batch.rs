@@ -105,7 +105,6 @@ impl Batch {
         Ok(())
     }
 
-    /// Needs the feature level `RECORDINGS`.
     pub async fn swap_files(&mut self, swap: ItemPair) -> Result<(), ApiError> {
         self.reserve(ID_BYTES).await?;
         self.open.swaps.push(swap);
@@ -158,7 +157,6 @@ impl Batch {
     }
 }
 
-/// Needs the feature level `HOUSEHOLD`.
 pub fn folder_change(caller: Option<Caller>, kind: folder_change::Kind) -> Op {
     operation(caller, Kind::Folder(FolderChange { kind: Some(kind) }))
 }

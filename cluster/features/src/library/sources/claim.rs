@@ -10,7 +10,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Library, Source, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
@@ -69,16 +68,15 @@ impl Claim {
     ) -> Result<Role, ApiError> {
         let changes = &sources.changes;
         let node = changes.group.place();
-        let settled_role = |state: &Shard, id: SourceId, source: &Source| {
-            let is_claimed = source.node != node
-                || state.level() < FeatureLevel::HOUSEHOLD
-                || source.location == folder.location && !source.is_dropped;
+        let settled_role = |id: SourceId, source: &Source| {
+            let is_claimed =
+                source.node != node || source.location == folder.location && !source.is_dropped;
             if is_claimed { settled(id, source, node, is_readable) } else { None }
         };
 
         let role = changes.group.read(|state| {
             let (id, source) = self.known(state.library(), folder, node)?;
-            settled_role(state, id, source)
+            settled_role(id, source)
         });
         if let Some(role) = role {
             return Ok(role);
@@ -110,7 +108,7 @@ impl Claim {
                 Verdict::Wait(role) => return Ok(role),
             }
         }
-        if let Some(role) = found.and_then(|(id, source)| settled_role(&state, id, source)) {
+        if let Some(role) = found.and_then(|(id, source)| settled_role(id, source)) {
             return Ok(role);
         }
 
@@ -118,18 +116,13 @@ impl Claim {
             Some((_, source)) => (source.name.clone(), source.node),
             None => (free_name(&library, &folder.settings.name), 0),
         };
-        let set =
-            SetSource { name: name.clone(), node, online: is_readable, if_node: Some(reader) };
-        let mut claim = operation(NO_CALLER, Kind::SetSource(set));
-        if state.level() >= FeatureLevel::HOUSEHOLD {
-            let predecessor = match found {
-                Some(_) => 0,
-                None => find_predecessor(sources, folder, &state).await?.map_or(0, |id| id.0),
-            };
-            let set = Some(SetSource { name, node, online: is_readable, if_node: Some(reader) });
-            let source = ClaimSource { set, location: folder.location, predecessor };
-            claim = folder_change(NO_CALLER, folder_change::Kind::Claim(source));
-        }
+        let predecessor = match found {
+            Some(_) => 0,
+            None => find_predecessor(sources, folder, &state).await?.map_or(0, |id| id.0),
+        };
+        let set = Some(SetSource { name, node, online: is_readable, if_node: Some(reader) });
+        let source = ClaimSource { set, location: folder.location, predecessor };
+        let claim = folder_change(NO_CALLER, folder_change::Kind::Claim(source));
 
         let answer = changes.propose(claim).await?;
         Ok(Role::Reader(answer.decode()))

@@ -8,7 +8,6 @@ use std::time::Duration;
 use jam_engine::task::poll;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, SourceId};
 use jam_proto::shard::Shard;
 use jam_songs::blobs::Purpose;
@@ -41,7 +40,7 @@ impl Sources {
             let state = self.changes.group.read(Shard::clone);
             let catalog_version =
                 state.library().source(source).map(|stored| (source, stored.batches));
-            if catalog_version == compared_at || state.level() < FeatureLevel::HOUSEHOLD {
+            if catalog_version == compared_at {
                 continue;
             }
 

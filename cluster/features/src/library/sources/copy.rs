@@ -2,7 +2,7 @@
 //! it could be copied again.
 
 use std::collections::BTreeMap;
-use std::io::{self, ErrorKind};
+use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -16,13 +16,11 @@ use jam_proto::command::Rejection;
 use jam_proto::convert::cut_tag;
 use jam_proto::error_code::{self, ErrorCode};
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, SourceId};
 use jam_proto::limits::CHUNK_BYTES_MAX;
 use jam_proto::phrase;
 use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::shard::Shard;
-use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{ItemDetails, SetCopy, VerifiedCopy, folder_change};
 use jam_proto::wire::peer::v1::{SourceItem, SourceItems};
 use jam_songs::blobs::{Extras, Purpose, Received, SongError};
@@ -38,7 +36,7 @@ use super::peers::{REPLY_MARGIN, answer};
 use super::prepare::{Failure, Prepared, prepare};
 use super::root::{Lane, not_responding};
 use super::{Sources, lock, stamp, walk};
-use crate::changes::{NO_CALLER, operation};
+use crate::changes::NO_CALLER;
 use crate::library::details::path_of;
 
 /// A caller waits this long. The copy goes on, and the next call joins it.
@@ -150,8 +148,7 @@ impl Sources {
                 return Err(unavailable(format!("the file of '{}' {why}", song.title)));
             }
 
-            let is_versioned = state.level() >= FeatureLevel::HOUSEHOLD;
-            let known = if is_versioned { self.copy_to_compare(&state, item) } else { None };
+            let known = self.copy_to_compare(&state, item);
             drop(state);
 
             let copied = tokio::select! {
@@ -161,7 +158,7 @@ impl Sources {
             };
             match copied {
                 Ok(track) => {
-                    self.record_copy(item, &song, track, is_versioned).await?;
+                    self.record_copy(item, &song, track).await?;
                     return Ok(track);
                 }
                 Err(Failure::Changed) => folder.rescan().await,
@@ -197,16 +194,11 @@ impl Sources {
         item: ItemId,
         song: &ItemDetails,
         track: TrackId,
-        is_versioned: bool,
     ) -> Result<(), ApiError> {
         let copy =
             SetCopy { item: item.0, track: track.to_wire(), fingerprint: song.fingerprint() };
-        let change = if is_versioned {
-            let copy = VerifiedCopy { copy: Some(copy), file_version: song.file_version() };
-            folder_change(NO_CALLER, folder_change::Kind::VerifyCopy(copy))
-        } else {
-            operation(NO_CALLER, Kind::SetCopy(copy))
-        };
+        let copy = VerifiedCopy { copy: Some(copy), file_version: song.file_version() };
+        let change = folder_change(NO_CALLER, folder_change::Kind::VerifyCopy(copy));
         self.changes.propose(change).await.map_err(unavailable)?;
 
         // Unreadable lyrics must not fail the copy. The next request for them copies them.
@@ -224,11 +216,6 @@ impl Sources {
         song: &ItemDetails,
         error: io::Error,
     ) -> ApiError {
-        // Without a mark, a file that is permanently denied would block its list forever.
-        if !self.marks_unreachable() && error.kind() == ErrorKind::PermissionDenied {
-            return unplayable(song, Phrased::other(format!("its file can't be read: {error}")));
-        }
-
         tracing::warn!(song = %item, %error, "could not read a song's file");
         match self.pass_over(folder, item, path_of(song), Obstacle::Reading).await {
             Ok(()) => unavailable(format!("the file of '{}' can't be read: {error}", song.title)),

@@ -1,28 +1,21 @@
 //! Sources whose folder is no longer configured on any node.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::task::poll;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Source, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::SetSource;
 use jam_proto::wire::log::v1::folder_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
-use tokio::time::{Instant, sleep};
 
 use super::Sources;
 use super::batch::folder_change;
 use super::claim::set_offline;
 use super::folder::Folder;
-use super::monitor::{INTERVAL, RETRY_FIRST};
+use super::monitor::INTERVAL;
 use crate::changes::NO_CALLER;
-
-/// An upgraded cluster raises its feature level within a second or two, unless a member holds it
-/// back.
-const UPGRADE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Sources {
     /// Keeps dropping the sources that are not configured. Also scans again when a source becomes
@@ -47,7 +40,6 @@ impl Sources {
 
     /// Drops the sources that this node read before it was restarted without their flags.
     pub async fn drop_unconfigured(&self) -> Result<(), ApiError> {
-        self.await_upgrade().await?;
         if self.drops(&self.changes.group.read(Shard::clone)).is_empty() {
             return Ok(());
         }
@@ -70,27 +62,6 @@ impl Sources {
         Ok(())
     }
 
-    /// Waits briefly for the feature level to rise. At the old level, a folder that was renamed
-    /// during the upgrade would be indexed without its restriction.
-    async fn await_upgrade(&self) -> Result<(), ApiError> {
-        let group = &self.changes.group;
-        let is_unread =
-            |source: &Source| source.node == group.place() && self.reader_of(source).is_none();
-        let is_early = |state: &Shard| {
-            state.level() < FeatureLevel::HOUSEHOLD
-                && state.library().sources().any(|(_, source)| is_unread(source))
-        };
-
-        while group.read(is_early)
-            && self.upgrade_deadline.get().is_none_or(|at| Instant::now() < *at)
-        {
-            self.changes.current().await?;
-            self.upgrade_deadline.get_or_init(|| Instant::now() + UPGRADE_TIMEOUT);
-            sleep(RETRY_FIRST).await;
-        }
-        Ok(())
-    }
-
     /// The operations that drop this node's unconfigured sources, and release the orphaned ones.
     fn drops(&self, state: &Shard) -> Vec<Op> {
         let node = self.changes.group.place();
@@ -108,9 +79,7 @@ impl Sources {
             sources().filter(|source| source.node == node && self.reader_of(source).is_none());
         let drop = |source: &Source| {
             let name = source.name.clone();
-            if state.level() < FeatureLevel::HOUSEHOLD {
-                source.is_online.then(|| set_offline(&name, node, node))
-            } else if source.is_dropped || source.is_restored && self.folders.is_empty() {
+            if source.is_dropped || source.is_restored && self.folders.is_empty() {
                 None
             } else if source.is_restored && had_other_id {
                 Some(set_offline(&name, node, 0))
@@ -139,10 +108,6 @@ impl Sources {
     /// The sources that were dropped or forgotten, or whose node has left the cluster. Their songs
     /// may turn up in any folder.
     pub(super) fn absent_sources(&self, state: &Shard) -> BTreeSet<SourceId> {
-        if state.level() < FeatureLevel::HOUSEHOLD {
-            return BTreeSet::new();
-        }
-
         let members = self.changes.group.status().members;
         let has_left = |node| !members.is_empty() && members.iter().all(|it| it.place != node);
         let absent = state.library().all_sources().filter(|(_, source)| {

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_files::names;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, Source, SourceId};
 use jam_proto::phrase::Phrased;
 use jam_proto::wire::v1::{SkippedFile, SourceStatus};
@@ -64,8 +63,6 @@ pub(super) struct State {
     pub watch_gap: Option<Gap>,
     pub files_seen: u32,
     pub scanned_unix: i64,
-    /// The feature level at which the last scan began.
-    pub scan_level: Option<FeatureLevel>,
     pub unindexed: Arc<BTreeMap<PathBuf, Unindexed>>,
     /// What the last scan could not read.
     pub obstacles: BTreeMap<PathBuf, Obstacle>,

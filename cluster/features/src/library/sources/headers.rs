@@ -4,13 +4,10 @@
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::time::Duration;
 
 use jam_files::{convert, cue, lists, names, own};
 use jam_import::lists::list_problem;
 use jam_media::{Header, Limits, MoreDetails, Refusal};
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::DETAILS_BYTES_MAX;
 use jam_proto::limits::{SONG_BYTES_MAX, SONG_SECS_MAX};
 use jam_proto::phrase;
@@ -19,46 +16,15 @@ use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
 use jam_world::Cursor;
 use prost::Message;
 
-use super::folder::{Folder, Unindexed};
+use super::folder::Unindexed;
 use super::root::{Root, phrased, unreadable, unreadable_file};
 use super::walk::{Changed, Images, Siblings, name};
-use super::{Sources, stamp};
 use crate::library::details::{self, LIMITS, paths};
 
-const LEVEL_INTERVAL: Duration = Duration::from_millis(200);
 /// The limits of a song apply to the tracks of an image, not to the whole.
 pub(super) const IMAGE_LIMITS: Limits = Limits { secs_max: u64::MAX };
 const SPLIT_ADVICE: &str =
     "add an audiobook with `jam podcast add FILE`, or split music with a cue sheet";
-
-impl Sources {
-    /// Some feature levels store more of each header. After an upgrade, such a level may come later
-    /// than the first scan.
-    pub async fn rescan_after_upgrade(self: Arc<Self>) {
-        if self.folders.is_empty() {
-            // It can't fail: `self` has a sender.
-            let _ = self.added.subscribe().wait_for(|added| !added.is_empty()).await;
-        }
-
-        let mut known = 0;
-        while known < stamp::salt(FeatureLevel::CURRENT) {
-            tokio::time::sleep(LEVEL_INTERVAL).await;
-            let salt = stamp::salt(self.changes.group.read(|state| state.level()));
-            let is_outdated = |folder: &&Folder| {
-                folder.state.borrow().scan_level.is_some_and(|level| stamp::salt(level) < salt)
-            };
-            if salt > known {
-                for folder in self.folders.iter().filter(is_outdated) {
-                    folder.request_scan();
-                }
-            }
-            known = salt;
-        }
-
-        // A node stops when one of its tasks ends.
-        std::future::pending().await
-    }
-}
 
 /// The songs of a file.
 pub(super) struct Entries {

@@ -20,8 +20,7 @@ use super::notifications::Scope;
 use super::root::Target;
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
-/// While a new cluster raises its feature level, the first songs should not wait for a whole
-/// interval.
+/// While a new cluster elects its leader, the first songs should not wait for a whole interval.
 pub(super) const RETRY_FIRST: Duration = Duration::from_millis(25);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A new leader has heard of nobody yet, so one silent round proves nothing.

@@ -9,10 +9,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_engine::task::poll;
 use jam_files::own;
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::Item;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::folder_change::Kind;
@@ -23,7 +21,6 @@ use super::Sources;
 use super::batch::folder_change;
 use super::folder::Folder;
 use super::headers::has_own_contents;
-use super::monitor::INTERVAL;
 use super::root::{Lane, Root};
 use super::walk::name;
 use crate::changes::NO_CALLER;
@@ -36,7 +33,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(5);
 impl Sources {
     /// Withdraws the songs of all sources whose paths show that their files are Jam's.
     pub(super) async fn withdraw_by_path(&self) {
-        let state = self.state_for_withdrawals().await;
+        let state = self.changes.group.read(Shard::clone);
         let search = move || {
             let is_own = |_: &Item, path: &Path| {
                 let is_track = |track| state.track(&track).is_some();
@@ -53,7 +50,6 @@ impl Sources {
     /// Withdraws the songs of a folder whose files turn out to be Jam's on the disk. This follows
     /// the first scan, which marks those that it leaves out as missing.
     pub(super) async fn withdraw_by_file(&self, folder: &Folder) {
-        self.state_for_withdrawals().await;
         loop {
             folder.until(|state| state.active.is_some() && state.scanned_unix != 0).await;
             let source = folder.state.borrow().active;
@@ -68,14 +64,6 @@ impl Sources {
                 Err(_) => sleep(RETRY_AFTER).await,
             }
         }
-    }
-
-    /// Waits for the feature level. No earlier release takes part in the cluster from then on.
-    async fn state_for_withdrawals(&self) -> Shard {
-        while self.changes.group.read(Shard::level) < FeatureLevel::OWN_FILES {
-            poll::pause(INTERVAL).await;
-        }
-        self.changes.group.read(Shard::clone)
     }
 
     /// Tries until it succeeds. A repeat changes nothing.

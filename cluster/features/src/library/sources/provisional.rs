@@ -15,7 +15,6 @@ use jam_engine::error::api_error::ApiError;
 use jam_media::estimate::{Preview, preview};
 use jam_proto::convert::cut_tag;
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, ItemState};
 use jam_proto::room::Room;
 use jam_proto::shard::Shard;
@@ -175,8 +174,7 @@ fn may_get_provisional(state: &Shard, id: ItemId, song: &ItemDetails) -> bool {
     let Some((item, file)) = state.library().item(id).zip(song.file.as_ref()) else { return false };
     let is_whole_file = (file.cue_start, file.cue_end) == (0, 0);
 
-    state.level() >= FeatureLevel::PROVISIONAL
-        && state.state_of(item) == ItemState::Indexed
+    state.state_of(item) == ItemState::Indexed
         && is_whole_file
         && file.bytes >= FILE_BYTES_MIN
         && state.provisional_of(item).is_none()

@@ -184,13 +184,12 @@ struct Scan<'a> {
 
 impl<'a> Scan<'a> {
     /// Begins a scan from the current state. It first drops this node's unconfigured sources and
-    /// resumes an unfinished regrouping, and it brings `known` up to date. The last scan's `layout`
-    /// is discarded if the feature level has changed.
+    /// resumes an unfinished regrouping, and it brings `known` up to date.
     async fn new(
         sources: &'a Sources,
         folder: &'a Folder,
         source: SourceId,
-        mut layout: Layout,
+        layout: Layout,
         known: &mut KnownFiles,
     ) -> Result<Self, ApiError> {
         let changes = &sources.changes;
@@ -206,18 +205,12 @@ impl<'a> Scan<'a> {
         };
         let is_first = folder.state.borrow().scanned_unix == 0;
 
-        let level = changes.group.read(Shard::level);
-        if folder.state.borrow().scan_level != Some(level) {
-            layout = Layout::default();
-        }
-        folder.state.send_modify(|state| state.scan_level = Some(level));
-
         let current = library.clone();
         let mut files = take(known);
         let begin = move |root: &Root| {
             files.follow(&current, source);
             let walk = Walk::new(root).map(|walk| {
-                let walk = walk.at_level(level).for_scan(&files, layout, unindexed, notifications);
+                let walk = walk.for_scan(&files, layout, unindexed, notifications);
                 if is_first { walk.with_incomplete_images(&files) } else { walk }
             });
             (walk, files)

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jam_engine::error::api_error::ApiError;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Source, SourceId, Viewer};
 use jam_proto::phrase;
 use jam_proto::phrase::{Phrase, Phrased};
@@ -132,7 +131,7 @@ pub fn summarize(
             }
         }
     }
-    if operates && state.level() >= FeatureLevel::HOUSEHOLD {
+    if operates {
         count_moved(state, &mut sources);
         count_uses(state, &mut sources);
     }

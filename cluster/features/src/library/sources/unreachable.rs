@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::task::poll;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Item, ItemId, ItemState, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{SetUnreachable, folder_change};
@@ -54,11 +53,6 @@ impl Sources {
         })
     }
 
-    /// Whether the feature level allows marks.
-    pub(super) fn marks_unreachable(&self) -> bool {
-        self.changes.group.read(Shard::level) >= FeatureLevel::MASTERED
-    }
-
     /// Marks a song that could not be copied, and those beside it that fail too. An album then
     /// resumes where it stopped.
     pub(super) async fn pass_over(
@@ -70,9 +64,6 @@ impl Sources {
     ) -> Result<(), ApiError> {
         let active = folder.state.borrow().active;
         let Some(source) = active else { return Ok(()) };
-        if !self.marks_unreachable() {
-            return Ok(());
-        }
 
         let state = self.changes.group.read(Shard::clone);
         let failed = path.to_owned();
@@ -106,10 +97,6 @@ impl Sources {
         mut items: Vec<ItemId>,
         mark: Mark,
     ) -> Result<(), ApiError> {
-        if !self.marks_unreachable() {
-            return Ok(());
-        }
-
         let library = self.changes.group.read(|state| state.library().clone());
         let unreachable = mark == Mark::Unreachable;
         items.retain(|id| library.is_unreachable(*id) != unreachable);

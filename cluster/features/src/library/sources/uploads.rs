@@ -13,7 +13,6 @@ use jam_engine::task::poll;
 use jam_media::title_from_file_name;
 use jam_proto::error_code::ErrorKind;
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Item, ItemId, Library, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
@@ -96,7 +95,7 @@ impl Sources {
 
             let Some(source) = scanned_source(folder) else { continue };
             let state = self.changes.group.read(Shard::clone);
-            if state.level() < FeatureLevel::CONTROLS || searched_at == Some(state.last_stamp()) {
+            if searched_at == Some(state.last_stamp()) {
                 continue;
             }
             searched_at = Some(state.last_stamp());

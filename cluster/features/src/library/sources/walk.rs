@@ -13,7 +13,6 @@ use std::sync::{Arc, OnceLock};
 
 use jam_files::{cue, names, own};
 use jam_media::SECTORS_PER_SEC;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::ItemId;
 use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::phrase::{Phrase, Phrased};
@@ -94,8 +93,6 @@ pub(super) struct Walk {
     pub has_skipped_folders: bool,
     /// Says which folders to skip, and gains those that are listed.
     pub layout: Layout,
-    /// Part of every stamp, so that another value has all files read again.
-    salt: u32,
 }
 
 impl Walk {
@@ -130,11 +127,6 @@ impl Walk {
         let mut images = known.images();
         images.retain(|_, tracks| lacks_long_track(tracks));
         Self { incomplete: images.into_keys().collect(), ..self }
-    }
-
-    /// Files that were read at a feature level that stores less of each header count as changed.
-    pub fn at_level(self, level: FeatureLevel) -> Self {
-        Self { salt: stamp::salt(level), ..self }
     }
 
     pub fn is_done(&self) -> bool {
@@ -309,7 +301,7 @@ impl Walk {
         let sheets = files.iter().filter(|file| names::is_cue_sheet(name(&file.path)));
         let mix = |all: u32, file: &File| all ^ stamp::with_path(&file.path, &file.stat) as u32;
         let companions =
-            sheets.clone().chain(pictures.cover.as_ref().or(above)).fold(self.salt, mix);
+            sheets.clone().chain(pictures.cover.as_ref().or(above)).fold(stamp::SALT, mix);
         let siblings = Arc::new(Siblings {
             cover_above: above.map(|cover| cover.path.clone()),
             sheets: sheets.map(|sheet| sheet.path.clone()).collect(),

@@ -13,7 +13,7 @@ use jam_search::fold;
 pub(super) const DAY_SECS: i64 = 86_400;
 const WORDS_MAX: usize = 16;
 const WORDS_BYTES_MAX: usize = 200;
-/// The orders of `Catalog.List`, which nodes of feature level 12 can play too.
+/// The orders of `Catalog.List`.
 const BASIC_ORDERS: [&str; 5] = ["", "name", "added", "year", "random"];
 
 /// A validated request for a list.

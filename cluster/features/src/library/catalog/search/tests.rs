@@ -56,7 +56,7 @@ fn finds_genre(searcher: &mut Searcher, state: &Shard, source: u32) -> bool {
 #[test]
 fn a_new_song_reindexes_a_large_genre_only_if_it_changes_who_sees_it() {
     let mut state = Shard::default();
-    apply(&mut state, Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::COLLECTION.0 }));
+    apply(&mut state, Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::CURRENT.0 }));
     for name in ["One", "Two"] {
         let source = log::SetSource { name: name.into(), node: 1, online: true, if_node: None };
         apply(&mut state, operation(None, Change::SetSource(source)));

@@ -10,7 +10,6 @@ use jam_engine::error::api_error::ApiError;
 use jam_files::layout;
 use jam_proto::author::Author;
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::Item;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Grouping, ItemDetails, RegroupedItem};
@@ -51,10 +50,11 @@ pub(crate) async fn adopt(
     track: TrackId,
     mut new: ItemDetails,
 ) -> Result<ItemDetails, ApiError> {
-    let state = changes.group.read(Shard::clone);
-    if !is_own(&new) || state.level() < FeatureLevel::HOUSEHOLD {
+    if !is_own(&new) {
         return Ok(new);
     }
+
+    let state = changes.group.read(Shard::clone);
 
     // This release gives a book an empty grouping. An older entry has none, or `REPAIRED`.
     new.grouping = Some(Grouping::default());

@@ -6,13 +6,12 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Item, Library};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Grouping, ItemDetails, RegroupedItem};
 use jam_songs::blobs::Blobs;
 
-use super::{Regrouper, books, commit, for_log, rewrite};
+use super::{Regrouper, books, commit, rewrite};
 use crate::changes::Changes;
 use crate::library::details;
 
@@ -113,8 +112,7 @@ impl RegroupAlbums {
         let file = self.blobs.file(&id.into()).await;
         let found = file.zip(state.track(&id).cloned());
         let read = move || found.map(|(file, track)| details::of_upload(file, &track, ""));
-        let entry = self.changes.compute(read).await?;
-        Ok(entry.map(|new| for_log(state, new)))
+        self.changes.compute(read).await
     }
 }
 
@@ -146,8 +144,7 @@ impl Job for RegroupAlbums {
 
     async fn run(&mut self, leader: &Leader) {
         let revision = leader.group.read(|state| state.library().revision());
-        let level = leader.group.read(Shard::level);
-        if level < FeatureLevel::HOUSEHOLD || revision == self.done_revision {
+        if revision == self.done_revision {
             return;
         }
 

@@ -58,11 +58,7 @@ impl Regrouper {
 
     /// Regroups what a scan has changed since `earlier`.
     pub(crate) async fn after_scan(&self, earlier: Library) -> Result<(), ApiError> {
-        let is_due = |state: &Shard| {
-            state.level() >= FeatureLevel::HOUSEHOLD
-                && state.library().revision() != earlier.revision()
-        };
-        if !self.changes.group.read(is_due) {
+        if self.changes.group.read(|state| state.library().revision()) == earlier.revision() {
             return Ok(());
         }
 

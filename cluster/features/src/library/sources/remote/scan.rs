@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{DETAILS_BYTES_MAX, Item, ItemId, Library, SourceId};
 use jam_proto::phrase;
 use jam_proto::phrase::Phrased;
@@ -92,9 +91,6 @@ async fn scan(
     let limit = folder.settings.items_max;
     let earlier = library.clone();
     let mut diff = changes.compute(move || Diff::new(&library, source, limit)).await?;
-    let level = changes.group.read(|state| state.level());
-    folder.state.send_modify(|state| state.scan_level = Some(level));
-    diff.stores_bpm = level >= FeatureLevel::COLLECTION;
 
     // If songs seem to be gone, a second listing must confirm that.
     for _ in 0..2 {
@@ -198,9 +194,6 @@ struct Diff {
     /// How many more items the library may get.
     space: usize,
     is_full: bool,
-    /// Whether the feature level stores tempos. If not, they are left out, or a song with a tempo
-    /// would differ from its entry in each scan.
-    stores_bpm: bool,
 }
 
 impl Diff {
@@ -230,10 +223,7 @@ impl Diff {
         });
 
         let path = PathBuf::from(&song.path);
-        let mut details = entry::of(SourceId(self.source), song);
-        if !self.stores_bpm {
-            details.bpm = 0;
-        }
+        let details = entry::of(SourceId(self.source), song);
         if details.encoded_len() > DETAILS_BYTES_MAX {
             let reason = Some(phrase!(long_tags, "its path and tags are too long; shorten them"));
             self.unindexed.insert(path, Unindexed { stamp: None, reason });

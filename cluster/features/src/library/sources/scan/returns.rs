@@ -3,7 +3,6 @@
 //! While a disk is away, a new copy of one of its files looks like a move, and takes the item.
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::Library;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemPair;
@@ -13,8 +12,7 @@ use super::Scan;
 impl Scan<'_> {
     pub(super) async fn hand_back_files(&mut self) -> Result<(), ApiError> {
         let state = self.changes.group.read(Shard::clone);
-        let has_changes = state.library().revision() != self.library.revision();
-        if state.level() < FeatureLevel::RECORDINGS || !has_changes {
+        if state.library().revision() == self.library.revision() {
             return Ok(());
         }
 

@@ -37,7 +37,7 @@ struct Fixture {
 impl Fixture {
     fn new() -> Self {
         let mut fixture = Self { state: Shard::default(), lists: Lists::default() };
-        fixture.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::COLLECTION.0 }));
+        fixture.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::CURRENT.0 }));
         for name in ["One", "Two"] {
             let source = log::SetSource { name: name.into(), node: 1, online: true, if_node: None };
             fixture.apply(operation(None, log::library_change::Kind::SetSource(source)));
