@@ -123,8 +123,7 @@ impl App<'_> {
         Ok(format!("const definitions = {{\n{definitions}}};\n{start}\n"))
     }
 
-    /// A page of a release without bundles has no loader. It fails on this script and offers a
-    /// reload, instead of running code of two versions.
+    /// A script that exports the running page's instance of a module.
     fn alias_code(&self, name: &str) -> Result<String, String> {
         let exports = self.modules[name].exports.join(", ");
         let bundles = self.bundles_for(name)?;

@@ -222,9 +222,9 @@ mod tests {
         assert_eq!(other.headers()[header::CACHE_CONTROL], "no-store");
 
         for path in ["main.js", "views/room/wall.js", "style.css", "icon.svg", WORKER, INDEX] {
-            let released = get(path).await;
-            assert_eq!(released.status(), StatusCode::OK, "{path}");
-            assert_eq!(released.headers()[header::CACHE_CONTROL], REVALIDATED, "{path}");
+            let unversioned = get(path).await;
+            assert_eq!(unversioned.status(), StatusCode::OK, "{path}");
+            assert_eq!(unversioned.headers()[header::CACHE_CONTROL], REVALIDATED, "{path}");
         }
     }
 

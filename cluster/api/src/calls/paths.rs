@@ -1,7 +1,7 @@
 //! The declarations of the HTTP routes that are not generated from `proto/wire`.
 
 use super::views::APP_SECTIONS;
-use super::{Call, Legacy, Rights};
+use super::{Call, Rights};
 
 /// A declared HTTP route. Only this module can make one, so admission knows every route that a
 /// router serves.
@@ -46,8 +46,8 @@ routes! {
     APP_FILE = public("/web/app/{*name}");
     PREVIEW = public("/web/preview");
     SESSION = public("/web/session");
-    SESSION_WAIT = public("/web/session/wait").not_in_legacy_mode();
-    SESSION_OIDC = public("/web/session/oidc").not_in_legacy_mode();
+    SESSION_WAIT = public("/web/session/wait");
+    SESSION_OIDC = public("/web/session/oidc");
     ROOM_SOCKET = public("/web/room");
     TIME_SOCKET = public("/web/time");
     // Polling, for pages that can't open a WebSocket. The socket's secret id replaces the token
@@ -76,20 +76,20 @@ routes! {
     SONGS = write("/web/songs");
     LYRICS = write("/web/lyrics/{track}");
     UPLOAD_PIECE = write("/web/uploads/{key}/{bytes}/{offset}");
-    ACCEPT = write("/web/accept").not_in_legacy_mode();
-    ACCOUNT = write("/web/account").not_in_legacy_mode();
-    INVITES = write("/web/invites").not_in_legacy_mode();
-    WALL = write("/web/wall").not_in_legacy_mode();
-    SESSION_APPROVAL = write("/web/session/approval").not_in_legacy_mode();
-    SESSION_METHODS = write("/web/session/methods").not_in_legacy_mode();
+    ACCEPT = write("/web/accept");
+    ACCOUNT = write("/web/account");
+    INVITES = write("/web/invites");
+    WALL = write("/web/wall");
+    SESSION_APPROVAL = write("/web/session/approval");
+    SESSION_METHODS = write("/web/session/methods");
 
     // For operators. The last two are below `/web/session`, so that browsers send the login's
     // cookie.
     CLUSTER_INSPECT = monitor("/web/api/Cluster/Inspect");
     FAILOVER_SHOW = monitor("/web/api/Failover/Show");
-    CLUSTER_REMOVE = operate("/web/api/Cluster/Remove").not_in_legacy_mode();
-    BACKUP = operate("/web/session/backup").not_in_legacy_mode();
-    JOIN_TOKEN = operate("/web/session/join-token").not_in_legacy_mode();
+    CLUSTER_REMOVE = operate("/web/api/Cluster/Remove");
+    BACKUP = operate("/web/session/backup");
+    JOIN_TOKEN = operate("/web/session/join-token");
 }
 
 /// The declaration of the route that a path would reach. Parameters are not parsed: a pattern
@@ -151,9 +151,5 @@ impl Route {
 
     const fn refused_when_drained(self) -> Self {
         Self(Call { is_refused_when_drained: true, ..self.0 })
-    }
-
-    const fn not_in_legacy_mode(self) -> Self {
-        Self(Call { legacy: Legacy::Refused, ..self.0 })
     }
 }

@@ -5,17 +5,14 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, LeaderEndpoint, RequestKind};
 use jam_engine::net::peers::{classify, is_forwarded};
-use jam_engine::refuse;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use tokio::time::Instant;
 use tonic::transport::Channel;
-use tonic::{Code, Request, Response, Status};
+use tonic::{Request, Response, Status};
 
 use super::cluster::ClusterService;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
-const OLDER_LEADER: &str =
-    "the leader runs an older build, which does not know this command; upgrade all nodes first";
 
 impl ClusterService {
     /// Calls `here` if this node leads or another node has forwarded the request. Otherwise calls
@@ -46,10 +43,7 @@ impl ClusterService {
 
             let request = self.forwarder.links().request(message.clone());
             let reply = there(ClusterClient::new(channel), request).await;
-            reply.map(Response::into_inner).map_err(|status| match status.code() {
-                Code::Unimplemented => refuse!(Invalid::older_leader, "{OLDER_LEADER}"),
-                _ => classify(&status),
-            })
+            reply.map(Response::into_inner).map_err(|status| classify(&status))
         };
 
         let deadline = Instant::now() + TIMEOUT;

@@ -57,8 +57,7 @@ impl ClusterService {
                 Err(error) if ErrorCode::of(&error) == Some(ErrorCode::PeerToken) => {
                     reply.refusing.push(member.id);
                 }
-                // The status already says whether the member is alive, and an older build gives no
-                // report.
+                // The status already says whether the member is alive.
                 Err(_) => {}
             }
         }

@@ -26,12 +26,12 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::peer::v1::forward_client::ForwardClient;
 use jam_proto::wire::peer::v1::{PagesRequest, RoomStatusReply, RoomStatusRequest};
 use jam_proto::wire::v1::rooms_client::RoomsClient;
-use jam_proto::wire::v1::{ListRoomsReply, ListRoomsRequest, StatusReply, StatusRequest};
+use jam_proto::wire::v1::{ListRoomsReply, ListRoomsRequest, StatusReply};
 use prost::Message as _;
 use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout, timeout_at};
 use tonic::transport::Channel;
-use tonic::{Code, Response, Status};
+use tonic::{Response, Status};
 
 use super::NO_LEADER;
 use super::large::{self, ROOM_FIELD};
@@ -53,7 +53,7 @@ struct Listing {
 #[derive(Debug, Default)]
 pub struct SharedQueries {
     /// Keyed by the leader's address and the room.
-    statuses: SingleFlight<(String, RoomCode), Result<StatusAnswer, ApiError>>,
+    statuses: SingleFlight<(String, RoomCode), Result<RoomStatusReply, ApiError>>,
     /// The list for callers without a login. It is keyed by the leader's address, which is `None`
     /// if this node leads.
     lists: SingleFlight<Option<String>, Result<Bytes, ApiError>>,
@@ -63,22 +63,16 @@ pub struct SharedQueries {
     stale_lists: SingleFlight<Option<PersonId>, Result<Bytes, ApiError>>,
 }
 
-/// A room's status, as a node has reported it.
-#[derive(Clone, Debug)]
-pub enum StatusAnswer {
-    /// The status without the room, which this node has once it has applied the given index.
-    WithoutRoom(RoomStatusReply),
-    /// The status with the room, from a leader whose release sends nothing less.
-    Whole(StatusReply),
-}
-
 impl RoomsService {
     /// Gets a room's status from the leader, which may be this node.
-    pub(super) async fn current_status(&self, room: &RoomCode) -> Result<StatusAnswer, ApiError> {
+    pub(super) async fn current_status(
+        &self,
+        room: &RoomCode,
+    ) -> Result<RoomStatusReply, ApiError> {
         let deadline = Instant::now() + READ_TIMEOUT;
         let attempt = |leader| async {
             match leader {
-                Leader::Here => self.status_here(room).await.map(StatusAnswer::WithoutRoom),
+                Leader::Here => self.status_here(room).await,
                 Leader::There(endpoint) => {
                     let service = self.clone();
                     let room = room.clone();
@@ -98,22 +92,15 @@ impl RoomsService {
         &self,
         room: &RoomCode,
         leader: Channel,
-    ) -> Result<StatusAnswer, ApiError> {
+    ) -> Result<RoomStatusReply, ApiError> {
         let cluster_id = self.cluster_id.clone().into();
         let room = room.as_str().to_owned();
-        let request = RoomStatusRequest { cluster_id, room: room.clone() };
+        let request = RoomStatusRequest { cluster_id, room };
         let request = self.forwarder.links().request(request);
 
-        let mut client = ForwardClient::new(leader.clone());
+        let mut client = ForwardClient::new(leader);
         match timeout(READ_TIMEOUT, client.status(request)).await {
-            Ok(Ok(reply)) => Ok(StatusAnswer::WithoutRoom(reply.into_inner())),
-            // A leader of an older release has only the call for clients.
-            Ok(Err(status)) if status.code() == Code::Unimplemented => {
-                let request = self.forwarder.links().request(StatusRequest { room });
-                let mut client =
-                    RoomsClient::new(leader).max_decoding_message_size(super::MESSAGE_BYTES_MAX);
-                read(client.status(request)).await.map(StatusAnswer::Whole)
-            }
+            Ok(Ok(reply)) => Ok(reply.into_inner()),
             Ok(Err(status)) => Err(classify(&status)),
             Err(_) => Err(ApiError::Unknown),
         }
@@ -139,11 +126,6 @@ impl RoomsService {
             walls: self.wall_ids(code),
         };
         Ok(RoomStatusReply { status: Some(status), applied })
-    }
-
-    /// Like [`Self::local_status`], in the form that [`Self::status_message`] takes.
-    pub(super) fn stale_status_here(&self, code: &RoomCode) -> Result<StatusAnswer, ApiError> {
-        self.local_status(code).map(StatusAnswer::WithoutRoom)
     }
 
     /// Returns the status of a room without the room itself, from this node's own state.
@@ -187,23 +169,15 @@ impl RoomsService {
         })
     }
 
-    /// Encodes the reply to a status request. If `answer` lacks the room, it is added from this
-    /// node's state, as the caller may see it.
+    /// Encodes the reply to a status request. The room is added from this node's state, as the
+    /// caller may see it.
     pub(super) async fn status_message(
         &self,
         who: &Requester,
         budget: &Line,
         code: &RoomCode,
-        answer: StatusAnswer,
+        partial: RoomStatusReply,
     ) -> Result<Message, ApiError> {
-        let partial = match answer {
-            StatusAnswer::Whole(reply) => {
-                let source = budget.source(reply.encoded_len()).await;
-                return Ok(Message::encoded(reply.encode_to_vec().into(), source));
-            }
-            StatusAnswer::WithoutRoom(partial) => partial,
-        };
-
         let mut applied = self.hub.applied_changes();
         // An error only means that the node is shutting down.
         let _ = applied.wait_for(|applied| *applied >= partial.applied).await;

@@ -41,7 +41,7 @@ use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
 
 use super::large::AnswerEncoder;
-use super::reading::{SharedQueries, StatusAnswer, in_time};
+use super::reading::{SharedQueries, in_time};
 use super::session::session_id;
 use super::watching::Watcher;
 use super::{FIRST_REVISION, deadline, named_person, origin};
@@ -147,15 +147,10 @@ impl Rooms for RoomsService {
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusReply>, Status> {
         let budget = self.budget_of(&request);
-        let forwarded = is_forwarded(&request);
         let who = Requester::of(request.extensions());
         let room = who.enter(&request.get_ref().room).await?;
 
-        let answer = if forwarded {
-            StatusAnswer::WithoutRoom(self.status_here(&room).await?)
-        } else {
-            self.current_status(&room).await?
-        };
+        let answer = self.current_status(&room).await?;
         let message = in_time(self.status_message(&who, &budget, &room, answer)).await??;
         Ok(attach(StatusReply::default(), budget, stream::iter([Ok(message)])))
     }
@@ -178,7 +173,7 @@ impl Rooms for RoomsService {
         let who = Requester::of(request.extensions());
         let room = who.enter(&request.get_ref().room).await?;
 
-        let answer = self.stale_status_here(&room)?;
+        let answer = self.local_status(&room)?;
         let message = in_time(self.status_message(&who, &budget, &room, answer)).await??;
         Ok(attach(StatusReply::default(), budget, stream::iter([Ok(message)])))
     }

@@ -8,7 +8,6 @@ use jam_proto::error_code::never_sent;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::{DrainReply, DrainRequest};
 use tokio::time::{Instant, timeout};
-use tonic::Code;
 
 use super::NO_LEADER;
 use super::cluster::{ANY_VOTER, ClusterService, TRANSFER_TIMEOUT};
@@ -68,11 +67,6 @@ impl ClusterService {
         match timeout(TRANSFER_TIMEOUT, node.drain(links.request(request))).await {
             Ok(Ok(reply)) => Ok(reply.into_inner()),
             Ok(Err(status)) if never_sent(&status) => Err(silent()),
-            Ok(Err(status)) if status.code() == Code::Unimplemented => {
-                Err(ApiError::bad_request(format!(
-                    "node {node_id} runs an older build, which can't be drained; SIGTERM makes it hand over leadership and exit"
-                )))
-            }
             Ok(Err(status)) => Err(classify(&status)),
             Err(_) => Err(ApiError::Unknown),
         }

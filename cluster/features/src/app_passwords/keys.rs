@@ -197,9 +197,7 @@ impl Keys {
         self.changes.group.sign(member.id, request.metadata_mut()).ok()?;
         let mut client = AppKeysClient::new(links.to(&member.addresses.peers).ok()?);
         let answer = timeout(EXCHANGE_TIMEOUT, client.exchange(request)).await.ok()?.ok()?;
-        // An older node knows only the keys of apps.
-        let is_same_purpose = answer.get_ref().for_feeds == (self.purpose == Purpose::Feeds);
-        is_same_purpose.then(|| from_wire(answer.get_ref()))
+        Some(from_wire(answer.get_ref()))
     }
 
     /// Adds the file's keys to those in memory.

@@ -70,7 +70,7 @@ impl Parts {
         sources: &Arc<Sources>,
         tasks: &mut JoinSet<()>,
     ) {
-        let settling = SettleProvisional::new(sources.clone(), self.presence.clone());
+        let settling = SettleProvisional::new(sources.clone());
         tasks.spawn(self.leader(joined.group).repeat(settling));
 
         let sources = sources.clone();

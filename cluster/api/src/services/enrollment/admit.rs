@@ -19,8 +19,8 @@ use super::{EnrollmentService, LOG_TIMEOUT, hash, invalid, unavailable};
 
 /// The length of the secret by which a node repeats its call.
 const CREDENTIAL_BYTES: usize = 32;
-/// Without a quorum the founder can't rule out that a node was removed. But nodes of earlier
-/// releases need valid certificates to form a quorum, so they get short ones.
+/// Without a quorum the founder can't rule out that a node was removed. But nodes without an
+/// authority need valid certificates to form a quorum, so they get short ones.
 const UNCONFIRMED_LIFETIME: Duration = Duration::from_secs(3600);
 
 impl EnrollmentService {
@@ -35,8 +35,9 @@ impl EnrollmentService {
         let is_current = self.cluster.forwarder.catch_up(LOG_TIMEOUT).await.is_ok();
         self.refuse_if_removed(node.id)?;
 
-        let has_own_authority = !request.authority_key.is_empty()
-            && group.settled_level().await >= FeatureLevel::MACHINES;
+        // Members renew their certificates here also before the raise, which needs their quorum.
+        let has_own_authority =
+            !request.authority_key.is_empty() && group.read(Shard::level) >= FeatureLevel::MACHINES;
         if has_own_authority {
             node = self.record_key(issuer, &mut ledger, node, &request).await?;
         }

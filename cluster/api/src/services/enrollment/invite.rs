@@ -1,14 +1,12 @@
 //! Makes join tokens.
 //!
 //! A token is redeemed where it was made. The founder makes it whenever it answers, because it is
-//! the machine that stays, and because earlier releases read only its tokens.
+//! the machine that stays.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_engine::error::api_error::ApiError;
 use jam_engine::net::peers::{self, is_forwarded};
-use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::machines_client::MachinesClient;
 use jam_proto::wire::v1::{InviteMachineReply, InviteMachineRequest};
@@ -23,9 +21,9 @@ use super::{EnrollmentService, hash, invalid, unavailable, uncancelled};
 use crate::config::JoinToken;
 
 const TOKEN_SECS_MAX: u32 = 24 * 3600;
-/// How long a machine that could make the token itself waits for the founder.
+/// How long another machine waits for the founder, before it makes the token itself.
 const FOUNDER_TIMEOUT: Duration = Duration::from_secs(1);
-/// A dead founder holds the feature level, which rises within this time after its removal.
+/// A machine that joined without an authority makes one within this time after the level has risen.
 const AUTHORITY_TIMEOUT: Duration = Duration::from_secs(4);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -44,15 +42,15 @@ impl EnrollmentService {
             return Err(invalid("this machine was removed; ask one that is in the cluster"));
         }
 
-        let issuer = self.issuer()?;
+        // Only a managed node makes tokens.
+        self.issuer()?;
         let maker = Maker::of(&request);
         let founder = if is_forwarded(&request) { None } else { self.other_founder() };
         let forwarded = match founder {
-            Some(address) if issuer.authority().is_some() => {
+            Some(address) => {
                 let asked = timeout(FOUNDER_TIMEOUT, self.ask_founder(&address, maker, message));
                 asked.await.ok().and_then(Result::ok)
             }
-            Some(address) => Some(self.ask_founder(&address, maker, message).await?),
             None => None,
         };
 
@@ -88,15 +86,7 @@ impl EnrollmentService {
         let mut founder = MachinesClient::new(links.to(address)?);
         let request = maker.pass_on(self.cluster.group.status().id, links.request(message));
 
-        let reply = founder.invite(request).await.map_err(|status| {
-            ApiError::NodeSilent(format!(
-                "below feature level {}, only the founder, node {FOUNDER}, can create a join token ({}); start it, or if it is lost, \
-                 upgrade the other machines and run `jam cluster remove {FOUNDER}`",
-                FeatureLevel::MACHINES,
-                status.message()
-            ))
-        });
-        Ok(reply?.into_inner())
+        Ok(founder.invite(request).await?.into_inner())
     }
 
     /// Creates a join token for this machine, and records it in the ledger.
@@ -147,13 +137,7 @@ async fn await_authority(issuer: &Issuer) -> Result<Arc<Authority>, Status> {
         match issuer.authority() {
             Some(authority) => return Ok(authority),
             None if Instant::now() < deadline => sleep(POLL_INTERVAL).await,
-            None => {
-                return Err(invalid(&format!(
-                    "without the founder, join tokens need feature level {}; upgrade all machines, and run \
-                     `jam cluster feature-level raise`",
-                    FeatureLevel::MACHINES
-                )));
-            }
+            None => return Err(unavailable("this machine can't admit others yet; try again")),
         }
     }
 }

@@ -15,12 +15,10 @@ use jam_proto::wire::peer::v1::votes_server::Votes;
 use jam_proto::wire::peer::v1::{
     ReadinessReply, ReadinessRequest, RebalanceReply, RebalanceRequest,
 };
-use jam_proto::wire::v1::InspectRequest;
-use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_songs::blobs::Blobs;
 use jam_world::World;
 use tokio::time::{Instant, sleep, timeout};
-use tonic::{Code, Request, Response, Status};
+use tonic::{Request, Response, Status};
 
 use super::plan::{self, Candidate, Kept, Survey};
 use super::survival::{self, Survival};
@@ -251,22 +249,7 @@ impl Rebalancer {
         let mut request = links.request(ReadinessRequest { applied_min });
         self.group.sign(member.id, request.metadata_mut()).ok()?;
 
-        match VotesClient::new(channel.clone()).readiness(request).await {
-            Ok(reply) => Some(reply.into_inner()),
-            // An older build lacks this service, but its general report has the same facts.
-            Err(status) if status.code() == Code::Unimplemented => {
-                let reply =
-                    ClusterClient::new(channel).inspect(links.request(InspectRequest {})).await;
-                let mut reports = reply.ok()?.into_inner().reports;
-                let report = reports.pop().filter(|report| report.id == member.id)?;
-                Some(ReadinessReply {
-                    applied: report.applied,
-                    songs_missing: report.songs_missing,
-                    is_stalled: report.stall.is_some(),
-                })
-            }
-            Err(_) => None,
-        }
+        VotesClient::new(channel).readiness(request).await.ok().map(Response::into_inner)
     }
 
     /// Waits a moment until this node has applied the log up to `applied_min`, and reports its

@@ -113,11 +113,6 @@ impl Sound {
 
     async fn encoded(&self, request: SoundRequest) -> Result<Self, ApiError> {
         let info = self.sources.read_sound_at(self.node, request.clone()).await?;
-        // A node that does not know the requested form answers with the original.
-        if info.tag == self.info.tag {
-            let old = format!("node {} can't encode this format; upgrade it", self.node);
-            return Err(ApiError::Unavailable(old));
-        }
         Ok(Self { sources: self.sources.clone(), node: self.node, request, info })
     }
 

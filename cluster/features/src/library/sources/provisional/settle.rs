@@ -7,15 +7,13 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
-use jam_engine::time::presence::Presence;
 use jam_proto::ids::TrackId;
-use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, ItemState};
 use jam_proto::room::Room;
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::{self as log, folder_change};
-use jam_proto::wire::v1::{CopyFailure, Listener};
+use jam_proto::wire::v1::CopyFailure;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep};
 
@@ -29,41 +27,17 @@ const BACKOFF: Duration = Duration::from_secs(1);
 /// A file that is back within this time, as after a restart or a move, does not end its song.
 /// Listeners usually have more than this in their caches.
 const ABSENCE_GRACE: Duration = Duration::from_secs(15);
-/// A larger error in a song's length is worse than a player's moment of silence.
-const LENGTH_ERROR_MS_MAX: u64 = 1000;
 
 /// Settles each provisional track in a task of its own.
 pub struct SettleProvisional {
     sources: Arc<Sources>,
-    presence: Arc<Presence>,
     tasks: JoinSet<()>,
     running: BTreeMap<TrackId, AbortHandle>,
 }
 
 impl SettleProvisional {
-    pub fn new(sources: Arc<Sources>, presence: Arc<Presence>) -> Self {
-        Self { sources, presence, tasks: JoinSet::new(), running: BTreeMap::new() }
-    }
-
-    /// Whether a track is to be replaced now, or its song is to be copied.
-    fn is_due(&self, state: &Shard, track: TrackId, item: ItemId, now: SharedTime) -> bool {
-        let rooms = || state.rooms_with_track(track);
-        let queue = |room: &Room| room.queue_at(now.max(room.last_effective()));
-        let song = state.library().item(state.supplier_of(item));
-        if song.is_none_or(|song| state.copy_of(song).is_none()) {
-            let mut settled = rooms().filter(|room| !has_just_begun(state, room, now));
-            return settled.any(|room| queue(room).iter().any(|entry| entry.track == track));
-        }
-
-        // Such a player hears the song from its file to its end, unless the source goes away.
-        let would_drop_out = |room: &Room| {
-            room.at(now).entry.is_some_and(|entry| entry.track == track)
-                && self.presence.has_listener_that(room.code(), drops_out_at_replacement)
-        };
-        let is_held = rooms().any(would_drop_out)
-            && can_serve(state, track, item)
-            && has_length_of_copy(state, track, item);
-        rooms().next().is_some() && !is_held
+    pub fn new(sources: Arc<Sources>) -> Self {
+        Self { sources, tasks: JoinSet::new(), running: BTreeMap::new() }
     }
 }
 
@@ -84,7 +58,7 @@ impl Job for SettleProvisional {
         let state = leader.group.read(Shard::clone);
         let now = leader.clock.now();
         for (track, item) in state.provisional_tracks() {
-            if self.running.contains_key(&track) || !self.is_due(&state, track, item, now) {
+            if self.running.contains_key(&track) || !is_due(&state, track, item, now) {
                 continue;
             }
 
@@ -152,31 +126,14 @@ impl Sources {
     }
 }
 
-/// Whether the source can still cut a provisional track from its file.
-fn can_serve(state: &Shard, track: TrackId, item: ItemId) -> bool {
-    let Some(item) = state.library().item(item) else { return false };
-    let source = item.source.and_then(|id| state.library().source(id));
-
-    source.is_some_and(|source| source.is_online)
-        && !item.is_missing
-        && !state.library().is_unreachable(item.id)
-        && state.provisional_of(item) == Some(track)
-}
-
-/// If the file's headers were wrong, the provisional track would end early, or in silence.
-fn has_length_of_copy(state: &Shard, track: TrackId, item: ItemId) -> bool {
-    let length_ms = |id: TrackId| {
-        let track = state.track(&id)?;
-        track.frames.saturating_mul(1000).checked_div(track.sample_rate.into())
-    };
-    let copy = state.library().item(item).and_then(|item| state.copy_of(item));
-    let lengths = length_ms(track).zip(copy.and_then(length_ms));
-    lengths.is_some_and(|(declared, exact)| declared.abs_diff(exact) <= LENGTH_ERROR_MS_MAX)
-}
-
-/// Whether a player can play a provisional track, but would be silent for a moment at its
-/// replacement. The oldest players fetch whole files, and need the replacement.
-fn drops_out_at_replacement(listener: &Listener) -> bool {
-    let levels = FeatureLevel::CROSSFADE.0..FeatureLevel::PROVISIONAL.0;
-    levels.contains(&listener.level) && listener.state != "remote"
+/// Whether a track is to be replaced now, or its song is to be copied.
+fn is_due(state: &Shard, track: TrackId, item: ItemId, now: SharedTime) -> bool {
+    let rooms = || state.rooms_with_track(track);
+    let queue = |room: &Room| room.queue_at(now.max(room.last_effective()));
+    let song = state.library().item(state.supplier_of(item));
+    if song.is_none_or(|song| state.copy_of(song).is_none()) {
+        let mut settled = rooms().filter(|room| !has_just_begun(state, room, now));
+        return settled.any(|room| queue(room).iter().any(|entry| entry.track == track));
+    }
+    rooms().next().is_some()
 }
