@@ -1,10 +1,10 @@
 //! Invariants of the node's private parsers, for any input. The fuzz targets call these checks.
 
 use jam_api::calls::phrases::header;
-use jam_api::calls::phrases::stored::{self, Kind};
 use jam_features::library::catalog::{Query, check_rules};
 use jam_people::parse_code;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::phrase::Phrase;
 use jam_proto::wire::v1::{BrowseRequest, SmartRules};
 use prost::Message;
 use serde_json::{Value, json};
@@ -59,14 +59,9 @@ pub fn device_code(typed: &str) {
     }
 }
 
-/// A phrase holds only parts of its text, and a header carries it unchanged in printable ASCII.
+/// A header carries a phrase unchanged, in printable ASCII.
 pub fn phrases(text: &str) {
-    let kinds = [Kind::Message, Kind::Pick, Kind::Title];
-    for kind in kinds {
-        assert!(bytes_of_values(&json!(stored::phrase_of(kind, text)), text) <= text.len());
-    }
-
-    let Some(phrase) = stored::find(Kind::Message, text) else { return };
+    let phrase = Phrase::other(text);
     let Some(header) = header(&phrase) else { return };
     assert!(header.len() <= PHRASE_HEADER_BYTES_MAX);
     assert!(header.as_bytes().iter().all(|byte| (b' '..=b'~').contains(byte)));
@@ -74,35 +69,13 @@ pub fn phrases(text: &str) {
     assert_eq!(carried, json!(phrase));
 }
 
-/// Sums the values of a phrase and of those within it, and checks that `text` has each.
-fn bytes_of_values(phrase: &Value, text: &str) -> usize {
-    let Some(values) = phrase["values"].as_object() else { return 0 };
-
-    let mut bytes = 0;
-    for value in values.values() {
-        let value = value.as_str().expect("a value is text");
-        assert!(text.contains(value), "{value:?}");
-        bytes += value.len();
-    }
-    bytes + bytes_of_values(&phrase["before"], text) + bytes_of_values(&phrase["why"], text)
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
 
-    /// Pieces of patterns that nest, and characters that a header must escape.
-    const TEXT: &str = "(it can't be read: |; it did not play on |: | is not running| or | and |\
-        More by | radio|[\"{}\r\n\u{7f}é🎵]|.){0,8}";
-
-    #[test]
-    fn a_message_may_nest_throughout_its_length() {
-        // The first is the longest that is still matched.
-        for repeats in [111, 10_000] {
-            super::phrases(&"it can't be read: ".repeat(repeats));
-        }
-    }
+    /// Any text, with many of the characters that a header must escape.
+    const TEXT: &str = "([\"{}\r\n\u{7f}é🎵]|.){0,24}";
 
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
@@ -113,7 +86,7 @@ mod tests {
         }
 
         #[test]
-        fn a_phrase_holds_only_parts_of_its_text(text in TEXT) {
+        fn a_header_carries_any_phrase(text in TEXT) {
             super::phrases(&text);
         }
     }

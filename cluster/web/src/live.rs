@@ -1,6 +1,5 @@
 //! A room's live sound as a page sees it.
 
-use jam_api::calls::phrases::stored::{self, Kind};
 use jam_proto::live::{Hold, Live};
 use jam_proto::phrase::Phrase;
 use jam_proto::time::SharedTime;
@@ -49,8 +48,7 @@ impl From<&Live> for LiveView {
 impl From<&FailedLive> for LiveFailure {
     fn from(failed: &FailedLive) -> Self {
         let at_ns = SharedTime(failed.at).as_nanos();
-        let problem_phrase = Phrase::from_wire(&failed.problem_phrase)
-            .or_else(|| stored::phrase_of(Kind::Message, &failed.problem));
+        let problem_phrase = Phrase::from_wire(&failed.problem_phrase);
         Self { name: failed.name.clone(), problem: failed.problem.clone(), problem_phrase, at_ns }
     }
 }

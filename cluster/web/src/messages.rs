@@ -33,13 +33,12 @@ pub struct Failure {
 
 impl From<HttpError> for Failure {
     fn from(error: HttpError) -> Self {
-        let phrase = error.phrase();
         let HttpError { code, message, wait_ms } = error;
         let outcome = match code.kind() {
             ErrorKind::Refused => "refused",
             ErrorKind::Retryable => "later",
             ErrorKind::Unknown => "unknown",
         };
-        Self { code: code.to_string(), message, outcome, wait_ms, phrase }
+        Self { code: code.to_string(), message, outcome, wait_ms, phrase: code.phrase() }
     }
 }

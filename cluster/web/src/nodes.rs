@@ -9,7 +9,6 @@ use http::Extensions;
 use jam_api::calls::http_error::HttpError;
 use jam_api::calls::json::{call, parse, respond};
 use jam_api::calls::paths;
-use jam_api::calls::phrases::stored::{self, Kind};
 use jam_api::calls::routes::HttpRoutes;
 use jam_api::services::cluster::ClusterService;
 use jam_proto::phrase::Phrase;
@@ -74,7 +73,7 @@ async fn status(
         })
     });
     let split_phrase = match status.split_hosts.as_str() {
-        "" => stored::phrase_of(Kind::Message, &status.split_warning),
+        "" => None,
         hosts if status.is_replaced => Some(Phrase::new("cluster_replaced").with("hosts", &hosts)),
         hosts => Some(Phrase::new("cluster_split").with("hosts", &hosts)),
     };

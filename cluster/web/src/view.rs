@@ -7,10 +7,7 @@ mod you;
 
 use std::collections::BTreeMap;
 
-use jam_api::calls::phrases::stored::{self, Kind};
-use jam_features::library::rows::{
-    kind_of_title, list_title, reason_of_pick, shown_id, title_kind,
-};
+use jam_features::library::rows::{kind_of_title, list_title, reason_of_pick, shown_id};
 use jam_features::library::titles;
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::phrase::Phrase;
@@ -121,16 +118,11 @@ impl ListView {
             entries.iter().filter(|it| order.row_of(it.id).is_some_and(|row| row.key().is_some()));
 
         let list = order.list()?;
-        let title = list_title(shard, room.code(), list);
-        let kind = kind_of_title(shard, &list.plan.selection);
-        let title_phrase = Phrase::from_wire(&list.plan.title_phrase).or_else(|| {
-            if kind == title_kind::NODE { stored::find(Kind::Title, &title) } else { None }
-        });
         Some(Self {
             id: shown_id(&list.plan.selection),
-            title_phrase,
-            title_kind: kind,
-            title,
+            title: list_title(shard, room.code(), list),
+            title_phrase: Phrase::from_wire(&list.plan.title_phrase),
+            title_kind: kind_of_title(shard, &list.plan.selection),
             shuffle: list.seed != 0,
             entries: own.map(|entry| entry.id.0).collect(),
         })
@@ -265,7 +257,6 @@ impl RoomView {
 
 impl EntryView {
     pub(super) fn of(shard: &Shard, room: &Room, entry: &Entry) -> Self {
-        let note = room.note(entry.id);
         Self {
             entry: entry.id.0,
             track: entry.track.0,
@@ -275,9 +266,8 @@ impl EntryView {
             length_ms: entry.length().as_nanos() / 1_000_000,
             has_cover: has_cover(shard, entry),
             added_by: (&entry.added_by).into(),
-            note: note.map(str::to_owned),
-            note_phrase: reason_of_pick(shard, room, entry)
-                .or_else(|| stored::of_note(note?, &entry.added_by.to_string())),
+            note: room.note(entry.id).map(str::to_owned),
+            note_phrase: reason_of_pick(shard, room, entry),
         }
     }
 }

@@ -9,7 +9,7 @@ use jam_proto::phrase::Phrase;
 use jam_proto::wire::v1::Rejection;
 use tonic::{Code, Status};
 
-use super::phrases::{self, stored};
+use super::phrases;
 
 /// Why a request has no result, from whichever part of the node.
 #[derive(Clone, Debug)]
@@ -22,11 +22,6 @@ pub struct HttpError {
 }
 
 impl HttpError {
-    /// The phrase that the error was made with, or else that of a node which sends none.
-    pub fn phrase(&self) -> Option<Phrase> {
-        self.code.phrase().or_else(|| stored::find(stored::Kind::Message, &self.message))
-    }
-
     /// Returns the HTTP status. 429 and 503 may be retried, 504 may have been applied, and all
     /// others are refusals.
     fn status(&self) -> StatusCode {
@@ -77,7 +72,7 @@ impl IntoResponse for HttpError {
         if let Some(wait_ms) = self.wait_ms {
             headers.insert(WAIT_KEY, wait_ms.into());
         }
-        if let Some(value) = self.phrase().as_ref().and_then(phrases::header) {
+        if let Some(value) = self.code.phrase().as_ref().and_then(phrases::header) {
             headers.insert(phrases::HEADER, value);
         }
         response

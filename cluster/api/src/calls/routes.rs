@@ -21,7 +21,7 @@ use super::gzip;
 use super::http_error::HttpError;
 use super::json::{call, encode, parse, respond_encoded};
 use super::paths::Route;
-use super::phrases::add_phrases;
+use super::phrases::add_likes_phrase;
 use super::views::APP_SECTIONS;
 
 /// The calls whose replies are compressed: the lists on the web app's Home. These are long, and
@@ -96,7 +96,7 @@ impl Routes {
         let own_path = path.to_owned();
         let route =
             post(move |extensions: Extensions, headers: HeaderMap, body: Bytes| async move {
-                let reply = add_phrases(&own_path, handler(extensions, body).await?);
+                let reply = add_likes_phrase(&own_path, handler(extensions, body).await?);
                 if !is_compressed {
                     return Ok::<_, HttpError>(respond_encoded(reply));
                 }

@@ -96,7 +96,8 @@ impl Sources {
         let track = self.copy_for(item, Purpose::Wanted).await?;
         let confirmed =
             timeout(WAIT, self.blobs.confirm(track)).await.map_err(|_| still_replicating())?;
-        confirmed.map(|()| track).map_err(unavailable)
+        confirmed.map_err(|error| unavailable(Phrased::or_other(&error, error.phrase())))?;
+        Ok(track)
     }
 
     /// Copies an item of this node's own sources, even if the catalog lists a copy. The copy may be
@@ -121,8 +122,10 @@ impl Sources {
                 lock(&this.copies).remove(&item);
                 copied.map_err(|_| not_responding())?
             };
-            let start =
-                || tokio::spawn(work).map(|ended| ended.map_err(unavailable)?).boxed().shared();
+            let start = || {
+                let stopped = |error| unavailable(Phrased::other(error));
+                tokio::spawn(work).map(move |ended| ended.map_err(stopped)?).boxed().shared()
+            };
             running.entry(item).or_insert_with(start).clone()
         };
 
@@ -145,7 +148,7 @@ impl Sources {
             if state.library().is_unreachable(item) {
                 let why =
                     "can't be read now, or is being written; `jam library status` may say why";
-                return Err(unavailable(format!("the file of '{}' {why}", song.title)));
+                return Err(ApiError::Unavailable(format!("the file of '{}' {why}", song.title)));
             }
 
             let known = self.copy_to_compare(&state, item);
@@ -218,7 +221,10 @@ impl Sources {
     ) -> ApiError {
         tracing::warn!(song = %item, %error, "could not read a song's file");
         match self.pass_over(folder, item, path_of(song), Obstacle::Reading).await {
-            Ok(()) => unavailable(format!("the file of '{}' can't be read: {error}", song.title)),
+            Ok(()) => ApiError::Unavailable(format!(
+                "the file of '{}' can't be read: {error}",
+                song.title
+            )),
             Err(failure) => unavailable(failure),
         }
     }
@@ -277,7 +283,7 @@ impl Sources {
             .root
             .clone()
             .run(Lane::Serve, move |root| prepare(root, &blobs, &song, &progress));
-        prepared.await.map_err(|error| Failure::Temporary(error.to_string()))?
+        prepared.await?
     }
 
     /// Prepares and uploads the song. If the `known` copy has the sound of the file, it is kept
@@ -310,7 +316,9 @@ impl Sources {
                 let mut chunk = vec![0; (bytes - at).min(CHUNK_BYTES_MAX as u64) as usize];
                 file.read_exact_at(&mut chunk, at).map(|()| Bytes::from(chunk))
             });
-            async move { Ok::<_, Status>(read.await?.map_err(unavailable)?) }
+            async move {
+                Ok::<_, Status>(read.await?.map_err(|error| unavailable(Phrased::other(error)))?)
+            }
         });
 
         let start = Received { id, bytes, offset: 0, file_name, origin: None };
@@ -322,7 +330,7 @@ impl Sources {
             Err(error @ SongError::TooLarge(_)) => {
                 Err(Failure::Unplayable(Phrased::new(error, Phrase::new("large_song"))))
             }
-            Err(error) => Err(Failure::Temporary(error.to_string())),
+            Err(error) => Err(Failure::Temporary(Phrased::or_other(&error, error.phrase()))),
         }
     }
 
@@ -405,7 +413,7 @@ pub(super) fn locate(state: &Shard, id: ItemId) -> Result<Location, ApiError> {
         Some((id, source)) if source.is_online => {
             Ok(Location { source: id, node: source.node, song })
         }
-        Some((_, source)) if source.is_dropped => Err(unavailable(format!(
+        Some((_, source)) if source.is_dropped => Err(ApiError::Unavailable(format!(
             "'{}' has no copy, and is in the dropped folder '{}'; start with that folder again",
             song.title, source.name
         ))),
@@ -431,8 +439,9 @@ pub(crate) fn is_temporary(error: &ApiError) -> bool {
         )
 }
 
-fn unavailable(reason: impl ToString) -> ApiError {
-    ApiError::Unavailable(reason.to_string())
+/// A failure that a later attempt may not meet, whatever the kind of its cause.
+pub(super) fn unavailable(reason: impl Into<Phrased>) -> ApiError {
+    ApiError::phrased(ErrorCode::Unavailable, reason.into())
 }
 
 fn still_replicating() -> ApiError {

@@ -11,6 +11,7 @@ use jam_link::{ChannelPool, KeepAlive};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::ItemId;
 use jam_proto::phrase::Phrase;
+use jam_proto::phrase::Phrased;
 use jam_proto::wire::peer::v1::source_files_client::SourceFilesClient;
 use jam_proto::wire::peer::v1::source_files_server::{SourceFiles, SourceFilesServer};
 use jam_proto::wire::peer::v1::{
@@ -24,6 +25,7 @@ use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 
 use super::Sources;
+use super::copy::unavailable;
 
 const KEEP_ALIVE: KeepAlive = KeepAlive::millis(1000, 2000);
 /// A caller waits this much longer than the node that answers, so that it gets that node's error.
@@ -66,8 +68,7 @@ pub(super) async fn answer<T>(
     let answer = timeout(within, call).await.map_err(|_| no_answer(node))?;
     answer.map(Response::into_inner).map_err(|status| match ErrorCode::of(&status) {
         Some(ErrorCode::UnsupportedSong | ErrorCode::ItemUnknown) => peers::classify(&status),
-        Some(ErrorCode::Unavailable) if Phrase::of(&status).is_some() => peers::classify(&status),
-        Some(_) => ApiError::Unavailable(status.message().to_owned()),
+        Some(_) => unavailable(Phrased::or_other(status.message(), Phrase::of(&status))),
         None => no_answer(node),
     })
 }

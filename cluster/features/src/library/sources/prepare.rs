@@ -5,6 +5,7 @@ use std::io::{self, BufWriter, Write};
 use std::sync::Arc;
 
 use jam_engine::disk::temp_file::TempFile;
+use jam_engine::error::api_error::ApiError;
 use jam_files::{convert, names};
 use jam_media::{Cover, Details, Refusal, SECTORS_PER_SEC};
 use jam_proto::ids::TrackId;
@@ -44,10 +45,16 @@ pub(super) enum Failure {
     /// The file can't be read now.
     Unreadable(io::Error),
     /// The failure is not caused by the file.
-    Temporary(String),
+    Temporary(Phrased),
     /// The file ends before its song does.
     CutOff(Phrased),
     Unplayable(Phrased),
+}
+
+impl From<ApiError> for Failure {
+    fn from(error: ApiError) -> Self {
+        Self::Temporary(error.into())
+    }
 }
 
 impl Failure {
@@ -71,14 +78,14 @@ impl Failure {
 
 impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Self {
-        Self::Temporary(format!("the song's file can't be copied: {error}"))
+        Self::Temporary(Phrased::other(format!("the song's file can't be copied: {error}")))
     }
 }
 
 impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
         match refusal {
-            Refusal::Unreadable(_) => Self::Temporary(refusal.to_string()),
+            Refusal::Unreadable(_) => Self::Temporary(Phrased::other(refusal)),
             Refusal::Truncated(_) => Self::CutOff(phrased(refusal.to_string(), refusal)),
             _ => Self::Unplayable(phrased(convert::explain(&refusal), refusal)),
         }

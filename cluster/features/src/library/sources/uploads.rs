@@ -14,6 +14,7 @@ use jam_media::title_from_file_name;
 use jam_proto::error_code::ErrorKind;
 use jam_proto::ids::TrackId;
 use jam_proto::library::{Item, ItemId, Library, SourceId};
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::folder_change::Kind;
@@ -23,6 +24,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Sources;
 use super::batch::folder_change;
+use super::copy::unavailable;
 use super::folder::Folder;
 use super::monitor::INTERVAL;
 use super::prepare::Failure;
@@ -182,13 +184,13 @@ impl Sources {
                         return Ok(Some(&**song));
                     }
                 }
-                Err(Failure::Unreadable(error)) => problem = Some(error.to_string()),
+                Err(Failure::Unreadable(error)) => problem = Some(Phrased::other(error)),
                 Err(Failure::Temporary(why)) => problem = Some(why),
                 // Only a change of the file would help, and a scan reports that.
                 Err(Failure::Changed | Failure::CutOff(_) | Failure::Unplayable(_)) => {}
             }
         }
-        problem.map_or(Ok(None), |why| Err(ApiError::Unavailable(why)))
+        problem.map_or(Ok(None), |why| Err(unavailable(why)))
     }
 }
 

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use jam_files::convert::Ffmpeg;
 use jam_media::{Mp3, OggOpus, Source, Wav};
+use jam_proto::phrase::Phrased;
 use jam_proto::wire::peer::v1::{SoundChunk, SoundRequest};
 
 use crate::library::details::LIMITS;
@@ -41,7 +42,7 @@ impl Form {
                 let missing = "MP3 needs ffmpeg; install it on the node that has this song";
                 // MP3 encoding writes no file, so any scratch folder will do.
                 let ffmpeg = Ffmpeg::find(&std::env::temp_dir());
-                let ffmpeg = ffmpeg.ok_or_else(|| Failure::Temporary(missing.to_owned()))?;
+                let ffmpeg = ffmpeg.ok_or_else(|| Failure::Temporary(Phrased::other(missing)))?;
                 Encoder::Mp3(Mp3::open(song, LIMITS, kbps, start_secs)?.into(), ffmpeg)
             }
             Self::Wav { start_secs } => Encoder::Wav(Wav::open(song, LIMITS, start_secs)?.into()),

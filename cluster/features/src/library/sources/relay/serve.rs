@@ -9,6 +9,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::refuse;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::library::{ItemId, SourceId};
+use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::peer::v1::{SoundChunk, SoundRequest};
@@ -19,6 +20,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::encoder::Form;
 use super::opened::Opened;
 use crate::library::details::hash;
+use crate::library::sources::copy::unavailable;
 use crate::library::sources::folder::Folder;
 use crate::library::sources::prepare::{Failure, extract};
 use crate::library::sources::root::Lane;
@@ -205,7 +207,8 @@ impl Sources {
                     self.changes.group.read(|state| Some(state.track(&track)?.codec.clone()));
                 let blob: ContentHash = track.into();
                 let Some((file, codec)) = self.blobs.file(&blob).await.zip(codec) else {
-                    return Err(temporary("the song's copy has not arrived yet; try again"));
+                    let why = "the song's copy has not arrived yet; try again";
+                    return Err(Failure::Temporary(Phrased::other(why)));
                 };
                 self.changes.compute(move || Opened::new(file, None, &codec)).await
             }
@@ -229,7 +232,7 @@ impl Sources {
             }
         };
 
-        opened.map_err(temporary)?
+        opened?
     }
 
     /// Reads from an open song on a blocking thread, and hands the song back. Fails if its file in
@@ -242,7 +245,7 @@ impl Sources {
     ) -> Result<(Opened, SoundChunk), Failure> {
         let read = move || opened.read(&request).map(|chunk| (opened, chunk));
         let Origin::Source(folder, song) = origin else {
-            return self.changes.compute(read).await.map_err(temporary)?;
+            return self.changes.compute(read).await?;
         };
 
         let indexed = song.file.clone().unwrap_or_default();
@@ -254,7 +257,7 @@ impl Sources {
                 _ => result,
             }
         });
-        checked.await.map_err(temporary)?
+        checked.await?
     }
 
     /// Identifies the bytes of a response. It includes the node and the version, since another
@@ -268,10 +271,6 @@ impl Sources {
     }
 }
 
-fn temporary(reason: impl ToString) -> Failure {
-    Failure::Temporary(reason.to_string())
-}
-
 pub(super) fn changing() -> ApiError {
     refuse!(Unavailable::still_copying, "the song's file is being changed; try again in a moment")
 }
@@ -279,7 +278,7 @@ pub(super) fn changing() -> ApiError {
 fn explain(failure: Failure) -> ApiError {
     match failure {
         Failure::Changed => changing(),
-        Failure::Temporary(reason) => ApiError::Unavailable(reason),
+        Failure::Temporary(reason) => unavailable(reason),
         Failure::Unreadable(error) => {
             ApiError::Unavailable(format!("the song's file can't be read: {error}"))
         }

@@ -1,5 +1,6 @@
 //! Fetches a song and its cover from a server.
 
+use std::fmt::Display;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -60,7 +61,7 @@ impl Sources {
 
         let blobs = self.blobs.clone();
         let created = self.changes.compute(move || blobs.temp_file()).await;
-        let mut file = created.map_err(temporary)?.map_err(temporary)?;
+        let mut file = created?.map_err(temporary)?;
         while let Some(bytes) = body.read(WRITE_BYTES).await? {
             if body.length().unwrap_or(file.bytes() + bytes.len() as u64) > SONG_BYTES_MAX {
                 let limit = SONG_BYTES_MAX >> 30;
@@ -70,7 +71,7 @@ impl Sources {
                 )));
             }
             let write = self.changes.compute(move || file.write(&bytes).map(|()| file));
-            file = write.await.map_err(temporary)?.map_err(temporary)?;
+            file = write.await?.map_err(temporary)?;
         }
         if !body.is_delimited()
             && song.file.as_ref().is_some_and(|listed| file.bytes() < listed.bytes)
@@ -79,7 +80,7 @@ impl Sources {
         }
 
         let prepared = folder.root.clone().run(Lane::Serve, move |root| playable(root, file));
-        prepared.await.map_err(temporary)?
+        prepared.await?
     }
 
     /// Starts a download, unless the id is gone or has been given to another song.
@@ -141,6 +142,6 @@ fn playable(root: &Root, download: TempFile) -> Result<Prepared, Failure> {
     Ok(Prepared { file, bytes, id, cover: None, scratch: Some(download) })
 }
 
-fn temporary(reason: impl ToString) -> Failure {
-    Failure::Temporary(reason.to_string())
+fn temporary(reason: impl Display) -> Failure {
+    Failure::Temporary(Phrased::other(reason))
 }
