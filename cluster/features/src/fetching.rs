@@ -36,12 +36,11 @@ pub(crate) fn phrased(error: &Error) -> Phrased {
     let message = |phrase| Phrased::new(error, phrase);
     match error {
         Error::NotHttp => message(Phrase::new("not_http")),
-        Error::Private { host, machine } => message(match machine.strip_prefix("node ") {
-            Some(node) => {
-                Phrase::new("private_host_at_node").with("host", host).with("node", &node)
-            }
-            None => Phrase::new("private_host").with("host", host),
-        }),
+        Error::Private { host, machine } => {
+            // The page has its own word for a node.
+            let node = machine.trim_start_matches("node ");
+            message(Phrase::new("private_host_at_node").with("host", host).with("node", &node))
+        }
         Error::Unreachable { host, why } => {
             message(Phrase::new("fetch_failed").with("host", host)).because(Phrased::other(why))
         }

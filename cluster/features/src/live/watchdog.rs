@@ -90,10 +90,10 @@ fn final_problem(Phrased { english, phrase }: Phrased) -> Phrased {
     if english.is_empty() {
         return phrase!(station_timed_out, "the station sent no sound for a minute");
     }
-    match english.strip_suffix(RECONNECTING) {
-        Some(cause) => Phrased::new(cause, *phrase.before.unwrap_or_default()),
-        None => Phrased { english, phrase },
+    if phrase.id != "reconnecting" {
+        return Phrased { english, phrase };
     }
+    Phrased::new(english.trim_end_matches(RECONNECTING), *phrase.before.unwrap_or_default())
 }
 
 impl Job for Watchdog {

@@ -89,9 +89,11 @@ fn list_title(
     }
 
     // A genre replaces the title of the whole library.
-    let (title, filters) = match english.strip_prefix(&unfiltered.english) {
-        Some(filters) => (unfiltered, filters),
-        None => (Phrased::name(&english), ""),
+    let (title, filters) = if is_library && genre.is_some() {
+        (Phrased::name(&english), "")
+    } else {
+        let filters = &english[unfiltered.english.len()..];
+        (unfiltered, filters)
     };
     titles::around(phrase!(filtered, "{title}{filters}", title, filters), title)
 }

@@ -24,6 +24,8 @@ use super::overlap::{Overlap, measure, predecessor};
 use super::root::Lane;
 use crate::changes::{NO_CALLER, operation};
 
+/// How the log says that no node reads a source, or that no source has a name.
+const NO_NODE: u64 = 0;
 /// The overlap from which two folders count as the same. A mirror may lag a little.
 const SAME_PERCENT: usize = 90;
 /// The overlap from which a folder counts as one of this node's dropped sources at a new path.
@@ -114,7 +116,7 @@ impl Claim {
 
         let (name, reader) = match found {
             Some((_, source)) => (source.name.clone(), source.node),
-            None => (free_name(&library, &folder.settings.name), 0),
+            None => (free_name(&library, &folder.settings.name), NO_NODE),
         };
         let predecessor = match found {
             Some(_) => 0,
@@ -233,10 +235,24 @@ fn settled(id: SourceId, source: &Source, node: u64, is_readable: bool) -> Optio
     }
 }
 
-/// The operation applies only while the node `reader` reads the source. With a `reader` of 0, it
-/// applies only while no source has this name.
-pub(super) fn set_offline(name: &str, reader: u64, node: u64) -> Op {
-    let set = SetSource { name: name.to_owned(), node, online: false, if_node: Some(reader) };
+/// The node that reads a source. It has none if its machine has not joined since a restore.
+pub(super) fn reading_node(source: &Source) -> Option<u64> {
+    (source.node != NO_NODE).then_some(source.node)
+}
+
+/// Takes a source offline, unless another node has claimed it meanwhile.
+pub(super) fn set_offline(source: &Source) -> Op {
+    offline_at(source, source.node)
+}
+
+/// Like [`set_offline`], and leaves the source without a node.
+pub(super) fn release(source: &Source) -> Op {
+    offline_at(source, NO_NODE)
+}
+
+fn offline_at(source: &Source, node: u64) -> Op {
+    let name = source.name.clone();
+    let set = SetSource { name, node, online: false, if_node: Some(source.node) };
     operation(NO_CALLER, Kind::SetSource(set))
 }
 

@@ -12,7 +12,7 @@ use jam_proto::wire::log::v1::log_entry::Op;
 
 use super::Sources;
 use super::batch::folder_change;
-use super::claim::set_offline;
+use super::claim::{reading_node, release};
 use super::folder::Folder;
 use super::monitor::INTERVAL;
 use crate::changes::NO_CALLER;
@@ -78,12 +78,12 @@ impl Sources {
         let unread =
             sources().filter(|source| source.node == node && self.reader_of(source).is_none());
         let drop = |source: &Source| {
-            let name = source.name.clone();
             if source.is_dropped || source.is_restored && self.folders.is_empty() {
                 None
             } else if source.is_restored && had_other_id {
-                Some(set_offline(&name, node, 0))
+                Some(release(source))
             } else {
+                let name = source.name.clone();
                 let set = SetSource { name, node, online: false, if_node: Some(node) };
                 Some(folder_change(NO_CALLER, Kind::Drop(set)))
             }
@@ -94,7 +94,6 @@ impl Sources {
         let is_read_here = |source: &Source| self.folders.iter().any(|folder| folder.reads(source));
         let orphans =
             sources().filter(|source| is_orphan(source, &node_ids) && !is_read_here(source));
-        let release = |source: &Source| set_offline(&source.name, source.node, 0);
 
         unread.filter_map(drop).chain(orphans.map(release)).collect()
     }
@@ -135,9 +134,8 @@ impl Sources {
 /// to join gets such an id, and must not inherit the source with it.
 fn is_orphan(source: &Source, node_ids: &[u64]) -> bool {
     source.is_restored
-        && source.node != 0
         && !node_ids.is_empty()
-        && !node_ids.contains(&source.node)
+        && reading_node(source).is_some_and(|node| !node_ids.contains(&node))
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ use jam_proto::wire::peer::v1::ScanReportRequest;
 use jam_proto::wire::v1::{LibraryStatus, MovedSongs, SourceStatus};
 
 use super::Sources;
+use super::claim::reading_node;
 use super::folder::Folder;
 use super::peers::answer;
 
@@ -230,14 +231,13 @@ fn count_uses(state: &Shard, sources: &mut BTreeMap<SourceId, SourceStatus>) {
 
 /// The report of the node that reads a source, or the reason why there is none.
 fn find_report(source: &Source, reports: &Reports) -> Result<SourceStatus, Phrased> {
-    let node = source.node;
+    let Some(node) = reading_node(source) else {
+        let problem = "its machine has not joined since the restore or recovery; `jam cluster invite` makes a token for it";
+        return Err(Phrased::other(problem));
+    };
     let all = match reports.get(&node) {
         Some(Ok(all)) => all,
         Some(Err(error)) => return Err(error.clone().into()),
-        None if node == 0 => {
-            let problem = "its machine has not joined since the restore or recovery; `jam cluster invite` makes a token for it";
-            return Err(Phrased::other(problem));
-        }
         None => return Err(Phrased::other(format!("node {node} is not a member of the cluster"))),
     };
 
