@@ -143,7 +143,7 @@ impl PodcastsService {
         };
         let file = self.blobs.file(&id.into()).await.ok_or_else(absent)?;
         let source = jam_media::source(Cursor::new(file.clone()), track.bytes);
-        let tags = changes.compute(move || details::of_upload(file, &track, "")).await?;
+        let tags = changes.compute(move || details::of_upload(file, &track)).await?;
         if new.from_tags {
             new.author.clone_from(&tags.artist);
             new.chapters = changes.compute(move || spoken::read_chapters(source)).await?;

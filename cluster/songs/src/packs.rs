@@ -15,7 +15,7 @@ pub use cut::CutError;
 pub(crate) use cut::{cut, cut_into, cut_new};
 pub use pack::Pack;
 pub(crate) use pack::tail as pack_tail;
-pub use store::PackStore;
+pub use store::{LOOSE_BYTES_MAX, PackStore};
 
 /// A song at one quality.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -42,7 +42,7 @@ use jam_songs::context::{SongCluster, confirm_for_commands};
 use jam_songs::crossfade::PlanFades;
 use jam_songs::lost::MarkLostSongs;
 use jam_songs::measure::MeasureLoudness;
-use jam_songs::packs::PackStore;
+use jam_songs::packs::{LOOSE_BYTES_MAX, PackStore};
 use jam_songs::retention::ForgetUnused;
 use jam_songs::segments::Segments;
 use jam_songs::transcode::{MakeRenditions, Rendering};
@@ -227,7 +227,7 @@ impl Parts {
         let open_songs = || -> std::io::Result<_> {
             let bytes_max = self.packs_limit();
             let room = group.disk_room();
-            let packs = PackStore::open_for_large_songs(&self.world, &self.data, bytes_max, room)?;
+            let packs = PackStore::open(&self.world, &self.data, bytes_max, LOOSE_BYTES_MAX, room)?;
             let cluster = Arc::new(cluster);
             let blobs =
                 Blobs::open(&self.world, &self.data, cluster, packs.clone(), self.scrub, mirror)?;

@@ -65,7 +65,7 @@ impl Songs for Service {
             let proven = self.proofs.sent(upload);
             let offset = match self.blobs.uploaded_track(&id) {
                 Some(_) => proven,
-                None => proven.min(self.blobs.upload_offset(&id)),
+                None => proven.min(self.blobs.upload_offset(&id)?),
             };
             return Ok(Response::new(HaveReply { track: None, offset, checked_percent }));
         }
@@ -73,7 +73,7 @@ impl Songs for Service {
         let reply = match self.blobs.uploaded_track(&id) {
             Some(track) => HaveReply { track: Some(track), offset: 0, checked_percent: 0 },
             None => {
-                HaveReply { track: None, offset: self.blobs.upload_offset(&id), checked_percent }
+                HaveReply { track: None, offset: self.blobs.upload_offset(&id)?, checked_percent }
             }
         };
         Ok(Response::new(reply))
@@ -117,7 +117,7 @@ impl Songs for Service {
                 who.uploaded(upload.track).await?;
                 added
             }
-            None => self.blobs.upload_for(Purpose::Wanted, start, data, extras).await?,
+            None => self.blobs.upload(Purpose::Wanted, start, data, extras).await?,
         };
         Ok(Response::new(UploadReply { track: Some(track), missing_frames }))
     }
@@ -160,7 +160,7 @@ impl Service {
         }
 
         let counted = (&mut data).inspect_ok(|chunk| proof.add(&mut offset, chunk));
-        let added = self.blobs.upload_for(Purpose::Wanted, start, counted, extras).await;
+        let added = self.blobs.upload(Purpose::Wanted, start, counted, extras).await;
 
         // The store stops reading if it has the song already. The rest is needed only for the
         // proof.

@@ -23,8 +23,8 @@ use jam_world::{Cursor, File, system};
 pub(crate) const LIMITS: Limits = Limits { secs_max: SONG_SECS_MAX };
 
 /// The entry of an upload whose path is unknown. Blocks.
-pub(crate) fn of_upload(file: Arc<dyn File>, track: &Track, folder: &str) -> ItemDetails {
-    of_upload_at(file, track, folder, "")
+pub(crate) fn of_upload(file: Arc<dyn File>, track: &Track) -> ItemDetails {
+    of_upload_at(file, track, "", "")
 }
 
 /// The entry of an upload. `folder` is where its file was on the uploader's machine, and `path` the

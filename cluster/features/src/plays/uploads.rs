@@ -43,7 +43,7 @@ impl UploadTags {
         }
 
         let Some(file) = self.blobs.file(&id.into()).await else { return Ok(()) };
-        let tags = changes.compute(move || details::of_upload(file, &track, "")).await?;
+        let tags = changes.compute(move || details::of_upload(file, &track)).await?;
         let ItemDetails { isrc, label, genres, .. } = tags;
         if !(isrc.is_empty() && label.is_empty() && genres.is_empty()) {
             let now_unix = changes.people.now_unix();

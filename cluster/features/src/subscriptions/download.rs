@@ -23,7 +23,7 @@ use jam_proto::phrase::Phrased;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{ItemDetails, KeepUpload};
 use jam_proto::wire::v1::{self as wire, NewEpisode, Track};
-use jam_songs::blobs::{Received, SongError};
+use jam_songs::blobs::{Extras, Purpose, Received, SongError};
 use jam_world::{Cursor, File, Open, World};
 use tokio::time::timeout;
 use tonic::Status;
@@ -83,7 +83,7 @@ impl Download<'_> {
         let track = stored.map_err(not_stored)?;
 
         let id = audio.id;
-        let tags = self.blocking(move || Ok(details::of_upload(audio.file, &track, ""))).await?;
+        let tags = self.blocking(move || Ok(details::of_upload(audio.file, &track))).await?;
         Ok(self.describe(id, tags, chapters))
     }
 
@@ -190,7 +190,9 @@ impl Download<'_> {
 
         // The name in the URL may hold a secret.
         let start = Received { id, bytes, offset: 0, file_name: "Episode".into(), origin: None };
-        let uploading = Box::pin(self.client.blobs.upload_with_cover(start, chunks.boxed(), cover));
+        let extras = Extras { cover, ..Extras::default() };
+        let uploading =
+            Box::pin(self.client.blobs.upload(Purpose::Wanted, start, chunks.boxed(), extras));
         Ok(uploading.await?.track)
     }
 

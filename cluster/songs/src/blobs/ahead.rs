@@ -144,10 +144,10 @@ impl Blobs {
             lock = self.store.lock_blob(id, LockKind::Pull) => lock,
             () = caller.closed() => return Ok(()),
         };
-        if lock.length() > bytes {
+        if lock.length()? > bytes {
             lock.discard()?;
         }
-        let held = lock.length();
+        let held = lock.length()?;
         let promise = self.store.room.promise(bytes - held)?;
         let path = lock.path();
         let writer = lock.write_on(bytes, promise);

@@ -384,10 +384,10 @@ impl Blobs {
         }
 
         // Resume an unfinished file, unless it is too long to be this song.
-        if lock.length() > bytes {
+        if lock.length()? > bytes {
             lock.discard()?;
         }
-        let mut held = lock.length();
+        let mut held = lock.length()?;
         let mut chunks = if held < bytes { open(held).await? } else { stream::empty().boxed() };
 
         let writer = lock.write_on(bytes, self.store.room.promise(bytes - held)?);

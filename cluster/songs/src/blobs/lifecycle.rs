@@ -177,18 +177,8 @@ impl Store {
         self.world.try_blocking(work).await
     }
 
-    /// Removes an abandoned song, which is one that is not committed and that nothing has relied on
-    /// for a day. Returns whether it did.
-    pub async fn remove_left(
-        self: &Arc<Self>,
-        id: ContentHash,
-        now: SystemTime,
-        is_committed: impl Fn() -> bool + Send + 'static,
-    ) -> io::Result<bool> {
-        self.remove_uncommitted(id, now, Grace::Day, is_committed).await
-    }
-
-    /// As [`Store::remove_left`], with the choice of how long to wait.
+    /// Removes a song that is not committed, and that nothing has relied on for as long as `grace`
+    /// says. Returns whether it did.
     pub(super) async fn remove_uncommitted(
         self: &Arc<Self>,
         id: ContentHash,

@@ -58,7 +58,7 @@ impl BlobLock {
     }
 
     /// The length of the unfinished file.
-    pub fn length(&self) -> u64 {
+    pub fn length(&self) -> io::Result<u64> {
         self.store.unfinished(&self.id, self.kind)
     }
 

@@ -163,11 +163,12 @@ impl Store {
         lock(&self.held).bytes
     }
 
-    /// The length of an unfinished file. One that is absent or unreadable counts as empty, since
-    /// this released signature has no error. After a disk error, a resumed transfer may therefore
-    /// be told a wrong offset, or fail its hash check. Nothing wrong is stored.
-    pub fn unfinished(&self, id: &ContentHash, kind: LockKind) -> u64 {
-        self.disk().look(&self.unfinished_path(id, kind)).map_or(0, |meta| meta.len)
+    /// The length of an unfinished file. An absent one counts as empty.
+    pub(super) fn unfinished(&self, id: &ContentHash, kind: LockKind) -> io::Result<u64> {
+        match self.disk().look(&self.unfinished_path(id, kind)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(0),
+            looked => looked.map(|meta| meta.len),
+        }
     }
 
     /// Waits for the lock on a file of a song.
@@ -352,7 +353,7 @@ mod tests {
         let lock = store.lock_blob(id, LockKind::Upload).await;
         fs::write(lock.path(), b"sang").expect("writes");
         assert!(matches!(lock.verify(), Err(SongError::HashMismatch)));
-        assert_eq!(lock.length(), 0);
+        assert_eq!(lock.length().expect("a length"), 0);
 
         fs::write(lock.path(), b"song").expect("writes");
         assert_eq!(store.held(&id), None);
@@ -378,7 +379,8 @@ mod tests {
         let now = SystemTime::now();
         assert_eq!(store.expire(now).expect("looks"), 0);
         assert_eq!(store.expire(now + UNFINISHED_KEPT * 2).expect("looks"), 1);
-        assert_eq!((store.unfinished(&left, LockKind::Upload), lock.length()), (0, 2));
+        assert_eq!(store.unfinished(&left, LockKind::Upload).expect("a length"), 0);
+        assert_eq!(lock.length().expect("a length"), 2);
     }
 
     #[tokio::test]

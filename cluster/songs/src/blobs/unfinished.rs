@@ -156,7 +156,7 @@ mod tests {
 
         let written = store.lock_blob(id(1), LockKind::Upload).await;
         begin(&store, 100, many).await;
-        let has = |n| store.unfinished(&id(n), LockKind::Upload) > 0;
+        let has = |n| store.unfinished(&id(n), LockKind::Upload).expect("a length") > 0;
         assert!(
             has(0) && has(1) && has(2) && has(100),
             "one of them is written on, and does not count"

@@ -16,6 +16,7 @@ use super::lock::{BlobLock, Writer};
 use super::slots::Slot;
 use super::upload::{ACQUIRE_TIMEOUT, Added, RateCheck, Received};
 use super::{Blobs, LockKind, Origin, SongError};
+use super::{Extras, Purpose};
 use crate::progress::{Progress, Stage};
 
 /// The state of an upload after one of its pieces.
@@ -108,7 +109,7 @@ impl Blobs {
         start.check()?;
         let lock = self.receive_piece(&start, data).await?;
 
-        let held = lock.length();
+        let held = lock.length()?;
         if held < start.bytes {
             return Ok(Piece::Held(held));
         }
@@ -125,7 +126,7 @@ impl Blobs {
         };
         let (slot, lock) = timeout(ACQUIRE_TIMEOUT, acquire).await.map_err(|_| SongError::Busy)?;
 
-        let held = lock.length();
+        let held = lock.length()?;
         let needed = start.bytes.saturating_sub(held);
         self.free_space_for(needed).await;
         let store = self.store.clone();
@@ -180,7 +181,8 @@ impl Blobs {
         let disk = self.world.disk.clone();
         self.world.try_blocking(move || disk.rename(&unnamed.path(), &named.path())).await?;
 
-        self.upload_with_cover(Received { id, ..start }, stream::empty(), cover).await
+        let extras = Extras { cover, ..Extras::default() };
+        self.upload(Purpose::Wanted, Received { id, ..start }, stream::empty(), extras).await
     }
 
     /// Writes all bytes to the file of `start`. Returns the file's lock and its hash.

@@ -8,7 +8,6 @@ use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 use jam_engine::task::on_runtime::in_own_task;
 use jam_engine::task::request;
-use jam_media::Cover;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::limits::{CHUNK_BYTES_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
 use jam_proto::quality::Quality;
@@ -108,11 +107,6 @@ impl RateCheck {
 }
 
 impl Blobs {
-    /// Returns the committed track, or else the number of its bytes that this node has.
-    pub fn have(&self, id: &TrackId) -> Result<Track, u64> {
-        self.uploaded_track(id).ok_or_else(|| self.upload_offset(id))
-    }
-
     /// Returns the committed track, if it needs no upload.
     pub fn uploaded_track(&self, id: &TrackId) -> Option<Track> {
         let track = self.available_track(id)?;
@@ -120,9 +114,12 @@ impl Blobs {
     }
 
     /// How many bytes of a song this node has, which is where its upload continues.
-    pub fn upload_offset(&self, id: &TrackId) -> u64 {
+    pub fn upload_offset(&self, id: &TrackId) -> Result<u64, SongError> {
         let hash = ContentHash::from(*id);
-        self.store.held(&hash).unwrap_or_else(|| self.store.unfinished(&hash, LockKind::Upload))
+        match self.store.held(&hash) {
+            Some(bytes) => Ok(bytes),
+            None => Ok(self.store.unfinished(&hash, LockKind::Upload)?),
+        }
     }
 
     /// Returns the committed track, unless its bytes are lost or may be out of reach. An upload of
@@ -144,27 +141,9 @@ impl Blobs {
     }
 
     /// Receives a song, and returns once it is committed. After any failure the song is not
-    /// visible, and the received bytes stay for the next attempt.
+    /// visible, and the received bytes stay for the next attempt. A song that is copied ahead may
+    /// stay deferred.
     pub async fn upload(
-        self: &Arc<Self>,
-        start: Received,
-        data: impl Stream<Item = Result<Bytes, Status>> + Send,
-    ) -> Result<Added, SongError> {
-        self.upload_with_cover(start, data, None).await
-    }
-
-    /// As [`Blobs::upload`], with a cover for a file that contains none.
-    pub async fn upload_with_cover(
-        self: &Arc<Self>,
-        start: Received,
-        data: impl Stream<Item = Result<Bytes, Status>> + Send,
-        cover: Option<Cover>,
-    ) -> Result<Added, SongError> {
-        self.upload_for(Purpose::Wanted, start, data, Extras { cover, ..Extras::default() }).await
-    }
-
-    /// As [`Blobs::upload`], with extras. A song that is copied ahead may stay deferred.
-    pub async fn upload_for(
         self: &Arc<Self>,
         purpose: Purpose,
         start: Received,
@@ -266,7 +245,7 @@ impl Blobs {
         }
 
         if purpose == Purpose::Wanted {
-            let needed = start.bytes.saturating_sub(lock.length());
+            let needed = start.bytes.saturating_sub(lock.length()?);
             Box::pin(self.free_space_for(needed)).await;
         }
         let (lock, early) = self.write(start, lock, data).await?;
@@ -295,10 +274,10 @@ impl Blobs {
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
     ) -> Result<(BlobLock, Option<EarlyValidation>), SongError> {
         let bytes = start.bytes;
-        if lock.length() > bytes {
+        if lock.length()? > bytes {
             lock.discard()?;
         }
-        let mut held = lock.length();
+        let mut held = lock.length()?;
         if start.offset > held {
             return Err(SongError::WrongOffset { held, offset: start.offset });
         }

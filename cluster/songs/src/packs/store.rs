@@ -21,7 +21,7 @@ use super::Rendition;
 const DRAFT: &str = "draft";
 /// A node cuts a song up to this size when it is asked for, which takes some milliseconds and
 /// spares the disk a second copy.
-const LOOSE_BYTES_MAX: u64 = 64 << 20;
+pub const LOOSE_BYTES_MAX: u64 = 64 << 20;
 
 /// Packs on a disk.
 pub struct PackStore {
@@ -43,7 +43,9 @@ struct Packs {
 }
 
 impl PackStore {
-    /// Opens the folder in a node's data folder, and creates it if necessary. Blocks.
+    /// Opens the folder of packs in a node's data folder, and deletes unfinished ones. The others
+    /// enter the cache in the order of their modification times. Songs of up to `loose_bytes_max`
+    /// start without a pack. Blocks.
     ///
     /// # Errors
     /// If the disk fails.
@@ -51,25 +53,9 @@ impl PackStore {
         world: &World,
         data: &Path,
         bytes_max: u64,
+        loose_bytes_max: u64,
         room: DiskRoom,
     ) -> io::Result<Arc<Self>> {
-        Ok(Arc::new(Self::load(world, data, bytes_max, room)?))
-    }
-
-    /// As [`Self::open`], but songs of ordinary size start without a pack.
-    pub fn open_for_large_songs(
-        world: &World,
-        data: &Path,
-        bytes_max: u64,
-        room: DiskRoom,
-    ) -> io::Result<Arc<Self>> {
-        let store = Self::load(world, data, bytes_max, room)?;
-        Ok(Arc::new(Self { loose_bytes_max: LOOSE_BYTES_MAX, ..store }))
-    }
-
-    /// Opens the folder of packs and deletes unfinished ones. The others enter the cache in the
-    /// order of their modification times.
-    fn load(world: &World, data: &Path, bytes_max: u64, room: DiskRoom) -> io::Result<Self> {
         let folder = data.join("packs");
         world.disk.make_folder(&folder)?;
         let mut files = world.disk.list(&folder)?;
@@ -84,15 +70,15 @@ impl PackStore {
             }
         }
 
-        Ok(Self {
+        Ok(Arc::new(Self {
             world: world.clone(),
             temp_files: TempFiles::new(world.disk.clone(), folder.clone(), DRAFT),
             room,
             folder,
             bytes_max,
-            loose_bytes_max: 0,
+            loose_bytes_max,
             packs: Mutex::new(packs),
-        })
+        }))
     }
 
     /// Opens the file of a pack, if there is one, and marks it as used. Blocks.
@@ -227,7 +213,7 @@ mod tests {
 
         for week in 0..52 {
             let room = DiskRoom::new(&world, data.path());
-            let store = PackStore::open(&world, data.path(), bytes_max, room)?;
+            let store = PackStore::open(&world, data.path(), bytes_max, LOOSE_BYTES_MAX, room)?;
             for number in 0..100 {
                 let mut draft = store.temp_files.begin()?;
                 draft.write(&[7; PACK_BYTES])?;

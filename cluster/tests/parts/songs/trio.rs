@@ -25,7 +25,7 @@ use jam_proto::wire::v1::{
     UploadChunk, UploadStart,
 };
 use jam_songs::blobs::{Blobs, Mirror, MirrorStore, MirrorTiming, Neighbour, Pace, peer_service};
-use jam_songs::packs::PackStore;
+use jam_songs::packs::{LOOSE_BYTES_MAX, PackStore};
 use jam_songs::segments::{self, Segments};
 use jam_world::World;
 use registry::Fake;
@@ -152,11 +152,9 @@ impl Nodes {
         let cluster =
             Fake { id: id as u64, members: self.members.clone(), registry: self.registry.clone() };
         let room = DiskRoom::new(&world, data.path());
-        let packs = match self.packs_only_large_songs {
-            true => PackStore::open_for_large_songs(&world, data.path(), 1 << 30, room),
-            false => PackStore::open(&world, data.path(), 1 << 30, room),
-        };
-        let packs = packs.expect("opens");
+        let loose_bytes_max = if self.packs_only_large_songs { LOOSE_BYTES_MAX } else { 0 };
+        let packs =
+            PackStore::open(&world, data.path(), 1 << 30, loose_bytes_max, room).expect("opens");
 
         let mirror = self.mirror.clone().map(|mirror| Mirror::new(mirror, CLUSTER, self.rhythm));
         let cluster = Arc::new(cluster);

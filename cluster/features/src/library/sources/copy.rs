@@ -323,7 +323,7 @@ impl Sources {
 
         let start = Received { id, bytes, offset: 0, file_name, origin: None };
         let extras = Extras { cover, ..Extras::default() };
-        match self.blobs.upload_for(purpose, start, chunks.boxed(), extras).await {
+        match self.blobs.upload(purpose, start, chunks.boxed(), extras).await {
             Ok(_) => Ok(id),
             Err(SongError::HashMismatch) => Err(Failure::Changed),
             Err(SongError::Unsupported(refusal)) => Err(refusal.into()),

@@ -111,7 +111,7 @@ impl RegroupAlbums {
 
         let file = self.blobs.file(&id.into()).await;
         let found = file.zip(state.track(&id).cloned());
-        let read = move || found.map(|(file, track)| details::of_upload(file, &track, ""));
+        let read = move || found.map(|(file, track)| details::of_upload(file, &track));
         self.changes.compute(read).await
     }
 }
