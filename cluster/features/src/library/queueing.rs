@@ -3,9 +3,11 @@
 
 mod early;
 mod prepare;
+mod refusals;
 mod reply;
 mod reservations;
 mod several;
+mod title;
 mod waiting;
 
 use std::sync::Arc;
@@ -18,30 +20,27 @@ use jam_people::Requester;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
-use jam_proto::library::{GroupKind, Item, ItemId, ItemState, Selection, Viewer};
-use jam_proto::phrase;
-use jam_proto::phrase::Phrased;
+use jam_proto::library::{ItemId, Selection, Viewer};
 use jam_proto::playlists::{LIKES, User};
 use jam_proto::shard::{Answer, Shard};
-use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::QueueItem;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::{QueueReply, QueueRequest};
 use tokio::time::Instant;
 
+pub(crate) use self::refusals::expect_playable;
 use self::reply::complete_reply;
 pub(crate) use self::reply::describe;
 use self::reservations::Adder;
 pub use self::reservations::Reservations;
+pub(crate) use self::title::{playing_from, title};
 pub(crate) use self::waiting::Wait;
 pub use self::waiting::Waits;
 use super::members::Members;
-use super::rows;
 use super::sources::Sources;
 pub(crate) use super::sources::is_temporary;
 use crate::changes::{Changes, operation, viewer};
-use crate::library::titles;
 
 /// This many damaged files at the start of a selection are skipped before the request is refused.
 const ATTEMPTS_MAX: usize = 8;
@@ -305,51 +304,6 @@ impl Start {
     }
 }
 
-/// The reason why a viewer gets no songs from a selection. `selection` is `None` for songs that the
-/// request names.
-fn no_songs(state: &Shard, viewer: &Viewer, selection: Option<Selection>) -> Rejection {
-    let Some(selection) = selection else { return Rejection::item_unknown(&"such songs") };
-    let reason = state.view().restriction_in(viewer, selection);
-    reason.unwrap_or_else(|| Rejection::item_unknown(&format_args!("songs in `{selection}`")))
-}
-
-/// The reason why a selection can't begin with this song.
-fn not_in(
-    state: &Shard,
-    viewer: &Viewer,
-    song: Option<ItemId>,
-    selection: Option<Selection>,
-) -> Rejection {
-    let within = selection.map(|selection| format!(" in `{selection}`")).unwrap_or_default();
-    let reason = song.and_then(|id| state.view().restriction_in(viewer, Selection::Song(id)));
-    reason.unwrap_or_else(|| Rejection::item_unknown(&format_args!("such song{within}")))
-}
-
-#[derive(Default)]
-pub(crate) struct Title {
-    pub text: Phrased,
-    /// See [`rows::title_kind`].
-    pub kind: &'static str,
-}
-
-/// The title of a room's list or radio.
-pub(crate) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<Title> {
-    let station = state.library().radio().room(room).and_then(|radio| radio.station.as_ref());
-    if let Some(station) = station {
-        return Some(Title {
-            text: titles::of_radio(state, station),
-            kind: rows::title_kind::NODE,
-        });
-    }
-
-    let order = state.orders().order_at(state.view(), room, now)?;
-    let list = order.list()?;
-    Some(Title {
-        text: Phrased::from_wire(rows::list_title(state, room, list), &list.plan.title_phrase),
-        kind: rows::kind_of_title(state, &list.plan.selection),
-    })
-}
-
 /// Parses an id from a request.
 pub fn parse_id(id: &str) -> Result<Selection, Rejection> {
     Selection::parse(id).ok_or_else(|| Rejection::item_unknown(&"such id"))
@@ -361,75 +315,4 @@ pub(crate) fn seed(request: &str) -> u64 {
     let mut seed = [0; 8];
     blake3::Hasher::new().update(request.as_bytes()).finalize_xof().fill(&mut seed);
     u64::from_le_bytes(seed).max(1)
-}
-
-/// The title of a selection. `member` is any of its songs, whose tags have the name of a group.
-pub(crate) fn title(
-    state: &Shard,
-    viewer: &Viewer,
-    selection: Selection,
-    member: &Item,
-) -> Phrased {
-    if let Some(title) = titles::fixed(state, &selection.to_string()) {
-        return title;
-    }
-
-    let group = match selection {
-        Selection::Group(group) => state.library().resolve(group),
-        Selection::Playlist(id) => {
-            let playlist = state.playlists().playlist_seen_by(state.view(), viewer, id);
-            return playlist.map(|playlist| Phrased::name(&playlist.name)).unwrap_or_default();
-        }
-        Selection::Mix(id) => {
-            let mix = state.library().radio().mix(viewer, id);
-            return mix
-                .map(|mix| Phrased::from_wire(&mix.title, &mix.title_phrase))
-                .unwrap_or_default();
-        }
-        _ => return phrase::titles::all_songs(),
-    };
-
-    let details = member.details();
-    let credits = match group.kind {
-        GroupKind::Album => return Phrased::name(details.album),
-        GroupKind::Artist => [details.artists, details.album_artists].concat(),
-        GroupKind::Genre => details.genres,
-    };
-    let credit = credits.into_iter().find(|credit| credit.key == group.key);
-    Phrased::name(credit.map_or(details.artist, |credit| credit.name))
-}
-
-/// Refuses a song that has no copy and can't be copied now.
-pub(crate) fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejection> {
-    explain_unplayable(state, item, "this song")
-}
-
-/// As [`expect_playable`], for the first of `count` songs of which none is playable.
-fn expect_first_playable(state: &Shard, first: &Item, count: usize) -> Result<(), Rejection> {
-    match count {
-        0 | 1 => expect_playable(state, first),
-        _ => explain_unplayable(state, first, "none of these songs can be played: the first"),
-    }
-}
-
-/// Fails with the reason and with advice if an item can't be played. `subject` names it in the
-/// message.
-fn explain_unplayable(state: &Shard, item: &Item, subject: &str) -> Result<(), Rejection> {
-    let why = match state.state_of(item) {
-        ItemState::Copied | ItemState::Indexed => return Ok(()),
-        ItemState::Offline => {
-            phrase!(
-                source_offline,
-                "{subject} has no copy on the nodes, and its music folder or server is offline, or its file can't be read now; choose another song, or try again when that is back"
-            )
-        }
-        ItemState::Missing => {
-            phrase!(
-                file_missing,
-                "{subject} has no copy on the nodes, and its file is missing or damaged; choose another song, or put the file back"
-            )
-        }
-    };
-
-    Err(Rejection::phrased(ErrorCode::NotCopied, why))
 }

@@ -19,9 +19,8 @@ use jam_proto::wire::log::v1::{
 };
 use jam_proto::wire::v1::{QueueReply, QueueRequest};
 
-use super::{
-    ATTEMPTS_MAX, Attempt, Start, expect_first_playable, no_songs, not_in, parse_id, seed, title,
-};
+use super::refusals::{expect_first_playable, no_songs, not_in};
+use super::{ATTEMPTS_MAX, Attempt, Start, parse_id, seed, title};
 use crate::library::catalog::Query;
 use crate::library::members::Members;
 use crate::library::rows::kind_of_title;
