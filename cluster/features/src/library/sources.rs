@@ -42,6 +42,7 @@ mod stamp;
 mod status;
 mod unreachable;
 mod uploads;
+mod verify;
 mod walk;
 mod writing;
 

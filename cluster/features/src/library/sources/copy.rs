@@ -1,5 +1,4 @@
-//! Copies a song from its folder into the cluster, by the same path as an upload, and checks that
-//! it could be copied again.
+//! Copies a song from its folder into the cluster, by the same path as an upload.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -22,7 +21,7 @@ use jam_proto::phrase;
 use jam_proto::phrase::{Phrase, Phrased};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{ItemDetails, SetCopy, VerifiedCopy, folder_change};
-use jam_proto::wire::peer::v1::{SourceItem, SourceItems};
+use jam_proto::wire::peer::v1::SourceItem;
 use jam_songs::blobs::{Extras, Purpose, Received, SongError};
 use jam_songs::progress::{Progress, Stage};
 use tokio::time::{Instant, sleep, timeout};
@@ -43,7 +42,6 @@ use crate::library::details::path_of;
 const WAIT: Duration = Duration::from_secs(20);
 /// Long enough for the largest song over a slow uplink.
 const COPY_TIMEOUT: Duration = Duration::from_secs(3600);
-const VERIFY_TIMEOUT: Duration = Duration::from_secs(15);
 /// A file that can't be read is retried for this long before play orders skip it. A room may be
 /// silent meanwhile.
 const READ_RETRY_TIME: Duration = Duration::from_secs(4);
@@ -332,64 +330,6 @@ impl Sources {
             }
             Err(error) => Err(Failure::Temporary(Phrased::or_other(&error, error.phrase()))),
         }
-    }
-
-    /// The items whose files are present and unchanged right now, in the given order.
-    pub async fn verify(&self, items: &[ItemId]) -> Vec<ItemId> {
-        let state = self.changes.group.read(Shard::clone);
-        let mut by_source = BTreeMap::<_, SourceItems>::new();
-        for item in items {
-            if let Ok(Location { source, node, .. }) = locate(&state, *item) {
-                by_source.entry((source, node)).or_default().items.push(item.0);
-            }
-        }
-
-        let mut present = Vec::new();
-        for ((_, node), items) in by_source {
-            match self.verify_at(node, items).await {
-                Ok(verified) => present.extend(verified.items),
-                Err(error) => tracing::debug!(node, %error, "could not verify the files of copies"),
-            }
-        }
-
-        present.sort_unstable();
-        items.iter().copied().filter(|item| present.binary_search(&item.0).is_ok()).collect()
-    }
-
-    async fn verify_at(&self, node: u64, items: SourceItems) -> Result<SourceItems, ApiError> {
-        if node == self.changes.group.place() {
-            return timeout(VERIFY_TIMEOUT, self.verify_here(items))
-                .await
-                .map_err(|_| not_responding())?;
-        }
-        let (mut client, request) = self.call(node, items)?;
-        answer(node, VERIFY_TIMEOUT, client.verify_items(request)).await
-    }
-
-    /// Returns those of the items that this node could copy again now: their file is unchanged, or
-    /// their server still serves them.
-    pub(super) async fn verify_here(&self, asked: SourceItems) -> Result<SourceItems, ApiError> {
-        let state = self.changes.current().await?;
-        let mut items = Vec::new();
-        for item in asked.items {
-            let Ok((folder, song)) = self.locate_here(&state, ItemId(item)) else { continue };
-            if let Some(server) = &folder.server {
-                if Self::open_remote(server, &song).await.is_ok() {
-                    items.push(item);
-                }
-                continue;
-            }
-
-            let file = song.file.unwrap_or_default();
-            let is_current = folder.root.clone().run(Lane::Serve, move |root| {
-                root.open(stamp::path(&file.path))
-                    .is_ok_and(|(_, stat)| stamp::is_current(&file, &stat))
-            });
-            if is_current.await? {
-                items.push(item);
-            }
-        }
-        Ok(SourceItems { items })
     }
 
     pub(super) fn locate_here(
