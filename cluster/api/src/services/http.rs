@@ -2,6 +2,7 @@
 
 mod audio;
 mod cdn;
+mod range;
 mod ready;
 
 use std::sync::Arc;
@@ -33,8 +34,8 @@ use crate::calls::routes::HttpRoutes;
 use crate::config::certificates::Certificates;
 use crate::config::origins::has_grpc_content;
 use crate::services::report::Reporter;
-pub use audio::{Range, parse_range, parse_track};
-pub use audio::{is_segment_fetch, segment};
+pub use audio::{is_segment_fetch, parse_track, segment};
+pub use range::{Range, parse_range};
 
 /// The parts of a node that the HTTP routes of [`router`] use.
 pub struct Pages {
