@@ -113,7 +113,7 @@ fn start_of_list(
     let songs = &songs[first_at..];
 
     let whole = state.orders().playable_list(state.view(), list, all);
-    let is_list = super::starts_list(request, Selection::parse(&list.plan.selection));
+    let is_list = starts_list(request, Selection::parse(&list.plan.selection));
     let attempt = |slot: &Slot| {
         let change = if is_list {
             as_list(&whole, *slot, queue)
@@ -154,6 +154,11 @@ fn start_of_list(
             ..QueueReply::default()
         },
     })
+}
+
+/// Whether several songs become the room's list, rather than requests.
+fn starts_list(request: &QueueRequest, selection: Option<Selection>) -> bool {
+    matches!(request.when.as_str(), "now" | "list") || selection == Some(Selection::Library)
 }
 
 /// Explains why a list lacks the chosen song, or all songs, if the room's guests are the reason.

@@ -138,7 +138,7 @@ impl Job for MarkSourcesOffline {
 
             let rounds = before.get(&source.name).map_or(1, |rounds| rounds + 1);
             if rounds >= SILENT_ROUNDS {
-                let offline = set_offline(source);
+                let offline = set_offline(&source);
                 match group.propose(offline, INTERVAL).await {
                     Ok(_) => tracing::warn!(
                         source = source.name,
